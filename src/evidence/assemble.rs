@@ -10,8 +10,8 @@ use crate::evidence::log::material::Material;
 use crate::evidence::log::moment::Sync;
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
 use crate::evidence::{
-    AccessFile, ClusterSnapshot, Dcs, DcsKind, DcsServer, Extent, LocalConfiguration, ReadFile, ReadFrom, RestAnswer,
-    Skipped, Snapshot, views,
+    AccessFile, ClusterSnapshot, Dcs, DcsKind, DcsServer, Extent, LocalConfiguration, MANY, ReadFile, ReadFrom,
+    RestAnswer, Skipped, Snapshot, views,
 };
 use crate::input::RawFile;
 use crate::input::source_map::{SourceId, one_line};
@@ -74,7 +74,11 @@ impl Snapshot {
         // A project explains itself, and what its pages show as an example is no cluster of anybody.
         let is_project = files.iter().any(|file| !file.named && FileName::of(&file.name, false).is_documentation());
         files.iter().for_each(|file| assembly.note(file));
-        let identified: Vec<_> = files.into_par_iter().map(|file| (file.named, identify(file, vocabulary))).collect();
+        let identify_one = |file: RawFile| (file.named, identify(file, vocabulary));
+        let identified: Vec<_> = match files.len() < MANY {
+            true => files.into_iter().map(identify_one).collect(),
+            false => files.into_par_iter().map(identify_one).collect(),
+        };
         for (named, identified) in identified {
             assembly.take(identified, |error| named || error.is_known_form);
         }

@@ -36,6 +36,9 @@ pub use crate::parse::dump::{DcsKind, DcsServer};
 /// What stands for the name of a cluster that no input names, in reports and in the commands that they print.
 pub const UNNAMED: &str = "SCOPE";
 
+/// So many files and clusters are worth more than one thread: to start threads takes as long as to judge a file.
+pub const MANY: usize = 100;
+
 /// All inputs of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Snapshot {

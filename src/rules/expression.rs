@@ -1,10 +1,11 @@
 //! The Jinja expressions and templates of rule pages.
 
+use std::cell::RefCell;
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use minijinja::value::ValueKind;
-use minijinja::{Environment, Error, ErrorKind, Expression, UndefinedBehavior, Value};
+use minijinja::{Environment, Error, ErrorKind, Expression, Template, UndefinedBehavior, Value};
 use regex_lite::Regex;
 
 use crate::model::cluster::slot_name_from_member_name;
@@ -95,13 +96,13 @@ const MAX_STEPS: u64 = 1_000_000;
 const MAX_PATTERNS: usize = 500;
 
 /// A regular expression, compiled at its first use.
-fn pattern_of(pattern: &str) -> Result<Regex, Error> {
-    static PATTERNS: LazyLock<Mutex<HashMap<String, Regex>>> = LazyLock::new(Mutex::default);
+fn pattern_of(pattern: &str) -> Result<Arc<Regex>, Error> {
+    static PATTERNS: LazyLock<Mutex<HashMap<String, Arc<Regex>>>> = LazyLock::new(Mutex::default);
     let known = || PATTERNS.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(known) = known().get(pattern) {
         return Ok(known.clone());
     }
-    let compiled = Regex::new(pattern).map_err(|error| invalid(error.to_string()))?;
+    let compiled = Arc::new(Regex::new(pattern).map_err(|error| invalid(error.to_string()))?);
     // Those that contain a name of the input have no end.
     let mut known = known();
     if known.len() < MAX_PATTERNS {
@@ -130,20 +131,22 @@ pub fn joined(items: &[impl AsRef<str>], separator: &str) -> String {
     if more < 2 { named } else { format!("{named} and {more} more") }
 }
 
-/// The conditions that were used, compiled.
+/// The expressions and templates of one page, each compiled at its first use.
 ///
-/// A compiled condition takes some ten thousand bytes, of which most conditions need next to none, and most run once in
-/// a run on one file: it is kept from the second time on.
+/// A compiled text takes some ten thousand bytes. They are kept while one rule is judged, and the next rule uses the same memory.
 #[derive(Default)]
-pub struct Conditions(Mutex<HashMap<String, Option<Arc<Expression<'static, 'static>>>>>);
+pub struct Compiled<'p> {
+    expressions: RefCell<Vec<(&'p str, Expression<'p, 'p>)>>,
+    templates: RefCell<Vec<(&'p str, Template<'p, 'p>)>>,
+}
 
-impl Conditions {
+impl<'p> Compiled<'p> {
     /// Whether a condition holds.
     ///
     /// # Errors
     ///
     /// Those of [`Self::value`].
-    pub fn holds(&self, condition: &str, values: &Value) -> Result<bool, Error> {
+    pub fn holds(&self, condition: &'p str, values: &Value) -> Result<bool, Error> {
         Ok(self.value(condition, values)?.is_true())
     }
 
@@ -153,24 +156,36 @@ impl Conditions {
     ///
     /// It reads a value that is not there or is of another type, takes too many steps, or is not written in the language of
     /// rule pages.
-    pub fn value(&self, expression: &str, values: &Value) -> Result<Value, Error> {
-        let asked = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = asked().get(expression).cloned();
-        let was_asked = known.is_some();
-        let value = match known.flatten() {
-            Some(compiled) => compiled.eval(values)?,
-            None => {
-                let compiled = environment().compile_expression_owned(expression.to_owned())?;
-                let value = compiled.eval(values);
-                asked().insert(expression.to_owned(), was_asked.then(|| Arc::new(compiled)));
-                value?
-            }
-        };
+    pub fn value(&self, expression: &'p str, values: &Value) -> Result<Value, Error> {
+        let compile = || environment().compile_expression(expression);
+        let value = compiled(&mut self.expressions.borrow_mut(), expression, compile)?.eval(values)?;
         if value.is_undefined() {
             return Err(Error::new(ErrorKind::UndefinedError, "the condition is undefined"));
         }
         Ok(value)
     }
+
+    /// The text that a template makes.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Self::value`].
+    pub fn text(&self, template: &'p str, values: &Value) -> Result<String, Error> {
+        let compile = || environment().template_from_str(template);
+        compiled(&mut self.templates.borrow_mut(), template, compile)?.render(values)
+    }
+}
+
+fn compiled<'k, 'p, T>(
+    known: &'k mut Vec<(&'p str, T)>,
+    text: &'p str,
+    compile: impl FnOnce() -> Result<T, Error>,
+) -> Result<&'k T, Error> {
+    let index = known.iter().position(|(known, _)| *known == text).unwrap_or(known.len());
+    if index == known.len() {
+        known.push((text, compile()?));
+    }
+    Ok(&known[index].1)
 }
 
 /// The names that a condition reads and that are not there: `member.tags`.

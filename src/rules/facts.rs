@@ -1,6 +1,7 @@
 //! What rules look at: the input put together cluster by cluster, for Rust functions and for Jinja expressions.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::fmt;
 use std::sync::OnceLock;
 
 use minijinja::Value;
@@ -50,7 +51,7 @@ pub struct Scene<'a> {
     /// The configuration files in the same order, as expressions see them.
     files: Vec<Value>,
     /// What the daemons use, by the address of the configuration, of which several may share a file; assembled at first use.
-    effective: OnceLock<HashMap<usize, Result<Effective, Raised>>>,
+    effective: HashMap<usize, OnceLock<Result<Effective, Raised>>>,
     /// The nodes by the replication slots that Patroni gives them, from files and member keys, each with the place of its name;
     /// filled in by the rule that reads it.
     pub slots: OnceLock<HashMap<String, (&'a str, Span)>>,
@@ -203,6 +204,7 @@ impl<'a> Scene<'a> {
         configurations: Vec<&'a LocalConfiguration>,
         given: Given,
     ) -> Self {
+        let effective = configurations.iter().map(|file| (std::ptr::from_ref(*file).addr(), OnceLock::new())).collect();
         let mut scene = Self {
             snapshot,
             cluster,
@@ -216,7 +218,7 @@ impl<'a> Scene<'a> {
             base: BTreeMap::new(),
             members: BTreeMap::new(),
             files: Vec::new(),
-            effective: OnceLock::new(),
+            effective,
             slots: OnceLock::new(),
             postgres: OnceLock::new(),
             lives_on_one_host: OnceLock::new(),
@@ -314,14 +316,10 @@ impl<'a> Scene<'a> {
     /// The configuration that the daemon of one of the scene's nodes uses, or why Patroni does not start with it; `None` if the
     /// node is of another scene.
     pub fn effective(&self, configuration: &LocalConfiguration) -> Option<Result<&Effective, &Raised>> {
-        let all = self.effective.get_or_init(|| {
-            let node = |known| NodeConfiguration::new(self.snapshot, known, self.given);
-            self.configurations
-                .iter()
-                .map(|known| (std::ptr::from_ref(*known).addr(), node(known).effective()))
-                .collect()
-        });
-        Some(all.get(&std::ptr::from_ref(configuration).addr())?.as_ref())
+        let known = self.effective.get(&std::ptr::from_ref(configuration).addr())?;
+        Some(
+            known.get_or_init(|| NodeConfiguration::new(self.snapshot, configuration, self.given).effective()).as_ref(),
+        )
     }
 
     /// The configuration files that can be loaded.
@@ -598,8 +596,8 @@ impl<'a> Subject<'a> {
             let lacking: Vec<&str> = names().into_iter().filter(|name| lacks(name)).collect();
             (!lacking.is_empty()).then(|| lacking.join(", "))
         };
-        let missing = |is_there: bool, what: String| (!is_there).then_some(what);
-        let settled = |key: &str| missing(scene.settles(key), format!("no key /{key} of {scope}"));
+        let missing = |is_there: bool, what: fmt::Arguments<'_>| (!is_there).then(|| what.to_string());
+        let settled = |key: &str| missing(scene.settles(key), format_args!("no key /{key} of {scope}"));
         match need {
             Need::Dcs => match &scene.loaded {
                 None => Some(format!("no DCS snapshot of {scope}")),
@@ -607,43 +605,40 @@ impl<'a> Subject<'a> {
                 Some(Err(raised)) => Some(format!("Patroni cannot load the keys of {scope} ({raised})")),
                 Some(Ok(_)) => None,
             },
-            Need::Dynamic => missing(self.dynamic.is_some(), format!("no dynamic configuration of {scope}")),
+            Need::Dynamic => missing(self.dynamic.is_some(), format_args!("no dynamic configuration of {scope}")),
             Need::Pause => {
-                missing(scene.base.contains_key("is_paused"), format!("no dynamic configuration of {scope}"))
+                missing(scene.base.contains_key("is_paused"), format_args!("no dynamic configuration of {scope}"))
             }
             Need::Leader => settled("leader"),
             Need::AllMembers => {
-                missing(scene.settles("members/"), format!("no complete list of the members of {scope}"))
+                missing(scene.settles("members/"), format_args!("no complete list of the members of {scope}"))
             }
-            Need::Members => missing(!scene.member_names().is_empty(), format!("no member keys of {scope}")),
+            Need::Members => missing(!scene.member_names().is_empty(), format_args!("no member keys of {scope}")),
             Need::Rest => lacking(&|name| scene.rest(name).is_none()).map(|names| format!("no REST answer of {names}")),
             Need::Status => {
                 let known = scene.model().is_some_and(|model| 0 < model.last_lsn);
-                missing(known, format!("no WAL position in /status of {scope}"))
+                missing(known, format_args!("no WAL position in /status of {scope}"))
             }
             Need::Initialize => {
                 let known = scene.key_text("initialize").is_some_and(|text| !text.is_empty());
-                missing(known, format!("no key /initialize of {scope}"))
+                missing(known, format_args!("no key /initialize of {scope}"))
             }
             Need::Sync => settled("sync"),
             Need::Failover => settled("failover"),
             Need::Failsafe => settled("failsafe"),
             Need::History => settled("history"),
-            Need::Patroni => {
-                let unknown = "the Patroni version is not known".to_owned();
-                match self.member {
-                    Some(name) => {
-                        missing(scene.member_version(name).is_some(), format!("no Patroni version of {name}"))
-                    }
-                    None => missing(scene.patroni.is_some(), unknown),
+            Need::Patroni => match self.member {
+                Some(name) => {
+                    missing(scene.member_version(name).is_some(), format_args!("no Patroni version of {name}"))
                 }
-            }
+                None => missing(scene.patroni.is_some(), format_args!("the Patroni version is not known")),
+            },
             Need::Postgres => {
                 lacking(&|name| scene.rest_json(name).is_none_or(|rest| rest.get("server_version").is_none()))
                     .map(|names| format!("no PostgreSQL version of {names}"))
             }
             Need::Configurations => {
-                missing(!scene.configurations.is_empty(), format!("no configuration file of {scope}"))
+                missing(!scene.configurations.is_empty(), format_args!("no configuration file of {scope}"))
             }
         }
     }

@@ -29,13 +29,14 @@ use std::collections::{BTreeSet, HashMap};
 
 use minijinja::value::merge_maps;
 use minijinja::{ErrorKind, Value};
-use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
+use rayon::iter::{IndexedParallelIterator, IntoParallelRefIterator, ParallelIterator};
 
-use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
+use crate::evidence::{MANY, Snapshot};
 use crate::input::source_map::SourceId;
 use crate::parse::edit::Fix;
 use crate::parse::tree::Span;
+use crate::rules::expression::Compiled;
 use crate::rules::facts::{Scene, Subject, Subjects};
 use crate::rules::finding::{Cause, Finding, Label, Outcome, Severity};
 use crate::rules::functions::Hit;
@@ -45,9 +46,6 @@ use crate::rules::settings::Settings;
 
 /// So many findings of a rule in one text, member or cluster are spelt out, and the others counted.
 const MAX_FINDINGS: usize = 100;
-
-/// So many files and clusters are worth more than one thread.
-const MANY: usize = 100;
 
 /// Code, slug and outcome of a rule.
 pub type Judgement = (String, String, Outcome);
@@ -67,8 +65,7 @@ pub fn check_and_count(
     settings: &Settings,
 ) -> (Vec<Judgement>, Vec<suppression::Suppressed>) {
     let scenes = Scene::all(snapshot, given);
-    let subjects: Vec<Subjects<'_>> = scenes.iter().map(Scene::subjects).collect();
-    let mut judged = judge_all(registry, &subjects);
+    let mut judged = judge_all(registry, &scenes);
     // A text that another program fills in is unknown.
     let is_known = |label: &Label| {
         let source = snapshot.sources.get(label.span.source);
@@ -131,16 +128,20 @@ impl Judged<'_> {
 }
 
 /// Judges by every rule, in order of their codes; hundreds of files and clusters on all processors.
-fn judge_all<'a>(registry: &'a Registry, scenes: &[Subjects<'_>]) -> Vec<Judged<'a>> {
-    let judge = |rule| judge(registry, rule, scenes);
-    let size: usize = scenes.iter().map(|subjects| 1 + subjects.scene.configurations.len()).sum();
-    match size < MANY {
-        true => registry.rules().iter().map(judge).collect(),
-        false => registry.rules().par_iter().map(judge).collect(),
+fn judge_all<'a, 's>(registry: &'a Registry, scenes: &'s [Scene<'s>]) -> Vec<Judged<'a>> {
+    let size: usize = scenes.iter().map(|scene| 1 + scene.configurations.len()).sum();
+    if size < MANY {
+        let subjects: Vec<Subjects<'_>> = scenes.iter().map(Scene::subjects).collect();
+        return registry.rules().iter().map(|rule| judge(rule, &subjects)).collect();
     }
+    // Or the first rule that reads them assembles them all, while the others wait.
+    scenes.par_iter().for_each(|scene| scene.configurations.par_iter().for_each(|file| _ = scene.effective(file)));
+    let subjects: Vec<Subjects<'_>> = scenes.par_iter().map(Scene::subjects).collect();
+    registry.rules().par_iter().with_max_len(1).map(|rule| judge(rule, &subjects)).collect()
 }
 
-fn judge<'a>(registry: &Registry, rule: &'a Rule, scenes: &[Subjects<'_>]) -> Judged<'a> {
+fn judge<'a>(rule: &'a Rule, scenes: &[Subjects<'_>]) -> Judged<'a> {
+    let compiled = &Compiled::default();
     let mut judged = Judged { rule, findings: Vec::new(), missing: BTreeSet::new(), is_checked: false };
     if rule.is_about_clusters && scenes.iter().all(|subjects| subjects.scene.cluster.is_none()) {
         return judged;
@@ -153,7 +154,7 @@ fn judge<'a>(registry: &Registry, rule: &'a Rule, scenes: &[Subjects<'_>]) -> Ju
                 missing.insert(format!("{name} cannot be loaded"));
                 continue;
             }
-            match judge_one(registry, rule, subject) {
+            match judge_one(compiled, rule, subject) {
                 Ok(None) => {}
                 Ok(Some(found)) => {
                     judged.is_checked = true;
@@ -195,19 +196,23 @@ fn speaks_about(rule: &Rule, scene: &Scene<'_>, missing: &mut BTreeSet<String>) 
 /// # Errors
 ///
 /// The facts that are missing.
-fn judge_one(registry: &Registry, rule: &Rule, subject: &Subject<'_>) -> Result<Option<Vec<Finding>>, Vec<String>> {
+fn judge_one<'r>(
+    compiled: &Compiled<'r>,
+    rule: &'r Rule,
+    subject: &Subject<'_>,
+) -> Result<Option<Vec<Finding>>, Vec<String>> {
     let page = rule.page();
     if !page.keys.is_empty() && !page.keys.iter().any(|key| subject.has(key)) {
         return Ok(None);
     }
     let lacking = subject.missing(&page.needs, &page.each);
     let values = &subject.values;
-    let applies = match page.applies.as_ref().map_or(Ok(true), |condition| holds(registry, condition, values)) {
+    let applies = match page.applies.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values)) {
         Ok(applies) => applies,
         Err(unreadable) if lacking.is_empty() => return Err(unreadable),
         Err(_) => true,
     };
-    let fires = |values: &Value| page.when.as_ref().map_or(Ok(true), |condition| holds(registry, condition, values));
+    let fires = |values: &Value| page.when.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
     if !applies {
         return Ok(None);
     }
@@ -223,7 +228,7 @@ fn judge_one(registry: &Registry, rule: &Rule, subject: &Subject<'_>) -> Result<
         let members: Value = affected.iter().map(|name| subject.scene.member_value(name)).collect();
         let values = merge_maps([Value::from_pairs([("affected", members)]), values.clone()]);
         let found = fires(&values)?.then(|| {
-            let found = finding(registry, rule, Some(subject), &values, labels);
+            let found = finding(compiled, rule, Some(subject), &values, labels);
             let is_latent = page.latent && found.severity == Severity::Note;
             Finding { latent_in: is_latent.then(|| releases(subject, &affected)), ..found }
         });
@@ -231,7 +236,7 @@ fn judge_one(registry: &Registry, rule: &Rule, subject: &Subject<'_>) -> Result<
     }
     let hits = match (rule.function(), &page.items) {
         (Some(function), _) => function(subject)?,
-        (None, Some(items)) => each_item(registry, items, values)?,
+        (None, Some(items)) => each_item(compiled, items, values)?,
         (None, None) => vec![Hit::default()],
     };
     let (mut findings, mut more): (Vec<Finding>, usize) = (Vec::new(), 0);
@@ -248,7 +253,7 @@ fn judge_one(registry: &Registry, rule: &Rule, subject: &Subject<'_>) -> Result<
             false => {}
             true if MAX_FINDINGS <= findings.len() => more += 1,
             true => {
-                let found = finding(registry, rule, Some(subject), &values, labels);
+                let found = finding(compiled, rule, Some(subject), &values, labels);
                 findings.push(Finding { fix: fix.or(found.fix), ..found });
             }
         }
@@ -260,8 +265,8 @@ fn judge_one(registry: &Registry, rule: &Rule, subject: &Subject<'_>) -> Result<
 }
 
 /// One hit for each item of an expression's value, as `item`, with its number as `index`.
-fn each_item(registry: &Registry, items: &str, values: &Value) -> Result<Vec<Hit>, Vec<String>> {
-    let items = registry.conditions.value(items, values).map_err(|error| lacking(&error, items, values))?;
+fn each_item<'r>(compiled: &Compiled<'r>, items: &'r str, values: &Value) -> Result<Vec<Hit>, Vec<String>> {
+    let items = compiled.value(items, values).map_err(|error| lacking(&error, items, values))?;
     let items = items.try_iter().map_err(|error| lacking(&error, "", values))?;
     let hit = |(index, item)| Hit { values: vec![("item", item), ("index", Value::from(index))], ..Hit::default() };
     Ok(items.enumerate().map(hit).collect())
@@ -272,8 +277,8 @@ fn each_item(registry: &Registry, items: &str, values: &Value) -> Result<Vec<Hit
 /// # Errors
 ///
 /// What is missing: the condition reads a fact that is not there.
-fn holds(registry: &Registry, condition: &str, values: &Value) -> Result<bool, Vec<String>> {
-    registry.conditions.holds(condition, values).map_err(|error| lacking(&error, condition, values))
+fn holds<'r>(compiled: &Compiled<'r>, condition: &'r str, values: &Value) -> Result<bool, Vec<String>> {
+    compiled.holds(condition, values).map_err(|error| lacking(&error, condition, values))
 }
 
 /// What an expression lacks that cannot be evaluated.
@@ -326,20 +331,20 @@ fn version_label(subject: &Subject<'_>, member: &str) -> Option<Label> {
 }
 
 /// Writes a finding as the rule's page words it.
-pub(crate) fn finding(
-    registry: &Registry,
-    rule: &Rule,
+pub(crate) fn finding<'r>(
+    compiled: &Compiled<'r>,
+    rule: &'r Rule,
     subject: Option<&Subject<'_>>,
     values: &Value,
     mut labels: Vec<Label>,
 ) -> Finding {
     let page = rule.page();
-    let write = |text: &str| match text.contains('{') {
-        true => expression::environment().render_str(text, values).ok().map(|text| text.trim().to_owned()),
+    let write = |text: &'r str| match text.contains('{') {
+        true => compiled.text(text, values).ok().map(|text| text.trim().to_owned()),
         false => Some(text.to_owned()),
     };
-    let is_true = |condition: &Option<page::Text>| {
-        condition.as_ref().is_none_or(|condition| holds(registry, condition, values).unwrap_or(false))
+    let is_true = |condition: &'r Option<page::Text>| {
+        condition.as_ref().is_none_or(|condition| holds(compiled, condition, values).unwrap_or(false))
     };
     let severity = page.severity.iter().find(|(_, condition)| is_true(condition));
     let mut places = Vec::new();
@@ -360,7 +365,7 @@ pub(crate) fn finding(
     }
     let first = labels.first().filter(|_| is_exact);
     let fix = first.zip(subject).and_then(|(label, subject)| {
-        let fix = |text: &Option<page::Text>, is_safe| {
+        let fix = |text: &'r Option<page::Text>, is_safe| {
             let text = write(text.as_ref()?).filter(|text| !text.is_empty())?;
             Fix::replace(&subject.scene.snapshot.sources, label.span, &text, is_safe)
         };

@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
-use crate::rules::expression::Conditions;
 use crate::rules::functions::{self, Function};
 use crate::rules::page::packed::{Entry, Packed};
 use crate::rules::page::{Page, PageError, Text};
@@ -15,10 +14,9 @@ const BUILT_IN: &str = include_str!(concat!(env!("OUT_DIR"), "/pages"));
 /// A set of rules, sorted by code.
 pub struct Registry {
     rules: Vec<Rule>,
-    pub(super) conditions: Conditions,
 }
 
-/// A rule with its page and compiled conditions.
+/// A rule with its page.
 #[derive(Debug)]
 pub struct Rule {
     code: Text,
@@ -27,7 +25,8 @@ pub struct Rule {
     pub(super) is_about_clusters: bool,
     /// The packed page of a built-in rule.
     packed: &'static str,
-    page: OnceLock<(Page, Option<Function>)>,
+    /// Boxed: most runs unpack a third of the pages, and memory costs time when it is first touched.
+    page: OnceLock<Box<(Page, Option<Function>)>>,
 }
 
 impl Registry {
@@ -41,7 +40,7 @@ impl Registry {
             Rule { code, slug, is_about_clusters, packed, page: OnceLock::new() }
         };
         let entries = Vec::<Entry>::read(&mut &*BUILT_IN);
-        Self { rules: entries.into_iter().map(rule).collect(), conditions: Conditions::default() }
+        Self { rules: entries.into_iter().map(rule).collect() }
     }
 
     /// These rules and those of more pages, each a file name and its text; a page with the code of another replaces it. A file
@@ -114,14 +113,14 @@ impl Rule {
     fn new(page: Page) -> Result<Self, String> {
         let Entry { code, slug, is_about_clusters, .. } = Entry::of(&page);
         let function = function(&page)?;
-        Ok(Self { code, slug, is_about_clusters, packed: "", page: OnceLock::from((page, function)) })
+        Ok(Self { code, slug, is_about_clusters, packed: "", page: OnceLock::from(Box::new((page, function))) })
     }
 
     fn unpacked(&self) -> &(Page, Option<Function>) {
         self.page.get_or_init(|| {
             let page = <Page as Packed>::read(&mut &*self.packed);
             let function = function(&page).unwrap_or_else(|message| panic!("{message}"));
-            (page, function)
+            Box::new((page, function))
         })
     }
 

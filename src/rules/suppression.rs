@@ -13,6 +13,7 @@ use crate::input::source_map::{Source, SourceId};
 use crate::parse::secrets::prose;
 use crate::parse::tree::Span;
 use crate::rules::baseline::{Baseline, Known, place};
+use crate::rules::expression::Compiled;
 use crate::rules::finding::{Finding, Label, Outcome};
 use crate::rules::fingerprint::{Fingerprints, file_name};
 use crate::rules::registry::Registry;
@@ -194,7 +195,7 @@ fn by_baseline(
     let gone = known.values().filter(|known| read.contains(known.file.as_str()) && is_judged(&known.code)).count();
     if let (1.., Some(rule)) = (gone, registry.find(OUTDATED_BASELINE)) {
         let values = Value::from_pairs([("count", Value::from(gone)), ("name", name.as_str().into())]);
-        add(judgements, finding(registry, rule, None, &values, Vec::new()));
+        add(judgements, finding(&Compiled::default(), rule, None, &values, Vec::new()));
     }
 }
 
@@ -228,7 +229,7 @@ impl Complaint {
             ("until", self.until.into()),
         ]);
         let label = Label { span: self.span, text: String::new() };
-        add(judgements, finding(registry, rule, None, &values, vec![label]));
+        add(judgements, finding(&Compiled::default(), rule, None, &values, vec![label]));
     }
 }
 

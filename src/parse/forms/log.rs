@@ -21,7 +21,7 @@ const FIRST_LINES: usize = 50;
 const MAX_TAIL_BYTES: usize = 4 << 20;
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    let is_log = Lines::new(text.text.as_bytes()).take(FIRST_LINES).any(is_patronis);
+    let is_log = has_level(text.text) && Lines::new(text.text.as_bytes()).take(FIRST_LINES).any(is_patronis);
     is_log.then(|| Ok(whole(passage(text.text, FORM.name))))
 }
 
@@ -34,10 +34,14 @@ pub(super) fn whole(lines: Passage) -> Content {
 pub(super) fn lines_in(text: &str, form: &'static str) -> Option<Passage> {
     let passage = passage(text, form);
     let Content::Log(LoggedText(tail)) = &passage.content else { return None };
-    // Most texts are none, and this is faster than to take their lines apart.
-    const LEVELS: [&str; 6] = ["INFO", "WARNING", "ERROR", "DEBUG", "info", "warning"];
-    LEVELS.iter().any(|level| tail.contains(*level)).then_some(())?;
+    has_level(tail).then_some(())?;
     Lines::new(tail.as_bytes()).any(is_patronis).then_some(passage)
+}
+
+/// Whether a text may hold a logged line. Most do not, and this is faster than to take their lines apart.
+fn has_level(text: &str) -> bool {
+    const LEVELS: [&str; 9] = ["INFO", "WARN", "ERROR", "CRITICAL", "DEBUG", "info", "warn", "error", "level"];
+    LEVELS.iter().any(|level| text.contains(level))
 }
 
 /// The end of a log, from the beginning of a line on.

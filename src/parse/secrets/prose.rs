@@ -100,18 +100,16 @@ pub fn is_secret_key(key: &str) -> bool {
         ["servertokens", "passwordencryption", "commandsupportsreload", "pgpass", "bypass", "secretname"];
     const PATHS: [&str; 3] = ["file", "path", "dir"];
     const WORD: &str = "password";
-    let name: String =
-        key.chars().filter(|letter| letter.is_alphanumeric()).map(|letter| letter.to_ascii_lowercase()).collect();
+    let mut name = key.to_ascii_lowercase();
+    name.retain(char::is_alphanumeric);
     let ends_with = |ends: &[&str]| ends.iter().any(|end| name.ends_with(end));
     // `pasword`, `passwrod`: a slip of the finger must not show what it hides.
     // More than two letters that the word has not are more than two slips.
-    let strange = name.bytes().filter(|letter| !WORD.as_bytes().contains(letter)).count();
-    let may_be_slip = name.len().abs_diff(WORD.len()) <= 2 && strange <= 2;
+    let strange = || name.bytes().filter(|letter| !WORD.as_bytes().contains(letter)).count();
+    let may_be_slip = name.len().abs_diff(WORD.len()) <= 2 && strange() <= 2;
     let is_slip = may_be_slip && strsim::damerau_levenshtein(&name, WORD) <= 2;
-    let names_secret = (0..name.len()).any(|at| begins_with_any(&name.as_bytes()[at..], &PARTS))
-        || ends_with(&ENDS)
-        || WHOLE.contains(&name.as_str())
-        || is_slip;
+    let names_secret =
+        PARTS.iter().any(|part| name.contains(part)) || ends_with(&ENDS) || WHOLE.contains(&name.as_str()) || is_slip;
     names_secret && !ends_with(&HARMLESS) && !ends_with(&PATHS)
 }
 
@@ -120,7 +118,7 @@ fn pattern(pattern: &str) -> Regex {
 }
 
 static SQL: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(r"(?is)\bpassword\s+(?P<password>(?:E|U&)?'(?:[^'\\]|\\.|'')*'?|\$(\w*)\$.*?(?:\$\w*\$|\z))")
+    pattern(r"(?s)\b(?i-u:password)\s+(?P<password>(?:[Ee]|[Uu]&)?'(?:[^'\\]|\\.|'')*'?|\$(\w*)\$.*?(?:\$\w*\$|\z))")
 });
 
 static PRIVATE_KEY: LazyLock<Regex> =
@@ -160,7 +158,7 @@ pub fn ranges(text: &str) -> Vec<Range<usize>> {
     ranges.extend(inline_credentials(text));
     ranges.extend(url_credentials(text));
     let is_before_blank = |(at, word): (usize, &str)| folded[at + word.len()..].starts_with(char::is_whitespace);
-    if !text.is_ascii() || folded.match_indices("password").any(is_before_blank) {
+    if folded.match_indices("password").any(is_before_blank) {
         let passwords = SQL.captures_iter(text).filter_map(|captures| captures.name("password"));
         ranges.extend(passwords.map(|found| found.range()));
     }

@@ -1,6 +1,7 @@
 //! Values of the configuration, each with its origin, in dictionaries that keep Python's order.
 
-use std::collections::{HashMap, HashSet};
+use std::borrow::Cow;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use crate::input::source_map::SourceId;
@@ -69,7 +70,7 @@ struct Table {
     /// `None`: it was taken out.
     entries: Vec<Option<(Value, Setting)>>,
     /// The places of the entries by the identity of their keys.
-    index: HashMap<String, usize>,
+    index: BTreeMap<String, usize>,
 }
 
 impl Setting {
@@ -200,13 +201,13 @@ impl Section {
 
     /// The entry of a string key.
     pub fn get(&self, name: &str) -> Option<&Setting> {
-        let at = *self.table.index.get(&self.identity_of_name(name))?;
+        let at = *self.table.index.get(&*self.identity_of_name(name))?;
         self.table.entries[at].as_ref().map(|(_, setting)| setting)
     }
 
     /// The key as it is kept, and the entry, of a string key.
     pub fn entry(&self, name: &str) -> Option<(&Value, &Setting)> {
-        let at = *self.table.index.get(&self.identity_of_name(name))?;
+        let at = *self.table.index.get(&*self.identity_of_name(name))?;
         self.table.entries[at].as_ref().map(|(key, setting)| (key, setting))
     }
 
@@ -217,13 +218,13 @@ impl Section {
 
     /// The entry of a key.
     pub fn find(&self, key: &Value) -> Option<&Setting> {
-        let at = *self.table.index.get(&self.identity(key))?;
+        let at = *self.table.index.get(&*self.identity(key))?;
         self.table.entries[at].as_ref().map(|(_, setting)| setting)
     }
 
     /// The entry of a key, to change.
     pub fn find_mut(&mut self, key: &Value) -> Option<&mut Setting> {
-        let at = *self.table.index.get(&self.identity(key))?;
+        let at = *self.table.index.get(&*self.identity(key))?;
         Arc::make_mut(&mut self.table).entries[at].as_mut().map(|(_, setting)| setting)
     }
 
@@ -240,7 +241,7 @@ impl Section {
 
     /// Sets a key; gives back what it replaced.
     pub fn insert(&mut self, key: Value, setting: Setting) -> Option<Setting> {
-        let identity = self.identity(&key);
+        let identity = self.identity(&key).into_owned();
         let table = Arc::make_mut(&mut self.table);
         let Some(at) = table.index.get(&identity) else {
             table.index.insert(identity, table.entries.len());
@@ -262,7 +263,7 @@ impl Section {
     pub fn take(&mut self, key: &Value) -> Option<Setting> {
         let identity = self.identity(key);
         let table = Arc::make_mut(&mut self.table);
-        let at = table.index.remove(&identity)?;
+        let at = table.index.remove(&*identity)?;
         table.entries[at].take().map(|(_, setting)| setting)
     }
 
@@ -361,26 +362,23 @@ impl Section {
         Value::Mapping(Mapping { entries: entries.collect() })
     }
 
-    fn identity(&self, key: &Value) -> String {
-        match key {
-            Value::Null => "none".to_owned(),
+    fn identity<'k>(&self, key: &'k Value) -> Cow<'k, str> {
+        Cow::Owned(match key {
+            Value::Null => "#none".to_owned(),
             Value::Bool(value) => format!("#{}", i128::from(*value)),
             Value::Int(value) => format!("#{value}"),
             Value::Float(value) if *value as i128 as f64 == *value => format!("#{}", *value as i128),
-            Value::Float(value) => format!("f{}", value.to_bits()),
-            Value::String(text) => self.identity_of_name(text),
-            Value::Secret(secret) => self.identity(secret.expose()),
-            other => format!("{}{}", python::type_name(other), python::exposed(other)),
-        }
+            Value::Float(value) => format!("#f{}", value.to_bits()),
+            Value::String(text) => return self.identity_of_name(text),
+            Value::Secret(secret) => return self.identity(secret.expose()),
+            other => format!("#{}{}", python::type_name(other), python::exposed(other)),
+        })
     }
 
-    fn identity_of_name(&self, name: &str) -> String {
-        let mut identity = String::with_capacity(1 + name.len());
-        identity.push('s');
-        match self.ignores_case {
-            true => identity.push_str(&name.to_lowercase()),
-            false => identity.push_str(name),
-        }
-        identity
+    /// Nearly every name is its own identity; those of other keys begin with a single `#`.
+    fn identity_of_name<'k>(&self, name: &'k str) -> Cow<'k, str> {
+        let is_folded = !self.ignores_case || name.bytes().all(|byte| byte.is_ascii() && !byte.is_ascii_uppercase());
+        let name = if is_folded { Cow::Borrowed(name) } else { Cow::Owned(name.to_lowercase()) };
+        if name.starts_with('#') { Cow::Owned(format!("#{name}")) } else { name }
     }
 }
