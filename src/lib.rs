@@ -70,6 +70,7 @@ pub mod findings {
 
 /// The questions of [`Analysis::predict`], and its answer: gates with their reasons, what decides, what is lost, ways through.
 pub mod prediction {
+    pub use crate::decision::ailment::Ailment;
     pub use crate::decision::api::{ApiDecision, ApiOutcome, Kind, Request};
     pub use crate::decision::ctl::CtlOutcome;
     pub use crate::decision::failsafe::Failsafe;
@@ -138,7 +139,7 @@ pub mod change {
     pub use crate::decision::change::cluster::{ClusterChanges, NodeChanges, NotFollowed, Standing};
     pub use crate::decision::change::consequences::{Consequence, Turned};
     pub use crate::decision::change::steps::{Step, Turn};
-    pub use crate::decision::change::transition::{Event, Posture, State, Transition};
+    pub use crate::decision::change::transition::{Demotion, Event, Posture, State, Transition};
     pub use crate::decision::change::{Change, Effect, Order, Place, Reason, Remark};
     pub use crate::evidence::{OverlayError, Start};
     pub use crate::model::config::edit::EditError;

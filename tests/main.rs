@@ -40,6 +40,7 @@ mod schema_facts;
 mod secrets;
 mod settings;
 mod show;
+mod states;
 mod tickets;
 mod validate_config;
 mod verdicts;

@@ -34,6 +34,11 @@ const UNSEEN: &[(&str, &str)] = &[
     ("slots-need-leader in 2.0.2", "loops do not begin with the slots"),
     ("start-frees-commits in 3.1.1", "no recorded decision is about a start; tests/live/motion.py loses such commits"),
     ("start-frees-commits in 3.1.2", "no recorded decision is about a start"),
+    (
+        "cluster-demotes-cleanly in 4.0.11",
+        "no recorded decision is about a demotion of the cluster; tests/live/motion.py makes one",
+    ),
+    ("cluster-demotes-cleanly in 4.1.0", "no recorded decision is about a demotion of the cluster"),
     ("switch-is-no-lag in 2.0.2", "no recorded decision is about the last segment; a known bug is"),
     ("switch-is-no-lag in 2.1.0", "no recorded decision is about the last segment"),
 ];

@@ -192,7 +192,8 @@ impl Gap {
 pub fn of_change(world: &World, winners: &[String]) -> Option<Losses> {
     let situation = Situation::of(world).ok()?;
     let loop_wait_seconds = situation.config.loop_wait_seconds;
-    let leader = situation.leader.filter(|leader| world.nodes.contains_key(*leader)).map(str::to_owned);
+    let is_dead = world.dead_leader().is_some();
+    let leader = situation.leader.filter(|leader| !is_dead && world.nodes.contains_key(*leader)).map(str::to_owned);
     if situation.config.standby_cluster {
         return Some(Losses { commits: Commits::Elsewhere, writes: Gap::Elsewhere });
     }
@@ -215,6 +216,9 @@ pub fn of_change(world: &World, winners: &[String]) -> Option<Losses> {
     };
     let writes = match leader {
         Some(leader) => Gap::Shutdown { leader, loop_wait_seconds },
+        None if is_dead => {
+            Gap::Failover { least_seconds: 0, seconds: situation.config.ttl_seconds + loop_wait_seconds }
+        }
         None => Gap::Promotion { loop_wait_seconds },
     };
     Some(Losses { commits, writes })
@@ -245,6 +249,9 @@ pub fn of_crash<'n>(world: &World, lost: impl Iterator<Item = &'n str>) -> Optio
         (Writes::AfterLoops(_), Some(seconds)) => Gap::Standby { seconds },
         (Writes::AfterFailover(_), Some(_)) if situation.leader.is_none() => {
             Gap::Promotion { loop_wait_seconds: config.loop_wait_seconds }
+        }
+        (Writes::AfterFailover(_), Some(seconds)) if world.dead_leader().is_some() => {
+            Gap::Failover { least_seconds: 0, seconds }
         }
         (Writes::AfterFailover(_), Some(seconds)) => {
             // The leader has renewed its key in its last loop.

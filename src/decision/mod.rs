@@ -3,6 +3,7 @@
 #![deny(clippy::disallowed_methods)]
 
 pub mod access;
+pub mod ailment;
 pub mod api;
 mod candidates;
 pub mod case_insensitive_set;

@@ -833,16 +833,12 @@ impl Assembly {
             };
             for cluster in self.of_scope(&capture.scope, &file) {
                 self.snapshot.clusters[cluster].taken_at.get_or_insert(started);
+                self.snapshot.clusters[cluster].is_read_at_once = true;
             }
         }
         for (index, cluster) in self.snapshot.clusters.iter_mut().enumerate() {
-            let last_seen = cluster.rest.values().filter_map(|answer| match answer {
-                RestAnswer::Answered { json, .. } => python::int(&json.as_ref()?.get("dcs_last_seen")?.value),
-                RestAnswer::Unreachable { .. } => None,
-            });
-            let last_seen = last_seen.max().map(|seconds| seconds as f64);
             let read_at = self.read_at.get(&index).copied();
-            let latest = last_seen.into_iter().chain(read_at).reduce(f64::max);
+            let latest = cluster.last_seen().into_iter().chain(read_at).reduce(f64::max);
             cluster.taken_at = cluster.taken_at.or(latest);
         }
     }

@@ -90,12 +90,15 @@ impl Snapshot {
                 None if self.clusters.len() == 1 => &only,
                 None => return None,
             };
-            let addresses = ConfiguredAddresses::of(configuration.document.as_ref()?);
-            Some((clusters.to_vec(), configuration.node.clone()?, addresses))
+            Some((clusters.to_vec(), configuration.node.clone()?, configuration.document.as_ref()?))
         });
-        for (clusters, node, addresses) in found.collect::<Vec<_>>() {
+        for (clusters, node, document) in found.collect::<Vec<_>>() {
+            let addresses = ConfiguredAddresses::of(document);
+            let mode = document.at(&["watchdog", "mode"]).and_then(|mode| mode.as_str());
+            let is_watched = mode.is_some_and(|mode| matches!(mode.to_lowercase().as_str(), "require" | "required"));
             for index in clusters {
                 self.clusters[index].configured.insert(node.clone(), addresses.clone());
+                self.clusters[index].watched.extend(is_watched.then(|| node.clone()));
             }
         }
     }

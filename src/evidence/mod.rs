@@ -121,6 +121,10 @@ pub struct ClusterSnapshot {
     pub dcs_unreachable: Option<String>,
     /// When it was read, in seconds since 1970, if the input contains it.
     pub taken_at: Option<f64>,
+    /// Whether keys and answers were read within moments, as by a capture, and not one after the other by hand.
+    pub is_read_at_once: bool,
+    /// The members whose own configurations require a watchdog.
+    pub watched: BTreeSet<String>,
     /// Version of the `patronictl` that would be used, if the input contains it.
     pub patronictl_version: Option<String>,
     /// The releases of members in the output of `patronictl version`, by their names.

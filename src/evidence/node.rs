@@ -1,6 +1,7 @@
 //! One member of a cluster: what the inputs state of it, which statement counts, and which ones lost.
 
 use crate::evidence::{ClusterSnapshot, LocalConfiguration, RestAnswer, UNNAMED};
+use crate::model::config::global::GlobalConfig;
 use crate::model::dcs_key::DcsKey;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
@@ -152,6 +153,23 @@ impl ClusterSnapshot {
         let of = |name: &str| Node::of(Some(self), Some(name), None, given).release.value();
         let of_leader = given.patroni.or_else(|| of(self.leader()?));
         of_leader.or_else(|| self.member_names().into_iter().filter_map(of).max())
+    }
+
+    /// The newest `dcs_last_seen` of the REST answers, in seconds since 1970.
+    pub fn last_seen(&self) -> Option<f64> {
+        let answers = self.rest.values().filter_map(RestAnswer::body);
+        answers.filter_map(|json| python::int(&json.get("dcs_last_seen")?.value)).max().map(|seconds| seconds as f64)
+    }
+
+    /// For how many seconds a member had not read the DCS when the cluster was read; `None`: no longer than a sound HA loop may take.
+    ///
+    /// Source: patroni/dcs/\_\_init\_\_.py, `AbstractDCS.get_cluster`, 2.1.2 to 4.1.5.
+    pub fn stalled_seconds(&self, name: &str, config: &GlobalConfig) -> Option<i128> {
+        let seen =
+            python::int(&self.rest.get(name)?.own(name)?.get("dcs_last_seen")?.value).filter(|seen| 0 < *seen)?;
+        let longest_loop =
+            config.loop_wait_seconds.saturating_add(config.loop_wait_seconds.max(config.retry_timeout_seconds));
+        Some((self.taken_at? as i128).saturating_sub(seen)).filter(|seconds| longest_loop < *seconds)
     }
 
     /// The version of PostgreSQL of the cluster, by its REST answers: the leader's, else that of another member.

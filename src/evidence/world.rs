@@ -99,6 +99,8 @@ pub struct WorldNode {
     pub restores: bool,
     /// Its REST API was not reached by the reader of the input, although it may run; its status is then that of its key.
     pub unreached: Option<Unreached>,
+    /// For how long its HA loop has not read the DCS, if that is too long.
+    pub stalled_seconds: Option<i128>,
     /// What its REST answer shows of its PostgreSQL as a primary; `None` without an answer.
     pub primary: Option<PrimaryAnswer>,
 }
@@ -189,7 +191,9 @@ impl World {
                 let member = member.as_ref().zip(stated.key);
                 let unreached = match (stated.rest, member) {
                     (Some(RestAnswer::Unreachable { reason }), Some((member, key))) => {
-                        Unreached::judge(reason, member, key, leading.as_ref(), &timing)
+                        let is_listed = leading.as_ref().and_then(|leading| streams_from(leading, name));
+                        let is_gone = snapshot.leader() == Some(name) && reachability::feeds_nobody(snapshot);
+                        Unreached::judge(reason, member, key, is_listed, &timing).filter(|_| !is_gone)
                     }
                     _ => None,
                 };
@@ -197,6 +201,7 @@ impl World {
                 if node.streaming.is_none() {
                     node.streaming = leading.as_ref().and_then(|leading| streams_from(leading, name));
                 }
+                node.stalled_seconds = snapshot.stalled_seconds(name, &timing).filter(|_| snapshot.is_read_at_once);
                 // With a leader key the primary is back at the DCS, or lost: nobody follows it any more.
                 node.local.in_failsafe &= snapshot.leader().is_none();
                 (name.to_owned(), node)
@@ -209,7 +214,7 @@ impl World {
             }
             _ => (deciding, Origin::Assumed),
         };
-        let now = given.now.or(snapshot.taken_at).unwrap_or_else(|| last_seen(snapshot));
+        let now = given.now.or(snapshot.taken_at).or_else(|| snapshot.last_seen()).unwrap_or(0.0);
         let shown_settings = Arc::new(snapshot.dcs.as_ref().map(|dcs| dcs.settings.clone()).unwrap_or_default());
         let config = config.or_else(|| (!shown_settings.entries.is_empty()).then(|| Arc::clone(&shown_settings)));
         Self {
@@ -257,6 +262,15 @@ impl World {
     /// The name in `/leader`.
     pub fn leader(&self) -> Option<&str> {
         self.leader.as_deref()
+    }
+
+    /// The leader, if it is dead while its key lives: it was queried, and neither Patroni nor PostgreSQL shows any sign of life.
+    pub fn dead_leader(&self) -> Option<&str> {
+        let is_dead = |node: &WorldNode| {
+            let was_queried = node.status_origin == Origin::Rest || node.unreached.is_some();
+            was_queried && !node.serves_api && !node.local.running
+        };
+        self.leader().filter(|leader| self.nodes.get(*leader).is_some_and(is_dead))
     }
 
     /// Whether this node has led last, and so has all WAL: by `/sync`, or because the lock is only supposed to be free.
@@ -567,13 +581,6 @@ fn supposed(value: Value) -> Node {
     Node { value, span: Span::new(SourceId(u32::MAX), 0, 0), style: Style::Plain }
 }
 
-/// The newest `dcs_last_seen` of the REST answers, in seconds since 1970; 0 if there is none.
-fn last_seen(snapshot: &ClusterSnapshot) -> f64 {
-    let answers = snapshot.rest.values().filter_map(RestAnswer::body);
-    let seen = answers.filter_map(|json| python::int(&json.get("dcs_last_seen")?.value));
-    seen.max().unwrap_or(0) as f64
-}
-
 fn node(
     name: &str,
     member: Option<(&Member, &DcsKey)>,
@@ -626,6 +633,7 @@ fn node(
         streaming,
         restores,
         unreached,
+        stalled_seconds: None,
         primary,
     }
 }

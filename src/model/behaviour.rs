@@ -223,6 +223,8 @@ pub enum Behaviour {
     MemberSlotsAreKept,
     /// A start beside a running primary empties `synchronous_standby_names`, which acknowledges the commits that wait.
     StartFreesCommits,
+    /// The leader of a cluster that becomes a standby cluster shuts down cleanly, and may release the leader key.
+    ClusterDemotesCleanly,
     /// A primary that stops cleanly stores the position before its last switch of WAL segments.
     SwitchIsNoLag,
 }
@@ -989,6 +991,14 @@ pub const TABLE: &[Row] = &[
         source: "patroni/postgresql/config.py, ConfigHandler.get_server_parameters",
         pull_request: None,
         releases: &[(v(2, 0, 0), Some(v(3, 1, 2)))],
+    },
+    Row {
+        behaviour: Behaviour::ClusterDemotesCleanly,
+        name: "cluster-demotes-cleanly",
+        summary: "with standby_cluster set, the primary shuts down cleanly and may release the leader key, instead of stopping at once",
+        source: "patroni/ha.py, Ha.follow and Ha.demote",
+        pull_request: None,
+        releases: &[(v(4, 1, 0), None)],
     },
     Row {
         behaviour: Behaviour::SwitchIsNoLag,

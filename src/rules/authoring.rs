@@ -11,7 +11,7 @@ use crate::rules::page::{Each, Page, Text};
 use crate::rules::place;
 
 /// Names that exist on whatever a page is evaluated.
-const EVERYWHERE: [&str; 23] = [
+const EVERYWHERE: [&str; 24] = [
     "answers",
     "configurations",
     "dcs_doubts",
@@ -24,6 +24,7 @@ const EVERYWHERE: [&str; 23] = [
     "history",
     "initialize",
     "is_paused",
+    "is_read_at_once",
     "lag_rounding_bytes",
     "leader",
     "leader_timeline",

@@ -197,6 +197,7 @@ impl Example {
                 });
             }
         }
+        cluster.taken_at = cluster.last_seen();
         if cluster.dcs.is_some() || !cluster.rest.is_empty() {
             snapshot.clusters.push(cluster);
         }

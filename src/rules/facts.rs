@@ -405,7 +405,9 @@ impl<'a> Scene<'a> {
         }
         put("configurations", self.files.iter().cloned().collect());
         let Some(cluster) = self.cluster else { return base };
-        put("answers", cluster.rest.iter().map(|(name, answer)| answer_value(name, answer)).collect());
+        let stalled = |name| cluster.stalled_seconds(name, &self.dynamic.as_ref()?.1);
+        put("answers", cluster.rest.iter().map(|(name, answer)| answer_value(name, answer, stalled(name))).collect());
+        put("is_read_at_once", cluster.is_read_at_once.into());
         put("scope", cluster.name().into());
         let Some(dcs) = &cluster.dcs else { return base };
         // A log is no dump that could be made anew.
@@ -736,7 +738,7 @@ fn requested(dynamic: Option<&Mapping>) -> Value {
 }
 
 /// A REST answer as expressions see it, also of a member without a key.
-fn answer_value(name: &str, answer: &RestAnswer) -> Value {
+fn answer_value(name: &str, answer: &RestAnswer, stalled_seconds: Option<i128>) -> Value {
     let json = match answer {
         RestAnswer::Answered { json, .. } => json.as_ref(),
         RestAnswer::Unreachable { .. } => None,
@@ -744,6 +746,7 @@ fn answer_value(name: &str, answer: &RestAnswer) -> Value {
     Value::from_pairs([
         ("name", Value::from(name)),
         ("answers", matches!(answer, RestAnswer::Answered { .. }).into()),
+        ("stalled_seconds", stalled_seconds.into()),
         ("server_version", json.and_then(|json| json.get("server_version")).map_or(Value::from(0), value)),
     ])
 }

@@ -126,7 +126,7 @@ class Trial:
                 after = situation.happen(lab, names)
                 situation.undo(lab, names)
                 state.close()
-                lab.wait_until_healthy()
+                lab.recover()
         log = before.log.read_bytes()[logged:].decode(errors='replace')
         self.settings = {**self.settings, **getattr(situation.happen, 'settings', {})}
         seen = {'leader': after, 'is hurried': situation.happen is lose_at_once, 'gap': writer.gap(), 'lost': writer.lost(),

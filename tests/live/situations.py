@@ -296,6 +296,19 @@ def just_died(place):
     return holds
 
 
+@state('the leader is dead behind its key')
+def dead_leader(lab, names):
+    """Long enough for its key to show it, which is all that shows it before 3.0.4."""
+    lab.nodes[names['leader']].kill()
+    time.sleep(lab.settings['loop_wait'] + lab.settings['retry_timeout'] + 1)
+    yield
+
+
+@state('it hangs instead')
+def hangs_instead(*_):
+    yield
+
+
 def tagged(place, **tags):
     @state(f'{place} {json.dumps(tags)}')
     def holds(lab, names):
@@ -419,6 +432,8 @@ SITUATIONS = [
     Situation('predict crash --what host', lose, is_busy=True),
     Situation('predict crash --what patroni', lose_patroni),
     Situation('predict crash --what freeze', freeze),
+    Situation('predict crash --what patroni', freeze_patroni, (hangs_instead,)),
+    Situation('predict crash {standby}', lose_both, (dead_leader,)),
     Situation('predict partition', cut_off),
     Situation('predict partition {standby}', lambda lab, names: cut_off(lab, names, 'standby')),
     Situation('predict crash {standby}', lose_standby),

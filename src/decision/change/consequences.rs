@@ -1,6 +1,6 @@
 //! What a change costs and brings, the gravest first.
 
-use crate::decision::change::transition::Transition;
+use crate::decision::change::transition::{Demotion, Transition};
 use crate::decision::quorum::margins::Property;
 use crate::model::config::effective::{Effective, Setting};
 use crate::parse::python;
@@ -13,6 +13,10 @@ pub enum Consequence {
     Stuck,
     /// The cluster becomes a standby cluster, or ceases to be one.
     StandbyCluster(Turned),
+    /// How it becomes one.
+    Demotion(Demotion),
+    /// Whether a node of such a cluster is rewound (`use_pg_rewind`) if it has WAL that the primary cluster lacks.
+    Rewinds(bool),
     /// Automatic failover is paused, or resumed.
     Pause(Turned),
     /// Commits wait for standbys, or no longer; what is survived is not known.
@@ -77,6 +81,11 @@ impl Turned {
 }
 
 impl Consequence {
+    /// Whether it only describes how another one comes about.
+    pub fn is_detail(&self) -> bool {
+        matches!(self, Self::Demotion(_) | Self::Rewinds(_))
+    }
+
     /// Whether something is lost by it.
     pub fn is_loss(&self) -> bool {
         match self {
@@ -85,7 +94,7 @@ impl Consequence {
             Self::SynchronousMode(turned) | Self::Durability(_, turned) | Self::Failsafe(turned) => {
                 *turned == Turned::Off
             }
-            Self::WritesContinue { .. } => false,
+            Self::WritesContinue { .. } | Self::Demotion(_) | Self::Rewinds(_) => false,
             Self::Margin { before, after, .. } => after < before,
             Self::LagAllowed { before, after } | Self::FailoverDelay { before, after } => before < after,
         }
@@ -104,6 +113,11 @@ pub(super) fn of_settings(old: &Effective, new: &Effective) -> Vec<Consequence> 
     };
     let mut found = Vec::new();
     found.extend(Turned::of(is_standby(old), is_standby(new)).map(Consequence::StandbyCluster));
+    if is_standby(new) && !is_standby(old) {
+        found.push(Consequence::Rewinds(
+            new.settings.at(&["postgresql", "use_pg_rewind"]).is_some_and(Setting::is_truthy),
+        ));
+    }
     found.extend(turned("pause").map(Consequence::Pause));
     found.extend(turned("synchronous_mode").map(Consequence::SynchronousMode));
     found.extend(turned("synchronous_mode_strict").map(Consequence::Strict));
@@ -148,6 +162,7 @@ pub(super) fn consequences<'a>(
     transition: Option<&Transition>,
 ) -> Vec<Consequence> {
     let mut all: Vec<Consequence> = of_settings.cloned().collect();
+    all.extend(transition.and_then(|transition| transition.demotion.clone()).map(Consequence::Demotion));
     if let Some(transition) = transition.filter(|transition| transition.is_any()) {
         all.extend(transition.stuck.as_ref().map(|_| Consequence::Stuck));
         all.extend(margins(transition, &all));

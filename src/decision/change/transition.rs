@@ -10,6 +10,7 @@ use crate::decision::quorum::situation::{Mode, Situation};
 use crate::decision::sync_replication::process_sync_replication;
 use crate::decision::sync_step::SyncStep;
 use crate::evidence::world::World;
+use crate::model::behaviour::Behaviour;
 use crate::model::cluster::{Raised, SyncKey};
 
 /// Margins before and after, and every state between.
@@ -19,6 +20,8 @@ pub struct Transition {
     pub before: Posture,
     /// As it is going to be, once the leader has nothing left to do.
     pub after: Posture,
+    /// How the leader steps down, if the cluster becomes a standby cluster.
+    pub demotion: Option<Demotion>,
     /// The states on the way; the last one is the end. The first is that right after the change, which nobody has acted on.
     pub states: Vec<State>,
     /// Why it does not come to a steady state, if it does not.
@@ -33,6 +36,21 @@ pub struct Transition {
     pub unreached: Vec<String>,
     /// The new `loop_wait`, seconds.
     pub loop_wait_seconds: i128,
+}
+
+/// How a primary becomes a standby of another cluster.
+///
+/// Source: patroni/ha.py, `Ha.follow` and `Ha.demote`, 2.0.0 to 4.1.5.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Demotion {
+    /// The leader.
+    pub leader: String,
+    /// Whether it shuts down cleanly and may release the leader key; otherwise it stops at once and keeps the key.
+    pub is_clean: bool,
+    /// Whether it waits until the cluster is resumed.
+    pub is_paused: bool,
+    /// Whether there is a `/sync`, which stays.
+    pub keeps_sync: bool,
 }
 
 /// How replication is configured, and what is survived.
@@ -86,7 +104,19 @@ impl Transition {
         next.replication.clone_from(&now.replication);
         let mut walk = Walk { world: after.clone(), states: Vec::new(), sync: None };
         walk.enter(0, Event::InForce, &commits);
-        let outlook = Outlook::of(&next, &commits);
+        let mut outlook = Outlook::of(&next, &commits);
+        // A standby leader never comes to `process_sync_replication`: `/sync` stays as it is.
+        let is_standby = next.config.standby_cluster;
+        if is_standby {
+            outlook.writes.clear();
+            outlook.stuck = None;
+        }
+        let demotion = now.leader.filter(|_| is_standby && !now.config.standby_cluster).map(|leader| Demotion {
+            leader: leader.to_owned(),
+            is_clean: now.behaviours.has(Behaviour::ClusterDemotesCleanly),
+            is_paused: next.config.paused,
+            keeps_sync: now.is_active,
+        });
         let is_enabled_first = next.mode == Mode::Quorum && next.cluster.sync.is_empty();
         if let (true, Some(leader)) = (is_enabled_first && !outlook.writes.is_empty(), next.leader) {
             walk.write_key(leader, &SyncPair::default());
@@ -96,7 +126,7 @@ impl Transition {
         for write in &outlook.writes {
             walk.follow(write, next.leader.unwrap_or_default());
         }
-        if next.mode == Mode::Asynchronous {
+        if next.mode == Mode::Asynchronous && !is_standby {
             walk.disable(&next, &commits);
         }
         let Walk { mut states, sync, .. } = walk;
@@ -116,6 +146,7 @@ impl Transition {
         Ok(Self {
             before: posture(&now, tolerance),
             after: posture(&next, end),
+            demotion,
             states,
             stuck: outlook.stuck,
             sync,

@@ -12,8 +12,9 @@ use crate::model::version::PatroniVersion;
 /// Judges the race after these nodes died at once; none: the leader.
 pub(super) fn evaluate_crash(world: &World, nodes: &[String]) -> Evaluation {
     let leader = world.leader().map(str::to_owned);
-    let down: Vec<String> =
+    let mut down: Vec<String> =
         if nodes.is_empty() { motion::primary(world).into_iter().collect() } else { nodes.to_vec() };
+    down.extend(world.dead_leader().map(str::to_owned).filter(|dead| !down.contains(dead)));
     let leader = leader.filter(|leader| !down.contains(leader));
     let newest = PatroniVersion::newest();
     if world.loses_hosts && stops_all(world, leader.as_deref(), &down) {

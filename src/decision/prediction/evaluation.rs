@@ -51,6 +51,10 @@ fn evaluate_change(world: &World, kind: Kind, request: &Request, via: Via) -> Ev
     let now = world.now.max(due);
     let mut asked = world.clone();
     asked.suppose_request(key);
+    if world.dead_leader().is_some() {
+        // The request stays in the DCS until the leader key expires.
+        asked.suppose_lock_is_free();
+    }
     let leader_report = leader_gate(&asked, now);
     let steps_down = leader_report.verdict == GateVerdict::Passes;
     let shutdown = if steps_down { shutdown::report(&asked, now) } else { None };
@@ -195,7 +199,7 @@ struct Race {
 
 /// Judges the gate `race`: `asked` is `world` with the request in `/failover`.
 fn race_gate(world: &World, asked: &World, now: f64) -> Race {
-    let leader = world.leader().map(str::to_owned);
+    let leader = asked.leader().map(str::to_owned);
     let (mut after, _) = after_demotion(asked);
     after.suppose_lock_is_free();
     let report = race_of_nodes(|_| &after, world, &[], now, leader.as_deref());

@@ -22,6 +22,7 @@ pub(super) fn evaluate(world: &World, event: Event, nodes: &[String]) -> Evaluat
     let struck = struck(world, nodes);
     let leader = world.leader().filter(|leader| struck.iter().any(|name| name == leader));
     match (event, leader) {
+        _ if world.dead_leader().is_some() && event != Event::HostLoss => evaluate_crash(world, nodes),
         (Event::DcsOutage { seconds }, _) => evaluate_outage(world, seconds),
         (Event::HostLoss | Event::Partition, _) => {
             let mut world = world.clone();
@@ -130,7 +131,7 @@ pub(super) fn cost(world: &World, event: Event, nodes: &[String], evaluation: &E
     match (event, leader) {
         _ if Failsafe::of(world).is_some() => None,
         // Writes are stopped already.
-        _ if world.leader().is_none() => loss(),
+        _ if world.leader().is_none() || world.dead_leader().is_some() => loss(),
         _ if config.standby_cluster => Some(Losses { commits: Commits::Elsewhere, writes: Gap::Elsewhere }),
         (Event::DcsOutage { .. }, _) if evaluation.accepted => kept(Gap::None),
         (Event::DcsOutage { seconds }, _) => kept(Gap::Outage {

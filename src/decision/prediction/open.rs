@@ -96,6 +96,8 @@ pub enum Fact {
         /// An outage of so many seconds makes it step down in no case.
         survived_seconds: i128,
     },
+    /// Whether these standbys, which start, run by the time of the race and have enough WAL.
+    Started(Vec<String>),
     /// Whether the other members reach these, which the reader of the input did not.
     Reach(Vec<Unasked>),
 }
@@ -129,6 +131,8 @@ pub enum Value {
         /// All that were not reached.
         of: Vec<String>,
     },
+    /// These standbys have started and caught up; none: all still start.
+    Started(Vec<String>),
     /// Members lag less by so many bytes than rounding allows at most.
     LessLag(i128),
 }
@@ -160,6 +164,7 @@ impl Value {
                 standbys.iter().for_each(|name| world.suppose_received(name, bytes.unwrap_or(0)));
                 world.receives_enough = bytes.is_some();
             }
+            Self::Started(names) => names.iter().for_each(|name| world.suppose_returned(name, motion::written(world))),
             Self::Answering { who, of } => reach::suppose(world, who, of),
         }
     }
@@ -187,6 +192,16 @@ pub enum Assumption {
     },
     /// Watchdogs work where they are required.
     Watchdogs,
+    /// The required watchdogs of these winners can be activated, which shows only at the promotion; with what happens if not.
+    WatchdogsActivate(Vec<String>, Outcome),
+    /// This leader, which the reader of the input did not reach, runs; with what happens if it is dead, where that differs.
+    LeaderRuns(String, Option<Outcome>),
+    /// These standbys still start at the time of the race; with what happens if they have caught up by then.
+    StillStart(Vec<String>, Outcome),
+    /// These members are different servers, although they publish the same address.
+    Distinct(Vec<String>),
+    /// These synchronous standbys acknowledge commits: no input shows a WAL receiver that hangs.
+    Acknowledge(Vec<String>),
     /// Standbys receive all WAL of the leader while it shuts down.
     CatchUp {
         /// The standbys.
@@ -241,6 +256,10 @@ pub fn undecided(
     }
     let mut open = missing(snapshot, world);
     open.extend(receiving(world, question, base));
+    if let Some((names, _)) = started(world, question).filter(|(_, later)| later.accepted != base.accepted) {
+        let values = vec![Value::Started(Vec::new()), Value::Started(names.clone())];
+        open.push(Open { fact: Fact::Started(names), values, exhaustive: true });
+    }
     open.extend(lost_hosts(world, question));
     open.extend(begin_of_outage(world, question, base));
     let deciding = deciding(world, question, &open);
@@ -423,6 +442,21 @@ fn receiving(world: &World, question: &Question, base: &Evaluation) -> Option<Op
     let values = vec![Value::Received(standbys.clone(), None), enough];
     let open = Open { fact: Fact::Received { standbys, leader }, values, exhaustive: true };
     evaluate(&later, question).accepted.then_some(open)
+}
+
+/// The standbys that start, and what happens once they have. A request is judged at once; a race is repeated until somebody wins.
+fn started(world: &World, question: &Question) -> Option<(Vec<String>, Evaluation)> {
+    let starts = |(name, node): &(&String, &WorldNode)| {
+        node.local.starting && node.local.running && world.leader() != Some(name)
+    };
+    let names: Vec<String> =
+        world.nodes.iter().filter(starts).take(MAXIMUM_TRIED).map(|(name, _)| name.clone()).collect();
+    if names.is_empty() || question.is_request() {
+        return None;
+    }
+    let mut later = world.clone();
+    Value::Started(names.clone()).apply(&mut later);
+    Some((names, evaluate(&later, question)))
 }
 
 /// Tries which of the unreached members answer the others. It decides if the question then goes through in one case and not in
@@ -646,6 +680,13 @@ fn assumptions(snapshot: &ClusterSnapshot, world: &World, question: &Question, b
     if world.nodes.values().any(is_assumed) {
         assumptions.push(Assumption::Watchdogs);
     }
+    let later =
+        started(world, question).filter(|(_, later)| later.accepted == base.accepted && later.winners != base.winners);
+    assumptions.extend(later.map(|(names, later)| Assumption::StillStart(names, later.outcome())));
+    assumptions.extend(leader_runs(world, question, base));
+    assumptions.extend(watchdogs_activate(snapshot, world, question, base));
+    assumptions.extend(distinct(world));
+    assumptions.extend(acknowledging(world).filter(|_| base.accepted && !question.is_request()));
     assumptions.extend(catching_up(world, question, base));
     assumptions.extend(keeping_up(world, question, base));
     if *world.patronictl_origin() == Origin::Assumed && matches!(question, Question::Change { .. }) {
@@ -663,6 +704,55 @@ fn assumptions(snapshot: &ClusterSnapshot, world: &World, question: &Question, b
         assumptions.push(Assumption::JudgedAs { node: name.clone(), release, as_release });
     }
     assumptions
+}
+
+/// A leader that died a moment ago has a key as fresh as that of one behind a firewall.
+fn leader_runs(world: &World, question: &Question, base: &Evaluation) -> Option<Assumption> {
+    let leader =
+        world.leader().filter(|leader| world.nodes.get(*leader).is_some_and(|node| node.unreached.is_some()))?;
+    let mut without = world.clone();
+    without.suppose_lost(leader);
+    let otherwise = Some(evaluate(&without, question).outcome()).filter(|otherwise| *otherwise != base.outcome());
+    Some(Assumption::LeaderRuns(leader.to_owned(), otherwise))
+}
+
+/// A winner that cannot activate its watchdog gives the leader key back.
+///
+/// Source: patroni/ha.py, `Ha.enforce_primary_role`, 2.0.0 to 4.1.5.
+fn watchdogs_activate(
+    snapshot: &ClusterSnapshot,
+    world: &World,
+    question: &Question,
+    base: &Evaluation,
+) -> Option<Assumption> {
+    let is_watched = |name: &&String| snapshot.watched.contains(*name) && world.leader() != Some(name);
+    let names: Vec<String> = base.winners.iter().filter(is_watched).cloned().collect();
+    (base.accepted && !names.is_empty()).then_some(())?;
+    let mut failing = world.clone();
+    for name in &names {
+        failing.nodes.get_mut(name)?.local.watchdog_healthy = false;
+    }
+    Some(Assumption::WatchdogsActivate(names, evaluate(&failing, question).outcome()))
+}
+
+/// The key of a member that was renamed lives on beside its new one.
+fn distinct(world: &World) -> Option<Assumption> {
+    let mut by_address: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for member in world.read_by_leader().cluster().ok()?.members.iter() {
+        if let Some(url) = &member.api_url {
+            by_address.entry(url).or_default().push(member.name.clone());
+        }
+    }
+    let names: Vec<String> = by_address.into_values().filter(|names| 1 < names.len()).flatten().collect();
+    (!names.is_empty()).then_some(Assumption::Distinct(names))
+}
+
+fn acknowledging(world: &World) -> Option<Assumption> {
+    let reading = world.read_by_leader();
+    let sync = &reading.cluster().ok().filter(|_| reading.config().synchronous_mode)?.sync;
+    let names = motion::advancing(world).map(|(name, _)| name).filter(|name| sync.matches(name));
+    let names: Vec<String> = names.map(str::to_owned).collect();
+    (!names.is_empty()).then_some(Assumption::Acknowledge(names))
 }
 
 /// Standbys that are behind in the snapshot and count as level once the leader has shut down.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use crate::decision::ailment::Ailment;
 use crate::decision::api::polled_seconds;
 use crate::decision::failsafe::Failsafe;
 use crate::decision::motion;
@@ -18,6 +19,8 @@ use crate::model::version::PatroniVersion;
 /// Something to know beside the answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Remark {
+    /// Something is wrong with this leader already.
+    Ailing(String, Ailment),
     /// The leader carries out the request in `/failover` at present.
     UnderWay {
         /// The leader, which shuts down.
@@ -81,6 +84,7 @@ pub(super) fn remarks(world: &World, question: &Question, evaluation: &Evaluatio
             polled_seconds: polled_seconds(reading.config().loop_wait_seconds),
         });
     }
+    remarks.extend(Ailment::of(world).map(|(leader, ailment)| Remark::Ailing(leader.to_owned(), ailment)));
     remarks.extend(Failsafe::of(world).map(Remark::InFailsafe));
     remarks.extend(misleading_addresses(world));
     remarks.extend(most_received(world, question, evaluation));

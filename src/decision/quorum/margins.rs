@@ -301,6 +301,8 @@ pub fn collapse(count: usize, sets: &[Nodes]) -> Vec<Alike> {
 pub struct Judge<'a, 'b> {
     contest: &'b Contest<'a>,
     leader: Nodes,
+    /// The leader, if it is lost already.
+    dead: Nodes,
     writing: Writing<'a, 'b>,
 }
 
@@ -308,12 +310,14 @@ impl<'a, 'b> Judge<'a, 'b> {
     /// Prepares it.
     pub fn new(situation: &'b Situation<'a>, commits: &'b CommitQuorum, contest: &'b Contest<'a>) -> Self {
         let leader = contest.nodes(situation.leader.into_iter());
-        Self { contest, leader, writing: Writing::new(situation, commits, contest) }
+        let dead = contest.nodes(situation.world.dead_leader().into_iter());
+        Self { contest, leader, dead, writing: Writing::new(situation, commits, contest) }
     }
 
     /// What comes of losing a set.
     pub fn outcome(&mut self, lost: Nodes) -> Outcome {
-        let Self { contest, leader, writing } = self;
+        let Self { contest, leader, dead, writing } = self;
+        let lost = lost | *dead;
         let is_race = *leader == 0 || lost & *leader != 0;
         if !is_race {
             let writes = writing.while_leading(lost);

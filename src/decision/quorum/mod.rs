@@ -15,6 +15,7 @@ use crate::decision::quorum::margins::margins_of;
 use crate::decision::quorum::overlap::overlap_of;
 use std::sync::Arc;
 
+use crate::decision::ailment::Ailment;
 use crate::decision::failsafe::Failsafe;
 use crate::decision::prediction::Question;
 use crate::decision::prediction::evaluation::evaluate;
@@ -44,6 +45,8 @@ pub struct QuorumReport<'a> {
     pub votes_needed: Option<i128>,
     /// The races; `None`: there are too many members for them.
     pub(crate) contest: Option<Contest<'a>>,
+    /// The leader, if something is wrong with it already; one that is dead is part of every loss.
+    pub ailment: Option<(&'a str, Ailment)>,
     /// The primary that goes on without the leader key, if one does.
     pub failsafe: Option<Failsafe>,
     /// What is survived; `None`: there are too many members to try all sets, or the primary is in failsafe mode and steps down with
@@ -127,12 +130,17 @@ pub fn report<'a>(snapshot: &'a ClusterSnapshot, world: &'a World) -> Result<Quo
         overlap: overlap_of(&situation, &commits),
         steady: steady(world, &outlook),
         choices: margins.as_ref().map_or_else(Vec::new, |it| choices(world, &situation, it.contest.names.len())),
+        ailment: Ailment::of(world),
         failsafe,
         margins,
         outlook,
         missing,
         assumptions,
-        ways: if world.leader().is_none() { ways::find(&hosts_up, &crash, &evaluation, None) } else { Vec::new() },
+        ways: if world.leader() == world.dead_leader() {
+            ways::find(&hosts_up, &crash, &evaluation, None)
+        } else {
+            Vec::new()
+        },
         required: None,
         sites: Vec::new(),
         supposed: supposed(&situation, &commits),

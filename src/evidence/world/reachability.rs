@@ -1,9 +1,16 @@
 //! What it means that a member's REST API was not reached: that depends on where the reader of the input was.
 
-use crate::evidence::world::{PrimaryAnswer, streams_from};
+use crate::evidence::ClusterSnapshot;
+use crate::evidence::node::{Given, Node};
 use crate::model::cluster::Member;
 use crate::model::config::global::GlobalConfig;
 use crate::model::dcs_key::DcsKey;
+use crate::model::version::PatroniVersion;
+
+/// Since this release a replica reports whether it streams.
+///
+/// Source: patroni/api.py, `RestApiHandler.get_postgresql_status`, 3.0.4.
+const REPORTS_STREAMING: PatroniVersion = PatroniVersion::new(3, 0, 4);
 
 /// A REST API that the reader of the input did not reach, of a member that may run: whether other members reach it is another
 /// question.
@@ -17,16 +24,15 @@ pub struct Unreached {
 
 impl Unreached {
     /// What a reader's error means for a member with this key; `None`: the member does not run, by the leader's list or by its key,
-    /// which it no longer renews.
+    /// which it no longer renews. `is_listed`: whether the leader lists it as streaming.
     pub(super) fn judge(
         reason: &str,
         member: &Member,
         key: &DcsKey,
-        leading: Option<&PrimaryAnswer>,
+        is_listed: Option<bool>,
         config: &GlobalConfig,
     ) -> Option<Self> {
         let cascades = member.tags.as_ref().is_ok_and(|tags| tags.replicatefrom.is_some() || tags.nostream);
-        let is_listed = leading.and_then(|leading| streams_from(leading, &member.name));
         let runs = match (is_listed, has_renewed(key, config)) {
             (Some(true), _) | (_, Some(true)) => true,
             (_, Some(false)) => return None,
@@ -35,6 +41,20 @@ impl Unreached {
         };
         Some(Self { reason: reason.to_owned(), runs })
     }
+}
+
+/// Whether replicas answer, and none of those that would stream from the leader does: its PostgreSQL is gone, however fresh its key is.
+pub(super) fn feeds_nobody(snapshot: &ClusterSnapshot) -> bool {
+    let streams = |name: &String| {
+        let node = Node::of(Some(snapshot), Some(name), None, Given::default());
+        let answer = node.rest?.own(name)?;
+        let text = |field: &str| answer.get(field)?.as_str();
+        let is_direct = ["replicatefrom", "nostream"].iter().all(|tag| answer.at(&["tags", tag]).is_none());
+        let is_witness = is_direct && text("state") == Some("running") && text("role") == Some("replica");
+        (is_witness && REPORTS_STREAMING <= node.release.value()?)
+            .then(|| text("replication_state") == Some("streaming"))
+    };
+    snapshot.rest.keys().filter_map(streams).max() == Some(false)
 }
 
 /// Whether the member has renewed its key in its last loop; `None` if the input does not show when the key expires.

@@ -87,7 +87,7 @@ impl<W: Write> Text<'_, '_, W> {
                 let is_shown = |(index, it): &(usize, &Consequence)| {
                     *index == 0 || it.is_loss() || !matches!(it, Consequence::Margin { .. })
                 };
-                let shown = consequences.iter().enumerate().filter(is_shown);
+                let shown = consequences.iter().filter(|it| !it.is_detail()).enumerate().filter(is_shown);
                 let (slight, grave): (Vec<_>, Vec<_>) =
                     shown.partition(|(_, it)| matches!(it, Consequence::FailoverDelay { .. }) && is_restarting);
                 let worded = |(_, it): (usize, &Consequence)| consequence(it);
@@ -258,6 +258,14 @@ impl<W: Write> Text<'_, '_, W> {
     }
 
     fn transition(&mut self) -> io::Result<()> {
+        let consequences = self.report.cluster.consequences();
+        let details: Vec<String> = consequences.iter().filter(|it| it.is_detail()).map(consequence).collect();
+        if let [first, others @ ..] = details.as_slice() {
+            // Margins of commits and writes mean nothing in a standby cluster.
+            writeln!(self.out)?;
+            self.section("Demotion", first)?;
+            return others.iter().try_for_each(|text| self.section("", text));
+        }
         match self.report.transition() {
             None => Ok(()),
             Some(Err(missing)) => {

@@ -3,7 +3,7 @@
 use crate::decision::quorum::QuorumReport;
 use crate::decision::quorum::margins::Property;
 use crate::report::monitoring::{Metric, Service, State};
-use crate::report::words::prediction::missing;
+use crate::report::words::prediction::{ailment, missing};
 use crate::report::words::quorum as words;
 
 /// What is required decides, if something is. Otherwise critical if automatic failover or writes do not even work now, a warning if the
@@ -28,6 +28,7 @@ pub fn service(report: &QuorumReport<'_>) -> Service {
     let survivals = properties.map(|(_, property, survived)| words::survival(property, survived));
     let state = match (tolerance.failover, tolerance.writes) {
         _ if !report.missing.is_empty() => State::Unknown,
+        _ if report.ailment.is_some() => State::Critical,
         _ if report.required.is_some() => {
             if report.is_too_weak() == Some(false) {
                 State::Ok
@@ -56,7 +57,7 @@ pub fn service(report: &QuorumReport<'_>) -> Service {
     Service {
         scope,
         state,
-        summary: survivals.join(", "),
+        summary: report.ailment.map_or_else(|| survivals.join(", "), |(leader, what)| ailment(leader, what)),
         details: required.into_iter().chain(missing).collect(),
         metrics: survived.chain(holds).collect(),
     }

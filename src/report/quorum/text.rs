@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use crate::decision::ailment::Ailment;
 use crate::decision::losses::{Behind, Limit};
 use crate::decision::quorum::margins::{Alike, Margins, Outcome, Property, Writes, collapse};
 use crate::decision::quorum::outlook::SyncPair;
@@ -14,7 +15,7 @@ use crate::evidence::world::ConfigKey;
 use crate::report::palette::Palette;
 use crate::report::table::{self, Cell};
 use crate::report::terminal::{Detail, Look, counted, listed, printable};
-use crate::report::words::prediction::{assumption, how_to_tell, missing, otherwise, outcomes, seen};
+use crate::report::words::prediction::{ailment, assumption, how_to_tell, missing, otherwise, outcomes, seen};
 use crate::report::words::{cluster, losses, quorum as words};
 
 /// Width of the report without a terminal, in columns.
@@ -111,6 +112,17 @@ impl<'a, W: Write> Text<'a, '_, W> {
             (Some(count), _) if margins.names().len() <= count => "; acknowledged commits are safe",
             _ => "; acknowledged commits can be lost",
         };
+        if let Some((leader, what)) = self.report.ailment {
+            let text = ailment(leader, what);
+            return match (what, margins.outcome(0).winners) {
+                (Ailment::Dead { .. }, 0) => (palette.bad("LEADER LOST"), format!("{text}, and none can then")),
+                (Ailment::Dead { .. }, _) => {
+                    (palette.bad("LEADER LOST"), format!("{text}; then {} can{commits}", winners_text(margins, 0)))
+                }
+                (Ailment::PostgresDown { .. }, _) => (palette.bad("WRITES STOP"), text),
+                (Ailment::Stalled { .. }, _) => (palette.open("LEADER STALLS"), text),
+            };
+        }
         if margins.outcome(0).writes == Writes::Stop && situation.leader.is_some() {
             return (palette.bad("WRITES STOP"), format!("commits wait for a missing standby{commits}"));
         }

@@ -3,7 +3,7 @@
 use crate::decision::change::cluster::{EVERY_NODE, NotFollowed};
 use crate::decision::change::consequences::{Consequence, Turned};
 use crate::decision::change::steps::{Step, Turn};
-use crate::decision::change::transition::{Event, Posture, State};
+use crate::decision::change::transition::{Demotion, Event, Posture, State};
 use crate::decision::change::{Change, Effect, Place, Reason, Remark};
 use crate::decision::quorum::margins::Property;
 use crate::decision::quorum::situation::Mode;
@@ -20,12 +20,26 @@ pub fn consequence(consequence: &Consequence) -> String {
     match consequence {
         Consequence::Stuck => "the leader cannot complete the change".to_owned(),
         Consequence::StandbyCluster(On) => {
-            "the leader becomes a standby leader: writes stop, and commits that the primary cluster lacks are discarded".to_owned()
+            "the cluster is demoted to a standby cluster: writes stop, and commits that the primary cluster lacks are discarded".to_owned()
         },
         Consequence::StandbyCluster(Off) => {
             "the standby leader is promoted in its next HA loop, on a new timeline: this cluster accepts writes and no longer follows \
              the primary cluster"
                 .to_owned()
+        }
+        Consequence::Demotion(Demotion { leader, is_clean, is_paused, keeps_sync }) => {
+            let when = if *is_paused { "once the cluster is resumed" } else { "in its next HA loop" };
+            let how = match is_clean {
+                true => "shuts PostgreSQL down cleanly; unless it archives WAL it releases the leader key, and any member that has caught up \
+                         can become the standby leader",
+                false => "stops PostgreSQL without a checkpoint, keeps the leader key, and becomes the standby leader",
+            };
+            let sync = if *keeps_sync { "; /sync stays as it is until the cluster is promoted again" } else { "" };
+            format!("{when} {leader} {how}{sync}")
+        }
+        Consequence::Rewinds(true) => "a member with WAL that the primary cluster lacks is rewound by pg_rewind".to_owned(),
+        Consequence::Rewinds(false) => {
+            "use_pg_rewind is off: a member with WAL that the primary cluster lacks cannot follow it, and requires a new copy".to_owned()
         }
         Consequence::Pause(On) => "automatic failover is paused".to_owned(),
         Consequence::Pause(Off) => "automatic failover is resumed".to_owned(),

@@ -38,6 +38,9 @@ pub fn subject(prediction: &Prediction) -> String {
         Question::Crash { nodes } if nodes.is_empty() => match (&prediction.leader, failsafe_primary(prediction)) {
             (Some(leader), _) => format!("crash of the leader {leader}"),
             (None, Some(primary)) => format!("crash of the primary {primary}, which runs in failsafe mode"),
+            (None, None) if prediction.verdict == Verdict::Depends && prediction.seen.dump.is_none() => {
+                "crash of the leader".to_owned()
+            }
             (None, None) => "no leader".to_owned(),
         },
         Question::Crash { nodes } => format!("crash of {}", nodes.join(", ")),

@@ -42,7 +42,7 @@ pub fn commits(commits: &Commits) -> String {
 /// How much a member that takes over may lack in asynchronous mode.
 pub fn limit(limit: Limit) -> String {
     format!(
-        "at most maximum_lag_on_failover, {} bytes, and what was written since the position in /status was, {} s (loop_wait)",
+        "at most maximum_lag_on_failover, {} bytes, and what was written in the last {} s (loop_wait)",
         limit.lag_bytes, limit.loop_wait_seconds
     )
 }

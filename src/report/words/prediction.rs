@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::decision::ailment::Ailment;
 use crate::decision::failsafe::Failsafe;
 use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::open::{Assumption, Dependency, Fact, Missing, Value};
@@ -95,6 +96,7 @@ pub fn missing(missing: &Missing) -> String {
         Fact::OutageBegins { leader, .. } => {
             format!("how soon after the beginning of the outage {leader} runs its HA loop")
         }
+        Fact::Started(names) => format!("whether PostgreSQL on {} finishes its start, with enough WAL", listed(names)),
         Fact::Reach(members) => format!(
             "whether {} {} at the REST API; from where this input was read: {}",
             who_reaches(members),
@@ -144,6 +146,7 @@ pub fn how_to_tell(missing: &Missing) -> String {
                 .to_owned()
         }
         Fact::Hosts { nodes, .. } => format!("ping the hosts of {}", nodes.join(", ")),
+        Fact::Started(_) => format!("wait for the state streaming or running: patronictl list {}", missing.scope),
         Fact::Received { .. } => format!("watch the lag: patronictl list {}", missing.scope),
         Fact::OutageBegins { leader, survived_seconds } => {
             format!("not possible in advance; {leader} certainly survives an outage of up to {survived_seconds} s")
@@ -213,6 +216,8 @@ fn value(value: &Value) -> String {
         Value::RetriesSuffice(false) => "early: it gives up during the outage".to_owned(),
         Value::Received(_, None) => "less than others, or more than maximum_lag_on_failover behind".to_owned(),
         Value::Received(_, Some(_)) => "as much as the others".to_owned(),
+        Value::Started(names) if names.is_empty() => "it still starts, or lags too much".to_owned(),
+        Value::Started(_) => "it runs and has caught up".to_owned(),
         Value::Answering { who, of } => match (who.as_slice(), of.as_slice()) {
             ([], [_]) => "it does not answer them".to_owned(),
             ([_], [_]) => "it answers them".to_owned(),
@@ -262,6 +267,23 @@ pub fn assumption(assumption: &Assumption) -> String {
             format!("{who} lags at most {allowed_bytes} bytes (maximum_lag_on_failover) when {leader} fails")
         }
         Assumption::Watchdogs => "watchdogs, where required, work".to_owned(),
+        Assumption::WatchdogsActivate(names, _) => {
+            format!("the required watchdog on {} can be activated, which shows only at the promotion", listed(names))
+        }
+        Assumption::LeaderRuns(leader, _) => {
+            format!("{leader} runs, although it was not reached; if it is dead, its key expires within ttl")
+        }
+        Assumption::StillStart(names, _) => {
+            format!("PostgreSQL on {} is still starting during the race", listed(names))
+        }
+        Assumption::Distinct(names) => format!(
+            "{} are different servers, although they share an api_url; the old key of a renamed member is no member",
+            listed(names)
+        ),
+        Assumption::Acknowledge(names) => format!(
+            "no WAL receiver hangs on {}; it would look like one that streams, and acknowledge no commit",
+            any_of(names)
+        ),
         Assumption::CatchUp { standbys, leader } => {
             format!("{} catch up with {leader}'s WAL while it shuts down", standbys.join(", "))
         }
@@ -279,6 +301,11 @@ pub fn assumption(assumption: &Assumption) -> String {
 pub fn otherwise(assumption: &Assumption) -> Option<String> {
     match assumption {
         Assumption::Answers(_, Some(otherwise)) => Some(format!("if it does not answer: {}", outcome(otherwise))),
+        Assumption::WatchdogsActivate(_, otherwise) => {
+            Some(format!("if not, the member takes the leader key and gives it back: {}", outcome(otherwise)))
+        }
+        Assumption::LeaderRuns(_, Some(otherwise)) => Some(format!("then: {}", outcome(otherwise))),
+        Assumption::StillStart(_, otherwise) => Some(format!("if it has caught up by then: {}", outcome(otherwise))),
         Assumption::Reached(_, Some(otherwise)) => Some(format!("if they do not: {}", outcome(otherwise))),
         _ => None,
     }
@@ -292,6 +319,7 @@ pub fn affected(bug: &KnownBug) -> String {
 /// What the answer does not show by itself.
 pub fn remark(remark: &Remark) -> String {
     match remark {
+        Remark::Ailing(leader, what) => format!("{}.", ailment(leader, *what)),
         Remark::UnderWay { leader, candidate, polled_seconds } => {
             let candidate = candidate.as_ref().map(|candidate| format!(" to {candidate}")).unwrap_or_default();
             format!(
@@ -329,6 +357,26 @@ pub fn remark(remark: &Remark) -> String {
             let effect = if *are_alike { "which decide the same way" } else { "and they decide differently" };
             format!("Mixed releases of Patroni ({}), {effect}.", list.join(", "))
         }
+    }
+}
+
+/// What is wrong with a leader, and what comes of it.
+pub fn ailment(leader: &str, ailment: Ailment) -> String {
+    match ailment {
+        Ailment::Dead { ttl_seconds } => format!(
+            "{leader} shows no sign of life and counts as lost; no member takes over before its key expires, within {ttl_seconds} s (ttl)"
+        ),
+        Ailment::PostgresDown { start_timeout_seconds: Some(seconds) } => format!(
+            "PostgreSQL on {leader} does not run, and writes are stopped; Patroni keeps the leader key while it starts PostgreSQL, for up \
+             to {seconds} s (primary_start_timeout)"
+        ),
+        Ailment::PostgresDown { start_timeout_seconds: None } => format!(
+            "PostgreSQL on {leader} does not run, and writes are stopped; Patroni does not start it while the cluster is paused"
+        ),
+        Ailment::Stalled { seconds } => format!(
+            "{leader} has not read the DCS for {seconds} s, by its clock; if its HA loop hangs, it carries out no request, and without a \
+             watchdog there are two primaries once its key expires"
+        ),
     }
 }
 

@@ -1,0 +1,154 @@
+//! A cluster that is not at rest: a leader that is dead, stopped or hung behind a live key, a member that starts, a demotion.
+
+use patrolint::prediction::{Ailment, Assumption, Commits, Fact, Gap, Question, Verdict};
+use patrolint::{Analysis, Detail, File, Format, Look, Options, Report};
+use serde_json::{Value, json};
+
+const NOW: i64 = 1_795_402_751;
+
+/// Keys and REST answers of three members, of which pg1 leads; an answer that is `null` did not come.
+struct Cluster {
+    keys: Value,
+    rest: Value,
+    others: Vec<File>,
+}
+
+impl Cluster {
+    fn healthy(release: &str) -> Self {
+        let mut keys = json!({"config": {"ttl": 30}, "leader": "pg1", "initialize": "7", "status": {"optime": 1000}});
+        let mut rest = json!({});
+        for name in ["pg1", "pg2", "pg3"] {
+            let mut facts = match name {
+                "pg1" => json!({"state": "running", "timeline": 1, "role": "primary", "xlog": {"location": 1000}}),
+                _ => json!({"state": "running", "timeline": 1, "role": "replica", "replication_state": "streaming",
+                            "xlog": {"received_location": 1000}}),
+            };
+            let mut key = facts.clone();
+            key["api_url"] = json!(format!("http://{name}:8008/patroni"));
+            (key["version"], key["xlog_location"]) = (json!(release), json!(1000));
+            keys[format!("members/{name}")] = key;
+            facts["patroni"] = json!({"version": release, "scope": "demo", "name": name});
+            facts["dcs_last_seen"] = json!(NOW);
+            rest[name] = facts;
+        }
+        Self { keys, rest, others: Vec::new() }
+    }
+
+    fn analysis(&self) -> Analysis {
+        let line = |(key, value): (&String, &Value)| {
+            format!("/service/demo/{key}\n{}\n", value.as_str().map_or_else(|| value.to_string(), str::to_owned))
+        };
+        let mut files = self.others.clone();
+        files.push(File::new("dump.txt", self.keys.as_object().into_iter().flatten().map(line).collect::<String>()));
+        for (name, answer) in self.rest.as_object().into_iter().flatten() {
+            let silence = json!({name: {"/patroni": {"status": null, "error": "refused"}}});
+            files.push(File::new(
+                format!("rest/{name}.json"),
+                if answer.is_null() { &silence } else { answer }.to_string(),
+            ));
+        }
+        Analysis::of(files, Options::default()).expect("a cluster")
+    }
+}
+
+fn text(report: &Report<'_>) -> String {
+    let mut out = Vec::new();
+    report.write(Format::Text, Look::new(false, None), Detail::Full, &mut out).expect("memory");
+    String::from_utf8_lossy(&out).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn crash_of(node: &str) -> Question {
+    Question::Crash { nodes: vec![node.to_owned()] }
+}
+
+#[test]
+fn a_dead_leader_with_a_live_key_counts_as_lost() {
+    let mut cluster = Cluster::healthy("4.1.5");
+    cluster.rest["pg1"] = Value::Null;
+    // While replicas stream from it, it is only out of reach.
+    let analysis = cluster.analysis();
+    let unreached = analysis.predict(&crash_of("pg2")).expect("a cluster");
+    assert_eq!(unreached.evaluation.winners, ["pg1"]);
+    assert!(unreached.assumptions.iter().any(|it| matches!(it, Assumption::LeaderRuns(_, Some(_)))));
+    assert_eq!(analysis.quorum().expect("keys").tolerance().and_then(|it| it.failover), Some(2));
+
+    for name in ["pg2", "pg3"] {
+        cluster.rest[name]["replication_state"] = Value::Null;
+    }
+    let analysis = cluster.analysis();
+    assert_eq!(analysis.predict(&crash_of("pg2")).expect("a cluster").evaluation.winners, ["pg3"]);
+    let losses = analysis.predict(&Question::switchover_to("pg2")).expect("a cluster").losses.expect("pg2 wins");
+    assert!(matches!(losses.commits, Commits::AtRisk { .. }), "{losses:?}");
+    assert_eq!(losses.writes, Gap::Failover { least_seconds: 0, seconds: 40 });
+    let quorum = analysis.quorum().expect("keys");
+    assert_eq!(quorum.tolerance().and_then(|it| it.failover), Some(1));
+    assert!(text(&Report::Quorum(Box::new(quorum))).starts_with("LEADER LOST"));
+}
+
+#[test]
+fn a_leader_without_postgresql_does_not_look_well() {
+    let mut cluster = Cluster::healthy("4.1.5");
+    assert_eq!(cluster.analysis().quorum().expect("keys").ailment, None);
+    cluster.rest["pg1"]["state"] = json!("stopped");
+    let down = Ailment::PostgresDown { start_timeout_seconds: Some(300) };
+    assert_eq!(cluster.analysis().quorum().expect("keys").ailment, Some(("pg1", down)));
+}
+
+#[test]
+fn a_loop_that_hangs_shows_only_in_answers_of_one_moment() {
+    let mut cluster = Cluster::healthy("4.1.5");
+    cluster.rest["pg1"]["dcs_last_seen"] = json!(NOW - 25);
+    let severity = |analysis: &Analysis| {
+        analysis.check().findings.iter().find(|it| it.slug == "patroni-loop-stale").map(|it| it.severity.name())
+    };
+    assert_eq!(severity(&cluster.analysis()), Some("note"));
+    let capture = json!({"scope": "demo", "dcs": "etcd3", "capture_started": "2026-11-23T02:59:11Z", "nodes": {}});
+    cluster.others.push(File::new("capture.json", capture.to_string()));
+    let analysis = cluster.analysis();
+    assert_eq!(severity(&analysis), Some("error"));
+    assert_eq!(analysis.quorum().expect("keys").ailment, Some(("pg1", Ailment::Stalled { seconds: 25 })));
+}
+
+#[test]
+fn a_member_that_starts_may_take_over_later() {
+    let mut cluster = Cluster::healthy("4.1.5");
+    cluster.rest["pg2"]["state"] = json!("starting");
+    let one = cluster.analysis().predict(&Question::crash()).expect("a cluster");
+    assert!(one.assumptions.iter().any(|it| matches!(it, Assumption::StillStart(..))), "{:?}", one.assumptions);
+    cluster.rest["pg3"]["state"] = json!("starting");
+    let both = cluster.analysis().predict(&Question::crash()).expect("a cluster");
+    assert_eq!(both.verdict, Verdict::Depends);
+    assert!(both.depends_on.iter().any(|it| matches!(it.missing.fact, Fact::Started(_))));
+}
+
+#[test]
+fn what_no_input_can_show_is_stated_as_an_assumption() {
+    let mut cluster = Cluster::healthy("4.1.5");
+    cluster.keys["config"]["synchronous_mode"] = json!(true);
+    cluster.keys["sync"] = json!({"leader": "pg1", "sync_standby": "pg2"});
+    cluster.keys["members/pg9"] = cluster.keys["members/pg3"].clone();
+    cluster
+        .others
+        .push(File::new("patroni.yml", "scope: demo\nname: pg2\netcd3: {host: a}\nwatchdog: {mode: required}\n"));
+    let said = text(&Report::Quorum(Box::new(cluster.analysis().quorum().expect("keys"))));
+    for words in
+        ["no WAL receiver hangs on pg2", "pg3 and pg9 are different servers", "gives it back: no member takes over"]
+    {
+        assert!(said.contains(words), "{words}: {said}");
+    }
+}
+
+#[test]
+fn a_cluster_that_is_demoted_keeps_its_sync_key() {
+    for (release, words) in [("4.0.5", "keeps the leader key"), ("4.1.0", "releases the leader key")] {
+        let mut cluster = Cluster::healthy(release);
+        cluster.keys["config"]["synchronous_mode"] = json!(true);
+        cluster.keys["sync"] = json!({"leader": "pg1", "sync_standby": "pg2"});
+        let before = cluster.analysis();
+        cluster.keys["config"]["standby_cluster"] = json!({"host": "192.0.2.1"});
+        let change = before.diff(&cluster.analysis()).expect("one cluster");
+        assert_eq!(change.cluster.transition.as_ref().map(|it| it.states.len()), Ok(1), "the leader writes nothing");
+        let said = text(&Report::Change(Box::new(change)));
+        assert!([words, "/sync stays", "use_pg_rewind is off"].iter().all(|words| said.contains(words)), "{said}");
+    }
+}
