@@ -137,8 +137,7 @@ fn the_gravest_consequence_comes_first() {
     assert_eq!(first(CAPTURE, &["ttl=60", "synchronous_mode=off", "postgresql.parameters.max_connections=100"]), off);
     assert_eq!(first(asynchronous, &["synchronous_mode=on"]), "no failover loses acknowledged commits");
     assert_eq!(first(CAPTURE, &["pause=true", "loop_wait=5"]), "automatic failover is paused");
-    let standby =
-        "the leader becomes a standby leader: writes stop, and commits that the primary cluster lacks are discarded";
+    let standby = "the cluster is demoted to a standby cluster: writes stop, and commits that the primary cluster lacks are discarded";
     assert_eq!(first(CAPTURE, &["standby_cluster.host=10.0.0.9", "pause=true"]), standby);
     let unsafe_commits = "acknowledged commits can be lost when a host crashes (fsync)";
     assert_eq!(first(CAPTURE, &["postgresql.parameters.fsync=off", "ttl=60"]), unsafe_commits);

@@ -1,6 +1,6 @@
 //! A cluster that is not at rest: a leader that is dead, stopped or hung behind a live key, a member that starts, a demotion.
 
-use patrolint::prediction::{Ailment, Assumption, Commits, Fact, Gap, Question, Verdict};
+use patrolint::prediction::{Ailment, Assumption, Commits, Fact, Gap, Kind, Measure, Question, Request, Verdict, Via};
 use patrolint::{Analysis, Detail, File, Format, Look, Options, Report};
 use serde_json::{Value, json};
 
@@ -112,10 +112,11 @@ fn a_loop_that_hangs_shows_only_in_answers_of_one_moment() {
 #[test]
 fn a_member_that_starts_may_take_over_later() {
     let mut cluster = Cluster::healthy("4.1.5");
-    cluster.rest["pg2"]["state"] = json!("starting");
+    let starting = |name| json!({"state": "starting", "role": "replica", "patroni": {"version": "4.1.5", "scope": "demo", "name": name}});
+    cluster.rest["pg2"] = starting("pg2");
     let one = cluster.analysis().predict(&Question::crash()).expect("a cluster");
     assert!(one.assumptions.iter().any(|it| matches!(it, Assumption::StillStart(..))), "{:?}", one.assumptions);
-    cluster.rest["pg3"]["state"] = json!("starting");
+    cluster.rest["pg3"] = starting("pg3");
     let both = cluster.analysis().predict(&Question::crash()).expect("a cluster");
     assert_eq!(both.verdict, Verdict::Depends);
     assert!(both.depends_on.iter().any(|it| matches!(it.missing.fact, Fact::Started(_))));
@@ -151,4 +152,24 @@ fn a_cluster_that_is_demoted_keeps_its_sync_key() {
         let said = text(&Report::Change(Box::new(change)));
         assert!([words, "/sync stays", "use_pg_rewind is off"].iter().all(|words| said.contains(words)), "{said}");
     }
+}
+
+#[test]
+fn a_candidate_that_still_follows_the_former_leader_loses_commits() {
+    let mut cluster = Cluster::healthy("4.1.5");
+    cluster.rest["pg1"]["timeline"] = json!(2);
+    cluster.rest["pg2"]["replication_state"] = Value::Null;
+    cluster.keys["members/pg2"]["replication_state"] = Value::Null;
+    let losses = cluster.analysis().predict(&Question::switchover_to("pg2")).expect("a cluster").losses;
+    assert!(matches!(losses.map(|it| it.commits), Some(Commits::AtRisk { .. })));
+}
+
+#[test]
+fn waiting_is_no_way_out_for_a_request_that_is_wrong() {
+    let mut cluster = Cluster::healthy("4.1.5");
+    cluster.rest["pg2"]["xlog"]["received_location"] = json!(900);
+    let request = Request { candidate: Some("pg2".to_owned()), ..Request::default() };
+    let question = Question::Change { kind: Kind::Switchover, request, via: Via::Api };
+    let ways = cluster.analysis().predict(&question).expect("a cluster").ways;
+    assert_eq!(ways.first().map(|way| &way.measure), Some(&Measure::NameLeader("pg1".to_owned())));
 }

@@ -5,7 +5,7 @@ use crate::decision::quorum::commits::commit_quorum;
 use crate::decision::quorum::contest::Contest;
 use crate::decision::quorum::margins::{Judge, Writes};
 use crate::decision::quorum::situation::{Mode, Situation};
-use crate::evidence::world::World;
+use crate::evidence::world::{World, WorldNode};
 use crate::model::config::global::GlobalConfig;
 
 const MEBIBYTE: i128 = 1 << 20;
@@ -203,7 +203,15 @@ pub fn of_change(world: &World, winners: &[String]) -> Option<Losses> {
     let is_complete = |name: &str| are_all_awaited && is_awaited(name) || world.has_led(name);
     let lacking = winners.iter().filter(|name| !is_complete(name)).map(|name| Behind::of(&situation, name));
     let lacking: Vec<Behind> = lacking.collect();
-    let is_cut_off = |member: &Behind| world.nodes.get(&member.name).is_some_and(|node| node.streaming == Some(false));
+    // Right after a promotion a replica still follows the former leader.
+    let timeline = leader.as_ref().and_then(|leader| world.nodes[leader].local.timeline);
+    let follows_former = |node: &WorldNode| node.local.timeline.is_some() && node.local.timeline < timeline;
+    let is_cut_off = |member: &Behind| {
+        world
+            .nodes
+            .get(&member.name)
+            .is_some_and(|node| node.streaming.map_or_else(|| follows_former(node), |streams| !streams))
+    };
     let commits = match &leader {
         _ if lacking.is_empty() => Commits::Kept,
         Some(leader) if !lacking.iter().any(is_cut_off) => {

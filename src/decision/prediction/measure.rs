@@ -70,7 +70,7 @@ impl Measure {
             let mut changed = world.clone();
             change(&mut changed);
             settle(&mut changed);
-            vec![(changed, through_patronictl(question))]
+            vec![(changed, question.clone())]
         };
         match self {
             Self::AwaitSync => changed(&|_| {}),
@@ -115,15 +115,6 @@ pub(super) fn lost(world: &World, question: &Question) -> Vec<String> {
     if stays { Vec::new() } else { lost }
 }
 
-fn through_patronictl(question: &Question) -> Question {
-    match question {
-        Question::Change { kind, request, .. } => {
-            Question::Change { kind: *kind, request: request.clone(), via: Via::Ctl }
-        }
-        Question::Crash { .. } | Question::Event { .. } => question.clone(),
-    }
-}
-
 fn with_leader(question: &Question, leader: &str) -> Question {
     match question {
         Question::Change { kind, request, via } => {
@@ -140,7 +131,7 @@ fn brought_back(world: &World, question: &Question, name: &str) -> Vec<(World, Q
     let returns_later = lost.iter().any(|lost| lost == name);
     let (before, question) = match returns_later {
         true => (after_loss(world, &lost), Question::crash()),
-        false => (world.clone(), through_patronictl(question)),
+        false => (world.clone(), question.clone()),
     };
     let written = motion::written(world);
     let known = world.nodes.get(name).map_or(0, |node| node.local.lsn);
