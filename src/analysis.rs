@@ -9,6 +9,7 @@ use thiserror::Error;
 use crate::decision::prediction::{self, Prediction, Question};
 use crate::decision::quorum::{self, QuorumReport};
 use crate::diagnosis::Reader;
+use crate::evidence::assumed::Assumed;
 use crate::evidence::node::Given;
 use crate::evidence::node_configuration::nodes;
 use crate::evidence::overview::Overview;
@@ -24,6 +25,7 @@ use crate::report::words::prediction::{how_to_tell, missing};
 use crate::report::{check, configuration, diagnosis, diff};
 use crate::rules::registry::Registry;
 use crate::rules::settings::Settings;
+use crate::rules::symptoms::symptoms;
 
 /// A file to look at: a configuration, a dump of the DCS, an answer of the REST API, a table, an archive's member.
 ///
@@ -226,6 +228,16 @@ impl Analysis {
         Ok(Self::on(snapshot, options.given))
     }
 
+    /// Lets facts hold that the files leave open, or show otherwise. Every prediction names them among its assumptions.
+    ///
+    /// # Errors
+    ///
+    /// The caller's: the files do not hold exactly one cluster, it has no such member, or the value of a setting is no YAML.
+    pub fn assuming(mut self, facts: &[Assumed]) -> Result<Self, AnalysisError> {
+        assume(&mut self.snapshot, facts)?;
+        Ok(Self { world: OnceLock::new(), ..self })
+    }
+
     /// The same on what is put together already.
     pub(crate) fn on(snapshot: Snapshot, given: Given) -> Self {
         Self { snapshot, given, registry: OnceLock::new(), world: OnceLock::new(), settings: Settings::default() }
@@ -333,7 +345,14 @@ impl Analysis {
         };
         options.select(&mut snapshot)?;
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
-        Ok(diagnosis::Report::new(reader.diagnose(cluster, options.given)))
+        let mut diagnosis = reader.diagnose(cluster, options.given);
+        // What a table shows right after an incident is a part of that.
+        if diagnosis.incidents.is_empty() && !snapshot.clusters.is_empty() {
+            let registry = Registry::builtin();
+            let findings = check::judged(&snapshot, &registry, options.given, &Settings::default()).findings;
+            diagnosis.add_states(symptoms(&registry, findings), &snapshot, options.given);
+        }
+        Ok(diagnosis::Report::new(diagnosis))
     }
 
     /// Tells who counts for commits and for elections, and which losses the cluster survives.
@@ -396,20 +415,34 @@ impl Analysis {
 
     /// The cluster that a question is about.
     pub(crate) fn cluster(&self) -> Result<&ClusterSnapshot, AnalysisError> {
-        match self.snapshot.clusters.as_slice() {
-            [cluster] => Ok(cluster),
-            [] => Err(AnalysisError::NoCluster),
-            [first, others @ ..] => {
-                let is_one_scope = others.iter().all(|other| other.scope == first.scope);
-                let by = if is_one_scope { Selector::Group } else { Selector::Scope };
-                let scopes = self.snapshot.clusters.iter().map(|cluster| match cluster.group {
-                    Some(group) => format!("{} (group {group})", cluster.scope),
-                    None => cluster.scope.clone(),
-                });
-                let scopes: Vec<String> = scopes.collect();
-                let help = format!("select one by its {}: {}", by.name(), scopes.join(", "));
-                Err(AnalysisError::SeveralClusters { scopes, by, help })
-            }
+        only_cluster(&self.snapshot)
+    }
+}
+
+/// See [`Analysis::assuming`].
+pub(crate) fn assume(snapshot: &mut Snapshot, facts: &[Assumed]) -> Result<(), AnalysisError> {
+    for fact in facts {
+        let cluster = only_cluster(snapshot)?;
+        fact.members().iter().try_for_each(|name| AnalysisError::need_member(cluster, name))?;
+        snapshot.assume(0, fact).map_err(OverlayError::from)?;
+    }
+    Ok(())
+}
+
+fn only_cluster(snapshot: &Snapshot) -> Result<&ClusterSnapshot, AnalysisError> {
+    match snapshot.clusters.as_slice() {
+        [cluster] => Ok(cluster),
+        [] => Err(AnalysisError::NoCluster),
+        [first, others @ ..] => {
+            let is_one_scope = others.iter().all(|other| other.scope == first.scope);
+            let by = if is_one_scope { Selector::Group } else { Selector::Scope };
+            let scopes = snapshot.clusters.iter().map(|cluster| match cluster.group {
+                Some(group) => format!("{} (group {group})", cluster.scope),
+                None => cluster.scope.clone(),
+            });
+            let scopes: Vec<String> = scopes.collect();
+            let help = format!("select one by its {}: {}", by.name(), scopes.join(", "));
+            Err(AnalysisError::SeveralClusters { scopes, by, help })
         }
     }
 }

@@ -50,6 +50,7 @@ mod rules;
 mod analysis;
 
 pub use crate::analysis::{Analysis, AnalysisError, File, Options, Selector};
+pub use crate::evidence::assumed::Assumed;
 pub use crate::evidence::node::Given;
 pub use crate::input::offline::InputError;
 pub use crate::model::postgresql::version::{PostgresVersion, PostgresVersionError};

@@ -441,3 +441,71 @@ fn secrets_never_come_out() {
         assert!(!format!("{report:?}").contains(SECRET), "{text}");
     }
 }
+
+/// A log with these messages, five seconds apart.
+fn logged(messages: &[&str]) -> String {
+    let line = |(index, message): (usize, &&str)| {
+        format!("2026-03-13 16:{:02}:{:02},100 {message}\n", index / 12, index % 12 * 5)
+    };
+    messages.iter().enumerate().map(line).collect()
+}
+
+#[test]
+fn a_table_alone_shows_what_has_failed() {
+    let table =
+        |rows: &str| format!("+ Cluster: demo (7) ---+\n| Member | Host | Role | State | TL | Lag in MB |\n{rows}");
+    let leader = "| pg1 | 10.0.0.1 | Leader | running | 4 | |\n";
+    check(&table(&format!("{leader}| pg2 | 10.0.0.2 | Replica | running | 2 | 900 |\n")), &["failed", "timeline 2"]);
+    check(&table("| pg2 | 10.0.0.2 | Replica | running | 4 | 320 |\n"), &["failed race", "no leader"]);
+    let strict = "$ patronictl show-config\nsynchronous_mode: true\nsynchronous_mode_strict: true\nttl: 30\n";
+    check(&(table(leader) + strict), &["every commit waits"]);
+    let healthy = table(&format!("{leader}| pg2 | 10.0.0.2 | Sync Standby | streaming | 4 | 0 |\n")) + strict;
+    assert_eq!(incidents(&[("ticket.txt", &healthy)]), [] as [Value; 0]);
+}
+
+#[test]
+fn a_state_is_an_incident_once_it_lasts() {
+    for (lines, cause) in [
+        (["INFO: Lock owner: pg1; I am pg2", "INFO: restarting after failure in progress"], "starting for minutes"),
+        (
+            ["INFO: Lock owner: None; I am pg2", "INFO: not healthy enough for leader race"],
+            "does not take part in the race",
+        ),
+    ] {
+        check(&logged(&lines.repeat(30)), &["failed", cause]);
+        assert_eq!(incidents(&[("pg2.log", &logged(&lines.repeat(2)))]), [] as [Value; 0]);
+    }
+}
+
+#[test]
+fn lines_that_a_pager_has_cut_still_count() {
+    let lines = [
+        "INFO: received switchover request with leader=pg1 candidate=pg2 sche>",
+        "INFO: Member pg2 exceeds maximum replic>",
+        "WARNING: switchover: no healthy members found, switchov>",
+    ];
+    check(&logged(&lines), &["refused leader 503", "pg2 lags"]);
+    // Half a name may be that of another member.
+    let found = incidents(&[(
+        "pg1.log",
+        &logged(&["INFO: received switchover request with leader=pg1 candidate=pg>", lines[2]]),
+    )]);
+    assert_eq!(found[0]["candidate"], Value::Null);
+}
+
+#[test]
+fn the_reason_of_postgresql_etcd_or_kubernetes_is_the_cause() {
+    let failed = "INFO: failed to start postgres";
+    check(&logged(&["[7] FATAL:  could not access file \"citus\": No such file or directory", failed]), &["citus"]);
+    check(&logged(&["[7] FATAL:  data directory \"/data\" has invalid permissions"]), &["invalid permissions"]);
+    assert!(!only(&logged(&["[7] FATAL:  the database system is starting up", failed])).contains("database system"));
+    let v2 = "ERROR: Failed to get list of machines from http://a:2379/v2: EtcdException('Bad response : 404 page not found')";
+    check(&logged(&[v2, "INFO: waiting on etcd"]), &["API v2"]);
+    check(&logged(&["ERROR: etcdserver: mvcc: database space exceeded"]), &["NOSPACE"]);
+    check(
+        "LAST SEEN  TYPE  REASON  OBJECT  MESSAGE\n5m  Warning  Evicted  pod/pg-1  The node was low on memory.\n",
+        &["Evicted"],
+    );
+    let watched = logged(&["DEBUG: /service/demo/leader changed from None to pg3"]);
+    assert_eq!(document(&[("pg2.log", &watched)])["leader"], "pg3");
+}

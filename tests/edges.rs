@@ -60,7 +60,9 @@ fn replicas(changes: &[Value], keys: Value, rest: Value) -> ClusterSnapshot {
         "members/pg01": member("primary", json!({})),
     });
     for (index, changes) in changes.iter().enumerate() {
-        dcs[format!("members/pg{:02}", index + 2)] = member("replica", changes.clone());
+        let mut own = json!({"api_url": format!("http://10.0.0.{}:8008/patroni", index + 2)});
+        changes.as_object().into_iter().flatten().for_each(|(name, value)| own[name] = value.clone());
+        dcs[format!("members/pg{:02}", index + 2)] = member("replica", own);
     }
     for (name, value) in keys.as_object().expect("keys are an object") {
         dcs[name] = value.clone();

@@ -1,7 +1,7 @@
 //! What a ticket holds is evidence, whatever printed it: `show cluster` and predictions change with it, and never contradict it.
 
 use patrolint::overview::Report as Clusters;
-use patrolint::prediction::{Question, Verdict};
+use patrolint::prediction::{Assumption, Question, Verdict};
 use patrolint::report::format::{Format, Report};
 use patrolint::report::terminal::{Detail, Look};
 use patrolint::{Analysis, File, Options};
@@ -196,4 +196,75 @@ fn an_answer_of_the_leader_at_a_replicas_address_is_the_leaders() {
     ];
     let prediction = analysis(&files).predict(&Question::crash()).expect("there is a cluster");
     assert_eq!(prediction.evaluation.winners, ["pg1", "pg2"]);
+}
+
+/// The verdict on a switchover to a member, with these facts stated.
+fn verdict(text: &str, candidate: &str, facts: &[&str]) -> Verdict {
+    let facts: Vec<_> = facts.iter().map(|fact| fact.parse().expect("it is a fact")).collect();
+    let analysis = analysis(&[("ticket.txt", text)]).assuming(&facts).expect("they name members");
+    let prediction = analysis.predict(&Question::switchover_to(candidate)).expect("a cluster");
+    assert_eq!(prediction.assumptions.iter().filter(|it| matches!(it, Assumption::Stated(_))).count(), facts.len());
+    prediction.verdict
+}
+
+#[test]
+fn what_is_open_can_be_stated() {
+    use Verdict::{Accepted, Depends, Refused};
+    let table = TABLE.replace("Quorum Standby", "Replica       ").replace("22 |", " 1 |");
+    for (candidate, facts, expected) in [
+        ("pg2", &[][..], Depends),
+        ("pg2", &["config=defaults"], Accepted),
+        ("pg2", &["config=defaults", "pg2.nofailover=yes"], Refused),
+        ("pg2", &["config=defaults", "pg2.reachable=no"], Refused),
+        ("pg2", &["config=defaults", "pg2.state=down"], Refused),
+        ("pg2", &["config=defaults", "leader=pg2"], Refused),
+        ("pg2", &["config.synchronous_mode=true", "sync=pg3"], Refused),
+        ("pg2", &["config.synchronous_mode=true", "sync=pg2"], Accepted),
+        // 1 MB in a table lies on both sides of the limit.
+        ("pg3", &["config=defaults"], Depends),
+        ("pg3", &["config=defaults", "pg3.lag=1MB"], Accepted),
+        ("pg3", &["config=defaults", "pg3.lag=1048577"], Refused),
+    ] {
+        let facts = [facts, &["pg1.release=4.1.5", "pg2.release=4.1.5", "pg3.release=4.1.5"]].concat();
+        assert_eq!(verdict(&table, candidate, &facts), expected, "{candidate} {facts:?}");
+    }
+    let ticket = format!("{TABLE}{CONFIG}");
+    let of_405 = |more: &[&str]| {
+        verdict(&ticket, "pg2", &[&["pg1.release=4.0.5", "pg2.release=4.0.5", "pg3.release=4.0.5"], more].concat())
+    };
+    assert_eq!([of_405(&[]), of_405(&["quorum=1"]), of_405(&["quorum=0"])], [Depends, Refused, Accepted]);
+    let stranger = ["pg7.lag=0".parse().expect("it is a fact")];
+    assert!(analysis(&[("ticket.txt", TABLE)]).assuming(&stranger).is_err());
+    let secret: patrolint::Assumed =
+        "config.standby_cluster.restore_command=fetch hunter2".parse().expect("it is a fact");
+    assert!(!format!("{secret} {secret:?}").contains("hunter2"));
+}
+
+#[test]
+fn what_other_programs_print_is_evidence() {
+    for (output, slug) in [
+        (
+            "$ curl -s http://10.0.0.1:8008/patroni | jq .tags\n{\n  \"nofailover\": true,\n  \"pin_mode\": \"hunter2\"\n}\n",
+            "leader-tagged-nofailover",
+        ),
+        ("root@pg2:~# curl -s localhost:8008/patroni | jq -r .state\nstopped\n", "member-state-not-running"),
+        ("$ curl -s pg1:8008/config | jq .pause\ntrue\n", "cluster-paused"),
+        ("$ curl http://me:hunter2@10.0.0.2:8008/patroni\ncurl: (7) Failed to connect\n", "member-api-unreachable"),
+        ("$ curl -I http://10.0.0.2:8008/primary\nHTTP/1.0 200 OK\n", "health-check-contradicts-role"),
+        (
+            "$ etcdctl alarm list -w json\n{\"header\":{\"cluster_id\":1},\"alarms\":[{\"memberID\":7,\"alarm\":1}]}\n",
+            "etcd-alarm-listed",
+        ),
+        ("$ patronictl query -c 'TABLE pg_replication_slots'\nslot_name\twal_status\npg3\tlost\n", "slot-has-lost-wal"),
+        ("$ psql -A\nname|setting\nprimary_conninfo|hunter2\nsynchronous_commit|off\n", "running-setting-defeats-sync"),
+        (
+            "$ pg_controldata\npg_control version number: 1300\nDatabase system identifier: 7\n",
+            "data-of-another-cluster",
+        ),
+    ] {
+        let has = |analysis: &Analysis| analysis.check().findings.iter().any(|finding| finding.slug == slug);
+        let with = analysis(&[("ticket.txt", &format!("{TABLE}{output}"))]);
+        assert!(has(&with) && !has(&analysis(&[("ticket.txt", TABLE)])), "{slug}");
+        assert!(!format!("{:?}", with.check()).contains("hunter2"), "{slug}");
+    }
 }

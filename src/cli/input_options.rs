@@ -5,13 +5,14 @@ use std::str::FromStr;
 
 use clap::Args;
 
-use crate::analysis::{Analysis, AnalysisError, Options};
+use crate::analysis::{Analysis, AnalysisError, Options, assume};
 #[cfg(feature = "online")]
 use crate::capture::Scale;
 use crate::cli::configuration_options::ConfigurationOptions;
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::{Exit, Failure};
+use crate::evidence::assumed::Assumed;
 use crate::evidence::node::Given;
 use crate::evidence::{Skipped, Snapshot, SnapshotError};
 use crate::input::offline::revision::Past;
@@ -34,6 +35,13 @@ pub struct InputOptions {
 
     #[command(flatten)]
     pub choice: ClusterChoice,
+
+    /// State a fact that the input lacks, or try another value; may be repeated
+    ///
+    /// config=defaults, config.KEY=VALUE, keys=complete, leader=NODE, sync=NODE,NODE, quorum=NUMBER, NODE.lag=SIZE, NODE.reachable=no,
+    /// NODE.release=VERSION, NODE.state=streaming|running|starting|stopped|down, NODE.nofailover=yes (also nosync, nostream)
+    #[arg(long, value_name = "FACT=VALUE")]
+    pub assume: Vec<Assumed>,
 
     #[command(flatten)]
     pub configuration: ConfigurationOptions,
@@ -195,6 +203,7 @@ impl InputOptions {
         if self.selection.past.is_none() {
             report_problems(&snapshot)?;
         }
+        assume(&mut snapshot, &self.assume)?;
         Ok((snapshot, named))
     }
 

@@ -140,6 +140,27 @@ pub enum Cause {
     NoInitialize,
     /// PostgreSQL does not start.
     NotStarted,
+    /// PostgreSQL ends at its start with this message.
+    StartRefused(String),
+    /// PostgreSQL has been starting for minutes.
+    StillStarting,
+    /// This node does not race, because Patroni restarts, rewinds or copies its PostgreSQL.
+    NotReady(Option<String>),
+    /// The database of etcd has reached its quota.
+    DcsFull,
+    /// Patroni uses the API v2, which this etcd does not serve.
+    DcsWithoutV2,
+    /// Kubernetes reports this of the node's pod.
+    Pod(String),
+    /// A rule finds this in the state of the cluster.
+    Finding {
+        /// The rule.
+        code: String,
+        /// The fact.
+        message: String,
+        /// What to do.
+        help: Option<String>,
+    },
     /// A copy of the leader could not be made.
     NotCloned(Option<String>),
     /// pg_rewind failed.

@@ -81,6 +81,12 @@ impl<'m> Watch<'m> {
             Sign::Promoted => self.promoted(entry),
             Sign::WatchdogFails | Sign::WatchdogRequired => self.watchdog = self.watchdog.or(Some(entry)),
             Sign::Leads | Sign::Follows => self.led(entry),
+            Sign::Owner
+                if !matches!(entry.fields[0].as_str(), "None" | "")
+                    && self.race.last().is_some_and(|(_, line)| line.sign == Sign::NotReady) =>
+            {
+                self.led(entry)
+            }
             _ => {
                 if let Some(cause) = self.loss_in(entry) {
                     self.loss.push((cause, entry));
@@ -139,6 +145,7 @@ impl<'m> Watch<'m> {
                 Cause::Limited { member: entry.node.clone(), limitation: Limitation::NotAllowedToPromote }
             }
             (Sign::Leaderless, _) if entry.paused => Cause::Paused,
+            (Sign::NotReady, _) => Cause::NotReady(entry.node.clone()),
             (Sign::NotHealthiest, _) => return Some(None),
             _ => return None,
         };
@@ -200,6 +207,12 @@ impl<'m> Watch<'m> {
     fn end_race(&mut self, until: Option<Stamp>) {
         let race = std::mem::take(&mut self.race);
         let Some((_, first)) = race.first() else { return };
+        let until = until.or_else(|| race.last()?.1.time);
+        // Every former leader restarts as a replica while the key is free.
+        let is_short = first.time.zip(until).is_none_or(|(begun, end)| end.seconds() - begun.seconds() < RACE_SECONDS);
+        if is_short && race.iter().all(|(_, line)| line.sign == Sign::NotReady) {
+            return;
+        }
         let leader = self.moment.leader.clone().or_else(|| self.moment.former_leader.clone());
         let leader = leader.or_else(|| self.facts.stopped_member().map(str::to_owned));
         let mut incident = incident(Action::Failover, first, leader);
@@ -211,6 +224,9 @@ impl<'m> Watch<'m> {
         incident.evidence.extend(self.watchdog.map(Evidence::from));
         incident.add(causes);
         self.compares_with_checkpoint(&mut incident);
+        if race.iter().all(|(cause, _)| cause.is_none()) {
+            incident.open.push(Open { cause: Possible::NotInSync, check: Check::Configuration });
+        }
         self.found.push(incident.settled());
     }
 
@@ -261,24 +277,7 @@ fn lost(cause: &Cause, line: &Entry) -> Option<String> {
 
 /// An incident that begins at a line.
 pub(super) fn incident(action: Action, first: &Entry, leader: Option<String>) -> Incident {
-    Incident {
-        time: first.time,
-        until: None,
-        action,
-        nodes: leader.iter().cloned().collect(),
-        leader,
-        candidate: None,
-        winner: None,
-        outcome: Outcome::Failed,
-        gate: None,
-        http_status: None,
-        answer: None,
-        reason: Some(first.text.clone()),
-        causes: Vec::new(),
-        open: Vec::new(),
-        evidence: Vec::new(),
-        prediction: None,
-    }
+    Incident { time: first.time, reason: Some(first.text.clone()), ..Incident::failed(action, leader) }
 }
 
 impl Incident {

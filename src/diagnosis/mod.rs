@@ -13,6 +13,7 @@ pub mod facts;
 pub mod leadership;
 pub mod rest_api;
 pub mod session;
+pub mod state;
 pub mod trouble;
 
 use std::collections::BTreeSet;
@@ -147,6 +148,12 @@ pub enum Possible {
     LeaderRefuses,
     /// Anything that ends a leader.
     LeaderLost,
+    /// Anything that keeps every member from the race.
+    NobodyRaces,
+    /// `/sync` or `/failsafe` does not name the node, or it lacks votes: the reasons that Patroni does not log.
+    NotInSync,
+    /// Anything that has led to a state.
+    Origin,
     /// Anything.
     Unknown,
 }
@@ -168,6 +175,8 @@ pub enum Check {
         /// When.
         at: Option<Stamp>,
     },
+    /// `pg_stat_archiver` and the log of PostgreSQL on this node.
+    Archiver(Option<String>),
     /// The log of PostgreSQL on this node.
     PostgresqlLog(Option<String>),
     /// What `pg_controldata` prints on this node.
@@ -289,6 +298,28 @@ fn concluded(attempt: &Attempt<'_>, facts: &Facts<'_>, given: Given) -> Incident
 }
 
 impl Incident {
+    /// A failure of which nothing else is known yet.
+    fn failed(action: Action, leader: Option<String>) -> Self {
+        Self {
+            time: None,
+            until: None,
+            action,
+            nodes: leader.iter().cloned().collect(),
+            leader,
+            candidate: None,
+            winner: None,
+            outcome: Outcome::Failed,
+            gate: None,
+            http_status: None,
+            answer: None,
+            reason: None,
+            causes: Vec::new(),
+            open: Vec::new(),
+            evidence: Vec::new(),
+            prediction: None,
+        }
+    }
+
     fn refused(&mut self, gate: Gate, status: Option<u16>, answer: &str) {
         self.outcome = Outcome::Refused;
         (self.gate, self.http_status, self.answer) = (Some(gate), status, Some(answer.to_owned()));
@@ -357,7 +388,7 @@ impl Incident {
             facts.world.as_ref().map_or(DEFAULT_LOOP_WAIT, |it| it.read_by_leader().config().loop_wait_seconds);
         let waited_seconds = polled_seconds(loop_wait);
         self.causes.push(Cause::SlowShutdown { leader: self.leader.clone(), seconds, waited_seconds });
-        self.open.push(Open { cause: Possible::ShutdownHeldUp, check: Check::PostgresqlLog(self.leader.clone()) });
+        self.open.push(Open { cause: Possible::ShutdownHeldUp, check: Check::Archiver(self.leader.clone()) });
     }
 
     /// The log holds the request and nothing that came of it.

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::leadership::incident;
-use crate::diagnosis::{Action, Incident, MAX_PROOFS};
+use crate::diagnosis::{Action, Check, Incident, MAX_PROOFS, Open, Possible};
 use crate::evidence::log::material::Entry;
 use crate::evidence::log::sign::Sign;
 use crate::parse::log::Stamp;
@@ -16,15 +16,33 @@ const PAUSE_SECONDS: f64 = 600.0;
 /// So long a node may wait while it starts, in seconds.
 const START_SECONDS: f64 = 60.0;
 
+/// So long PostgreSQL may take to start before that is an incident, in seconds.
+const RECOVERY_SECONDS: f64 = 180.0;
+
 /// So many nodes of an incident are named.
 const MAX_NODES: usize = 100;
 
 /// Finds them; what repeats, or goes wrong at the same node soon after, is one incident.
 pub fn incidents(entries: &[Entry], facts: &Facts<'_>) -> Vec<Incident> {
-    let mut watch =
-        Watch { facts, found: Vec::new(), last: HashMap::new(), lacks_standby: false, leader: None, demoted: None };
+    let mut watch = Watch {
+        facts,
+        found: Vec::new(),
+        last: HashMap::new(),
+        starts: HashMap::new(),
+        lacks_standby: false,
+        leader: None,
+        demoted: None,
+    };
     entries.iter().for_each(|entry| watch.take(entry));
-    watch.found.into_iter().flatten().collect()
+    let mut found: Vec<Incident> = watch.found.into_iter().flatten().collect();
+    let is_unexplained =
+        |it: &&mut Incident| it.causes.iter().all(|cause| matches!(cause, Cause::NotStarted | Cause::StillStarting));
+    for incident in found.iter_mut().filter(is_unexplained) {
+        incident
+            .open
+            .push(Open { cause: Possible::Origin, check: Check::PostgresqlLog(incident.nodes.first().cloned()) });
+    }
+    found
 }
 
 struct Watch<'m> {
@@ -33,6 +51,8 @@ struct Watch<'m> {
     found: Vec<Option<Incident>>,
     /// The last one of a kind at a node. An outage of the DCS is one of all nodes.
     last: HashMap<(Action, Option<String>), usize>,
+    /// When each node first and last reported a start that has not ended since.
+    starts: HashMap<Option<String>, (Stamp, Stamp)>,
     lacks_standby: bool,
     /// Who leads, by its own lines.
     leader: Option<String>,
@@ -46,6 +66,17 @@ impl Watch<'_> {
             self.leader.clone_from(&entry.node);
         }
         match entry.sign {
+            Sign::Starting => {
+                let Some(now) = entry.time else { return };
+                let (first, last) = self.starts.entry(entry.node.clone()).or_insert((now, now));
+                if START_SECONDS < now.seconds() - last.seconds() {
+                    *first = now;
+                }
+                *last = now;
+                if now.seconds() - first.seconds() < RECOVERY_SECONDS {
+                    return;
+                }
+            }
             Sign::NoStandbys => self.lacks_standby = true,
             Sign::Failsafe => {
                 if let Some(outage) = self.recent(Action::Outage, entry) {
@@ -55,7 +86,7 @@ impl Watch<'_> {
             }
             Sign::DemotedByDcs | Sign::KeyNotRenewed => {
                 self.demoted = entry.time;
-                self.withdraw(Action::Outage, entry, |_| true);
+                self.withdraw(Action::Outage, entry, |known| !known.causes.contains(&Cause::DcsFull));
             }
             Sign::DcsSilent if self.follows_demotion(entry) => self.demoted = entry.time,
             Sign::Owner if matches!(entry.fields[0].as_str(), "None" | "") => {}
@@ -82,6 +113,9 @@ impl Watch<'_> {
         }
         let leader = if action == Action::Write { entry.node.clone() } else { self.facts.leader().map(str::to_owned) };
         let mut incident = Incident { nodes: Vec::new(), ..incident(action, entry, leader) };
+        if entry.sign == Sign::Starting {
+            incident.time = self.starts.get(&entry.node).map(|(first, _)| *first);
+        }
         incident.continues(cause, entry);
         self.last.insert(key(action, entry), self.found.len());
         self.found.push(Some(incident));
@@ -119,6 +153,20 @@ impl Watch<'_> {
             (Sign::NameTaken, [name]) => Cause::NameTaken((*name).to_owned()),
             (Sign::NoInitialize, _) => Cause::NoInitialize,
             (Sign::NotStarted, _) => Cause::NotStarted,
+            (Sign::StartRefused, _) => Cause::StartRefused(entry.text.clone()),
+            (Sign::Starting, _) => Cause::StillStarting,
+            (Sign::DcsWithoutV2, _) => Cause::DcsWithoutV2,
+            (Sign::DcsFull, _) => return Some((Action::Outage, Cause::DcsFull)),
+            (Sign::PodEvent, _) => {
+                let members = self.facts.world.as_ref().map(|world| &world.nodes).filter(|nodes| !nodes.is_empty());
+                // The pod of a member that is gone is named like the others.
+                let family = |name: &str| name.trim_end_matches(|letter: char| letter.is_ascii_digit()).to_owned();
+                let pod = family(entry.node.as_deref()?);
+                members
+                    .is_none_or(|members| members.keys().take(MAX_NODES).any(|name| family(name) == pod))
+                    .then_some(())?;
+                Cause::Pod(entry.text.clone())
+            }
             (Sign::NotCloned, _) => Cause::NotCloned(first()),
             (Sign::NotRewound, _) => Cause::NotRewound(first()),
             (Sign::DcsAwaited, _) => Cause::DcsAwaited,

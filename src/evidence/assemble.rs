@@ -22,8 +22,8 @@ use crate::model::time::{ParsedTime, parse_time};
 use crate::parse::deployment::{Files, directory};
 use crate::parse::dump::{DumpedKey, KeyDump, KeyPath, StoredValue};
 use crate::parse::forms::content::{
-    AccessFile as AccessContent, Capture, Configuration, Content, Document, LoggedText, MemberAnswer, Passage,
-    Releases, ReleasesOf, Standby, Stat, View as ViewDocument, ViewKind,
+    AccessFile as AccessContent, Capture, Configuration, Content, Document, LoggedText, MemberAnswer, Observation,
+    Passage, Releases, ReleasesOf, Standby, Stat, View as ViewDocument, ViewKind,
 };
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::forms::{FileName, Vocabulary, as_template, identify};
@@ -197,6 +197,7 @@ struct Assembly {
     patronictl_versions: Vec<(String, String, BTreeMap<String, Releases>)>,
     releases: Vec<(String, ReleasesOf)>,
     standbys: Vec<(String, Vec<Standby>)>,
+    observations: Vec<(String, Vec<Observation>)>,
 }
 
 impl Assembly {
@@ -271,6 +272,7 @@ impl Assembly {
                 self.patronictl_versions.push((name, version, releases));
             }
             Content::Standbys(standbys) => self.standbys.push((name, standbys)),
+            Content::Observations(observations) => self.observations.push((name, observations)),
             Content::Releases(releases) => self.releases.push((name, releases)),
             Content::Access(file) => self.snapshot.add_access_file(&name, file),
             Content::Deployment(deployment, configurations) => {
@@ -294,6 +296,7 @@ impl Assembly {
         self.add_views();
         let mut logged = self.add_logs();
         self.add_standbys();
+        self.add_observations();
         for (index, cluster) in self.snapshot.clusters.iter_mut().enumerate() {
             cluster.name_answerers();
             cluster.anchor_positions();
@@ -783,6 +786,25 @@ impl Assembly {
                 for file in files {
                     self.skip(file, "it does not list every replica of a cluster whose positions are open");
                 }
+            }
+        }
+    }
+
+    fn add_observations(&mut self) {
+        for (file, observations) in std::mem::take(&mut self.observations) {
+            let cluster = match self.nearest(&file).as_slice() {
+                [] => self.add_cluster((DEFAULT_NAMESPACE.to_owned(), String::new(), None), None),
+                [only] => *only,
+                _ => {
+                    self.skip(file, "it does not name its cluster");
+                    continue;
+                }
+            };
+            let Snapshot { clusters, sources, .. } = &mut self.snapshot;
+            let used =
+                observations.into_iter().map(|observation| clusters[cluster].observe(&file, observation, sources));
+            if used.max() != Some(true) {
+                self.skip(file, "it adds nothing to what is known of a member");
             }
         }
     }

@@ -7,12 +7,15 @@
 
 pub mod access;
 mod assemble;
+pub mod assumed;
+mod assuming;
 mod daemons;
 pub mod dcs_servers;
 pub mod log;
 pub mod node;
 pub mod node_configuration;
 mod node_files;
+pub mod observations;
 mod overlay;
 pub mod overview;
 mod views;
@@ -21,7 +24,9 @@ pub mod world;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::evidence::assumed::Assumed;
 use crate::evidence::dcs_servers::ConfiguredAddresses;
+use crate::evidence::observations::Sighting;
 use crate::input::source_map::{SourceId, SourceMap};
 use crate::model::config::effective::Environment;
 use crate::model::dcs_key::DcsKey;
@@ -121,6 +126,10 @@ pub struct ClusterSnapshot {
     pub dcs_unreachable: Option<String>,
     /// When it was read, in seconds since 1970, if the input contains it.
     pub taken_at: Option<f64>,
+    /// Single facts that other programs printed.
+    pub sightings: Vec<Sighting>,
+    /// What the user stated; keys and answers contain it already.
+    pub assumed: Vec<Assumed>,
     /// Whether keys and answers were read within moments, as by a capture, and not one after the other by hand.
     pub is_read_at_once: bool,
     /// The members whose own configurations require a watchdog.
@@ -146,6 +155,8 @@ pub struct Dcs {
     pub servers: Vec<DcsServer>,
     /// Which keys the inputs would show if they existed.
     pub extent: Extent,
+    /// The keys whose values, or absence, the user stated; of members those with an exact position.
+    pub stated: BTreeSet<String>,
     /// What the keys were read from.
     pub read_from: BTreeSet<ReadFrom>,
     /// Whether WAL positions are differences to a leader's position that no input shows.
@@ -188,7 +199,7 @@ impl Dcs {
             Extent::All => true,
             Extent::Only(keys) => keys.contains(if key.starts_with("members/") { "members/" } else { key }),
         };
-        self.keys.contains_key(key) || is_shown && self.incomplete.is_none()
+        self.keys.contains_key(key) || self.stated.contains(key) || is_shown && self.incomplete.is_none()
     }
 
     /// The views that the keys were read from; none if there is a dump, too.

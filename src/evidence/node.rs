@@ -1,5 +1,6 @@
 //! One member of a cluster: what the inputs state of it, which statement counts, and which ones lost.
 
+use crate::evidence::assumed::OfMember;
 use crate::evidence::{ClusterSnapshot, LocalConfiguration, RestAnswer, UNNAMED};
 use crate::model::config::global::GlobalConfig;
 use crate::model::dcs_key::DcsKey;
@@ -108,12 +109,17 @@ impl<'a> Node<'a> {
         let rest = of_cluster.and_then(|(cluster, name)| cluster.rest.get(name));
         let own = rest.and_then(|rest| rest.own(name?));
         let printed = of_cluster.and_then(|(cluster, name)| cluster.releases.get(name));
+        let mut stated = cluster.iter().flat_map(|cluster| &cluster.assumed).rev();
+        let stated = stated.find_map(|assumed| match assumed.of_member(name?)? {
+            OfMember::Release(release) => Some(*release),
+            _ => None,
+        });
         let in_key = key.and_then(|key| release_in(key.json.as_ref()?.get("version")));
         Self {
             key,
             rest,
             release: Fact::of([
-                (Origin::CommandLine, given.patroni),
+                (Origin::CommandLine, stated.or(given.patroni)),
                 (Origin::Rest, own.and_then(|own| release_in(own.at(&["patroni", "version"])))),
                 (Origin::MemberKey, in_key),
                 (Origin::Input, printed.and_then(|printed| printed.patroni.as_ref()?.parse().ok())),

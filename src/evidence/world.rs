@@ -6,6 +6,7 @@ mod reading;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::evidence::assumed::{DOWN, OfMember};
 use crate::evidence::dcs_servers::DcsServers;
 use crate::evidence::node::{self as evidence, Given, Origin, Statement};
 use crate::evidence::world::reading::Change;
@@ -189,7 +190,10 @@ impl World {
                 let release = stated.release.counts().unwrap_or(Statement { value: deciding, origin: Origin::Assumed });
                 let release = (release.value, release.origin);
                 let member = member.as_ref().zip(stated.key);
+                let is_stated = |fact: OfMember| snapshot.assumed.iter().any(|it| it.of_member(name) == Some(&fact));
+                let (is_down, is_silent) = (is_stated(OfMember::State(DOWN)), is_stated(OfMember::Reachable(false)));
                 let unreached = match (stated.rest, member) {
+                    _ if is_down || is_silent => None,
                     (Some(RestAnswer::Unreachable { reason }), Some((member, key))) => {
                         let is_listed = leading.as_ref().and_then(|leading| streams_from(leading, name));
                         let is_gone = snapshot.leader() == Some(name) && reachability::feeds_nobody(snapshot);
@@ -198,6 +202,9 @@ impl World {
                     _ => None,
                 };
                 let mut node = node(name, member, stated.rest, unreached, release);
+                if is_silent && !is_down {
+                    node.local = local_by_key(member.map(|(member, _)| member));
+                }
                 if node.streaming.is_none() {
                     node.streaming = leading.as_ref().and_then(|leading| streams_from(leading, name));
                 }

@@ -7,6 +7,7 @@
 //! - `text pg_hba.conf` and `text pg_ident.conf`: files of PostgreSQL;
 //! - `text patroni.env`: the environment variables of the node whose file stands above;
 //! - `text dcs:/service/demo`: keys of a DCS, one per line, the key relative to the scope, a blank, the value;
+//! - `text session.txt`: commands with what psql, pg_controldata, etcdctl or curl printed, about the cluster above;
 //! - `yaml patrolint.yml` and `json baseline.json`: what the user decided about findings;
 //! - `json rest:pg2`: the body of `GET /patroni` of a member; `text rest:pg2 unreachable`: the reason why it has none.
 //!
@@ -16,14 +17,16 @@
 
 use crate::evidence::node::Given;
 use crate::evidence::{ClusterSnapshot, Dcs, DcsKind, LocalConfiguration, RestAnswer, Snapshot};
+use crate::input::RawFile;
 use crate::input::source_map::SourceMap;
 use crate::model::config::effective::Environment;
 use crate::model::dcs_key::{DcsKey, RawValue};
 use crate::model::disclosure::{self, Origin};
 use crate::model::time::{ParsedTime, parse_time};
 use crate::model::version::PatroniVersion;
-use crate::parse::forms::content::AccessFile;
+use crate::parse::forms::content::{AccessFile, Content, Observation};
 use crate::parse::forms::patrolint_servers::read_servers;
+use crate::parse::forms::{Vocabulary, identify};
 use crate::parse::tree::{Node, Value};
 use crate::parse::{json, yaml};
 use crate::rules::baseline::Baseline;
@@ -158,6 +161,10 @@ impl Example {
                     }),
                     None => cluster.dcs = dcs,
                 }
+            } else if name == "session.txt" {
+                for observation in observations(name, text) {
+                    cluster.observe(name, observation, &mut snapshot.sources);
+                }
             } else if name == "servers" {
                 let (_, json) = parsed_json(&mut snapshot.sources, name, text);
                 let servers = json.as_ref().and_then(read_servers);
@@ -198,7 +205,7 @@ impl Example {
             }
         }
         cluster.taken_at = cluster.last_seen();
-        if cluster.dcs.is_some() || !cluster.rest.is_empty() {
+        if cluster.dcs.is_some() || !cluster.rest.is_empty() || !cluster.sightings.is_empty() {
             snapshot.clusters.push(cluster);
         }
         snapshot
@@ -280,6 +287,18 @@ fn configuration(sources: &mut SourceMap, name: &str, text: &str) -> LocalConfig
     document.iter_mut().for_each(complete);
     sources.show(source, disclosure::show(text, document.as_mut(), Origin::Local));
     LocalConfiguration::of_file(source, document, error)
+}
+
+/// What the commands of a session printed.
+fn observations(name: &str, text: &str) -> Vec<Observation> {
+    let file = RawFile { name: name.to_owned(), bytes: text.into(), named: true, unread: None };
+    let document = identify(file, Vocabulary { local: &[], dynamic: &[], common: &[] });
+    let Ok(Content::Passages(passages)) = document.map(|document| document.content) else { return Vec::new() };
+    let found = passages.into_iter().flat_map(|passage| match passage.content {
+        Content::Observations(observations) => observations,
+        _ => Vec::new(),
+    });
+    found.collect()
 }
 
 #[cfg(test)]

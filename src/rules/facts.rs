@@ -148,7 +148,7 @@ impl<'a> Scene<'a> {
             let is_same = |(scope, namespace, _): &ClusterName<'_>| {
                 *scope == Some(cluster.scope.as_str()) && *namespace == cluster.namespace
             };
-            let is_known = cluster.dcs.is_some() || !cluster.rest.is_empty();
+            let is_known = cluster.dcs.is_some() || !cluster.rest.is_empty() || !cluster.sightings.is_empty();
             // Of several files that start a cluster of this name, none is known to have started this one.
             let started: BTreeSet<_> = by_name.keys().filter(|name| is_same(name)).filter_map(|name| name.2).collect();
             let only = started.first().copied().filter(|_| is_known && started.len() == 1);
@@ -408,6 +408,7 @@ impl<'a> Scene<'a> {
         let stalled = |name| cluster.stalled_seconds(name, &self.dynamic.as_ref()?.1);
         put("answers", cluster.rest.iter().map(|(name, answer)| answer_value(name, answer, stalled(name))).collect());
         put("is_read_at_once", cluster.is_read_at_once.into());
+        put("observed", cluster.sightings.iter().map(|it| it.observation.kind.name()).collect());
         put("scope", cluster.name().into());
         let Some(dcs) = &cluster.dcs else { return base };
         // A log is no dump that could be made anew.
@@ -493,7 +494,7 @@ impl<'a> Scene<'a> {
     fn member_values(&self) -> BTreeMap<String, Value> {
         let Some(model) = self.model() else { return BTreeMap::new() };
         let optime = (0 < model.last_lsn).then_some(model.last_lsn);
-        let rounding = self.cluster.and_then(|cluster| cluster.dcs.as_ref()).map_or(0, |dcs| dcs.lag_rounding_bytes);
+        let dcs = self.cluster.and_then(|cluster| cluster.dcs.as_ref());
         let members = model.members.iter().map(|member| {
             let mut pairs: Vec<(&str, Value)> = vec![
                 ("name", member.name.clone().into()),
@@ -518,6 +519,8 @@ impl<'a> Scene<'a> {
             put("in_sync", Some(model.sync.matches(&member.name).into()));
             put("timeline", member.timeline.map(Value::from));
             put("lsn", member.lsn.map(Value::from));
+            let is_exact = dcs.is_some_and(|dcs| dcs.stated.contains(&format!("members/{}", member.name)));
+            let rounding = dcs.filter(|_| !is_exact).map_or(0, |dcs| dcs.lag_rounding_bytes);
             put("lag_bytes", optime.zip(member.lsn).map(|(optime, lsn)| (optime - lsn - rounding).max(0).into()));
             put("has_api_url", Some(member.api_url.is_some().into()));
             if let Ok(tags) = &member.tags {
@@ -644,6 +647,23 @@ impl<'a> Subject<'a> {
             }
         }
     }
+}
+
+/// The command that fetches what [`Subject::missing`] names.
+pub fn how_to_fetch(missing: &str) -> Option<&'static str> {
+    const COMMANDS: [(&[&str], &str); 4] = [
+        (&["no dynamic configuration"], "patronictl show-config"),
+        (&["no Patroni version"], "patronictl version SCOPE"),
+        (&["no REST answer of", "no PostgreSQL version"], "curl -s http://MEMBER:8008/patroni"),
+        (
+            &["no DCS snapshot", "no key /", "no leader and member keys", "no complete list"],
+            "etcdctl get --prefix /service/ -w json",
+        ),
+    ];
+    COMMANDS
+        .iter()
+        .find(|(starts, _)| starts.iter().any(|start| missing.starts_with(start)))
+        .map(|(_, command)| *command)
 }
 
 /// `bootstrap.dcs` of a configuration file.

@@ -24,6 +24,7 @@ pub mod registry;
 mod secret_value;
 pub mod settings;
 pub mod suppression;
+pub mod symptoms;
 
 use std::collections::{BTreeSet, HashMap};
 

@@ -60,6 +60,8 @@ pub struct Page {
     pub notes: Vec<Text>,
     /// Codes of rules that this one follows from when they fire, too.
     pub follows: Vec<Text>,
+    /// What has failed if the finding is a warning or an error, for a diagnosis: `failover`, `join`, `loop`, `outage` or `write`.
+    pub incident: Option<Text>,
     /// A bug that bites at an event: as a note it only shows that the release has it, and reports fold it.
     pub latent: bool,
     /// Where the facts come from.
@@ -170,7 +172,7 @@ pub struct PageError {
 }
 
 /// The keys of front matter.
-const KEYS: [&str; 22] = [
+const KEYS: [&str; 23] = [
     "code",
     "slug",
     "severity",
@@ -190,6 +192,7 @@ const KEYS: [&str; 22] = [
     "unsafe_fix",
     "notes",
     "follows",
+    "incident",
     "latent",
     "sources",
     "title",
@@ -268,6 +271,7 @@ impl Fields<'_> {
             unsafe_fix: self.optional("unsafe_fix")?,
             notes: self.list("notes")?,
             follows: self.list("follows")?,
+            incident: self.optional("incident")?,
             latent: match self.fields.get("latent").map(|node| &node.value) {
                 None => false,
                 Some(Value::Bool(latent)) => *latent,
@@ -296,6 +300,9 @@ impl Fields<'_> {
         }
         if page.items.is_some() && page.function.is_some() {
             return Err(self.error_at("items", "a function finds its items itself"));
+        }
+        if !matches!(page.incident.as_deref(), None | Some("failover" | "join" | "loop" | "outage" | "write")) {
+            return Err(self.error_at("incident", "incident must be failover, join, loop, outage or write"));
         }
         if page.latent && page.affects.is_none() {
             return Err(self.error_at("latent", "what is latent affects releases"));

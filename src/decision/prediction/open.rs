@@ -173,6 +173,8 @@ impl Value {
 /// Something taken for granted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Assumption {
+    /// The user stated it, as `FACT=VALUE`.
+    Stated(String),
     /// A fact that the input lacks does not matter.
     Indifferent(Missing),
     /// These nodes answer their REST APIs as their keys in the DCS indicate; with what happens if the only one does not.
@@ -255,7 +257,7 @@ pub fn undecided(
         return (vec![undetermined(world, fact)], Vec::new());
     }
     let mut open = missing(snapshot, world);
-    open.extend(receiving(world, question, base));
+    open.extend(receiving(snapshot, world, question, base));
     if let Some((names, _)) = started(world, question).filter(|(_, later)| later.accepted != base.accepted) {
         let values = vec![Value::Started(Vec::new()), Value::Started(names.clone())];
         open.push(Open { fact: Fact::Started(names), values, exhaustive: true });
@@ -303,7 +305,7 @@ fn left_out(snapshot: &ClusterSnapshot) -> Option<Fact> {
 
 /// A member that runs renews its key: if there is none, the input lacks it, unless it has just expired.
 fn unlisted(snapshot: &ClusterSnapshot) -> Option<Fact> {
-    let dcs = snapshot.dcs.as_ref().filter(|dcs| dcs.revision.is_none())?;
+    let dcs = snapshot.dcs.as_ref().filter(|dcs| dcs.revision.is_none() && !is_stated(snapshot, "members/"))?;
     let runs = |(name, answer): (&String, &RestAnswer)| {
         let state = answer.own(name).and_then(|own| own.get("state")?.as_str());
         state == Some("running") && !dcs.keys.contains_key(&format!("members/{name}"))
@@ -431,11 +433,12 @@ fn missing_status(snapshot: &ClusterSnapshot, world: &World) -> Option<Open> {
 
 /// By what the standbys have reported nobody takes over, and somebody may if they receive more. A REST answer is what the leader
 /// would get for a request now; a member key is older.
-fn receiving(world: &World, question: &Question, base: &Evaluation) -> Option<Open> {
+fn receiving(snapshot: &ClusterSnapshot, world: &World, question: &Question, base: &Evaluation) -> Option<Open> {
     let leader = motion::primary(world).filter(|_| !base.accepted)?;
     let is_later = |node: &WorldNode| question.is_sudden() || node.status_origin != Origin::Rest;
     let standbys = motion::advancing(world).filter(|(_, node)| is_later(node)).map(|(name, _)| name.to_owned());
-    let standbys: Vec<String> = standbys.collect();
+    let standbys: Vec<String> = standbys.filter(|name| !is_stated(snapshot, &format!("members/{name}"))).collect();
+    (!standbys.is_empty()).then_some(())?;
     let enough = Value::Received(standbys.clone(), Some(motion::written(world)));
     let mut later = world.clone();
     enough.apply(&mut later);
@@ -493,7 +496,7 @@ fn reachability(world: &World, question: &Question, base: &Evaluation) -> (Optio
 /// A view shows who leads by the roles of the members: a leader without a member key is not there.
 fn unseen_leader(snapshot: &ClusterSnapshot, world: &World) -> Option<Open> {
     let is_view = snapshot.dcs.as_ref().is_some_and(Dcs::is_list_of_members);
-    (is_view && world.leader().is_none()).then_some(())?;
+    (is_view && world.leader().is_none() && !is_stated(snapshot, "leader")).then_some(())?;
     let values = vec![Value::Absent(Fact::UnseenLeader), Value::Leader("another member".to_owned())];
     Some(Open { fact: Fact::UnseenLeader, values, exhaustive: true })
 }
@@ -514,7 +517,10 @@ fn rounded_lag(snapshot: &ClusterSnapshot, world: &World) -> Option<Open> {
     let is_unknown = |name: &String| world.nodes[name].local.lsn == 0;
     let is_between = |name: &&String| {
         let is_near = lag(name) - rounding <= limit || is_unknown(name);
-        Some(name.as_str()) != world.leader() && limit < lag(name) && is_near
+        Some(name.as_str()) != world.leader()
+            && limit < lag(name)
+            && is_near
+            && !is_stated(snapshot, &format!("members/{name}"))
     };
     let members: Vec<String> = world.nodes.keys().filter(is_between).cloned().collect();
     let less = if members.iter().any(is_unknown) { cluster.last_lsn } else { rounding };
@@ -549,7 +555,12 @@ fn begin_of_outage(world: &World, question: &Question, base: &Evaluation) -> Opt
 fn settles(snapshot: &ClusterSnapshot, key: &str) -> bool {
     let is_vague = key == "sync" && snapshot.dcs.as_ref().is_some_and(Dcs::shows_roles_alone);
     has_key(snapshot, key) && !is_vague
+        || is_stated(snapshot, key)
         || snapshot.dcs.as_ref().is_some_and(|dcs| dcs.revision.is_some() && dcs.settles(key))
+}
+
+fn is_stated(snapshot: &ClusterSnapshot, key: &str) -> bool {
+    snapshot.dcs.as_ref().is_some_and(|dcs| dcs.stated.contains(key))
 }
 
 fn has_key(snapshot: &ClusterSnapshot, key: &str) -> bool {
@@ -655,7 +666,8 @@ fn assumptions(snapshot: &ClusterSnapshot, world: &World, question: &Question, b
     if snapshot.dcs.is_none() {
         return Vec::new();
     }
-    let mut assumptions = Vec::new();
+    let mut assumptions: Vec<Assumption> =
+        snapshot.assumed.iter().map(|it| Assumption::Stated(it.to_string())).collect();
     let is_assumed = |node: &WorldNode| node.status_origin == Origin::Assumed;
     let is_unasked = |node: &WorldNode| is_assumed(node) && node.unreached.is_none();
     let answers = |node: &WorldNode| is_unasked(node) && matches!(node.status(), MemberStatus::Reachable { .. });

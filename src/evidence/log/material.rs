@@ -191,6 +191,8 @@ impl Material {
         let mut block = 0;
         let (mut logged, mut others) = (0_usize, 0_usize);
         let mut last = None;
+        // Why PostgreSQL ended, if Patroni reports next that it did not start.
+        let mut fatal: Option<Line> = None;
         for line in Lines::new(source) {
             let mut line = line?;
             let place = Place { file, line: line.number };
@@ -208,15 +210,20 @@ impl Material {
             line.time = line.time.map(|time| time.after(last)).or(last.filter(|_| is_of_tool));
             last = line.time;
             if self.repeats(file, block, &line) {
+                fatal = None;
                 continue;
             }
-            match sign::find(&line.text) {
+            match sign::of_line(&line) {
                 // Health checks are requests, too.
                 Some((Sign::Served, _)) if !line.text.contains("over HTTP") => {}
                 Some((sign, fields)) => {
                     let fields = fields.into_iter().map(str::to_owned).collect();
+                    if let Some(fatal) = fatal.take().filter(|_| sign == Sign::NotStarted) {
+                        self.keep(Place { file, line: fatal.number }, block, Sign::StartRefused, Vec::new(), fatal);
+                    }
                     self.keep(place, block, sign, fields, line);
                 }
+                None if line.level == Some(Level::Fatal) && !sign::is_of_session(&line.text) => fatal = Some(line),
                 // patronictl puts the time before some of its answers.
                 None if line.level.is_none() => other(place, &line.text),
                 None if matches!(line.level, Some(Level::Error | Level::Critical)) => self.count(place, &line.text),

@@ -56,10 +56,13 @@ impl<'m> Claim<'m> {
         let fields: Vec<&str> = entry.fields.iter().map(String::as_str).collect();
         let own = || entry.node.as_deref().map(Self::Leader);
         match (entry.sign, fields.as_slice()) {
-            (Sign::Owner, ["None" | "", _]) | (Sign::Leaderless, _) => Some(Self::Nobody),
-            (Sign::Owner, [leader, _]) | (Sign::Leads, [leader]) | (Sign::Follows, [_, leader]) => {
-                Some(Self::Leader(leader))
+            (Sign::Owner, ["None" | "", _]) | (Sign::LeaderChanged, [.., "None" | ""]) | (Sign::Leaderless, _) => {
+                Some(Self::Nobody)
             }
+            (Sign::Owner, [leader, _])
+            | (Sign::Leads, [leader])
+            | (Sign::Follows, [_, leader])
+            | (Sign::LeaderChanged, [.., leader]) => Some(Self::Leader(leader)),
             (Sign::Promoted | Sign::Initialized | Sign::Leads, _) => own(),
             (
                 Sign::Released

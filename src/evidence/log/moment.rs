@@ -79,8 +79,8 @@ impl Moment {
         };
         entry.node.as_deref().into_iter().for_each(&mut see);
         match (entry.sign, fields.as_slice()) {
-            (Sign::Owner, ["None" | "", _]) => self.set_leader(None),
-            (Sign::Owner, [owner, _]) => self.set_leader(Some(owner)),
+            (Sign::Owner, ["None" | "", _]) | (Sign::LeaderChanged, [.., "None" | ""]) => self.set_leader(None),
+            (Sign::Owner, [owner, _]) | (Sign::LeaderChanged, [.., owner]) => self.set_leader(Some(owner)),
             (Sign::Promoted | Sign::Initialized, _) => {
                 self.set_leader(entry.node.as_deref());
                 (self.led_since, self.sync) = (entry.time, None);

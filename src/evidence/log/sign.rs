@@ -7,6 +7,7 @@ use regex::Regex;
 
 use crate::evidence::log::sign::Sign::*;
 use crate::model::message::BLANK;
+use crate::parse::log::{Level, Line};
 
 /// What a message of Patroni is a sign of; in brackets what it fills in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -133,6 +134,20 @@ pub enum Sign {
     NoInitialize,
     /// PostgreSQL does not start.
     NotStarted,
+    /// PostgreSQL ends at its start.
+    StartRefused,
+    /// PostgreSQL does not accept connections yet.
+    Starting,
+    /// This node does not race: Patroni restarts, rewinds or copies its PostgreSQL.
+    NotReady,
+    /// The watch on the DCS reports another owner of the leader key; only at the level DEBUG (path, before, after).
+    LeaderChanged,
+    /// The database of etcd has reached its quota.
+    DcsFull,
+    /// etcd does not serve the API v2.
+    DcsWithoutV2,
+    /// Kubernetes ends a pod, or cannot start it.
+    PodEvent,
     /// A replica could not be created (from where, or exit code).
     NotCloned,
     /// pg_rewind failed.
@@ -261,6 +276,18 @@ const MESSAGES: &[(Sign, &str)] = &[
     (NoInitialize, "No initialize key in DCS and PostgreSQL is running as replica, aborting start"),
     (NotStarted, "failed to start postgres"),
     (NotStarted, "postmaster is not running"),
+    (Starting, "Still starting up as a standby."),
+    (Starting, "PostgreSQL is still starting up, {} seconds until timeout"),
+    (Starting, "restarting after failure in progress"),
+    (Starting, "starting after demotion in progress"),
+    (Starting, "changing primary_conninfo and restarting in progress"),
+    (Starting, "doing crash recovery in a single user mode in progress"),
+    (NotReady, "not healthy enough for leader race"),
+    (LeaderChanged, "{}/leader changed from {} to {}"),
+    (DcsAwaited, "waiting on etcd"),
+    (DcsAwaited, "waiting on consul"),
+    (DcsAwaited, "waiting on raft"),
+    (DcsWithoutV2, "Failed to get list of machines from {}/v2: {}404 page not found"),
     (NotCloned, "failed to bootstrap {}"),
     (NotCloned, "Error when fetching backup: pg_basebackup exited with code={}"),
     (NotRewound, "Failed to rewind from healthy primary: {}"),
@@ -286,12 +313,95 @@ const OF_POSTGRESQL: &[(Sign, &str)] = &[
     (TimelineForked, "could not start WAL streaming: {}requested starting point {} is not in this server's history"),
     (TimelineForked, "requested timeline {} is not a child of this server's history"),
     (TimelineForked, "new timeline {} forked off current database system timeline {} before current recovery point"),
+    (TimelineForked, "could not receive data from WAL stream: {}is ahead of the WAL flush position of this server"),
     (DiskFull, "could not {}: No space left on device"),
     (ToolFailed, "pg_rewind: error: {}"),
     (ToolFailed, "pg_rewind: fatal: {}"),
     (ToolFailed, "pg_basebackup: error: {}"),
     (ToolFailed, "pg_basebackup: could not {}"),
 ];
+
+/// What a server that cannot start writes at the level FATAL or PANIC, and no session does.
+///
+/// Source: PostgreSQL 10 to 18, `postmaster.c`, `miscinit.c`, `sysv_shmem.c`, `xlogrecovery.c`, `guc.c`, `be-secure-openssl.c`.
+const OF_START: [&str; 11] = [
+    "configuration file \"",
+    "could not create any TCP/IP sockets",
+    "could not create lock file",
+    "could not load ",
+    "could not locate ",
+    "could not map anonymous shared memory",
+    "data directory \"",
+    "database files are incompatible with server",
+    "lock file \"",
+    "pre-existing shared memory block",
+    "private key file \"",
+];
+
+/// The sign that a line holds, with what is filled in.
+pub fn of_line(line: &Line) -> Option<(Sign, Vec<&str>)> {
+    let text = line.text.as_str();
+    let mut reported = line.exception.as_deref().into_iter().chain([text]);
+    match line.level {
+        Some(Level::Event) => Some((PodEvent, Vec::new())),
+        Some(Level::Error) if reported.any(|text| text.contains("mvcc: database space exceeded")) => {
+            Some((DcsFull, Vec::new()))
+        }
+        Some(Level::Fatal) if OF_START.iter().any(|start| text.starts_with(start)) => {
+            find(text).or(Some((StartRefused, Vec::new())))
+        }
+        // A pager marks a line that is wider than the terminal.
+        _ => match text.strip_suffix(['>', '…']).filter(|_| !text.contains('<')) {
+            Some(rest) => find_cut(rest),
+            None => find(text),
+        },
+    }
+}
+
+/// Whether a message at the level FATAL ends a session or a WAL receiver, and not the server.
+pub fn is_of_session(text: &str) -> bool {
+    const PARTS: [&str; 7] = [
+        "the database system is",
+        "terminating",
+        "authentication",
+        "pg_hba.conf entry",
+        "connect",
+        "WAL stream",
+        "does not exist",
+    ];
+    PARTS.iter().any(|part| text.contains(part))
+}
+
+/// The only sign that a text without its end can hold. The last field may be lost, and is empty then.
+fn find_cut(text: &str) -> Option<(Sign, Vec<&str>)> {
+    let mut fitting = MESSAGES.iter().filter_map(|(sign, message)| Some((*sign, filled_in_cut(message, text)?)));
+    let first = fitting.next()?;
+    fitting.all(|(sign, _)| sign == first.0).then_some(first)
+}
+
+fn filled_in_cut<'t>(message: &str, text: &'t str) -> Option<Vec<&'t str>> {
+    /// So many bytes of a message's own words have to be there.
+    const MIN_BYTES: usize = 18;
+    let mut parts = message.split(BLANK);
+    let first = parts.next()?;
+    let Some(mut rest) = text.strip_prefix(first) else {
+        return (first == message && MIN_BYTES <= text.len() && message.starts_with(text)).then(Vec::new);
+    };
+    let (mut found, mut known) = (Vec::new(), first.len());
+    for part in parts {
+        let begun = || (2..part.len()).rev().find(|length| part.get(..*length).is_some_and(|it| rest.ends_with(it)));
+        let whole = rest.find(part).filter(|_| !part.is_empty()).map(|at| (at, part.len()));
+        let Some((at, length)) = whole.or_else(|| begun().map(|length| (rest.len() - length, length))) else { break };
+        found.push(rest[..at].trim());
+        (rest, known) = (&rest[at + length..], known + length);
+    }
+    let blanks = message.matches(BLANK).count();
+    // Only what follows a name can be done without: a time, an answer, a reason.
+    if 2 < blanks || message.starts_with(BLANK) && found.len() == 1 {
+        found.extend((found.len() + 1 == blanks).then_some(""));
+    }
+    (MIN_BYTES <= known && found.len() == blanks).then_some(found)
+}
 
 /// The messages by the longest part of each.
 type ByPart = HashMap<&'static str, Vec<(Sign, &'static str)>>;
@@ -311,7 +421,7 @@ static BY_PART: LazyLock<(Regex, ByPart)> = LazyLock::new(|| {
 });
 
 /// The sign that a text holds, with what is filled in. Of several messages that fit, the longest one counts.
-pub fn find(text: &str) -> Option<(Sign, Vec<&str>)> {
+fn find(text: &str) -> Option<(Sign, Vec<&str>)> {
     let (pattern, by_part) = &*BY_PART;
     let fitting = pattern.find_iter(text).flat_map(|found| &by_part[found.as_str()]);
     let fitting = fitting.filter_map(|(sign, message)| Some((message.len(), *sign, filled_in(message, text)?)));

@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use crate::parse::deployment::Deployment;
 use crate::parse::dump::{DcsKind, DcsServer, KeyDump};
+use crate::parse::secrets::prose;
 use crate::parse::tree::Node;
 use crate::parse::yaml;
 
@@ -53,6 +54,8 @@ pub enum Content {
     Releases(ReleasesOf),
     /// Standbys as their primary lists them in `pg_stat_replication`.
     Standbys(Vec<Standby>),
+    /// Single facts that other programs print.
+    Observations(Vec<Observation>),
     /// The passages of a text that are of a form each.
     Passages(Vec<Passage>),
     /// `pg_hba.conf` or `pg_ident.conf`
@@ -195,6 +198,70 @@ pub struct Standby {
     pub sent: Option<i128>,
     /// What the standby has written, flushed or replayed, the farthest.
     pub received: Option<i128>,
+}
+
+/// A single fact that psql, pg_controldata, etcdctl or curl printed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Observation {
+    /// What it is about.
+    pub kind: Observed,
+    /// The host that it is about, with the port if a URL names one; `None`: the text does not show it.
+    pub host: Option<String>,
+    /// Names and values, all of them harmless.
+    pub fields: Vec<(&'static str, String)>,
+}
+
+/// What an observation is about; in brackets its fields.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Observed {
+    /// An alarm of etcd (`server`, `alarm`).
+    Alarm,
+    /// The control file of a data directory (`system_identifier`, `wal_log_hints`, `checksum_version`).
+    Control,
+    /// A part of a member's answer to `GET /patroni` or `GET /config` (`path`, `field`, `value`).
+    Fragment,
+    /// The status of a health check (`path`, `status`).
+    Health,
+    /// A parameter of a running server (`name`, `setting`).
+    Setting,
+    /// A REST API that did not answer (`reason`).
+    Silence,
+    /// A replication slot (`slot_name`, `slot_type`, `active`, `wal_status`).
+    Slot,
+}
+
+impl Observed {
+    /// Its name in rules.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Alarm => "alarm",
+            Self::Control => "control",
+            Self::Fragment => "fragment",
+            Self::Health => "health",
+            Self::Setting => "setting",
+            Self::Silence => "silence",
+            Self::Slot => "slot",
+        }
+    }
+}
+
+impl Observation {
+    /// Keeps the fields that are there and consist of names, numbers and lists of them.
+    pub(super) fn of<'t>(kind: Observed, fields: impl IntoIterator<Item = (&'static str, Option<&'t str>)>) -> Self {
+        const MAX_BYTES: usize = 1_000;
+        let is_plain = |text: &&str| {
+            text.len() <= MAX_BYTES
+                && text.chars().all(|letter| letter.is_alphanumeric() || " _-.,*()\"/".contains(letter))
+        };
+        let fields =
+            fields.into_iter().filter_map(|(name, text)| Some((name, prose::mask_named(text.filter(is_plain)?))));
+        Self { kind, host: None, fields: fields.collect() }
+    }
+
+    /// The value of a field.
+    pub fn get(&self, name: &str) -> Option<&str> {
+        self.fields.iter().find(|(known, _)| *known == name).map(|(_, value)| value.as_str())
+    }
 }
 
 /// The releases of members of a cluster.

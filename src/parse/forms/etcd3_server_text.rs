@@ -1,4 +1,4 @@
-//! Servers of etcd as people print them: `etcdctl endpoint status`, `endpoint health`, `member list` and `alarm list`, as tables, fields
+//! Servers of etcd as people print them: `etcdctl endpoint status`, `endpoint health` and `member list`, as tables, fields
 //! and plain lines.
 //!
 //! Source: etcd, etcdctl/ctlv3/command/printer_table.go, printer_simple.go and printer_fields.go, 3.4 to 3.6.

@@ -3,7 +3,7 @@
 use crate::parse::dump::{DcsServer, unsigned};
 use crate::parse::forms::content::Content;
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, Shape, Text};
+use crate::parse::forms::{Form, Shape, Text, etcd3_alarms};
 use crate::parse::tree::Node;
 
 pub(super) const FORM: Form = Form {
@@ -14,7 +14,9 @@ pub(super) const FORM: Form = Form {
 };
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    read_servers(text.document()?).map(|servers| Ok(Content::Servers(servers)))
+    let document = text.document()?;
+    let alarms = || etcd3_alarms::of_json(document).map(Content::Observations);
+    read_servers(document).map(Content::Servers).or_else(alarms).map(Ok)
 }
 
 /// Reads `etcdctl endpoint status -w json` and `etcdctl member list -w json`; `None` if the document is something else.

@@ -55,7 +55,7 @@ fn passage(text: &str, form: &'static str) -> Passage {
 
 fn is_patronis(line: io::Result<Line>) -> bool {
     line.is_ok_and(|line| {
-        let is_of_python = line.level.is_some_and(|level| level != Level::Postgresql);
+        let is_of_python = line.level.is_some_and(|level| level <= Level::Critical);
         is_of_python && (line.time.is_some() || line.text.contains("I am "))
     })
 }

@@ -11,9 +11,11 @@ mod configuration;
 mod consul;
 mod consul_lines;
 pub mod content;
+mod control_data;
 mod deployment;
 mod dynamic_configuration;
 mod etcd2;
+mod etcd3_alarms;
 mod etcd3_fields;
 mod etcd3_json;
 mod etcd3_lease_list;
@@ -25,6 +27,7 @@ mod history;
 mod json_documents;
 mod key_transcript;
 pub mod kubernetes;
+mod kubernetes_events;
 mod kubernetes_text;
 mod log;
 mod log_records;
@@ -42,6 +45,7 @@ mod patronictl_table;
 mod patronictl_version;
 pub mod problem;
 mod psql;
+mod request_transcript;
 mod session;
 mod silent;
 mod template;
@@ -65,7 +69,7 @@ use crate::parse::{pasted, yaml};
 pub use crate::parse::forms::names::{FileName, Vocabulary};
 
 /// All forms, sorted. A text is of one form of a shape at most, so that their order makes no difference.
-const FORMS: [&Form; 36] = [
+const FORMS: [&Form; 39] = [
     &access::FORM,
     &capture::FORM,
     &cluster::FORM,
@@ -73,9 +77,11 @@ const FORMS: [&Form; 36] = [
     &configuration::FORM,
     &consul::FORM,
     &consul_lines::FORM,
+    &control_data::FORM,
     &deployment::FORM,
     &dynamic_configuration::FORM,
     &etcd2::FORM,
+    &etcd3_alarms::FORM,
     &etcd3_fields::FORM,
     &etcd3_json::FORM,
     &etcd3_lease_list::FORM,
@@ -85,6 +91,7 @@ const FORMS: [&Form; 36] = [
     &etcd3_simple::FORM,
     &history::FORM,
     &kubernetes::FORM,
+    &kubernetes_events::FORM,
     &kubernetes_text::FORM,
     &log::FORM,
     &log_records::FORM,

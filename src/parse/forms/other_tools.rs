@@ -39,7 +39,7 @@ const MAPPINGS: &[(&[&str], &str)] = &[
 ];
 
 /// What a text is that begins so, in lower case.
-const STARTS: [(&str, &str); 16] = [
+const STARTS: [(&str, &str); 15] = [
     ("#!", "a script"),
     ("#cloud-config", "a cloud-init configuration"),
     ("+++ ", "a patch"),
@@ -54,7 +54,6 @@ const STARTS: [(&str, &str); 16] = [
     ("curl: ", "the error message of a command"),
     ("diff --git", "a patch"),
     ("error: ", "the error message of a command"),
-    ("pg_control version number:", "the output of pg_controldata"),
     ("traceback (most recent call last)", "a traceback of Python"),
 ];
 

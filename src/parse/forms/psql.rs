@@ -1,16 +1,16 @@
-//! What psql prints of PostgreSQL's views: aligned, expanded (`\x`) and as CSV.
+//! What psql prints of PostgreSQL's views: aligned, expanded (`\x`), unaligned and as CSV; and `patronictl query`.
 //!
-//! `pg_stat_replication` shows where each standby is in the WAL, and whether it streams; `pg_stat_wal_receiver` the same of one. Settings
-//! and slots are recognised, and no decision depends on them.
+//! `pg_stat_replication` shows where each standby is in the WAL, and whether it streams; `pg_stat_wal_receiver` the same of one. Slots
+//! and parameters are observations, which rules compare with the DCS.
 
 use std::collections::BTreeMap;
 
-use crate::parse::forms::content::{Content, Standby};
+use crate::parse::forms::content::{Content, Observation, Observed, Standby};
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, Shape, Text};
 
 pub(super) const FORM: Form = Form {
-    name: "rows of pg_stat_replication or pg_stat_wal_receiver",
+    name: "rows of a view of PostgreSQL",
     shape: Shape::Text,
     example: (
         "replication.txt",
@@ -29,18 +29,34 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let rows = rows(text.text)?;
     let first = rows.first()?;
     let has = |names: &[&str]| names.iter().all(|name| first.contains_key(*name));
-    let known = if has(&["application_name", "state"]) {
-        return Some(Ok(Content::Standbys(rows.iter().filter_map(standby).collect())));
-    } else if has(&["slot_name", "slot_type"]) {
-        "rows of pg_replication_slots"
-    } else if has(&["status", "conninfo"]) {
-        return Some(Ok(Content::Standbys(rows.iter().filter_map(receiver).collect())));
-    } else if has(&["name", "setting"]) {
-        "rows of pg_settings"
-    } else {
-        return None;
+    let observed = |found: Vec<Observation>| match found.is_empty() {
+        true => Content::Unused("a list of parameters on which no decision depends"),
+        false => Content::Observations(found),
     };
-    Some(Ok(Content::Unused(known)))
+    Some(Ok(if has(&["application_name", "state"]) {
+        Content::Standbys(rows.iter().filter_map(standby).collect())
+    } else if has(&["status", "conninfo"]) {
+        Content::Standbys(rows.iter().filter_map(receiver).collect())
+    } else if has(&["slot_name"]) {
+        let fields = ["slot_name", "slot_type", "active", "wal_status"];
+        observed(
+            rows.iter()
+                .map(|row| Observation::of(Observed::Slot, fields.map(|name| (name, row.get(name).copied()))))
+                .collect(),
+        )
+    } else if has(&["name", "setting"]) {
+        observed(rows.iter().filter_map(|row| setting(row.get("name")?, row.get("setting")?)).collect())
+    } else {
+        // SHOW names its column after the parameter.
+        observed(vec![first.iter().find_map(|(name, value)| setting(name, value))?])
+    }))
+}
+
+/// A parameter that decides whether commits wait.
+fn setting(name: &str, value: &str) -> Option<Observation> {
+    let fields = [("name", Some(name)), ("setting", Some(value))];
+    matches!(name, "synchronous_standby_names" | "synchronous_commit")
+        .then(|| Observation::of(Observed::Setting, fields))
 }
 
 /// Releases before PostgreSQL 10 call positions locations.
@@ -90,12 +106,15 @@ fn rows(text: &str) -> Option<Vec<Row<'_>>> {
             let rows = rows.iter().take_while(|row| !row.trim().is_empty() && !row.starts_with('('));
             Some(rows.map(|row| names.iter().copied().zip(row.split('|').map(str::trim)).collect()).collect())
         }
-        [header, rows @ ..] if header.contains(',') && header.split(',').all(is_column) => {
-            let names: Vec<&str> = header.split(',').collect();
+        [header, rows @ ..] => {
+            let separator = separator(header)?;
+            let names: Vec<&str> = header.split(separator).collect();
             let rows = rows.iter().take_while(|row| !row.trim().is_empty());
             Some(
-                rows.map(|row| names.iter().copied().zip(row.split(',').map(|it| it.trim_matches('"'))).collect())
-                    .collect(),
+                rows.map(|row| {
+                    names.iter().copied().zip(row.split(separator).map(|it| it.trim_matches('"'))).collect()
+                })
+                .collect(),
             )
         }
         _ => None,
@@ -123,6 +142,11 @@ pub(super) fn is_record(line: &str) -> bool {
 pub(super) fn is_rule(line: &str) -> bool {
     let line = line.trim_end();
     line.starts_with("--") && line.bytes().all(|byte| matches!(byte, b'-' | b'+'))
+}
+
+/// What separates the names of columns in a line that holds nothing else: CSV, `psql -A`, or `patronictl query`.
+pub(super) fn separator(line: &str) -> Option<char> {
+    [',', '|', '\t'].into_iter().find(|sign| line.contains(*sign) && line.trim_end().split(*sign).all(is_column))
 }
 
 fn is_column(name: &str) -> bool {

@@ -7,7 +7,9 @@ use std::ops::Range;
 
 use crate::parse::forms::content::{Content, Passage, ViewKind};
 use crate::parse::forms::names::FileName;
-use crate::parse::forms::{Recognised, Vocabulary, content_of, key_transcript, log, patronictl_table, psql};
+use crate::parse::forms::{
+    Recognised, Vocabulary, content_of, control_data, key_transcript, log, patronictl_table, psql, request_transcript,
+};
 
 /// What such a text is.
 pub(super) const NAME: &str = "a session";
@@ -41,6 +43,7 @@ pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised>
     {
         parts.push(Passage { first_line: 1, form: "keys of a DCS", content: Content::Keys(dump) });
     }
+    parts.extend(requests(text));
     parts.extend(log::lines_in(text, "lines that Patroni logged"));
     (!parts.is_empty()).then_some((NAME, Content::Passages(parts)))
 }
@@ -49,7 +52,11 @@ pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised>
 pub(super) fn has_mark(text: &str) -> bool {
     text.contains("Member") && text.contains("Role")
         || text.lines().any(|line| {
-            is_fence(line.trim()) || is_status(line) || line.starts_with("[zk: ") || command(line).is_some()
+            is_fence(line.trim())
+                || is_status(line)
+                || line.starts_with("[zk: ")
+                || line.starts_with("postgres=#")
+                || command(line).is_some()
         })
 }
 
@@ -76,7 +83,13 @@ fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>)
             }
             Content::Member(answer) => format!("member {:?} {:?}", answer.scope, answer.name),
             Content::Configuration(configuration) if configuration.tree.is_err() => continue,
-            Content::Log(_) | Content::Part(_) | Content::Unused(_) | Content::Unread(_) => continue,
+            Content::Observations(observations) => {
+                let above = text[..block.start].lines().rev().find(|line| !line.trim().is_empty());
+                let host = above.and_then(host_in_prompt);
+                observations.iter_mut().for_each(|observation| observation.host = host.map(str::to_owned));
+                format!("line {lines}")
+            }
+            Content::Log(_) | Content::Part(_) | Content::Unread(_) => continue,
             _ => format!("line {lines}"),
         };
         if known.insert(topic) {
@@ -86,6 +99,31 @@ fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>)
     }
     parts.reverse();
     parts
+}
+
+/// What the requests of curl show beside whole answers.
+fn requests(text: &str) -> Vec<Passage> {
+    const MAX_OUTPUT_LINES: usize = 50;
+    let (mut lines, mut found) = (text.lines().map(str::trim).enumerate(), Vec::new());
+    while let Some((index, line)) = lines.next().filter(|_| found.len() < MAX_PARTS) {
+        let Some(request) = command(line) else { continue };
+        let output = lines.clone().map(|(_, line)| line).take(MAX_OUTPUT_LINES);
+        let output: Vec<&str> =
+            output.take_while(|line| !line.is_empty() && !is_fence(line) && command(line).is_none()).collect();
+        let observations = request_transcript::read(request, &output, host_in_prompt(line));
+        if !observations.is_empty() {
+            let content = Content::Observations(observations);
+            found.push(Passage { first_line: index + 1, form: "a request to the REST API", content });
+        }
+    }
+    found
+}
+
+/// The host in the prompt of a command that runs there: `postgres@pg1:~$ psql`, `[root@pg1 ~]# curl`.
+fn host_in_prompt(line: &str) -> Option<&str> {
+    let command =
+        command(line).filter(|command| ![" -h", " --host", "host=", " exec "].iter().any(|it| command.contains(it)))?;
+    line[..line.len() - command.len()].split_once('@')?.1.split([':', ' ', ']', '$', '#']).next()
 }
 
 /// The cluster that `patronictl show-config` names, if that is the command above its answer.
@@ -122,9 +160,23 @@ impl Blocks<'_> {
                 }
                 // A header above its rule.
                 _ if self.text[end..part.end].lines().next().is_some_and(psql::is_rule) => {
-                    Some(self.while_lines(at..part.end, |index, line| index < 2 || line.contains('|')))
+                    Some(self.while_lines(at..part.end, |index, line| {
+                        index < 2 || line.contains('|') || index == 2 && line.starts_with(' ')
+                    }))
                 }
                 bare if is_health(bare) => Some(self.while_lines(at..part.end, |_, line| is_health(line))),
+                bare if bare.starts_with("memberID:") => {
+                    Some(self.while_lines(at..part.end, |_, line| line.contains("memberID:")))
+                }
+                bare if control_data::begins(bare) => {
+                    Some(self.while_lines(at..part.end, |_, line| line.contains(':') && command(line).is_none()))
+                }
+                bare if psql::separator(bare).is_some() => {
+                    let is_row = |line: &str| {
+                        psql::separator(bare).is_some_and(|sign| line.contains(sign)) && command(line).is_none()
+                    };
+                    Some(self.while_lines(at..part.end, |_, line| is_row(line)))
+                }
                 // Words that announce what follows are no key.
                 _ if line.trim().ends_with(':') && self.text[end..part.end].starts_with(['\n', '\r']) => None,
                 _ if begins_yaml(line) => Some(self.yaml(at..part.end)),
@@ -209,7 +261,7 @@ fn is_fence(line: &str) -> bool {
 /// The command on a line that begins with a prompt: `$ patronictl list`, `[root@pg1 ~]# curl -s …`, `postgres@pg1:~$ psql`.
 fn command(line: &str) -> Option<&str> {
     const MAX_PROMPT_BYTES: usize = 100;
-    const COMMANDS: [&str; 12] = [
+    const COMMANDS: [&str; 13] = [
         "cat",
         "consul",
         "curl",
@@ -219,6 +271,7 @@ fn command(line: &str) -> Option<&str> {
         "kubectl",
         "patroni",
         "patronictl",
+        "pg_controldata",
         "psql",
         "sudo",
         "systemctl",

@@ -48,8 +48,12 @@ pub enum Level {
     Error,
     /// `CRITICAL`
     Critical,
-    /// A level of PostgreSQL's own log.
+    /// A level of PostgreSQL's own log below FATAL.
     Postgresql,
+    /// PostgreSQL's FATAL and PANIC.
+    Fatal,
+    /// An event of Kubernetes that ends a pod, or keeps it from starting.
+    Event,
 }
 
 impl Level {
@@ -60,7 +64,8 @@ impl Level {
             "WARNING" | "WARN" => Self::Warning,
             "ERROR" => Self::Error,
             "CRITICAL" => Self::Critical,
-            "LOG" | "FATAL" | "PANIC" | "DETAIL" | "HINT" | "STATEMENT" => Self::Postgresql,
+            "FATAL" | "PANIC" => Self::Fatal,
+            "LOG" | "DETAIL" | "HINT" | "STATEMENT" => Self::Postgresql,
             _ => return None,
         })
     }
@@ -161,6 +166,9 @@ fn plain(written: &str) -> Line {
         false => cleaned,
     };
     let (line, text) = head::split(cleaned.trim_end());
+    if let Some(event) = line.time.is_none().then(|| event(&cleaned)).flatten() {
+        return event;
+    }
     match record::read(text) {
         Some(inner) => Line {
             time: inner.time.or(line.time),
@@ -170,6 +178,31 @@ fn plain(written: &str) -> Line {
         },
         None => Line { text: text.to_owned(), ..line },
     }
+}
+
+/// Reads a row of `kubectl get events`: `5m  Warning  Evicted  pod/pg1  The node was low on resource: memory.`
+fn event(row: &str) -> Option<Line> {
+    const REASONS: [&str; 9] = [
+        "BackOff",
+        "Evicted",
+        "FailedAttachVolume",
+        "FailedMount",
+        "FailedScheduling",
+        "NodeNotReady",
+        "OOMKilling",
+        "Preempted",
+        "TaintManagerEviction",
+    ];
+    let (before, after) = row.split_once(" pod/").or_else(|| row.split_once(" Pod/"))?;
+    let (reason, (pod, message)) = (before.split_whitespace().next_back()?, after.split_once(' ')?);
+    let is_probe = reason == "Killing" && message.contains("liveness probe");
+    let text = format!("{reason}: {}", message.trim());
+    (is_probe || REASONS.contains(&reason)).then(|| Line {
+        node: Some(pod.to_owned()),
+        level: Some(Level::Event),
+        text,
+        ..Line::default()
+    })
 }
 
 #[cfg(test)]

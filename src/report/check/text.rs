@@ -12,6 +12,7 @@ use crate::report::check::Report;
 use crate::report::check::list::is_file;
 use crate::report::excerpt;
 use crate::report::terminal::{Detail, Look, counted, listed, printable};
+use crate::rules::facts::how_to_fetch;
 use crate::rules::finding::{Confidence, Finding, Label, Severity};
 use crate::rules::suppression::By;
 
@@ -300,6 +301,15 @@ fn write_summary(report: &Report<'_>, look: Look, detail: Detail, out: &mut impl
         let codes = look.palette.faint(&listed_codes(&codes));
         let line = format!("{} {codes}", printable(&missing));
         write!(out, "{}", look.wrap("  ", "    ", &line))?;
+    }
+    let missing = report.unknown.iter().flat_map(|rule| &rule.missing);
+    let commands: Vec<&str> =
+        missing.filter_map(|missing| how_to_fetch(missing)).collect::<BTreeSet<_>>().into_iter().collect();
+    if !commands.is_empty() {
+        write!(out, "{}", look.wrap("", "  ", &format!("To judge more, add the output of: {}", commands.join("; "))))?;
+    }
+    for assumed in report.snapshot.clusters.iter().flat_map(|cluster| &cluster.assumed) {
+        writeln!(out, "Assumed, as given: {}", printable(&assumed.to_string()))?;
     }
     write_fixable(report, look, out)?;
     let problems: Vec<String> = report.snapshot.problems.iter().map(|problem| problem.name.clone()).collect();

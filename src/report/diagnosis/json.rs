@@ -63,6 +63,7 @@ struct IncidentDocument<'a> {
     nodes: &'a [String],
     known_bug: Option<KnownBugDocument<'a>>,
     ways_out: Vec<String>,
+    prevention: Vec<String>,
     open: Vec<OpenDocument>,
 }
 
@@ -137,6 +138,7 @@ fn incident_document<'a>(report: &'a Report, incident: &'a Incident) -> Incident
         nodes: &incident.nodes,
         known_bug: report.bug_of(incident).map(|(bug, rule)| KnownBugDocument::of(bug, rule)),
         ways_out: words::ways_out(incident, scope),
+        prevention: words::prevention(incident),
         open: incident
             .open
             .iter()

@@ -93,6 +93,7 @@ impl<W: Write> Text<'_, W> {
             self.section("Known bug", &[text])?;
         }
         self.section("What to do", &words::ways_out(incident, scope))?;
+        self.section("To prevent", &words::prevention(incident))?;
         let mut checks: Vec<String> = incident.open.iter().map(|open| words::check(&open.check, scope)).collect();
         checks.dedup();
         let open: Vec<String> = incident.open.iter().map(words::possible).collect();

@@ -15,7 +15,9 @@ use crate::evidence::world::ConfigKey;
 use crate::report::palette::Palette;
 use crate::report::table::{self, Cell};
 use crate::report::terminal::{Detail, Look, counted, listed, printable};
-use crate::report::words::prediction::{ailment, assumption, how_to_tell, missing, otherwise, outcomes, seen};
+use crate::report::words::prediction::{
+    ailment, assumption, how_to_state, how_to_tell, missing, otherwise, outcomes, seen,
+};
 use crate::report::words::{cluster, losses, quorum as words};
 
 /// Width of the report without a terminal, in columns.
@@ -167,6 +169,9 @@ impl<'a, W: Write> Text<'a, '_, W> {
                 self.section("", &format!("{} → in an election: {outcome}", few(&value)))?;
             }
             self.section("", &format!("To find out: {}", how_to_tell(&dependency.missing)))?;
+            if let Some(options) = how_to_state(&dependency.missing) {
+                self.section("", &format!("If you know it: {options}"))?;
+            }
         }
         if !self.report.missing.is_empty() {
             writeln!(self.out)?;

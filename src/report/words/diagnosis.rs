@@ -15,7 +15,7 @@ use crate::report::words::ways;
 /// Why it failed, a sentence each; none: the material does not show it.
 pub fn causes(incident: &Incident) -> Vec<String> {
     let mut causes: Vec<String> = incident.causes.iter().map(of).collect();
-    if let Some(prediction) = incident.prediction.as_ref().filter(|_| causes.is_empty()) {
+    if let Some(prediction) = incident.prediction.as_ref().filter(|it| causes.is_empty() || !it.question.is_request()) {
         let decisive = prediction.evaluation.gates.iter().find(|gate| Some(gate.gate) == prediction.evaluation.gate);
         causes.extend(decisive.map(gate_words::because));
     }
@@ -156,6 +156,18 @@ fn of(cause: &Cause) -> String {
             "the DCS has no key initialize, and the first node to start has the data of a replica".to_owned()
         }
         Cause::NotStarted => "PostgreSQL does not start".to_owned(),
+        Cause::StartRefused(message) => format!("PostgreSQL ends at its start: {message}"),
+        Cause::StillStarting => "PostgreSQL has been starting for minutes and accepts no connections".to_owned(),
+        Cause::NotReady(node) => format!(
+            "{} does not take part in the race while Patroni restarts, rewinds or copies its PostgreSQL",
+            node.as_deref().unwrap_or("the node")
+        ),
+        Cause::DcsFull => "the database of etcd has reached its quota (alarm NOSPACE), and etcd refuses writes".to_owned(),
+        Cause::DcsWithoutV2 => {
+            "the section etcd of patroni.yml uses the API v2, which this server does not serve: it is off by default since etcd 3.4".to_owned()
+        }
+        Cause::Pod(event) => format!("Kubernetes reports of its pod: {event}"),
+        Cause::Finding { code, message, .. } => format!("{message} ({code})"),
         Cause::NotCloned(detail) => format!("no copy of the leader could be made{}", in_brackets(detail)),
         Cause::NotRewound(detail) => format!("pg_rewind failed{}", in_brackets(detail)),
         Cause::WalRemoved(segment) => {
@@ -346,12 +358,57 @@ fn ways_after(cause: &Cause, incident: &Incident, scope: &str) -> Vec<String> {
                 node(incident)
             ),
         ],
+        Cause::StartRefused(_) => vec!["correct what PostgreSQL names; Patroni tries again in every HA loop".to_owned()],
+        Cause::StillStarting => vec![format!(
+            "wait if PostgreSQL's log shows that replay advances; if a replica waits for WAL that is gone: patronictl reinit {scope} {}",
+            node(incident)
+        )],
+        Cause::DcsFull => vec!["run etcdctl compact, then etcdctl defrag on one server after the other, then etcdctl alarm disarm".to_owned()],
+        Cause::DcsWithoutV2 => vec![
+            "in a new cluster rename the section etcd to etcd3 on every node; keys that were written through v2 are not visible there".to_owned(),
+        ],
+        Cause::Pod(_) => vec![format!("kubectl describe pod {0}; kubectl logs --previous {0}", node(incident))],
+        Cause::Finding { help, .. } => help.iter().cloned().collect(),
         Cause::NameTaken(_) => vec!["give each node a name of its own in patroni.yml".to_owned()],
         Cause::NotAllowed(_) => {
             vec!["send the user and password of restapi.authentication, or use patronictl, which does".to_owned()]
         }
         _ => Vec::new(),
     }
+}
+
+/// What keeps it from happening again, one sentence each.
+pub fn prevention(incident: &Incident) -> Vec<String> {
+    let of_cause = |cause: &Cause| match cause {
+        Cause::WalRemoved(_) => {
+            Some("keep WAL for absent replicas: use_slots with member_slots_ttl, wal_keep_size, or a restore_command")
+        }
+        Cause::TimelineForked | Cause::TimelineBehind { .. } => {
+            Some("set postgresql.use_pg_rewind, so that Patroni rewinds such a member")
+        }
+        Cause::SettingTooLow { .. } => {
+            Some("after raising such a parameter restart the replicas first; patrolint diff shows the order")
+        }
+        Cause::DcsFull => Some("start etcd with --auto-compaction-retention"),
+        Cause::KeyLost | Cause::KeyNotRenewed => Some("give the DCS disks of its own, and raise ttl and retry_timeout"),
+        Cause::DiskFull => {
+            Some("limit the WAL that slots keep with max_slot_wal_keep_size, and monitor pg_stat_archiver")
+        }
+        Cause::StrictWithoutStandby | Cause::TooFewStandbys { .. } => {
+            Some("run one standby more than commits wait for")
+        }
+        Cause::NameTaken(_) | Cause::NotAdmitted(_) | Cause::AddressLeadsElsewhere { .. } | Cause::DcsWithoutV2 => {
+            Some("run patrolint check on the files of all nodes before they are deployed")
+        }
+        _ => None,
+    };
+    let of_gate = || match incident.gate? {
+        Gate::Leader => Some("before the next attempt run patrolint predict with --online"),
+        Gate::Race => Some("monitor patrolint quorum --online --require 1, which fails while no member can take over"),
+        Gate::Ctl | Gate::Api => None,
+    };
+    let found: std::collections::BTreeSet<&str> = incident.causes.iter().filter_map(of_cause).collect();
+    found.is_empty().then(of_gate).flatten().into_iter().chain(found).map(str::to_owned).collect()
 }
 
 /// The node that stays away.
@@ -379,6 +436,12 @@ pub fn possible(open: &Open) -> String {
         Possible::LeaderLost => {
             "why the former leader was lost: its host, its network, PostgreSQL, or Patroni itself".to_owned()
         }
+        Possible::NobodyRaces => "why no member takes the leader key: lag, timeline, a tag, /sync, or a pause".to_owned(),
+        Possible::NotInSync => {
+            "a reason that Patroni does not log: with synchronous_mode the node is not in /sync or lacks votes, with failsafe_mode it is not \
+             in /failsafe".to_owned()
+        }
+        Possible::Origin => "how it came about".to_owned(),
         Possible::Unknown => "what came of it".to_owned(),
     }
 }
@@ -391,6 +454,9 @@ pub fn check(check: &Check, scope: Option<&str>) -> String {
         Check::Ask { url, from } => format!("{}curl -s {url}", on(from)),
         Check::Log { node, at } => format!("{}journalctl -u patroni{}", on(node), around(*at)),
         Check::PostgresqlLog(node) => {
+            format!("{}tail -n 100 of PostgreSQL's log (log_directory), and journalctl -u patroni", on(node))
+        }
+        Check::Archiver(node) => {
             format!("{}psql -c 'SELECT * FROM pg_stat_archiver', and PostgreSQL's log at that time", on(node))
         }
         Check::ControlData(node) => format!("{}pg_controldata DATA_DIRECTORY", on(node)),

@@ -164,6 +164,23 @@ pub fn how_to_tell(missing: &Missing) -> String {
     }
 }
 
+/// The options that state a fact which the input lacks; `None`: none does.
+pub fn how_to_state(missing: &Missing) -> Option<String> {
+    let of = |names: &[String], fact: &str| Some(format!("--assume {}.{fact}", names.first()?));
+    let options = match &missing.fact {
+        Fact::Keys(_) | Fact::OutageBegins { .. } | Fact::Releases(_) => return None,
+        Fact::ExactLag(names) | Fact::Received { standbys: names, .. } => return of(names, "lag=SIZE"),
+        Fact::Started(names) => return of(names, "state=streaming"),
+        Fact::Reach(members) => return of(&names(members), "reachable=yes, or no"),
+        Fact::MemberKeys | Fact::SomeKeys { .. } | Fact::Status => "--assume keys=complete",
+        Fact::Config { .. } => "--assume config=defaults, or --assume config.KEY=VALUE",
+        Fact::Leader(_) | Fact::UnseenLeader => "--assume leader=NODE, or none",
+        Fact::Sync => "--assume sync=NODE,NODE, --assume quorum=NUMBER",
+        Fact::Hosts { .. } => "--what host",
+    };
+    Some(options.to_owned())
+}
+
 /// Where the keys of the cluster are.
 fn prefix(missing: &Missing) -> String {
     format!("/{}/{}/", missing.namespace, missing.scope)
@@ -238,6 +255,7 @@ pub fn setting(setting: &SupposedSetting) -> String {
 /// What was taken for granted.
 pub fn assumption(assumption: &Assumption) -> String {
     match assumption {
+        Assumption::Stated(fact) => format!("{fact}, as given"),
         Assumption::Indifferent(missing) => {
             format!("{} is not in the input; the answer is the same for every value of it", self::missing(missing))
         }

@@ -11,6 +11,7 @@ mod failover;
 mod hba;
 mod layers;
 mod nodes;
+mod observations;
 mod parameters;
 mod placement;
 mod releases;
@@ -99,6 +100,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("missing_keys", values::missing_keys),
     ("multiple_primaries", failover::multiple_primaries),
     ("not_a_mapping", structure::not_a_mapping),
+    ("observations", observations::observations),
     ("octal_integers", scalars::octal_integers),
     ("open_rest_apis", access::open_rest_apis),
     ("overridden_parts", layers::overridden_parts),

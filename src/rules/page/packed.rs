@@ -133,7 +133,7 @@ structures! {
     Entry { code, slug, is_about_clusters, page }
     Page {
         code, slug, group, title, severity, confidence, needs, each, affects, keys, applies, items, when, function, at, message, help,
-        fix, unsafe_fix, notes, follows, latent, sources, text
+        fix, unsafe_fix, notes, follows, incident, latent, sources, text
     }
     Affects { leader_only, releases }
     At { route, text, when }

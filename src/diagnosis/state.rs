@@ -1,0 +1,96 @@
+//! Failures that a table, a dump or an answer shows, where no log shows how they came about. Rules find them, as for `check`.
+
+use crate::decision::losses::{self, Gap};
+use crate::decision::prediction::{Gate, Question, Verdict, predict};
+use crate::diagnosis::cause::Cause;
+use crate::diagnosis::{Action, Check, Diagnosis, Evidence, Incident, Open, Possible};
+use crate::evidence::log::material::Place;
+use crate::evidence::node::Given;
+use crate::evidence::world::{ConfigKey, World};
+use crate::evidence::{ClusterSnapshot, Snapshot};
+use crate::parse::tree::Span;
+
+/// So many findings become incidents, the gravest ones.
+const MAX_SYMPTOMS: usize = 100;
+
+/// So many characters of a line prove one.
+const MAX_PROOF: usize = 300;
+
+/// A finding that shows a failure.
+#[derive(Clone, Debug)]
+pub struct Symptom {
+    /// What has failed.
+    pub action: Action,
+    /// The code of the rule.
+    pub code: String,
+    /// The fact.
+    pub message: String,
+    /// What to do.
+    pub help: Option<String>,
+    /// Where it shows.
+    pub span: Option<Span>,
+}
+
+impl Diagnosis {
+    /// Adds an incident for each kind of failure and member.
+    pub(crate) fn add_states(&mut self, symptoms: Vec<Symptom>, snapshot: &Snapshot, given: Given) {
+        let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
+        let members = cluster.map(ClusterSnapshot::member_names).unwrap_or_default();
+        for Symptom { action, code, message, help, span } in symptoms.into_iter().take(MAX_SYMPTOMS) {
+            let node = message.split([' ', ',', ':']).find(|word| members.contains(word)).map(str::to_owned);
+            let evidence = span.and_then(|span| self.line_at(span, snapshot));
+            let is_same = |known: &Incident| known.action == action && known.nodes.first() == node.as_ref();
+            let index = self.incidents.iter().position(is_same).unwrap_or(self.incidents.len());
+            if index == self.incidents.len() {
+                let check = if action == Action::Join {
+                    Check::PostgresqlLog(node.clone())
+                } else {
+                    Check::Log { node: node.clone(), at: None }
+                };
+                let open = vec![Open { cause: Possible::Origin, check }];
+                self.incidents.push(Incident {
+                    nodes: Vec::from_iter(node),
+                    open,
+                    ..Incident::failed(action, self.leader.clone())
+                });
+            }
+            let incident = &mut self.incidents[index];
+            incident.causes.push(Cause::Finding { code, message, help });
+            incident.evidence.extend(evidence.filter(|line| !incident.evidence.contains(line)));
+        }
+        if let Some(cluster) = cluster {
+            self.add_decisions(cluster, given);
+        }
+    }
+
+    /// Adds why nobody takes the leader key, and commits that wait for good.
+    fn add_decisions(&mut self, cluster: &ClusterSnapshot, given: Given) {
+        let vacancy = self.incidents.iter_mut().find(|it| it.action == Action::Failover && cluster.leader().is_none());
+        if let Some(incident) = vacancy {
+            let prediction = predict(cluster, &Question::crash(), given);
+            incident.gate = Some(Gate::Race);
+            incident.open[0].cause = Possible::NobodyRaces;
+            incident.prediction = (prediction.verdict == Verdict::Refused).then(|| Box::new(prediction));
+        }
+        let world = World::collect(cluster, given);
+        let is_strict =
+            world.config_key == ConfigKey::Usable && world.read_by_leader().config().synchronous_mode_strict;
+        let is_known = world.leader().is_some() && cluster.dcs.as_ref().is_some_and(|dcs| dcs.settles("members/"));
+        let waits = || losses::of_crash(&world, std::iter::empty()).is_some_and(|losses| losses.writes == Gap::Stop);
+        if is_strict && is_known && !self.incidents.iter().any(|it| it.action == Action::Write) && waits() {
+            let incident = Incident::failed(Action::Write, self.leader.clone());
+            self.incidents.insert(0, Incident { causes: vec![Cause::StrictWithoutStandby], ..incident });
+        }
+    }
+
+    /// The line in which a place begins, as people may see it.
+    fn line_at(&mut self, span: Span, snapshot: &Snapshot) -> Option<Evidence> {
+        let source = snapshot.sources.get(span.source);
+        let line = source.position(span.start).line;
+        let text = source.line(line)?.1.trim().chars().take(MAX_PROOF).collect();
+        let files = &mut self.material.files;
+        let file = files.iter().position(|name| *name == source.name).unwrap_or(files.len());
+        files.extend((file == files.len()).then(|| source.name.clone()));
+        Some(Evidence { place: Place { file, line }, time: None, node: None, text })
+    }
+}

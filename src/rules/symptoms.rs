@@ -1,0 +1,21 @@
+//! Findings that show a failure which lasts, for a diagnosis without logs.
+
+use crate::diagnosis::Action;
+use crate::diagnosis::state::Symptom;
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::registry::Registry;
+
+/// The warnings and errors of the rules whose pages name an `incident`.
+pub fn symptoms(registry: &Registry, findings: Vec<Finding>) -> Vec<Symptom> {
+    let symptom = |finding: Finding| {
+        let action = match registry.find(&finding.code)?.page().incident.as_deref()? {
+            "failover" => Action::Failover,
+            "join" => Action::Join,
+            "loop" => Action::Loop,
+            "outage" => Action::Outage,
+            _ => Action::Write,
+        };
+        Some(Symptom { action, span: finding.span(), code: finding.code, message: finding.message, help: finding.help })
+    };
+    findings.into_iter().filter(|finding| Severity::Note < finding.severity).filter_map(symptom).collect()
+}
