@@ -2,7 +2,7 @@
 """How long whole commands take, with the targets: the first answer after a clone, a cold `check` beside `patroni
 --validate-config` on the same file, and reports on thousands of files and of clusters.
 
-    benches/commands.py [--env DIR] [--runs N] [--program PATH]
+    benches/commands.py [--env DIR] [--runs N] [--program PATH] [--log-megabytes N]
 
 The first answer is `cargo run -- predict ...` in a fresh clone of the last commit, with every dependency; the crates are
 downloaded before. The others run the program as it is distributed (`packaging/build` makes it, which takes minutes). With --program
@@ -11,6 +11,7 @@ unless it has done so.
 """
 
 import argparse
+import datetime
 import json
 import os
 import pathlib
@@ -148,11 +149,46 @@ def write_many_clusters(file):
     return file
 
 
+def write_foreign_files(folder):
+    """What a repository holds beside Patroni's configuration: a quarter each of code, manifests, JSON and documentation."""
+    kinds = {'py': 'def work(number):\n    return number + 1\n' * 40, 'md': 'A line of documentation.\n' * 60,
+             'yaml': 'apiVersion: v1\nkind: ConfigMap\ndata:\n' + ''.join('  key%d: value\n' % key for key in range(40)),
+             'json': json.dumps({'key%d' % key: 'value' for key in range(40)}, indent=1)}
+    for number in range(MANY // len(kinds)):
+        below = folder / str(number // 10)
+        below.mkdir(parents=True, exist_ok=True)
+        for extension, text in kinds.items():
+            (below / ('%d.%s' % (number, extension))).write_text(text)
+    write_configuration(folder / 'patroni.yml')
+    return folder
+
+
+def write_log(file, size):
+    """The log of a leader that refuses switchovers, as journald prints it, repeated up to this size in bytes."""
+    lines = (ROOT / 'fixtures/captured/quorum-405-3n-nc1/logs/pg1.log').read_text().splitlines(keepends=True)
+    text = ''.join('Nov 23 02:59:12 pg1 patroni[812]: ' + line for line in lines)
+    with file.open('w') as out:
+        for number in range(size // len(text)):
+            out.write(text.replace('2026-11-23', str(datetime.date(2026, 11, 23) + datetime.timedelta(days=number))))
+    return file
+
+
+def seconds_and_mebibytes(command):
+    start = time.perf_counter()
+    process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
+    _, status, usage = os.wait4(process.pid, 0)
+    process.returncode = os.waitstatus_to_exitcode(status)
+    if process.returncode not in (0, 1, 3):
+        raise SystemExit('%s: exit code %d' % (command, process.returncode))
+    return time.perf_counter() - start, usage.ru_maxrss / 1024
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--env', type=pathlib.Path, default=ROOT / 'target/oracle-env', metavar='DIR')
     parser.add_argument('--runs', type=int, default=20, metavar='N')
     parser.add_argument('--program', type=pathlib.Path, metavar='PATH')
+    parser.add_argument('--log-megabytes', type=int, default=20, metavar='N')
     arguments = parser.parse_args()
     python, source = environment(arguments.env.resolve())
     program = (arguments.program or built()).resolve()
@@ -174,6 +210,11 @@ def main():
         files, clusters = write_many_files(folder / 'files'), write_many_clusters(folder / 'clusters.txt')
         row('patrolint check, %d files' % MANY, milliseconds([*check, files], variables, said) / 1000, 's', 'under 3')
         row('patrolint check, a dump of %d clusters' % MANY, milliseconds([*check, clusters], variables, said) / 1000, 's', 'under 3')
+        foreign = write_foreign_files(folder / 'repository')
+        row('patrolint check, per 1000 foreign files', milliseconds([*check, foreign], variables, said) * 1000 / MANY, 'ms', 'under 50')
+        taken, memory = seconds_and_mebibytes([program, 'diagnose', write_log(folder / 'pg1.log', arguments.log_megabytes * 10**6)])
+        row('patrolint diagnose, %d MB of log' % arguments.log_megabytes, taken, 's', 'under 1 for 20 MB')
+        row('  memory', memory, 'MiB', 'under 100 for any size')
 
 
 def row(what, figure, unit, target=''):

@@ -388,3 +388,74 @@ fn what_git_ignores_and_dependencies_are_left_out_and_named() {
     // What is named is read, whatever Git ignores.
     assert_eq!(check(&folder.join("build")).0, 1);
 }
+
+#[test]
+fn compose_that_builds_its_image() {
+    let service = |name: &str| {
+        format!(
+            "  {name}:\n    build: {{context: ./image}}\n    environment:\n      PATRONI_NAME: {name}\n{}",
+            indented(VARIABLES, 6)
+        )
+    };
+    let compose = format!("services:\n{}{}", service("pg1"), service("pg2"));
+    let configuration = format!("name: any\n{}", HALF.replace(":8008\n", ":8008\n  connect_address: 127.0.0.1:8008\n"));
+    let files = [
+        ("compose.yml", compose.as_str()),
+        (
+            "image/Dockerfile",
+            "FROM postgres:16\nCOPY --chown=postgres patroni.yml /etc/\nCOPY start /start\nCMD [\"/start\"]\n",
+        ),
+        (
+            "image/start",
+            "#!/bin/sh\nexport PATRONI_RESTAPI_CONNECT_ADDRESS=\"$(hostname -i):8008\"\nexport PATRONI_REWIND_PASSWORD=hunter2\nexec patroni /etc/patroni.yml\n",
+        ),
+        ("image/patroni.yml", configuration.as_str()),
+        (
+            "image/README.md",
+            "2026-11-23 02:59:11,597 INFO: Lock owner: None; I am pg7\n2026-11-23 02:59:12,597 ERROR: DCS is not accessible\n",
+        ),
+        ("patronictl.yaml", "scope: orders\netcd3:\n  hosts: etcd1:2379,etcd2:2379,etcd3:2379\n"),
+    ];
+    let mistakes = [
+        ("compose.yml", "PATRONI_NAME: pg2", "PATRONI_NAME: 'pg1'", "PTL424"),
+        ("image/patroni.yml", "ttl: 30", "ttl: 20", "PTL201"),
+    ];
+    check_tree("built", &files, &mistakes);
+}
+
+#[test]
+fn variables_of_roles_and_charts() {
+    let variables = "patroni_cluster_name: orders\npatroni_superuser_password: hunter2\npatroni_ttl: 30\npatroni_loop_wait: '{{ wait }}'\n\
+                     synchronous_mode: true\npostgresql_parameters:\n  - {option: max_connections, value: \"200\"}\n  \
+                     - {option: work_mem, value: \"{{ memory }}MB\"}\n";
+    let files = [
+        ("group_vars/all.yml", variables),
+        (
+            "host_vars/db.yml",
+            "patroni_bootstrap_dcs_ttl: 30\npatroni_bootstrap_dcs_standby_cluster:\n  - {option: host, value: ''}\n",
+        ),
+        ("chart/values.yaml", "image: patroni\npatroni:\n  bootstrap:\n    dcs:\n      retry_timeout: 10\n"),
+    ];
+    let mistakes = [
+        ("group_vars/all.yml", "synchronous_mode: true", "synchronous_mode: quorumm", "PTL301"),
+        ("group_vars/all.yml", "option: max_connections", "option: max_conections", "PTL140"),
+        ("host_vars/db.yml", "ttl: 30", "ttl: 20", "PTL201"),
+        ("chart/values.yaml", "retry_timeout: 10", "retry_timout: 10", "PTL101"),
+    ];
+    check_tree("variables", &files, &mistakes);
+}
+
+#[test]
+fn words_that_a_script_replaces_and_branches_of_a_template() {
+    let words = format!("name: __NODE__\netcd3:\n  hosts: $ETCD\n{}", HALF.replace("0.0.0.0:8008", "NODE_IP:API_PORT"));
+    let branches = "scope: other\netcd3:\n{% if url %}\n  url: {{ url }}\n{% endif %}\n{% if user %}\n  username: {{ user }}\n{% endif %}\n\
+                    bootstrap:\n{% if a %}\n  post_init: /a\n{% endif %}\n{% if b %}\n  post_bootstrap: /b\n{% endif %}\n";
+    let files = [
+        ("one/patroni.yml", words.as_str()),
+        ("one/install", "#!/bin/sh\nsed -i \\\n  -e \"s/NODE_IP/$1/\" \\\n  /etc/patroni.yml\n"),
+        ("two/patroni.yml.j2", branches),
+    ];
+    check_tree("words", &files, &[("one/patroni.yml", "ttl: 30", "ttl: 20", "PTL201")]);
+    let (code, findings, _) = check(&folder("repositories", "words-left", &files[..1]));
+    assert!(code == 1 && findings.iter().any(|finding| finding.code == "PTL011"));
+}

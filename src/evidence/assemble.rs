@@ -19,7 +19,7 @@ use crate::model::config::schema::{self, COMMON_NAMES, names_below};
 use crate::model::dcs_key::{DcsKey, RawValue};
 use crate::model::disclosure::{self, Origin};
 use crate::model::time::{ParsedTime, parse_time};
-use crate::parse::deployment::{Files, directory};
+use crate::parse::deployment::{Files, directory, image};
 use crate::parse::dump::{DumpedKey, KeyDump, KeyPath, StoredValue};
 use crate::parse::forms::content::{
     AccessFile as AccessContent, Capture, Configuration, Content, Document, LoggedText, MemberAnswer, Observation,
@@ -213,6 +213,9 @@ impl Assembly {
             && file.bytes.len() <= MAX_PROGRAM_BYTES
         {
             self.rendered.extend(template::rendered(text).map(str::to_owned));
+            if image::is_program(&file.name, text) {
+                self.files.programs.insert(file.name.clone(), text.to_owned());
+            }
         }
     }
 
@@ -873,6 +876,7 @@ impl Assembly {
         let mut of_file = daemons.by_configuration(&nodes);
         for (index, files) in nodes.into_iter().enumerate() {
             let by_file = self.node_by_file(files.name());
+            let is_of_client = FileName::of(files.name(), false).stem_and_extension().0 == "patronictl";
             let read = |file: ConfigurationFile| self.snapshot.local_configuration(&file.name, file.content);
             let mut files: Vec<LocalConfiguration> = files.0.into_iter().map(read).collect();
             let configuration = match files.len() {
@@ -880,7 +884,12 @@ impl Assembly {
                 _ => LocalConfiguration::of_files(files[0].source, files),
             };
             let node = configuration.node.clone().or(by_file);
-            let configuration = LocalConfiguration { node, ..configuration };
+            let mut configuration = LocalConfiguration { node, ..configuration };
+            // patronictl needs the DCS alone, and is no node of the cluster.
+            if is_of_client && self.snapshot.sources.get(configuration.source).is_whole() {
+                self.snapshot.sources.mark_unfinished(configuration.source, Vec::new());
+            }
+            configuration.scope.take_if(|_| is_of_client);
             let started = of_file.remove(&Some(index)).unwrap_or_default().into_iter();
             let started = started.filter_map(|it| daemons.node(&self.snapshot, it, Some(configuration.clone())));
             let started: Vec<LocalConfiguration> = started.collect();
@@ -899,7 +908,7 @@ impl Assembly {
         let daemons = Daemons::add_to(&mut self.snapshot, &self.files);
         let mut used: HashSet<String> = daemons.files().map(str::to_owned).collect();
         let is_used = |name: &str| used.contains(name);
-        let variables = self.files.variables.keys().filter(|name| is_used(name));
+        let variables = self.files.variables.keys().chain(self.files.programs.keys()).filter(|name| is_used(name));
         let read =
             variables.map(|name| ReadFile { name: name.clone(), form: "a file of environment variables".into() });
         self.snapshot.read.extend(read);

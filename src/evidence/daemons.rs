@@ -8,7 +8,7 @@ use crate::input::source_map::SourceId;
 use crate::model::config::effective::Environment;
 use crate::model::disclosure::{self, Origin};
 use crate::model::version::PatroniVersion;
-use crate::parse::deployment::{Daemon, Deployment, Files, Mounted, PREFIX, Place, Variable, operator};
+use crate::parse::deployment::{Daemon, Deployment, Files, Mounted, PREFIX, Place, Variable, operator, role};
 use crate::parse::forms::content::ViewKind;
 use crate::parse::secrets::{Kept, hidden};
 use crate::parse::tree::{Node, Span};
@@ -128,7 +128,7 @@ impl Parts {
 
 fn text<'a>(files: &'a Files, name: &str) -> Option<&'a str> {
     let deployment = files.deployments.get(name).map(|deployment| &deployment.text);
-    deployment.or_else(|| files.variables.get(name)).map(String::as_str)
+    deployment.or_else(|| files.variables.get(name)).or_else(|| files.programs.get(name)).map(String::as_str)
 }
 
 /// The configuration that a daemon reads: the only one that it can read, or the one that its command names.
@@ -163,11 +163,11 @@ impl NodeFiles {
     }
 }
 
-/// Adds the dynamic configurations in the objects of operators; gives back whether there is one.
+/// Adds the dynamic configurations in the objects of operators and the variables of roles and charts; gives back whether there is one.
 pub(super) fn add_objects(snapshot: &mut Snapshot, file: &str, deployment: &Deployment) -> bool {
     let mut is_used = false;
     for document in &deployment.documents {
-        let Some(mut tree) = operator::dynamic(document) else { continue };
+        let Some(mut tree) = operator::dynamic(document).or_else(|| role::dynamic(document)) else { continue };
         let text = deployment.text.as_str();
         let source = snapshot.sources.add(file, text);
         tree.rebase(source);

@@ -49,12 +49,19 @@ pub fn rendered(text: &str) -> impl Iterator<Item = &str> {
     let is_named = |text: &&str| text.contains(".yml") || text.contains(".yaml");
     let has_module = is_named(&text) && text.contains("template:");
     let text = Some(text).filter(is_named).unwrap_or_default();
-    let named = text.lines().filter(is_named).flat_map(move |line| {
+    // A program that opens the file and replaces something.
+    let replaces = [".replace(", "Template("].iter().any(|call| text.contains(call));
+    let mut is_continued = false;
+    let lines = text.lines().map(move |line| {
+        let is_rendered = is_continued || RENDERERS.iter().any(|program| line.contains(program));
+        is_continued = is_rendered && line.ends_with('\\');
+        (line, is_rendered || replaces && line.contains("open("))
+    });
+    let named = lines.filter(move |(line, _)| is_named(line)).flat_map(move |(line, is_rendered)| {
         let source = line
             .split_once("src")
             .filter(|_| has_module)
             .map(|(_, rest)| rest.trim_start_matches([':', '=', ' ', '"', '\'']));
-        let is_rendered = RENDERERS.iter().any(|program| line.contains(program));
         let words = if source.is_some() || is_rendered { source.unwrap_or(line) } else { "" };
         let count = if source.is_some() { 1 } else { usize::MAX };
         words.split([' ', ',', '"', '\'', '}', '(', ')', ';', '<', '>']).filter(|word| !word.is_empty()).take(count)
@@ -161,13 +168,15 @@ fn blanks(character: char) -> impl Iterator<Item = char> {
 fn next_mark(text: &str, from: usize) -> Option<(Range<usize>, Kind)> {
     let mut start = from;
     loop {
-        start += text[start..].find(['{', '<', '%', '$', '@'])?;
+        start += text[start..].find(|letter| matches!(letter, '{' | '<' | '%' | '$' | '@' | '_' | 'A'..='Z'))?;
         let here = &text[start..];
         let mark = MARKS.iter().find(|(open, ..)| here.starts_with(open));
         let found = mark.and_then(|(open, close, kind)| {
             Some((start..start + open.len() + end(&here[open.len()..], close)?, *kind))
         });
-        let found = found.or_else(|| Some((start..start + placeholder(here)?, Kind::Value)));
+        let is_inside_word = text[..start].ends_with(is_of_word) && here.starts_with(is_of_word);
+        let word = || placeholder(here).or_else(|| variable(here));
+        let found = found.or_else(|| Some((start..start + (!is_inside_word).then(word)??, Kind::Value)));
         if found.is_some() {
             return found;
         }
@@ -175,9 +184,38 @@ fn next_mark(text: &str, from: usize) -> Option<(Range<usize>, Kind)> {
     }
 }
 
-/// The length of the `<name of a value>` that a text begins with.
+fn is_of_word(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || letter == '_'
+}
+
+/// The word in capitals that a text begins with, unless it is a key or the name of a variable that is set there.
+fn capitals(text: &str) -> Option<&str> {
+    let (word, rest) = text.split_at(text.find(|letter| !is_of_word(letter)).unwrap_or(text.len()));
+    let is_set =
+        rest.starts_with('=') || rest.strip_prefix(':').is_some_and(|rest| rest.starts_with(char::is_whitespace));
+    let is_capital = word.contains(|letter: char| letter.is_ascii_uppercase()) && !word.contains(char::is_lowercase);
+    (is_capital && !is_set).then_some(word)
+}
+
+/// The length of the `$HOSTNAME` or `NODE_NAME` that a text begins with. Only in a template are these certainly marks.
+fn variable(text: &str) -> Option<usize> {
+    const ENDS: [&str; 7] = ["_ADDR", "_ADDRESS", "_HOST", "_HOSTS", "_NAME", "_PASSWORD", "_PORT"];
+    match text.strip_prefix('$') {
+        Some(name) => Some(1 + capitals(name)?.len()),
+        None => capitals(text)
+            .filter(|word| !word.starts_with("PATRONI_") && ENDS.iter().any(|end| word.ends_with(end)))
+            .map(str::len),
+    }
+}
+
+/// The length of the `<name of a value>`, `__NAME__` or `NODE_IP` that a text begins with.
 pub fn placeholder(text: &str) -> Option<usize> {
-    let inner = text.strip_prefix('<')?;
+    let Some(inner) = text.strip_prefix('<') else {
+        let word = capitals(text).filter(|word| !word.starts_with("PATRONI_"))?;
+        let is_mark =
+            word.starts_with("__") && word.ends_with("__") || word.ends_with("_IP") || word.contains("PLACEHOLDER");
+        return is_mark.then_some(word.len());
+    };
     let length = inner.find(|letter: char| !letter.is_ascii_alphanumeric() && !matches!(letter, '_' | '-' | ' '))?;
     let is_name = inner[length..].starts_with('>') && inner.starts_with(|first: char| first.is_ascii_alphabetic());
     is_name.then_some(length + 2)

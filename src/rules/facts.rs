@@ -559,6 +559,12 @@ impl<'a> Subject<'a> {
             || self.dynamic.is_some_and(|dynamic| has(dynamic.node))
     }
 
+    /// Whether what stands at `other` is there whenever `own` is: in a template it may stand under another condition.
+    pub fn has_both(&self, own: Span, other: Span) -> bool {
+        let condition = self.scene.snapshot.sources.get(other.source).condition(other.start);
+        condition.is_none_or(|condition| own.source == other.source && condition.contains(&own.start))
+    }
+
     /// Whether a key that is not in the configuration is missing, and does not come from elsewhere.
     pub fn is_whole(&self) -> bool {
         self.configuration.is_none_or(|file| file.is_whole(&self.scene.snapshot.sources))

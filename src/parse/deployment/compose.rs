@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::parse::deployment::interpolation::{Variables, interpolated, only_variable, variables};
 use crate::parse::deployment::path::{directory, resolved};
-use crate::parse::deployment::{CONFIGURATIONS, Daemon, Deployment, Files, Mounted, Place, Variable};
+use crate::parse::deployment::{CONFIGURATIONS, Daemon, Deployment, Files, Mounted, Place, Variable, image};
 use crate::parse::tree::{Mapping, Node};
 
 /// So many services may extend one another.
@@ -122,6 +122,23 @@ fn daemon(files: &Files, file: &str, layers: &[Layer<'_>], known: &Variables) ->
         }
         let replicas = node.at(&["deploy", "replicas"]).and_then(|node| layer.interpolated(node, known));
         daemon.is_replicated |= replicas.is_some_and(|replicas| replicas != "1");
+    }
+    let built = layers.iter().rev().find_map(|layer| {
+        let build = layer.node.get("build")?;
+        let text = |node: Option<&Node>, default: &str| {
+            node.map_or(Some(default.to_owned()), |node| layer.interpolated(node, known))
+        };
+        let context = text(if build.as_mapping().is_some() { build.get("context") } else { Some(build) }, ".")?;
+        Some((resolved(layer.file, &context)?, text(build.get("dockerfile"), "Dockerfile")?))
+    });
+    // The same image may run etcd or HAProxy.
+    if is_patronis(&daemon) {
+        if let Some((context, dockerfile)) =
+            built.filter(|_| !CONFIGURATIONS.iter().any(|name| daemon.variables.contains_key(*name)))
+        {
+            image::add_built(&mut daemon, files, &context, &dockerfile);
+        }
+        image::add_exported(&mut daemon, files);
     }
     for name in CONFIGURATIONS {
         let text = daemon.variables.remove(name).map(|variable| Mounted::Text(variable.place, String::new()));

@@ -4,10 +4,12 @@
 //! Absent: what the variables mean, and which configuration counts.
 
 mod compose;
+pub mod image;
 mod interpolation;
 mod manifest;
 pub mod operator;
 mod path;
+pub mod role;
 mod unit;
 
 use std::collections::BTreeMap;
@@ -48,6 +50,8 @@ pub struct Files {
     pub deployments: BTreeMap<String, Deployment>,
     /// The texts of files of environment variables, by their paths.
     pub variables: BTreeMap<String, String>,
+    /// The texts of Dockerfiles and of scripts that set variables of Patroni, by their paths.
+    pub programs: BTreeMap<String, String>,
     /// The paths of all configurations of Patroni.
     pub configurations: Vec<String>,
 }

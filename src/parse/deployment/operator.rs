@@ -41,12 +41,7 @@ fn of_spilo(document: &Node) -> Option<Node> {
     let mut tree = without(patroni, &["initdb", "multisite", "pg_hba"]);
     let mut below: Vec<Entry> = parameters.into_iter().collect();
     below.extend(patroni.and_then(|patroni| entry(patroni, "pg_hba")));
-    if let Some(first) = below.first() {
-        let span = first.key.span;
-        let key = Node { value: Value::String("postgresql".into()), span, style: Style::Plain };
-        let value = Node { value: Value::Mapping(Mapping { entries: below }), span, style: Style::Plain };
-        tree.push(Entry { key, value, merged: false });
-    }
+    tree.extend(section("postgresql", below));
     whole(patroni.or_else(|| document.get("spec"))?, tree)
 }
 
@@ -73,7 +68,18 @@ fn failsafe_mode(document: &Node) -> Option<Node> {
     whole(patroni, vec![renamed(entry, "failsafe_mode")])
 }
 
-fn whole(place: &Node, entries: Vec<Entry>) -> Option<Node> {
+/// A section of these entries, at the place of the first one; `None`: there is none.
+pub(super) fn section(name: &str, entries: Vec<Entry>) -> Option<Entry> {
+    let span = entries.first()?.key.span;
+    let node = |value| Node { value, span, style: Style::Plain };
+    Some(Entry {
+        key: node(Value::String(name.into())),
+        value: node(Value::Mapping(Mapping { entries })),
+        merged: false,
+    })
+}
+
+pub(super) fn whole(place: &Node, entries: Vec<Entry>) -> Option<Node> {
     Some(Node { value: Value::Mapping(Mapping { entries }), span: place.span, style: Style::Plain })
 }
 
@@ -81,7 +87,7 @@ fn entry(node: &Node, name: &str) -> Option<Entry> {
     node.as_mapping()?.entry(name).cloned()
 }
 
-fn renamed(mut entry: Entry, name: &str) -> Entry {
+pub(super) fn renamed(mut entry: Entry, name: &str) -> Entry {
     entry.key.value = Value::String(name.into());
     entry
 }

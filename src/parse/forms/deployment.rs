@@ -3,8 +3,9 @@
 
 use std::ops::Range;
 
-use crate::parse::deployment::{Deployment, PREFIX, operator};
+use crate::parse::deployment::{Deployment, PREFIX, operator, role};
 use crate::parse::forms::content::Content;
+use crate::parse::forms::names::Names;
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, MAX_CONFIGURATION_BYTES, NOWHERE, Shape, Text, names, other_tools, unfinished};
 use crate::parse::secrets::prose;
@@ -34,7 +35,12 @@ const MARKS: [&str; 8] = [
 const MAX_DOCUMENTS: usize = 1000;
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    let is_likely = || MARKS.iter().any(|mark| text.text.contains(mark)) || operator::is_likely(text.text);
+    let is_of_role = text.file.is_yaml()
+        && text.text.contains("patroni")
+        && names::at_margin(text.text).any(role::is_mark)
+        && !Names::of_lines(text.text, text.vocabulary).are_surely_local();
+    let is_likely =
+        || is_of_role || MARKS.iter().any(|mark| text.text.contains(mark)) || operator::is_likely(text.text);
     let is_considered = text.text.len() <= MAX_CONFIGURATION_BYTES && !text.file.is_documentation() && is_likely();
     is_considered.then_some(())?;
     let configurations = unfinished::configurations(text);
@@ -42,10 +48,14 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let is_generator = || names::at_margin(text.text).any(|name| name.ends_with("Generator"));
     let tool =
         other_tools::of_lines(text.text).or_else(|| is_generator().then_some("a kustomization")).filter(|_| is_yaml);
+    let tool = tool.or(is_of_role.then_some("a file of variables of a role or a chart"));
     let is_unit = text.text.lines().any(|line| line.trim_end() == "[Service]");
     let (is_definition, unit) = (tool.is_some(), is_unit.then_some("a unit of systemd"));
     let what = tool.or(unit).or_else(|| (!configurations.is_empty()).then_some("a file of another tool"))?;
-    let (documents, filled_in) = if is_definition { documents(text.text) } else { Default::default() };
+    let (documents, mut filled_in) = if is_definition { documents(text.text) } else { Default::default() };
+    if is_of_role {
+        filled_in = template::plain(text.text).filled_in;
+    }
     let names = if is_definition { names_of_variables(text.text) } else { Vec::new() };
     let deployment = Deployment { what, text: text.text.to_owned(), documents, filled_in, names };
     Some(Ok(Content::Deployment(deployment, configurations)))

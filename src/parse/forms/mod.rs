@@ -211,6 +211,9 @@ pub fn identify(file: RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, D
     if file.is_source_code() && !named {
         return Err(fail(Problem::Unknown("source code"), false));
     }
+    if file.is_documentation() && !named {
+        return Err(fail(Problem::Unknown("documentation"), false));
+    }
     let magic = magic::magic(&bytes);
     let utf16 = encoding::utf16(&bytes).filter(|_| magic.is_none_or(|kind| kind == magic::BINARY));
     if let Some(kind) = magic.filter(|_| utf16.is_none()) {
@@ -287,11 +290,7 @@ fn is_of_a_form(file: FileName<'_>, text: &str, problem: &Problem) -> bool {
 /// What a person pasted: a session, or a text with traces of pasting. A file's name may show that it is something else.
 fn content(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Result<Recognised, Problem> {
     let is_access = access::is_ident(file, text).is_some();
-    let is_other = is_access
-        || file.is_yaml()
-        || file.is_json() && !session::is_status(text)
-        || file.is_template()
-        || file.is_documentation() && !file.is_named;
+    let is_other = is_access || file.is_yaml() || file.is_json() && !session::is_status(text) || file.is_template();
     if is_other {
         return content_of(file, text, vocabulary);
     }

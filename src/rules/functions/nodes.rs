@@ -50,7 +50,14 @@ pub fn duplicate_names(subject: &Subject<'_>) -> Found {
     let scene = subject.scene;
     let mut hits = Vec::new();
     for (name, group) in namesakes(&files(scene)).into_iter().filter(|(_, group)| 1 < group.len()) {
-        let addresses: BTreeSet<Option<String>> = group.iter().map(addresses).collect();
+        let mut addresses: BTreeSet<Option<String>> = group.iter().map(addresses).collect();
+        // A trial on one machine is no node of a cluster on others.
+        let is_trial = |known: &Option<String>| {
+            known.as_ref().is_some_and(|known| known.split(' ').all(|it| is_loopback(host(it))))
+        };
+        if !addresses.iter().all(is_trial) {
+            addresses.retain(|known| !is_trial(known));
+        }
         // The environment may hold the name.
         let spans = || group.iter().filter_map(|node| node.document.get("name")).map(|name| name.span);
         let file = |span: Span| scene.snapshot.sources.get(span.source).name.clone();

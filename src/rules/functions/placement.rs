@@ -333,7 +333,11 @@ fn lives_on_one_host(scene: &Scene<'_>) -> bool {
         let url = scene.key_json(&format!("members/{name}"))?.get("api_url")?.as_str()?;
         Some((name.to_owned(), url.split("//").nth(1)?.split('/').next()?.to_owned()))
     });
-    let addresses: BTreeSet<(String, String)> = of_files.chain(of_keys).collect();
+    let (local, others): (Vec<_>, Vec<_>) = of_files.partition(|(_, address)| is_loopback(host(address)));
+    // A file with the name of one of these is an alternative to it.
+    let names: BTreeSet<String> = local.iter().map(|(name, _)| name.clone()).collect();
+    let others = others.into_iter().filter(|(name, _)| !names.contains(name));
+    let addresses: BTreeSet<(String, String)> = local.into_iter().chain(others).chain(of_keys).collect();
     let distinct: BTreeSet<&str> = addresses.iter().map(|(_, address)| address.as_str()).collect();
     distinct.len() > 1 && addresses.len() == distinct.len() && distinct.iter().all(|address| is_loopback(host(address)))
 }

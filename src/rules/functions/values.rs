@@ -264,7 +264,8 @@ pub fn deprecated_keys(subject: &Subject<'_>) -> Found {
                     return;
                 }
                 let twin = twin(subject, spot, name);
-                let differs = twin.is_some_and(|twin| twin != &spot.entry.value);
+                let differs = twin
+                    .is_some_and(|twin| twin != &spot.entry.value && subject.has_both(spot.entry.key.span, twin.span));
                 let instead = to.replace("etcd|etcd3", spot.path.first().copied().unwrap_or_default());
                 // Another section, or a value of another form, is more than a new name.
                 let is_name_alone = instead == [spot.section(), &[name]].concat().join(".")
@@ -295,7 +296,9 @@ pub(super) fn root<'a>(subject: &Subject<'a>, document: Document) -> Option<&'a 
 /// The key that Patroni uses in the place of this one.
 fn replaced_by(subject: &Subject<'_>, spot: &Spot<'_, '_>) -> Option<&'static str> {
     let version = subject.release().unwrap_or_else(PatroniVersion::newest);
-    schema::replaced_by(root(subject, spot.document)?, spot.document, spot.path, version)
+    let root = root(subject, spot.document)?;
+    let by = schema::replaced_by(root, spot.document, spot.path, version)?;
+    subject.has_both(spot.entry.key.span, root.at(&by.split('.').collect::<Vec<_>>())?.span).then_some(by)
 }
 
 /// Keys that do nothing because another one is missing, or replaces them.
