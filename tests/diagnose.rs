@@ -499,6 +499,9 @@ fn the_reason_of_postgresql_etcd_or_kubernetes_is_the_cause() {
     check(&logged(&["[7] FATAL:  could not access file \"citus\": No such file or directory", failed]), &["citus"]);
     check(&logged(&["[7] FATAL:  data directory \"/data\" has invalid permissions"]), &["invalid permissions"]);
     assert!(!only(&logged(&["[7] FATAL:  the database system is starting up", failed])).contains("database system"));
+    assert!(
+        !only(&logged(&["[7] FATAL:  invalid value for parameter \"a.b\": \"hunter2\"", failed])).contains("hunter2")
+    );
     let v2 = "ERROR: Failed to get list of machines from http://a:2379/v2: EtcdException('Bad response : 404 page not found')";
     check(&logged(&[v2, "INFO: waiting on etcd"]), &["API v2"]);
     check(&logged(&["ERROR: etcdserver: mvcc: database space exceeded"]), &["NOSPACE"]);

@@ -759,7 +759,9 @@ impl Assembly {
             material.finish();
             let ending = Ending::of(&material);
             if ending.has_nothing() {
-                material.files.iter().for_each(|file| self.skip(file.clone(), "it shows no state of a cluster"));
+                material.files.iter().for_each(|file| {
+                    self.skip(file.clone(), "it shows no state of a cluster; patrolint diagnose reads what happened")
+                });
                 continue;
             }
             let scope = || ending.answers().find_map(|(_, answer)| answer.scope()).unwrap_or_default().to_owned();

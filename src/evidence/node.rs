@@ -175,7 +175,9 @@ impl ClusterSnapshot {
             python::int(&self.rest.get(name)?.own(name)?.get("dcs_last_seen")?.value).filter(|seen| 0 < *seen)?;
         let longest_loop =
             config.loop_wait_seconds.saturating_add(config.loop_wait_seconds.max(config.retry_timeout_seconds));
-        Some((self.taken_at? as i128).saturating_sub(seen)).filter(|seconds| longest_loop < *seconds)
+        let until = |now: f64| Some((now as i128).saturating_sub(seen)).filter(|seconds| longest_loop < *seconds);
+        // The clock of the reader may be wrong, or that of another member: it takes both.
+        until(self.taken_at?).and_then(|by_reader| Some(by_reader.min(until(self.last_seen()?)?)))
     }
 
     /// The version of PostgreSQL of the cluster, by its REST answers: the leader's, else that of another member.

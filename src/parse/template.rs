@@ -41,7 +41,8 @@ const MARKS: [(&str, &str, Kind); 10] = [
 ];
 
 /// What makes a file of a template that may be called `patroni.yml` itself.
-const RENDERERS: [&str; 8] = ["confd", "dockerize", "envsubst", "gomplate", "jinja", "sed ", "templatefile(", "ytt "];
+const RENDERERS: [&str; 9] =
+    ["confd", "dockerize", "envsubst", "gomplate", "jinja", "open(", "sed ", "templatefile(", "ytt "];
 
 /// The YAML files that a text passes to a program that fills in templates, such as `envsubst` or Ansible's module `template`; without
 /// their folders.
@@ -49,13 +50,11 @@ pub fn rendered(text: &str) -> impl Iterator<Item = &str> {
     let is_named = |text: &&str| text.contains(".yml") || text.contains(".yaml");
     let has_module = is_named(&text) && text.contains("template:");
     let text = Some(text).filter(is_named).unwrap_or_default();
-    // A program that opens the file and replaces something.
-    let replaces = [".replace(", "Template("].iter().any(|call| text.contains(call));
     let mut is_continued = false;
     let lines = text.lines().map(move |line| {
         let is_rendered = is_continued || RENDERERS.iter().any(|program| line.contains(program));
         is_continued = is_rendered && line.ends_with('\\');
-        (line, is_rendered || replaces && line.contains("open("))
+        (line, is_rendered)
     });
     let named = lines.filter(move |(line, _)| is_named(line)).flat_map(move |(line, is_rendered)| {
         let source = line

@@ -4,6 +4,7 @@
 //!
 //! - `yaml patroni.yml`: a configuration file, to which what every file needs is added where it lacks it;
 //!   `yaml patroni.yml whole`: the file as it stands; `yaml b.yml part`: a further file of the directory of the one above;
+//! - `yaml patroni.yml.j2`: a template;
 //! - `text pg_hba.conf` and `text pg_ident.conf`: files of PostgreSQL;
 //! - `text patroni.env`: the environment variables of the node whose file stands above;
 //! - `text dcs:/service/demo`: keys of a DCS, one per line, the key relative to the scope, a blank, the value;
@@ -27,6 +28,7 @@ use crate::model::version::PatroniVersion;
 use crate::parse::forms::content::{AccessFile, Content, Observation};
 use crate::parse::forms::patrolint_servers::read_servers;
 use crate::parse::forms::{Vocabulary, identify};
+use crate::parse::template;
 use crate::parse::tree::{Node, Value};
 use crate::parse::{json, yaml};
 use crate::rules::baseline::Baseline;
@@ -35,6 +37,9 @@ use crate::rules::settings::{Home, Settings};
 /// Names of the inputs that are about findings.
 const SETTINGS: &str = "patrolint.yml";
 const BASELINE: &str = "baseline.json";
+
+/// The name of commands with their output.
+pub(super) const SESSION: &str = "session.txt";
 
 /// One example of a page.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -161,7 +166,7 @@ impl Example {
                     }),
                     None => cluster.dcs = dcs,
                 }
-            } else if name == "session.txt" {
+            } else if name == SESSION {
                 for observation in observations(name, text) {
                     cluster.observe(name, observation, &mut snapshot.sources);
                 }
@@ -181,6 +186,11 @@ impl Example {
             } else if matches!(name.as_str(), "pg_hba.conf" | "pg_ident.conf") {
                 let file = AccessFile { text: text.clone(), is_ident: name == "pg_ident.conf", filled_in: None };
                 snapshot.add_access_file(name, file);
+            } else if name.ends_with(".j2") {
+                let plain = template::plain(text);
+                let configuration = configuration(&mut snapshot.sources, name, &plain.text);
+                snapshot.sources.mark_unfinished(configuration.source, plain.filled_in);
+                snapshot.configurations.push(configuration);
             } else if name.ends_with(".env") {
                 let environment = Environment::read(&mut snapshot.sources, name, text);
                 let release = self.given.patroni.unwrap_or_else(PatroniVersion::newest);

@@ -480,6 +480,13 @@ impl<'a> Scene<'a> {
             ("file", Value::from(self.snapshot.sources.get(configuration.source).name.clone())),
             // No other program completes the text, though the environment may add to it.
             ("is_finished", Value::from(self.snapshot.sources.get(configuration.source).is_whole())),
+            (
+                "is_template",
+                Value::from(
+                    self.snapshot.sources.get(configuration.source).is_filled_in(0, usize::MAX)
+                        && configuration.files().is_some(),
+                ),
+            ),
             ("is_whole", Value::from(configuration.is_whole(&self.snapshot.sources))),
         ];
         if let Some(node) = &configuration.node {

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use crate::evidence::node::Given;
 use crate::evidence::{DcsKind, Snapshot};
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
+use crate::rules::example::SESSION;
 use crate::rules::example::{Example, examples};
 use crate::rules::finding::{Finding, Outcome, Severity};
 use crate::rules::page::Page;
@@ -145,7 +146,9 @@ fn wrong_with(registry: &Registry, rule: &Rule, example: &Example) -> Vec<String
         if own.iter().any(|finding| finding.message.is_empty() || finding.message == rule.title()) {
             wrong.push("the message cannot be written".to_owned());
         }
-        let places: BTreeSet<_> = own.iter().filter_map(|finding| underlined(&snapshot, finding)).collect();
+        // What a program printed is shown as one line of its fields, which the example does not contain.
+        let places = own.iter().filter_map(|finding| underlined(&snapshot, finding));
+        let places: BTreeSet<_> = places.filter(|(name, ..)| name != SESSION).collect();
         let marks: BTreeSet<_> = example.marks.iter().cloned().collect();
         if places != marks {
             let shown = |places: BTreeSet<(String, usize, usize, usize)>| {

@@ -55,7 +55,10 @@ fn evaluate_change(world: &World, kind: Kind, request: &Request, via: Via) -> Ev
         // The request stays in the DCS until the leader key expires.
         asked.suppose_lock_is_free();
     }
-    let leader_report = leader_gate(&asked, now);
+    let mut leader_report = leader_gate(&asked, now);
+    if let Some(leader) = world.dead_leader() {
+        leader_report.why = Why::LeaderIsDead(leader.to_owned());
+    }
     let steps_down = leader_report.verdict == GateVerdict::Passes;
     let shutdown = if steps_down { shutdown::report(&asked, now) } else { None };
     let race = race_gate(world, &asked, now);

@@ -277,6 +277,10 @@ impl Material {
                 self.names.entry(wider).or_default().insert(name.to_owned());
             }
         }
+        // `invalid value for parameter "name": "value"`
+        if let Some(at) = line.text.find(": \"").filter(|_| sign == Sign::StartRefused) {
+            line.text.replace_range(at.., ": ***");
+        }
         let mut reported = None;
         if let (Sign::Responded, [member, url, body]) = (sign, fields.as_slice()) {
             reported = Reported::read(body).map(Box::new);

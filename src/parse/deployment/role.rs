@@ -1,21 +1,14 @@
 //! The dynamic configuration in the variables of well-known Ansible roles and Helm charts, where these pass it on one to one.
 
 use crate::parse::deployment::operator::{renamed, section, whole};
-use crate::parse::tree::{Entry, Node};
+use crate::parse::tree::{Entry, Node, Style};
 
 /// What the variables of the role `patroni` of Ansible Galaxy begin with; the path of the setting follows.
 const BY_PATH: &str = "patroni_bootstrap_dcs_";
 
 /// The settings that Autobase (formerly postgresql_cluster) takes from variables that begin with `patroni_`.
-const WITH_PREFIX: [&str; 7] = [
-    "failsafe_mode",
-    "loop_wait",
-    "master_start_timeout",
-    "maximum_lag_on_failover",
-    "postgresql_use_pg_rewind",
-    "retry_timeout",
-    "ttl",
-];
+const WITH_PREFIX: [&str; 6] =
+    ["failsafe_mode", "loop_wait", "maximum_lag_on_failover", "postgresql_use_pg_rewind", "retry_timeout", "ttl"];
 
 /// Those that it takes from variables of the same name.
 const BY_NAME: [&str; 4] =
@@ -45,12 +38,25 @@ fn of_role(document: &Node) -> Option<Node> {
             }
             // The role writes other lists in a form of its own, and its default for an empty value.
             _ if entry.value.as_sequence().is_some() || is_empty(&entry.value) => {}
-            (Some(name), _) => below.push(renamed(entry.clone(), name)),
-            (None, _) => top.push(renamed(entry.clone(), name)),
+            // The roles have no variable for the newer name.
+            _ if name.starts_with("master_") => {}
+            (Some(name), _) => below.push(shortened(entry, name)),
+            (None, _) => top.push(shortened(entry, name)),
         }
     }
     top.extend(section("postgresql", below));
     whole(document, top)
+}
+
+/// The entry under the end of its name, which alone a fix replaces.
+fn shortened(entry: &Entry, name: &str) -> Entry {
+    let mut short = renamed(entry.clone(), name);
+    if entry.key.as_str().map(str::len) == Some(entry.key.span.end - entry.key.span.start)
+        && entry.key.style == Style::Plain
+    {
+        short.key.span.start = entry.key.span.end - name.len();
+    }
+    short
 }
 
 fn setting(variable: &str) -> Option<&str> {

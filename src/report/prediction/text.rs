@@ -84,7 +84,7 @@ impl<W: Write> Text<'_, W> {
             }
             self.section("", &[format!("To find out: {}", words::how_to_tell(&dependency.missing))])?;
             if let Some(options) = words::how_to_state(&dependency.missing) {
-                self.section("", &[format!("If you know it: {options}")])?;
+                self.section("", &[format!("To state it: {options}")])?;
             }
         }
         Ok(())

@@ -170,7 +170,7 @@ impl<'a, W: Write> Text<'a, '_, W> {
             }
             self.section("", &format!("To find out: {}", how_to_tell(&dependency.missing)))?;
             if let Some(options) = how_to_state(&dependency.missing) {
-                self.section("", &format!("If you know it: {options}"))?;
+                self.section("", &format!("To state it: {options}"))?;
             }
         }
         if !self.report.missing.is_empty() {
@@ -224,7 +224,8 @@ impl<'a, W: Write> Text<'a, '_, W> {
     fn losses(&mut self) -> io::Result<()> {
         let Some(margins) = &self.report.margins else { return Ok(()) };
         let mut sets: Vec<Nodes> = (0..margins.names().len()).map(|index| 1 << index).collect();
-        if self.report.situation.leader.is_none() {
+        if self.report.situation.leader == self.report.situation.world.dead_leader() {
+            sets.retain(|set| *set != margins.leader());
             sets.insert(0, 0);
         }
         for property in Property::ALL {

@@ -454,7 +454,7 @@ pub fn check(check: &Check, scope: Option<&str>) -> String {
         Check::Ask { url, from } => format!("{}curl -s {url}", on(from)),
         Check::Log { node, at } => format!("{}journalctl -u patroni{}", on(node), around(*at)),
         Check::PostgresqlLog(node) => {
-            format!("{}tail -n 100 of PostgreSQL's log (log_directory), and journalctl -u patroni", on(node))
+            format!("{}journalctl -u patroni -n 200, and the newest file in PostgreSQL's log_directory", on(node))
         }
         Check::Archiver(node) => {
             format!("{}psql -c 'SELECT * FROM pg_stat_archiver', and PostgreSQL's log at that time", on(node))

@@ -231,7 +231,12 @@ pub fn keys_of_other_releases(subject: &Subject<'_>) -> Found {
         // What a removed section would have made: `bootstrap.users`.
         let names: Vec<String> = match &spot.entry.value.value {
             Value::Mapping(mapping) if key.kind == Kind::Section => {
-                mapping.effective().map(|entry| python::str(&entry.key.value)).collect()
+                let source = subject.scene.snapshot.sources.get(spot.entry.key.span.source);
+                let keys = mapping
+                    .effective()
+                    .map(|entry| &entry.key)
+                    .filter(|key| !source.is_filled_in(key.span.start, key.span.end));
+                keys.map(|key| python::str(&key.value)).collect()
             }
             _ => Vec::new(),
         };

@@ -135,7 +135,11 @@ impl Clients {
         let of_files = scene.configurations.iter().filter_map(|file| {
             let (node, address) = advertised(file.document.as_ref()?, &["postgresql", "connect_address"])?;
             let source = scene.snapshot.sources.get(node.span.source);
-            let address = numeric(host(&address)).filter(|_| !source.is_filled_in(node.span.start, node.span.end));
+            // The other half of a node may set what its file leaves to `listen`.
+            let is_written = file.document.as_ref()?.at(&["postgresql", "connect_address"]).is_some();
+            let is_known = is_written || file.is_whole(&scene.snapshot.sources);
+            let address =
+                numeric(host(&address)).filter(|_| is_known && !source.is_filled_in(node.span.start, node.span.end));
             Some((file.node.clone()?, address))
         });
         let of_keys = scene.member_names().into_iter().filter_map(|name| {
