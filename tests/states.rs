@@ -115,7 +115,10 @@ fn a_member_that_starts_may_take_over_later() {
     let starting = |name| json!({"state": "starting", "role": "replica", "patroni": {"version": "4.1.5", "scope": "demo", "name": name}});
     cluster.rest["pg2"] = starting("pg2");
     let one = cluster.analysis().predict(&Question::crash()).expect("a cluster");
-    assert!(one.assumptions.iter().any(|it| matches!(it, Assumption::StillStart(..))), "{:?}", one.assumptions);
+    assert_eq!((one.verdict, one.evaluation.winners.join(" ")), (Verdict::Accepted, "pg2 pg3".to_owned()));
+    // So does the former leader right after a switchover.
+    cluster.rest["pg2"]["state"] = json!("stopped");
+    assert_eq!(cluster.analysis().predict(&Question::crash()).expect("a cluster").evaluation.winners, ["pg2", "pg3"]);
     cluster.rest["pg3"] = starting("pg3");
     let both = cluster.analysis().predict(&Question::crash()).expect("a cluster");
     assert_eq!(both.verdict, Verdict::Depends);

@@ -268,3 +268,13 @@ fn what_other_programs_print_is_evidence() {
         assert!(!format!("{:?}", with.check()).contains("hunter2"), "{slug}");
     }
 }
+
+#[test]
+fn facts_that_decide_only_together_leave_the_answer_open() {
+    // pg3 has to catch up, and the quorum has to be 0: pg2 gives no vote.
+    let facts = ["pg2.nofailover=yes", "pg1.release=4.1.5", "pg2.release=4.1.5", "pg3.release=4.1.5"];
+    let facts = facts.map(|fact| fact.parse().expect("it is a fact"));
+    let analysis =
+        analysis(&[("ticket.txt", &format!("{TABLE}{CONFIG}"))]).assuming(&facts).expect("they name members");
+    assert_eq!(analysis.predict(&Question::crash()).expect("a cluster").verdict, Verdict::Depends);
+}

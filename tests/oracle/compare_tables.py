@@ -95,7 +95,8 @@ def is_steady(dcs):
     if leader is None and any(member.get('role') in ('master', 'primary') for member in members):
         return False
     standby_cluster = read(dcs, 'config', {}).get('standby_cluster')
-    if any(member.get('role') == 'standby_leader' for member in members) and not any((standby_cluster or {}).values()):
+    is_standby = any((standby_cluster or {}).get(name) for name in ('host', 'port', 'restore_command'))
+    if any(member.get('role') == 'standby_leader' for member in members) and not is_standby:
         return False
     failsafe = read(dcs, 'failsafe', {})
     is_failsafe_kept = not dcs.get('failsafe') or len(members) == len(failsafe) == sum(f'members/{name}' in dcs for name in failsafe)

@@ -25,7 +25,7 @@ use crate::decision::failsafe::Failsafe;
 use crate::decision::losses::{self, Losses};
 use crate::decision::motion;
 use crate::decision::prediction::evaluation::{Evaluation, evaluate};
-use crate::decision::prediction::open::{Assumption, Dependency};
+use crate::decision::prediction::open::{Assumption, Dependency, Value};
 use crate::decision::prediction::remarks::Remark;
 use crate::decision::prediction::seen::Seen;
 use crate::decision::prediction::ways::Way;
@@ -85,13 +85,15 @@ pub struct Prediction {
 pub fn predict(snapshot: &ClusterSnapshot, question: &Question, given: Given) -> Prediction {
     let world = World::collect(snapshot, given);
     let evaluation = evaluate(&world, question);
-    let (depends_on, assumptions) = open::examine(snapshot, &world, question, &evaluation);
+    let (depends_on, mut assumptions) = open::examine(snapshot, &world, question, &evaluation);
     let verdict = match (depends_on.is_empty(), evaluation.accepted) {
         (false, _) => Verdict::Depends,
         (true, true) => Verdict::Accepted,
         (true, false) => Verdict::Refused,
     };
-    let (world, evaluation) = most_likely(snapshot, question, world, evaluation, verdict);
+    let (mut world, mut evaluation) = most_likely(snapshot, question, world, evaluation, verdict);
+    let starting =
+        if question.is_sudden() { let_start(&mut world, &mut evaluation, question, &mut assumptions) } else { None };
     let is_known = verdict == Verdict::Accepted || verdict == Verdict::Refused && !question.is_request();
     let losses = if is_known { cost(&world, question, &evaluation) } else { None };
     let ways = ways::find(&world, question, &evaluation, losses.as_ref());
@@ -106,7 +108,7 @@ pub fn predict(snapshot: &ClusterSnapshot, question: &Question, given: Given) ->
         ways,
         losses,
         known_bug: KnownBug::find(&world, question, &evaluation),
-        remarks: remarks::remarks(&world, question, &evaluation),
+        remarks: remarks::remarks(&world, question, &evaluation).into_iter().chain(starting).collect(),
         seen: Seen::of(snapshot),
         evaluation,
     }
@@ -129,6 +131,26 @@ fn most_likely(
         true => (likely, found),
         false => (world, evaluation),
     }
+}
+
+/// Members that start have until the leader key expires to do so: they are among the possible winners, and nothing is assumed of them.
+fn let_start(
+    world: &mut World,
+    evaluation: &mut Evaluation,
+    question: &Question,
+    assumptions: &mut Vec<Assumption>,
+) -> Option<Remark> {
+    let index = assumptions
+        .iter()
+        .position(|it| matches!(it, Assumption::StillStart(..)))
+        .filter(|_| world.leader().is_some())?;
+    let Assumption::StillStart(names, _) = assumptions.remove(index) else { return None };
+    Value::Started(names.clone()).apply(world);
+    let sooner = std::mem::replace(evaluation, evaluate(world, question));
+    evaluation.winners.extend(sooner.winners);
+    evaluation.winners.sort_unstable();
+    evaluation.winners.dedup();
+    Some(Remark::Starting(names))
 }
 
 /// What it costs.

@@ -139,7 +139,7 @@ pub enum Value {
 
 impl Value {
     /// Supposes it.
-    fn apply(&self, world: &mut World) {
+    pub(super) fn apply(&self, world: &mut World) {
         match self {
             Self::Releases(releases) => {
                 let version = *releases.last().expect("a group has at least one release");
@@ -257,7 +257,7 @@ pub fn undecided(
         return (vec![undetermined(world, fact)], Vec::new());
     }
     let mut open = missing(snapshot, world);
-    open.extend(receiving(snapshot, world, question, base));
+    open.extend(receiving(snapshot, world, question, base, &open));
     if let Some((names, _)) = started(world, question).filter(|(_, later)| later.accepted != base.accepted) {
         let values = vec![Value::Started(Vec::new()), Value::Started(names.clone())];
         open.push(Open { fact: Fact::Started(names), values, exhaustive: true });
@@ -433,24 +433,37 @@ fn missing_status(snapshot: &ClusterSnapshot, world: &World) -> Option<Open> {
 
 /// By what the standbys have reported nobody takes over, and somebody may if they receive more. A REST answer is what the leader
 /// would get for a request now; a member key is older.
-fn receiving(snapshot: &ClusterSnapshot, world: &World, question: &Question, base: &Evaluation) -> Option<Open> {
+fn receiving(
+    snapshot: &ClusterSnapshot,
+    world: &World,
+    question: &Question,
+    base: &Evaluation,
+    others: &[Open],
+) -> Option<Open> {
     let leader = motion::primary(world).filter(|_| !base.accepted)?;
     let is_later = |node: &WorldNode| question.is_sudden() || node.status_origin != Origin::Rest;
     let standbys = motion::advancing(world).filter(|(_, node)| is_later(node)).map(|(name, _)| name.to_owned());
     let standbys: Vec<String> = standbys.filter(|name| !is_stated(snapshot, &format!("members/{name}"))).collect();
     (!standbys.is_empty()).then_some(())?;
     let enough = Value::Received(standbys.clone(), Some(motion::written(world)));
-    let mut later = world.clone();
-    enough.apply(&mut later);
+    // It may matter only together with another value of another fact.
+    let helps = |other: Option<&Value>| {
+        let mut later = world.clone();
+        other.into_iter().chain([&enough]).for_each(|value| value.apply(&mut later));
+        evaluate(&later, question).accepted
+    };
+    (helps(None) || others.iter().flat_map(|open| &open.values).map(Some).any(helps)).then_some(())?;
     let values = vec![Value::Received(standbys.clone(), None), enough];
-    let open = Open { fact: Fact::Received { standbys, leader }, values, exhaustive: true };
-    evaluate(&later, question).accepted.then_some(open)
+    Some(Open { fact: Fact::Received { standbys, leader }, values, exhaustive: true })
 }
 
 /// The standbys that start, and what happens once they have. A request is judged at once; a race is repeated until somebody wins.
 fn started(world: &World, question: &Question) -> Option<(Vec<String>, Evaluation)> {
+    // A Patroni that answers starts its PostgreSQL again, as that of a former leader does.
+    let is_paused = world.read_by_leader().config().paused;
     let starts = |(name, node): &(&String, &WorldNode)| {
-        node.local.starting && node.local.running && world.leader() != Some(name)
+        let is_tended = node.serves_api && node.status_origin == Origin::Rest && !is_paused;
+        world.leader() != Some(name) && if node.local.running { node.local.starting } else { is_tended }
     };
     let names: Vec<String> =
         world.nodes.iter().filter(starts).take(MAXIMUM_TRIED).map(|(name, _)| name.clone()).collect();

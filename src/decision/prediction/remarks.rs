@@ -55,6 +55,8 @@ pub enum Remark {
         /// Of equal ones those with the highest `failover_priority` win, and not all have the same.
         by_priority: bool,
     },
+    /// Patroni starts PostgreSQL on these members; they race if it runs in time.
+    Starting(Vec<String>),
     /// The cluster is paused.
     Paused,
     /// The leader steps down before it turns out that no member takes over.

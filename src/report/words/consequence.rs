@@ -1,6 +1,6 @@
 //! Words for what a prediction comes to, for the person who asked.
 
-use crate::decision::api::Kind;
+use crate::decision::api::{Kind, polled_seconds};
 use crate::decision::ctl::CtlOutcome;
 use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::event::Event;
@@ -137,6 +137,9 @@ fn outcome(prediction: &Prediction) -> Option<String> {
         (Question::Change { via, .. }, Some(Gate::Leader)) => {
             let exit = if *via == Via::Ctl { " patronictl prints it and exits with 0." } else { "" };
             match evaluation.http_status {
+                Some(_) if evaluation.http_body.as_ref().is_some_and(|body| body.ends_with("unknown")) => {
+                    format!("{answer} after {} s.{exit} {stays}", polled_seconds(prediction.config.loop_wait_seconds))
+                }
                 Some(_) => format!("{answer} after about a second.{exit} {stays}"),
                 None => format!("The request is removed from the DCS, and the client gets no message. {stays}"),
             }

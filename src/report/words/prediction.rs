@@ -365,6 +365,10 @@ pub fn remark(remark: &Remark) -> String {
             };
             format!("{}: whichever has received more WAL when {leader} fails; {equal}.", any_of(winners))
         }
+        Remark::Starting(names) => format!(
+            "PostgreSQL on {} does not run yet; it can win only if it has started, with enough WAL, when the leader key expires.",
+            listed(names)
+        ),
         Remark::Paused => "The cluster is paused (pause in /config): no automatic failover.".to_owned(),
         Remark::WritesStop => "The leader steps down before the others detect it: writes stop meanwhile.".to_owned(),
         Remark::NoTimeZone => {
