@@ -18,7 +18,7 @@ use crate::evidence::{ClusterSnapshot, OverlayError, Snapshot, SnapshotError};
 use crate::input::RawFile;
 use crate::input::offline::{self, InputError};
 use crate::input::source_map::one_line;
-use crate::parse::log;
+use crate::parse::{encoding, log};
 use crate::report::catalogue::CatalogueEntry;
 use crate::report::prediction::releases;
 use crate::report::words::prediction::{how_to_tell, missing};
@@ -331,8 +331,9 @@ impl Analysis {
     ) -> Result<diagnosis::Report, AnalysisError> {
         let mut others = Vec::new();
         for file in files.into_iter().flat_map(offline::unpacked) {
-            let is_log = !log::is_document(&file.bytes)
-                && reader.read(&file.name, file.bytes.as_slice()).expect("memory can be read");
+            let decoded = encoding::utf16(&file.bytes);
+            let bytes = decoded.as_ref().map_or(file.bytes.as_slice(), |decoded| decoded.text.as_bytes());
+            let is_log = !log::is_document(bytes) && reader.read(&file.name, bytes).expect("memory can be read");
             // A ticket may be called README.md: its name is no reason to pass it over.
             others.extend((!is_log).then_some(RawFile { named: true, ..file }));
         }

@@ -278,3 +278,33 @@ fn facts_that_decide_only_together_leave_the_answer_open() {
         analysis(&[("ticket.txt", &format!("{TABLE}{CONFIG}"))]).assuming(&facts).expect("they name members");
     assert_eq!(analysis.predict(&Question::crash()).expect("a cluster").verdict, Verdict::Depends);
 }
+
+#[test]
+fn a_log_that_ends_with_another_leader_than_the_table_is_a_doubt() {
+    let doubts = |log: &str| cluster(&[("ticket.txt", TABLE), ("patroni.log", log)])["doubts"].to_string();
+    let other = "2026-11-23 02:59:05,349 INFO: no action. I am (pg2), the leader with the lock\n";
+    assert!(doubts(other).contains("the end of the log pg2"), "{}", doubts(other));
+    assert!(!doubts(LOG).contains("the end of the log"));
+}
+
+#[test]
+fn a_log_is_found_late_in_that_of_a_machine() {
+    let others = "Nov 23 02:00:00 pg1 systemd[1]: Started a service.\n".repeat(500);
+    let own: String = LOG.lines().map(|line| format!("Nov 23 02:59:05 pg1 patroni[812]: {line}\n")).collect();
+    assert_eq!(cluster(&[("messages", &format!("{others}{own}"))])["leader"], "pg1");
+}
+
+#[test]
+fn a_log_that_powershell_saved_gets_the_same_diagnosis() {
+    let log =
+        format!("{LOG}2026-11-23 02:59:25,349 INFO: demoted self because DCS is not accessible and I was a leader\n");
+    let diagnosed = |bytes: Vec<u8>| {
+        let diagnosis = Analysis::diagnose([File::new("pg1.log", bytes)], Options::default()).expect("it is a log");
+        let (report, mut out) = (Report::Diagnosis(Box::new(diagnosis)), Vec::new());
+        report.write(Format::Text, Look::new(false, None), Detail::Usual, &mut out).expect("memory takes it");
+        String::from_utf8(out).expect("it is text")
+    };
+    let wide = diagnosed(log.encode_utf16().flat_map(u16::to_le_bytes).collect());
+    assert!(wide.contains("1 incident"), "{wide}");
+    assert_eq!(wide, diagnosed(log.into_bytes()));
+}

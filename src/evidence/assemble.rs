@@ -797,6 +797,7 @@ impl Assembly {
 
     fn add_observations(&mut self) {
         for (file, observations) in std::mem::take(&mut self.observations) {
+            let known = self.snapshot.clusters.len();
             let cluster = match self.nearest(&file).as_slice() {
                 [] => self.add_cluster((DEFAULT_NAMESPACE.to_owned(), String::new(), None), None),
                 [only] => *only,
@@ -809,6 +810,8 @@ impl Assembly {
             let used =
                 observations.into_iter().map(|observation| clusters[cluster].observe(&file, observation, sources));
             if used.max() != Some(true) {
+                self.snapshot.clusters.truncate(known);
+                self.scopes.values_mut().for_each(|clusters| clusters.retain(|cluster| *cluster < known));
                 self.skip(file, "it adds nothing to what is known of a member");
             }
         }

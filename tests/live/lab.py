@@ -108,13 +108,15 @@ class Lab:
             raise TimeoutError(f'{error}: {self.ailment()}') from None
 
     def recover(self):
-        """Like `wait_until_healthy`; a former primary that does not find back by itself gets a new copy, as from an operator."""
-        try:
-            wait_for(lambda: not self.ailment(), 'a healthy cluster', 90)
-        except TimeoutError:
-            name = (self.ailment() or 'nobody').split()[0]
-            if name in self.nodes:
-                self.ctl('reinit', self.scope, name, '--force')
+        """Like `wait_until_healthy`; each member that does not find back by itself gets a new copy, as from an operator."""
+        for _ in self.nodes:
+            try:
+                wait_for(lambda: not self.ailment(), 'a healthy cluster', 90)
+                return
+            except TimeoutError:
+                name = (self.ailment() or 'nobody').split()[0]
+                if name in self.nodes:
+                    self.ctl('reinit', self.scope, name, '--force')
         self.wait_until_healthy()
 
     def ailment(self):

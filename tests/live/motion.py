@@ -185,6 +185,7 @@ class Writer:
     """Commits one number after another where the cluster takes them, and remembers which were acknowledged, and when."""
 
     def __init__(self, lab):
+        self.lab = lab
         hosts, ports = zip(*(node.postgres.split(':') for node in lab.nodes.values()))
         self.way = (f'host={",".join(hosts)} port={",".join(ports)} user=postgres dbname=postgres connect_timeout=2 '
                     'target_session_attrs=read-write')
@@ -233,8 +234,9 @@ class Writer:
             self.session = None
 
     def execute(self, statement):
-        """What a statement prints."""
-        command = [programs() / 'psql', '-XAtqc', statement, self.way]
+        """What a statement prints on the leader, which may have become a standby leader."""
+        host, port = self.lab.nodes[self.lab.leader()].postgres.split(':')
+        command = [programs() / 'psql', '-XAtqc', statement, f'host={host} port={port} user=postgres dbname=postgres']
         return subprocess.run(command, env=ENVIRONMENT, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=True,
                               timeout=60).stdout
 

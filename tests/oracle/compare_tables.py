@@ -95,7 +95,7 @@ def is_steady(dcs):
     if leader is None and any(member.get('role') in ('master', 'primary') for member in members):
         return False
     standby_cluster = read(dcs, 'config', {}).get('standby_cluster')
-    is_standby = any((standby_cluster or {}).get(name) for name in ('host', 'port', 'restore_command'))
+    is_standby = isinstance(standby_cluster, dict) and any(map(standby_cluster.get, ('host', 'port', 'restore_command')))
     if any(member.get('role') == 'standby_leader' for member in members) and not is_standby:
         return False
     failsafe = read(dcs, 'failsafe', {})

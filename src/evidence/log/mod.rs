@@ -243,8 +243,15 @@ impl ClusterSnapshot {
             let shown = ending.keys(sources);
             let dcs = self.dcs.get_or_insert_with(|| Dcs { extent: Extent::Only(BTreeSet::new()), ..Dcs::default() });
             let is_partial = !dcs.settles("members/");
+            let leader = dcs.keys.get("leader").filter(|_| !has_dump).map(|key| key.value.0.as_str());
+            if let (Some(leader), Some((Some(logged), _))) = (leader, ending.leader)
+                && leader != logged
+            {
+                dcs.doubts.push(format!("the member list shows {leader} as the leader, the end of the log {logged}"));
+            }
             dcs.take_view(ViewKind::Log, shown);
             if is_partial {
+                dcs.read_from.insert(ReadFrom::View(ViewKind::Log));
                 dcs.incomplete.get_or_insert_with(|| INCOMPLETE.to_owned());
             }
             dcs.has_whole_sync |= !has_dump && !dcs.is_list_of_members() && ending.sync.is_some();

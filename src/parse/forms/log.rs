@@ -21,7 +21,10 @@ const FIRST_LINES: usize = 50;
 const MAX_TAIL_BYTES: usize = 4 << 20;
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    let is_log = has_level(text.text) && Lines::new(text.text.as_bytes()).take(FIRST_LINES).any(is_patronis);
+    let begins_log = |text: &str| Lines::new(text.as_bytes()).take(FIRST_LINES).any(is_patronis);
+    // In the log of a whole machine Patroni's lines may come late.
+    let of_service = || text.text.lines().filter(|line| line.contains(" patroni[")).take(FIRST_LINES).any(begins_log);
+    let is_log = has_level(text.text) && (begins_log(text.text) || of_service());
     is_log.then(|| Ok(whole(passage(text.text, FORM.name))))
 }
 

@@ -476,6 +476,7 @@ mod tests {
                 }
                 Content::Standbys(standbys) => format!("{} standbys", standbys.len()),
                 Content::Log(_) => "log".to_owned(),
+                Content::Observations(observations) => format!("{} observations", observations.len()),
                 Content::Releases(releases) => format!("releases of {:?}", releases.members.keys()),
                 Content::Unused(what) => format!("unused: {what}"),
                 Content::Unread(reason) => format!("unread: {reason}"),

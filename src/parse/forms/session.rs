@@ -62,7 +62,7 @@ pub(super) fn has_mark(text: &str) -> bool {
 
 /// Reads the blocks. Of two that state the same thing at different times the later one counts.
 fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>) -> Vec<Passage> {
-    let (mut parts, mut known) = (Vec::new(), HashSet::new());
+    let (mut parts, mut known, mut superseded) = (Vec::new(), HashSet::new(), HashSet::new());
     let mut bytes_left = MAX_KEPT_BYTES;
     let (mut lines, mut at) = (text.matches('\n').count() + 1, text.len());
     for block in blocks.iter().rev().take(MAX_PARTS) {
@@ -92,8 +92,11 @@ fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>)
             Content::Log(_) | Content::Part(_) | Content::Unread(_) => continue,
             _ => format!("line {lines}"),
         };
-        if known.insert(topic) {
+        if known.insert(topic.clone()) {
             bytes_left -= block.len();
+            parts.push(Passage { first_line: lines, form, content });
+        } else if superseded.insert(topic) {
+            let content = Content::Unused("superseded by a later one, as are any before it");
             parts.push(Passage { first_line: lines, form, content });
         }
     }
@@ -172,9 +175,8 @@ impl Blocks<'_> {
                     Some(self.while_lines(at..part.end, |_, line| line.contains(':') && command(line).is_none()))
                 }
                 bare if psql::separator(bare).is_some() => {
-                    let is_row = |line: &str| {
-                        psql::separator(bare).is_some_and(|sign| line.contains(sign)) && command(line).is_none()
-                    };
+                    let sign = psql::separator(bare);
+                    let is_row = |line: &str| sign.is_some_and(|sign| line.contains(sign)) && command(line).is_none();
                     Some(self.while_lines(at..part.end, |_, line| is_row(line)))
                 }
                 // Words that announce what follows are no key.
@@ -296,7 +298,9 @@ mod tests {
     fn parts(text: &str) -> Vec<String> {
         match read(text, VOCABULARY) {
             Some((_, Content::Passages(parts))) => {
-                parts.iter().map(|part| format!("{}: {}", part.first_line, part.form)).collect()
+                let what =
+                    |part: &Passage| if matches!(part.content, Content::Unused(_)) { "unused" } else { part.form };
+                parts.iter().map(|part| format!("{}: {}", part.first_line, what(part))).collect()
             }
             _ => Vec::new(),
         }
@@ -323,7 +327,7 @@ mod tests {
 
     #[test]
     fn of_two_tables_the_later_one_counts() {
-        assert_eq!(parts(&format!("{TABLE}\nLater:\n{TABLE}")), ["8: a table of patronictl"]);
+        assert_eq!(parts(&format!("{TABLE}\nLater:\n{TABLE}")), ["1: unused", "8: a table of patronictl"]);
         let other = TABLE.replace("demo", "other");
         assert_eq!(parts(&format!("{TABLE}\n{other}")), ["1: a table of patronictl", "7: a table of patronictl"]);
     }
@@ -361,5 +365,6 @@ mod tests {
             let text = format!("$ curl\n{}", part.repeat(100_000));
             read(&text, VOCABULARY);
         }
+        read(&format!("$ psql\n{}name|setting\n{}", "a|".repeat(100_000), "a|b\n".repeat(100_000)), VOCABULARY);
     }
 }

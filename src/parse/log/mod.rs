@@ -160,11 +160,7 @@ impl<R: BufRead> Iterator for Lines<R> {
 /// Reads a line of text, with or without anything before its message.
 fn plain(written: &str) -> Line {
     let cleaned = pasted::clean(written);
-    let cleaned = match cleaned.starts_with('"') && cleaned.contains("\",\"") {
-        // A row of CSV, whose last column is the message.
-        true => cleaned.trim().trim_matches('"').replace("\",\"", " | ").replace("\"\"", "\"").into(),
-        false => cleaned,
-    };
+    let cleaned = csv_row(cleaned.trim()).map_or(cleaned, Into::into);
     let (line, text) = head::split(cleaned.trim_end());
     if let Some(event) = line.time.is_none().then(|| event(&cleaned)).flatten() {
         return event;
@@ -178,6 +174,16 @@ fn plain(written: &str) -> Line {
         },
         None => Line { text: text.to_owned(), ..line },
     }
+}
+
+/// The columns of a row of CSV whose last one is the message, between bars. All are quoted, or only the message.
+fn csv_row(row: &str) -> Option<String> {
+    if row.starts_with('"') && row.contains("\",\"") {
+        return Some(row.trim_matches('"').replace("\",\"", " | ").replace("\"\"", "\""));
+    }
+    let (columns, message) = row.strip_suffix('"')?.split_once(",\"")?;
+    let is_plain = !columns.contains(['"', '{']) && !columns.contains(": ");
+    is_plain.then(|| format!("{} | {}", columns.replace(',', " | "), message.replace("\"\"", "\"")))
 }
 
 /// Reads a row of `kubectl get events`: `5m  Warning  Evicted  pod/pg1  The node was low on resource: memory.`
@@ -289,6 +295,7 @@ mod tests {
         );
         check(&format!("__REALTIME_TIMESTAMP=1795402751597000\n_HOSTNAME=pg1\nMESSAGE={inner}\n_PID=1\n\n"), "pg1");
         check(&format!("\"2026-11-23T02:59:12Z\",\"pg1\",\"{inner}\"\n"), "pg1");
+        check(&format!("2026-11-23T02:59:12Z,pg1,\"{inner}\"\n"), "pg1");
     }
 
     #[test]

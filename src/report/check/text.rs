@@ -371,6 +371,7 @@ fn inputs(report: &Report<'_>) -> String {
         (read_from(ReadFrom::View(ViewKind::Log)), "log of Patroni"),
         (answered.len(), "REST answer"),
         (silent.len(), "unanswered REST request"),
+        (snapshot.clusters.iter().map(|cluster| cluster.sightings.len()).sum(), "observation"),
     ];
     let counts: Vec<_> =
         counts.into_iter().filter(|(count, _)| 0 < *count).map(|(count, noun)| counted(count, noun)).collect();
