@@ -176,3 +176,21 @@ fn waiting_is_no_way_out_for_a_request_that_is_wrong() {
     let ways = cluster.analysis().predict(&question).expect("a cluster").ways;
     assert_eq!(ways.first().map(|way| &way.measure), Some(&Measure::NameLeader("pg1".to_owned())));
 }
+
+#[test]
+fn that_nobody_can_follow_a_new_leader_holds_only_until_it_writes_sync() {
+    for mode in [json!(true), json!("quorum")] {
+        let mut cluster = Cluster::healthy("4.1.5");
+        cluster.keys["config"]["synchronous_mode"] = mode;
+        cluster.keys["sync"] = json!({"leader": "pg1", "sync_standby": null, "quorum": 0});
+        let prediction = cluster.analysis().predict(&Question::crash()).expect("a cluster");
+        assert!(
+            prediction.depends_on.iter().any(|it| matches!(it.missing.fact, Fact::SyncUpdate(_))),
+            "{prediction:#?}"
+        );
+        for name in ["members/pg2", "members/pg3"] {
+            cluster.keys[name]["tags"] = json!({"nosync": true});
+        }
+        assert_eq!(cluster.analysis().predict(&Question::crash()).expect("a cluster").verdict, Verdict::Refused);
+    }
+}

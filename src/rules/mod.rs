@@ -78,7 +78,7 @@ pub fn check_and_count(
     let holds = |finding: &Finding| finding.labels.iter().all(is_known) && are_together(&finding.labels);
     judged.iter_mut().for_each(|judged| judged.findings.retain(|(_, finding)| holds(finding)));
     link_causes(snapshot, &mut judged);
-    let mut judgements = Vec::new();
+    let mut judgements = Vec::with_capacity(judged.len());
     for judged in judged {
         let (code, slug) = (judged.rule.code(), judged.rule.slug());
         judgements.extend(judged.outcomes().into_iter().map(|outcome| (code.to_owned(), slug.to_owned(), outcome)));

@@ -387,8 +387,9 @@ def paused(lab, _):
 
 @state('0.2 s after a switchover')
 def just_moved(lab, names):
-    lab.store.put(lab.prefix + 'failover', json.dumps({'leader': names['leader'], 'member': names['standby']}))
-    wait_for(lambda: lab.leader() == names['standby'], 'the switchover', ELECTION_SECONDS)
+    # Without a candidate: 4.0.5 refuses any in quorum mode.
+    lab.store.put(lab.prefix + 'failover', json.dumps({'leader': names['leader']}))
+    wait_for(lambda: lab.leader() not in (None, names['leader']), 'the switchover', ELECTION_SECONDS)
     time.sleep(.2)
     yield
 

@@ -10,6 +10,7 @@ use crate::decision::prediction::event::{self, Event};
 use crate::decision::prediction::gate::Gate;
 use crate::decision::prediction::question::{MAXIMUM_TRIED, Question};
 use crate::decision::prediction::reach::{self, MAXIMUM_IN_SETS, Unasked};
+use crate::decision::quorum::outlook;
 use crate::evidence::node::Origin;
 use crate::evidence::world::{ConfigKey, World, WorldNode};
 use crate::evidence::{ClusterSnapshot, Dcs, RestAnswer};
@@ -69,6 +70,8 @@ pub enum Fact {
     Leader(String),
     /// `/sync`, while synchronous mode is on.
     Sync,
+    /// Whether this leader, which has just taken over, writes its standbys to `/sync` in time.
+    SyncUpdate(String),
     /// `/status`
     Status,
     /// Whether `/leader` names somebody: none of the members that are shown leads.
@@ -115,6 +118,8 @@ pub enum Value {
     Leader(String),
     /// These sync standbys, and `quorum` in quorum mode.
     Sync(Vec<String>, Option<i128>),
+    /// The leader has updated `/sync`, after these members have started; `None`: not yet.
+    SyncUpdated(Option<Vec<String>>),
     /// The position in the leader's own key, bytes.
     Position(i128),
     /// The hosts of the nodes that crash are lost, or stay up.
@@ -165,6 +170,11 @@ impl Value {
                 world.receives_enough = bytes.is_some();
             }
             Self::Started(names) => names.iter().for_each(|name| world.suppose_returned(name, motion::written(world))),
+            Self::SyncUpdated(None) => {}
+            Self::SyncUpdated(Some(names)) => {
+                Self::Started(names.clone()).apply(world);
+                outlook::settle(world);
+            }
             Self::Answering { who, of } => reach::suppose(world, who, of),
         }
     }
@@ -262,6 +272,7 @@ pub fn undecided(
         let values = vec![Value::Started(Vec::new()), Value::Started(names.clone())];
         open.push(Open { fact: Fact::Started(names), values, exhaustive: true });
     }
+    open.extend(sync_update(world, question, base));
     open.extend(lost_hosts(world, question));
     open.extend(begin_of_outage(world, question, base));
     let deciding = deciding(world, question, &open);
@@ -473,6 +484,25 @@ fn started(world: &World, question: &Question) -> Option<(Vec<String>, Evaluatio
     let mut later = world.clone();
     Value::Started(names.clone()).apply(&mut later);
     Some((names, evaluate(&later, question)))
+}
+
+/// A member that is promoted empties `/sync` and fills it in its next loops (`process_sync_replication_prepromote`, patroni/ha.py).
+/// That nobody could take over from it holds for those seconds only.
+fn sync_update(world: &World, question: &Question, base: &Evaluation) -> Option<Open> {
+    let leader = world.leader().filter(|_| question.is_sudden() && !base.accepted)?;
+    let reading = world.read_by_leader();
+    let sync = &reading.cluster().ok().filter(|_| reading.config().synchronous_mode)?.sync;
+    let is_new = sync.voters().next().is_none() || sync.leader() != Some(leader);
+    world.nodes.get(leader).filter(|node| is_new && node.serves_api && node.status_origin == Origin::Rest)?;
+    let updated = Value::SyncUpdated(Some(started(world, question).map(|(names, _)| names).unwrap_or_default()));
+    let mut later = world.clone();
+    updated.apply(&mut later);
+    let open = Open {
+        fact: Fact::SyncUpdate(leader.to_owned()),
+        values: vec![Value::SyncUpdated(None), updated],
+        exhaustive: true,
+    };
+    evaluate(&later, question).accepted.then_some(open)
 }
 
 /// Tries which of the unreached members answer the others. It decides if the question then goes through in one case and not in

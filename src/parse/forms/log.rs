@@ -43,7 +43,7 @@ pub(super) fn lines_in(text: &str, form: &'static str) -> Option<Passage> {
 
 /// Whether a text may hold a logged line. Most do not, and this is faster than to take their lines apart.
 fn has_level(text: &str) -> bool {
-    const LEVELS: [&str; 9] = ["INFO", "WARN", "ERROR", "CRITICAL", "DEBUG", "info", "warn", "error", "level"];
+    const LEVELS: [&str; 9] = ["INFO", "WARN", "ERROR", "CRITICAL", "DEBUG", "info", "warn", "error", "level\""];
     LEVELS.iter().any(|level| text.contains(level))
 }
 

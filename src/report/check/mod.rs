@@ -8,7 +8,7 @@ pub mod markup;
 pub mod sarif;
 pub mod text;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
@@ -61,11 +61,20 @@ impl<'a> Report<'a> {
     /// Gathers judgements; a rule may have several.
     ///
     /// A rule that could not be judged on one input counts as unknown, even when it was judged on another.
-    pub(super) fn new(snapshot: &'a Snapshot, judgements: Vec<Judgement>, suppressed: Vec<Suppressed>) -> Self {
+    pub(super) fn new(snapshot: &'a Snapshot, mut judgements: Vec<Judgement>, suppressed: Vec<Suppressed>) -> Self {
         let mut findings = Vec::new();
-        let mut rules: BTreeMap<(String, String), Standing> = BTreeMap::new();
-        for (code, slug, outcome) in judgements {
-            let standing = rules.entry((code, slug)).or_default();
+        let mut report = Self {
+            snapshot,
+            rules: &[],
+            findings: Vec::new(),
+            unknown: Vec::new(),
+            checked: 0,
+            not_applicable: 0,
+            suppressed,
+        };
+        judgements.sort_by(|(one, ..), (two, ..)| one.cmp(two));
+        let (mut judgements, mut standing) = (judgements.into_iter().peekable(), Standing::default());
+        while let Some((code, slug, outcome)) = judgements.next() {
             match outcome {
                 Outcome::Checked(found) => {
                     standing.checked = true;
@@ -77,11 +86,10 @@ impl<'a> Report<'a> {
                     standing.missing.extend(missing);
                 }
             }
-        }
-        let findings = order(findings);
-        let mut report =
-            Self { snapshot, rules: &[], findings, unknown: Vec::new(), checked: 0, not_applicable: 0, suppressed };
-        for ((code, slug), standing) in rules {
+            if judgements.peek().is_some_and(|(next, ..)| *next == code) {
+                continue;
+            }
+            let standing = std::mem::take(&mut standing);
             if standing.unknown {
                 report.unknown.push(UnknownRule { code, slug, missing: standing.missing.into_iter().collect() });
             } else if standing.checked {
@@ -90,7 +98,7 @@ impl<'a> Report<'a> {
                 report.not_applicable += 1;
             }
         }
-        report
+        Self { findings: order(findings), ..report }
     }
 
     /// Where a span begins: the name of its text, line and column.

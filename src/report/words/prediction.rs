@@ -96,6 +96,7 @@ pub fn missing(missing: &Missing) -> String {
         Fact::OutageBegins { leader, .. } => {
             format!("how soon after the beginning of the outage {leader} runs its HA loop")
         }
+        Fact::SyncUpdate(leader) => format!("whether {leader} has written its standbys to /sync by then"),
         Fact::Started(names) => format!("whether PostgreSQL on {} finishes its start, with enough WAL", listed(names)),
         Fact::Reach(members) => format!(
             "whether {} {} at the REST API; from where this input was read: {}",
@@ -146,6 +147,7 @@ pub fn how_to_tell(missing: &Missing) -> String {
                 .to_owned()
         }
         Fact::Hosts { nodes, .. } => format!("ping the hosts of {}", nodes.join(", ")),
+        Fact::SyncUpdate(_) => format!("wait for a Sync Standby or Quorum Standby: patronictl list {}", missing.scope),
         Fact::Started(_) => format!("wait for the state streaming or running: patronictl list {}", missing.scope),
         Fact::Received { .. } => format!("watch the lag: patronictl list {}", missing.scope),
         Fact::OutageBegins { leader, survived_seconds } => {
@@ -175,7 +177,7 @@ pub fn how_to_state(missing: &Missing) -> Option<String> {
         Fact::MemberKeys | Fact::SomeKeys { .. } | Fact::Status => "--assume keys=complete",
         Fact::Config { .. } => "--assume config=defaults, or --assume config.KEY=VALUE",
         Fact::Leader(_) | Fact::UnseenLeader => "--assume leader=NODE, or none",
-        Fact::Sync => "--assume sync=NODE,NODE, --assume quorum=NUMBER",
+        Fact::Sync | Fact::SyncUpdate(_) => "--assume sync=NODE,NODE, --assume quorum=NUMBER",
         Fact::Hosts { .. } => "--what host",
     };
     Some(options.to_owned())
@@ -234,6 +236,8 @@ fn value(value: &Value) -> String {
         Value::Received(_, None) => "less than others, or more than maximum_lag_on_failover behind".to_owned(),
         Value::Received(_, Some(_)) => "as much as the others".to_owned(),
         Value::Started(names) if names.is_empty() => "it still starts, or lags too much".to_owned(),
+        Value::SyncUpdated(None) => "/sync is as it is now".to_owned(),
+        Value::SyncUpdated(Some(_)) => "/sync lists the standbys".to_owned(),
         Value::Started(_) => "it runs and has caught up".to_owned(),
         Value::Answering { who, of } => match (who.as_slice(), of.as_slice()) {
             ([], [_]) => "it does not answer them".to_owned(),
