@@ -176,7 +176,7 @@ fn plain(written: &str) -> Line {
     }
 }
 
-/// The columns of a row of CSV whose last one is the message, between bars. All are quoted, or only the message.
+/// The columns of a row of CSV whose last one is the message, joined by `|`. All are quoted, or only the message.
 fn csv_row(row: &str) -> Option<String> {
     if row.starts_with('"') && row.contains("\",\"") {
         return Some(row.trim_matches('"').replace("\",\"", " | ").replace("\"\"", "\""));

@@ -64,6 +64,11 @@ pub fn duplicate_names(subject: &Subject<'_>) -> Found {
         let labels = spans().collect();
         let hit = Hit { labels: self::labels(labels), ..Hit::default() }.with("name", name);
         let hit = hit.with("files", spans().map(file).collect::<Vec<_>>()).with("collides", 1 < addresses.len());
+        let started_by = group[0].configuration.cluster;
+        let hit = hit.with(
+            "are_services",
+            started_by.is_some() && group.iter().all(|it| it.configuration.cluster == started_by),
+        );
         hits.push(hit.with("scope", group[0].scope.unwrap_or_default()).with("is_unknown", addresses.contains(&None)));
     }
     Ok(hits)
