@@ -87,7 +87,8 @@ def damaged(rng, fields):
     if rng.random() < 0.08 and line:
         place = rng.randrange(len(line))
         line = line[:place] + rng.choice(['"', '#', ',', '\\\n', '\\', ' ', '\r', '""', '@', '/']) + line[place:]
-    return line.rstrip('\n')
+    # The included file holds its own name, which another spelling of its path would not be.
+    return line.rstrip('\n').replace('@names/', '@names')
 
 
 def run_as_anybody(arguments, **options):
