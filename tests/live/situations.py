@@ -67,7 +67,7 @@ class Situation:
         texts = '; '.join(consequence['text'] for consequence in answer['consequences'])
         if self.says not in texts:
             yield f'the answer does not contain {self.says!r}, but {texts!r}'
-        if seen['lost'] and 'los' not in texts:
+        if seen['lost'] and not any(word in texts for word in ('los', 'discarded')):
             yield f'{seen["lost"]} commits are lost; predicted: {texts}'
 
 
