@@ -151,7 +151,7 @@ class Trial:
         self.settings = settings
         # Every node reads them in its next loop, and the leader then writes what follows from them.
         time.sleep(2 * LOOP_WAIT_SECONDS)
-        self.lab.wait_until_healthy()
+        self.lab.recover()
 
 
 def differences_between(prediction, seen):
