@@ -249,23 +249,15 @@ impl Reader {
 /// What became of an attempt, and why.
 fn concluded(attempt: &Attempt<'_>, facts: &Facts<'_>, given: Given) -> Incident {
     let progress = attempt.progress();
+    let action = if attempt.kind == Some(Kind::Failover) { Action::Failover } else { Action::Switchover };
     let mut incident = Incident {
         time: attempt.time(),
-        until: None,
-        action: if attempt.kind == Some(Kind::Failover) { Action::Failover } else { Action::Switchover },
         leader: attempt.leader().or_else(|| facts.leader()).map(str::to_owned),
         candidate: attempt.request.candidate().map(str::to_owned),
         winner: attempt.winner().map(str::to_owned),
         outcome: Outcome::Unknown,
-        gate: None,
-        http_status: None,
-        answer: None,
-        reason: None,
-        causes: Vec::new(),
-        open: Vec::new(),
         evidence: lines_of(attempt),
-        nodes: Vec::new(),
-        prediction: None,
+        ..Incident::failed(action, None)
     };
     match (&attempt.answer, progress) {
         (Some(Answer::Patronictl(message)), _) => {
