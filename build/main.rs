@@ -53,10 +53,10 @@ fn main() {
     if let Some(twice) = names.windows(2).find(|pair| pair[0] == pair[1]) {
         panic!("two rules are called {}", twice[0]);
     }
-    let entries: Vec<Entry> = pages.iter().map(Entry::packed).collect();
-    let mut packed = String::new();
-    entries.write(&mut packed);
-    fs::write(out.join("pages"), packed).expect("the output directory can be written");
+    let (mut index, mut packed) = (String::new(), String::new());
+    let entries: Vec<Entry> = pages.iter().map(|page| Entry::packed(page, &mut packed)).collect();
+    entries.write(&mut index);
+    fs::write(out.join("pages"), index + &packed).expect("the output directory can be written");
 }
 
 /// The pages below a folder.

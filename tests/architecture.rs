@@ -34,9 +34,9 @@ const JUDGING: [&str; 8] = [
     "src/decision/change/parameters.rs",
     "src/evidence/access.rs",
     "src/rules/functions/nodes.rs",
-    "src/rules/functions/scalars.rs",
-    "src/rules/functions/structure.rs",
-    "src/rules/functions/values.rs",
+    "src/rules/functions/yaml/scalars.rs",
+    "src/rules/functions/yaml/structure.rs",
+    "src/rules/functions/schema/values.rs",
     "src/rules/expression.rs",
     "src/rules/secret_value.rs",
 ];

@@ -376,3 +376,25 @@ fn explanations_of_messages_name_rules_that_exist() {
         assert!(registry.find(code).is_some(), "there is no rule {code}");
     }
 }
+
+#[test]
+fn every_rule_names_its_first_release() {
+    for rule in Registry::builtin().rules() {
+        assert!(rule.markdown().contains("\nSince patrolint "), "{}", rule.code());
+    }
+}
+
+#[test]
+fn a_pod_that_does_not_run_makes_its_member_key_doubtful() {
+    let messages = |status: &str| {
+        let metadata = r#"{"name":"demo-0","labels":{"cluster-name":"demo"},"annotations":{"status":"{}"}}"#;
+        let pod = format!(r#"{{"apiVersion":"v1","kind":"Pod","metadata":{metadata},"status":{status}}}"#);
+        let analysis =
+            patrolint::Analysis::of([patrolint::File::new("pod.json", pod)], Default::default()).expect("a pod");
+        analysis.check().findings.into_iter().map(|finding| finding.message).collect::<String>()
+    };
+    let crashing = r#"{"phase":"Running","containerStatuses":[{"state":{"waiting":{"reason":"CrashLoopBackOff"}}}]}"#;
+    assert!(messages(crashing).contains("demo-0 is in the state CrashLoopBackOff"));
+    assert!(messages(r#"{"phase":"Failed","reason":"Evicted"}"#).contains("state Evicted"));
+    assert!(!messages(r#"{"phase":"Running"}"#).contains("the pod"));
+}

@@ -52,6 +52,9 @@ impl Daemons {
                 parts.entry(file).or_default().names.push((*start, *end));
             }
         }
+        for (place, _) in daemons.iter().flat_map(|daemon| &daemon.pod) {
+            parts.entry(&place.file).or_default().kept.visible.push(place.start..place.end);
+        }
         let mut sources = BTreeMap::new();
         for (file, mut parts) in parts {
             let Some(text) = text(files, file) else { continue };
@@ -82,6 +85,10 @@ impl Daemons {
         found
     }
 
+    fn span(&self, place: &Place) -> Option<Span> {
+        Some(Span::new(*self.sources.get(&place.file)?, place.start, place.end))
+    }
+
     /// The node that a daemon makes of its configuration.
     pub fn node(
         &self,
@@ -92,8 +99,7 @@ impl Daemons {
         let source = *self.sources.get(&daemon.file)?;
         let variables = daemon.variables.values().filter(|variable| variable.name.starts_with(PREFIX));
         let variables = variables.filter_map(|Variable { name, value, place, .. }| {
-            let span = Span::new(*self.sources.get(&place.file)?, place.start, place.end);
-            Some((name.clone(), value.as_deref().unwrap_or(UNKNOWN).to_owned(), span))
+            Some((name.clone(), value.as_deref().unwrap_or(UNKNOWN).to_owned(), self.span(place)?))
         });
         let environment = Environment::of_daemon(source, variables);
         let node = LocalConfiguration::with_environment(file, environment, PatroniVersion::newest());
@@ -106,6 +112,7 @@ impl Daemons {
             node: node.node.filter(|_| has_name),
             scope: node.scope.filter(|_| has_scope),
             cluster: daemon.is_replicated.then_some(source),
+            pod: daemon.pod.iter().filter_map(|(place, fact)| Some((self.span(place)?, fact.clone()))).collect(),
             ..node
         })
     }

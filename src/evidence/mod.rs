@@ -36,6 +36,7 @@ use crate::parse::tree::{Mapping, Node, Span};
 
 pub use crate::evidence::assemble::SnapshotError;
 pub use crate::evidence::overlay::{Lacking, Overlaid, OverlayError};
+use crate::parse::deployment::pod::PodFact;
 pub use crate::parse::dump::{DcsKind, DcsServer};
 
 /// What stands for the name of a cluster that no input names, in reports and in the commands that they print.
@@ -289,6 +290,8 @@ pub struct LocalConfiguration {
     pub environment: Option<Environment>,
     /// The file that starts a whole cluster and this node with it: nodes that other files start are of other clusters.
     pub cluster: Option<SourceId>,
+    /// What Kubernetes does around its daemon, each fact with its place.
+    pub pod: Vec<(Span, PodFact)>,
 }
 
 /// The files of a node's configuration.

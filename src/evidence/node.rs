@@ -105,7 +105,7 @@ impl<'a> Node<'a> {
         given: Given,
     ) -> Self {
         let of_cluster = cluster.zip(name);
-        let key = of_cluster.and_then(|(cluster, name)| cluster.dcs.as_ref()?.keys.get(&format!("members/{name}")));
+        let key = of_cluster.and_then(|(cluster, name)| cluster.dcs.as_ref()?.keys.get(&["members/", name].concat()));
         let rest = of_cluster.and_then(|(cluster, name)| cluster.rest.get(name));
         let own = rest.and_then(|rest| rest.own(name?));
         let printed = of_cluster.and_then(|(cluster, name)| cluster.releases.get(name));

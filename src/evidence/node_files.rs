@@ -104,7 +104,7 @@ impl LocalConfiguration {
         let text = |name: &str| document.as_ref()?.get(name)?.as_str().map(str::to_owned);
         let (node, scope) = (text("name"), text("scope"));
         let made_of = MadeOf::OneFile;
-        Self { source, node, scope, document, error, made_of, environment: None, cluster: None }
+        Self { source, node, scope, document, error, made_of, environment: None, cluster: None, pod: Vec::new() }
     }
 
     /// The files that it is made of, in the order in which Patroni reads them; `None`: it is started without any.
@@ -148,7 +148,8 @@ impl LocalConfiguration {
         let node = files.iter().rev().find_map(|file| file.node.clone());
         let made_of = MadeOf::Files(files);
         let document = Some(document).filter(|_| error.is_none());
-        Self { source, node, scope: None, document, error, made_of, environment: None, cluster: None }.named()
+        Self { source, node, scope: None, document, error, made_of, environment: None, cluster: None, pod: Vec::new() }
+            .named()
     }
 
     /// The same as the only file of a directory.
@@ -181,6 +182,7 @@ impl LocalConfiguration {
                 made_of: MadeOf::NoFile,
                 environment: None,
                 cluster: None,
+                pod: Vec::new(),
             },
         };
         let whole = environment.document().filter(|_| matches!(configuration.made_of, MadeOf::NoFile));
@@ -208,6 +210,7 @@ impl LocalConfiguration {
     pub(super) fn renumber(&mut self, by: u32) {
         self.source = self.source.renumbered(by);
         self.document.iter_mut().for_each(|document| document.renumber(by));
+        self.pod.iter_mut().for_each(|(span, _)| span.renumber(by));
         self.error.iter_mut().for_each(|error| error.span.renumber(by));
         self.environment.iter_mut().for_each(|environment| environment.renumber(by));
         match &mut self.made_of {

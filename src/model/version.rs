@@ -44,13 +44,12 @@ impl PatroniVersion {
     /// The condition is none; the text is the reason.
     pub fn fulfils(self, condition: &str) -> Result<bool, String> {
         let mut holds = true;
-        for comparison in condition.split(',') {
-            let comparison = comparison.trim();
-            let digits = comparison.find(|character: char| character.is_ascii_digit()).unwrap_or(comparison.len());
+        for comparison in condition.split([',']) {
+            let digits = comparison.bytes().position(|byte| byte.is_ascii_digit()).unwrap_or(comparison.len());
             let (operator, release) = comparison.split_at(digits);
             let release = release.parse::<Self>().map_err(|error| error.to_string())?;
             let ordering = self.cmp(&release);
-            holds &= match operator.trim() {
+            holds &= match operator.trim_ascii() {
                 "" | "==" => ordering == Ordering::Equal,
                 "<" => ordering == Ordering::Less,
                 "<=" => ordering != Ordering::Greater,
@@ -76,18 +75,15 @@ impl FromStr for PatroniVersion {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let error = || VersionError(text.chars().take(40).collect());
         let mut numbers = [0u16; 3];
-        let mut parts = text.trim().trim_start_matches('v').split('.');
+        let mut rest = text.trim_ascii().trim_start_matches('v').as_bytes();
         for (index, number) in numbers.iter_mut().enumerate() {
-            let Some(part) = parts.next() else {
-                if index < 2 {
-                    return Err(error());
-                }
-                break;
-            };
-            let digits = part.find(|character: char| !character.is_ascii_digit()).unwrap_or(part.len());
-            *number = part[..digits].parse().map_err(|_| error())?;
-            if digits < part.len() {
-                break;
+            let (digits, after) = rest.split_at(rest.iter().take_while(|byte| byte.is_ascii_digit()).count());
+            let add = |sum: u16, digit: &u8| sum.checked_mul(10)?.checked_add(u16::from(digit - b'0'));
+            *number = digits.iter().try_fold(0, add).filter(|_| !digits.is_empty()).ok_or_else(error)?;
+            match after {
+                [b'.', after @ ..] => rest = after,
+                [] if index == 0 => return Err(error()),
+                _ => break,
             }
         }
         Ok(Self::new(numbers[0], numbers[1], numbers[2]))

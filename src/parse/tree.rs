@@ -298,10 +298,18 @@ impl Mapping {
 
     /// Whether it is small enough to see at once that no key is repeated; most are.
     fn is_plain(&self) -> bool {
-        const FEW: usize = 16;
+        const FEW: usize = 48;
+        // A bit for the length and the last letter of each text; all other keys have every bit.
+        let mut seen = 0u128;
         let is_first = |(index, entry): (usize, &Entry)| {
             let key = Key::of(&entry.key.value);
-            self.entries[..index].iter().all(|before| Key::of(&before.key.value) != key)
+            let bit = match key {
+                Key::Text(text) => 1 << ((text.len() * 13 + text.bytes().next_back().map_or(0, usize::from)) % 128),
+                _ => u128::MAX,
+            };
+            let is_new = seen & bit == 0;
+            seen |= bit;
+            is_new || self.entries[..index].iter().all(|before| Key::of(&before.key.value) != key)
         };
         self.entries.len() <= FEW && self.entries.iter().enumerate().all(is_first)
     }
@@ -330,6 +338,9 @@ impl Mapping {
     /// The entries that Python drops because the same key follows, each with the entry that takes its place; entries
     /// that a merge key brought do not count.
     pub fn repeated(&self) -> Vec<(&Entry, &Entry)> {
+        if self.is_plain() {
+            return Vec::new();
+        }
         let mut later: HashMap<Key<'_>, &Entry> = HashMap::new();
         let written = self.entries.iter().rev().filter(|entry| !entry.merged);
         let mut repeated: Vec<_> =

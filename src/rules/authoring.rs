@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use crate::model::config::schema::{self, Document};
 use crate::rules::expression;
 use crate::rules::facts;
-use crate::rules::functions::schema::nearest;
+use crate::rules::functions::keys::nearest;
 use crate::rules::page::{Each, Page, Text};
 use crate::rules::place;
 

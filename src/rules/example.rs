@@ -139,10 +139,19 @@ impl Example {
 
     /// The example as input. All clusters have the scope `demo`.
     pub fn snapshot(&self) -> Snapshot {
-        let mut snapshot = Snapshot::default();
+        let manifests = self.inputs.iter().filter(|(name, _)| name == MANIFEST);
+        let manifests = manifests.map(|(name, text)| RawFile {
+            name: name.clone(),
+            bytes: text.clone().into(),
+            named: true,
+            unread: None,
+        });
+        let mut snapshot = Snapshot::assemble(manifests.collect()).unwrap_or_default();
         let mut cluster =
             ClusterSnapshot { namespace: "service".to_owned(), scope: "demo".to_owned(), ..ClusterSnapshot::default() };
-        for (name, text) in self.inputs.iter().filter(|(name, _)| ![SETTINGS, BASELINE].contains(&name.as_str())) {
+        for (name, text) in
+            self.inputs.iter().filter(|(name, _)| ![SETTINGS, BASELINE, MANIFEST].contains(&name.as_str()))
+        {
             if name.starts_with("dcs:") {
                 let (name, incomplete) = match name.strip_suffix(" incomplete") {
                     Some(name) => (name, Some("it contains fewer keys than its own count".to_owned())),
@@ -237,6 +246,9 @@ fn completed(text: &str, node: usize) -> String {
     }
     text + &REST.replace("10.0.0.1:", &format!("10.0.0.{node}:"))
 }
+
+/// Name of the input with objects of Kubernetes.
+const MANIFEST: &str = "manifest.yaml";
 
 /// Name of the key that holds what is put into an example's sections; it is no part of the document.
 const COMPLETION: &str = "x-completion";

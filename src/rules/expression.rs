@@ -9,10 +9,12 @@ use minijinja::{Environment, Error, ErrorKind, Expression, Template, UndefinedBe
 use regex_lite::Regex;
 
 use crate::model::cluster::slot_name_from_member_name;
+use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree;
 use crate::rules::functions::addresses;
+use crate::rules::page::Text;
 use crate::rules::secret_value::{scalar, shown_scalar};
 
 /// The language of rule pages: Jinja with strict undefined values, and
@@ -23,7 +25,7 @@ use crate::rules::secret_value::{scalar, shown_scalar};
 /// - the test `one_of`: whether the text is one of a list, also for secrets;
 /// - the filter `get`: the value at a path, or none: `configuration.document | get('restapi.authentication.username')`;
 /// - the filters `parse_bool` and `parse_int('s')`: a value as Patroni reads it, in that unit, or none;
-/// - the filters `type` (as Python names it), `host`, `port` and `slot_name`;
+/// - the filters `type` (as Python names it), `host`, `port`, `slot_name` and `major` (of PostgreSQL, in a path);
 /// - the filter `bytes`: a number of bytes as people read it;
 /// - the filter `names`: the `name` of every item, joined by commas.
 pub fn environment() -> &'static Environment<'static> {
@@ -34,6 +36,7 @@ pub fn environment() -> &'static Environment<'static> {
 fn language() -> Environment<'static> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
+    environment.set_debug(false);
     environment.set_fuel(Some(MAX_STEPS));
     environment.add_test("version", |version: &Value, condition: &str| {
         let undefined = || Error::new(ErrorKind::UndefinedError, "no release");
@@ -51,14 +54,14 @@ fn language() -> Environment<'static> {
     environment.add_test("matching", |value: &Value, pattern: &str| Ok(pattern_of(pattern)?.is_match(&text_of(value))));
     environment.add_test("one_of", |value: &Value, texts: &Value| -> Result<bool, Error> {
         let text = text_of(value);
-        Ok(texts.try_iter()?.any(|known| text_of(&known) == text))
+        Ok(texts.try_iter()?.any(|known| known.as_str().map_or_else(|| text_of(&known) == text, |known| known == text)))
     });
     environment.add_filter("get", |value: &Value, path: &str| {
-        let step = |value: Value, part: &str| match part.parse::<usize>() {
-            Ok(index) if value.kind() == ValueKind::Seq => value.get_item_by_index(index).ok(),
-            _ => value.get_item(&part.into()).ok(),
+        let step = |value: Value, part: &str| match value.kind() {
+            ValueKind::Seq => value.get_item_by_index(part.parse().ok()?).ok(),
+            _ => value.as_object()?.get_value_by_str(part),
         };
-        let found = path.split('.').try_fold(value.clone(), step);
+        let found = path.split(['.']).try_fold(value.clone(), step);
         found.filter(|value| !value.is_undefined()).unwrap_or(Value::from(()))
     });
     environment.add_filter("parse_bool", |value: &Value| python::parse_bool(&shown_scalar(value)));
@@ -72,6 +75,7 @@ fn language() -> Environment<'static> {
     environment.add_filter("host", |address: &str| addresses::host(address).to_owned());
     environment
         .add_filter("port", |address: &str| address.rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok()));
+    environment.add_filter("major", |path: &str| PostgresVersion::of_path(path).map(|version| version.to_string()));
     environment.add_filter("slot_name", |name: &str| slot_name_from_member_name(name));
     environment.add_filter("bytes", |bytes: i64| human_bytes(bytes));
     environment.add_filter("names", |items: &Value| -> Result<String, Error> {
@@ -131,22 +135,42 @@ pub fn joined(items: &[impl AsRef<str>], separator: &str) -> String {
     if more < 2 { named } else { format!("{named} and {more} more") }
 }
 
-/// The expressions and templates of one page, each compiled at its first use.
+/// What is compiled of a page, between the inputs that it judges.
 ///
-/// A compiled text takes some ten thousand bytes. They are kept while one rule is judged, and the next rule uses the same memory.
-#[derive(Default)]
-pub struct Compiled<'p> {
-    expressions: RefCell<Vec<(&'p str, Expression<'p, 'p>)>>,
-    templates: RefCell<Vec<(&'p str, Template<'p, 'p>)>>,
+/// A compiled text takes some ten thousand bytes, and memory costs time when it is first touched. Most runs judge one input: then nothing
+/// is kept, and the next rule uses the same memory.
+#[derive(Debug, Default)]
+pub struct Kept(Mutex<Option<Vec<Compiled>>>);
+
+impl Kept {
+    /// What one thread judges with.
+    pub fn take(&self) -> Compiled {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).as_mut().and_then(Vec::pop).unwrap_or_default()
+    }
+
+    /// Keeps it, unless this was the first input.
+    pub fn give_back(&self, compiled: Compiled) {
+        match &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner) {
+            Some(kept) => kept.push(compiled),
+            first => *first = Some(Vec::new()),
+        }
+    }
 }
 
-impl<'p> Compiled<'p> {
+/// The expressions and templates of one page by the address of their text, each compiled at its first use.
+#[derive(Debug, Default)]
+pub struct Compiled {
+    expressions: RefCell<Vec<(usize, Expression<'static, 'static>)>>,
+    templates: RefCell<Vec<(usize, Template<'static, 'static>)>>,
+}
+
+impl Compiled {
     /// Whether a condition holds.
     ///
     /// # Errors
     ///
     /// Those of [`Self::value`].
-    pub fn holds(&self, condition: &'p str, values: &Value) -> Result<bool, Error> {
+    pub fn holds(&self, condition: &Text, values: &Value) -> Result<bool, Error> {
         Ok(self.value(condition, values)?.is_true())
     }
 
@@ -156,8 +180,11 @@ impl<'p> Compiled<'p> {
     ///
     /// It reads a value that is not there or is of another type, takes too many steps, or is not written in the language of
     /// rule pages.
-    pub fn value(&self, expression: &'p str, values: &Value) -> Result<Value, Error> {
-        let compile = || environment().compile_expression(expression);
+    pub fn value(&self, expression: &Text, values: &Value) -> Result<Value, Error> {
+        let compile = || match expression {
+            Text::Borrowed(built_in) => environment().compile_expression(built_in),
+            Text::Owned(own) => environment().compile_expression_owned(own.clone()),
+        };
         let value = compiled(&mut self.expressions.borrow_mut(), expression, compile)?.eval(values)?;
         if value.is_undefined() {
             return Err(Error::new(ErrorKind::UndefinedError, "the condition is undefined"));
@@ -170,17 +197,19 @@ impl<'p> Compiled<'p> {
     /// # Errors
     ///
     /// Those of [`Self::value`].
-    pub fn text(&self, template: &'p str, values: &Value) -> Result<String, Error> {
+    pub fn text(&self, template: &Text, values: &Value) -> Result<String, Error> {
+        let Text::Borrowed(template) = template else { return environment().render_str(template, values) };
         let compile = || environment().template_from_str(template);
         compiled(&mut self.templates.borrow_mut(), template, compile)?.render(values)
     }
 }
 
-fn compiled<'k, 'p, T>(
-    known: &'k mut Vec<(&'p str, T)>,
-    text: &'p str,
+fn compiled<'k, T>(
+    known: &'k mut Vec<(usize, T)>,
+    text: &str,
     compile: impl FnOnce() -> Result<T, Error>,
 ) -> Result<&'k T, Error> {
+    let text = text.as_ptr().addr();
     let index = known.iter().position(|(known, _)| *known == text).unwrap_or(known.len());
     if index == known.len() {
         known.push((text, compile()?));

@@ -24,7 +24,9 @@ use crate::parse::python;
 use crate::parse::tree::{self, Mapping, Node as Tree, Span};
 use crate::rules::fault::WrongValue;
 use crate::rules::page::{Each, Need};
+use crate::rules::record::Record;
 use crate::rules::secret_value;
+use crate::rules::spot::Spot;
 
 /// One cluster with its nodes' configurations; a configuration of an unknown cluster is a scene of its own.
 pub struct Scene<'a> {
@@ -46,7 +48,7 @@ pub struct Scene<'a> {
     pub is_draft: bool,
     /// That file of PostgreSQL.
     access_file: Option<AccessFile>,
-    base: BTreeMap<String, Value>,
+    base: Record,
     members: BTreeMap<String, Value>,
     /// The configuration files in the same order, as expressions see them.
     files: Vec<Value>,
@@ -60,8 +62,15 @@ pub struct Scene<'a> {
     /// Whether it is a trial on one machine; filled in by the rule that reads it.
     pub lives_on_one_host: OnceLock<bool>,
     /// The dynamic configuration in the DCS, as expressions see it, and as Patroni reads it.
-    dynamic: Option<(Value, GlobalConfig)>,
+    dynamic: Option<(DynamicValues, GlobalConfig)>,
+    /// The names of the member keys in order, each with its release.
+    releases: Vec<(&'a str, Option<PatroniVersion>)>,
+    /// What decisions start from; collected at first use.
+    world: OnceLock<World>,
 }
+
+/// The names under which expressions see a dynamic configuration.
+type DynamicValues = [(&'static str, Value); 4];
 
 /// Scope, if a file contains one, namespace, and the file that starts the whole cluster.
 type ClusterName<'a> = (Option<&'a str>, String, Option<SourceId>);
@@ -92,6 +101,13 @@ pub struct Subjects<'a> {
 }
 
 impl<'a> Subjects<'a> {
+    /// Whether there are keys, and every file can be loaded and has none of them.
+    pub fn lack(&self, keys: &[impl AsRef<str>]) -> bool {
+        let is_loaded = |subject: &Subject<'_>| subject.configuration.is_some_and(|file| file.document.is_some());
+        !keys.is_empty()
+            && self.configurations.iter().all(|it| is_loaded(it) && !keys.iter().any(|key| it.has(key.as_ref())))
+    }
+
     /// What a rule is evaluated on. With configurations and dynamic configurations, a `bootstrap.dcs` is part of the
     /// former.
     pub fn of<'b>(&'b self, each: &'b [Each]) -> impl Iterator<Item = &'b Subject<'a>> {
@@ -130,6 +146,8 @@ pub struct Subject<'a> {
     /// The names that expressions can use, a map.
     pub values: Value,
     release: OnceLock<Option<PatroniVersion>>,
+    /// Its keys with their rows of the schema; filled in by the first rule that reads them.
+    pub spots: OnceLock<Vec<Spot<'a>>>,
     /// What the schema does not allow; filled in by the first rule that reads it.
     pub wrong_values: OnceLock<Vec<WrongValue<'a>>>,
 }
@@ -205,6 +223,10 @@ impl<'a> Scene<'a> {
         given: Given,
     ) -> Self {
         let effective = configurations.iter().map(|file| (std::ptr::from_ref(*file).addr(), OnceLock::new())).collect();
+        let keys = cluster.and_then(|cluster| cluster.dcs.as_ref()).map(|dcs| dcs.keys.keys());
+        let names = keys.into_iter().flatten().filter_map(|key| key.strip_prefix("members/"));
+        let names = names.filter(|name| !name.is_empty() && !name.contains('/'));
+        let releases = names.map(|name| (name, Node::of(cluster, Some(name), None, given).release.value())).collect();
         let mut scene = Self {
             snapshot,
             cluster,
@@ -215,7 +237,7 @@ impl<'a> Scene<'a> {
             is_first: false,
             is_draft: false,
             access_file: None,
-            base: BTreeMap::new(),
+            base: Record::default(),
             members: BTreeMap::new(),
             files: Vec::new(),
             effective,
@@ -223,6 +245,8 @@ impl<'a> Scene<'a> {
             postgres: OnceLock::new(),
             lives_on_one_host: OnceLock::new(),
             dynamic: None,
+            releases,
+            world: OnceLock::new(),
         };
         scene.patroni = match cluster {
             Some(cluster) => cluster.deciding_release(given),
@@ -271,9 +295,7 @@ impl<'a> Scene<'a> {
 
     /// The names of the member keys, in order.
     pub fn member_names(&self) -> Vec<&'a str> {
-        let keys = self.cluster.and_then(|cluster| cluster.dcs.as_ref()).map(|dcs| dcs.keys.keys());
-        let names = keys.into_iter().flatten().filter_map(|key| key.strip_prefix("members/"));
-        names.filter(|name| !name.is_empty() && !name.contains('/')).collect()
+        self.releases.iter().map(|(name, _)| *name).collect()
     }
 
     /// Whether the input settles a key: it holds it, or would if it existed.
@@ -298,7 +320,20 @@ impl<'a> Scene<'a> {
 
     /// The release of a member; `None`: no input states it.
     pub fn member_version(&self, name: &str) -> Option<PatroniVersion> {
-        Node::of(self.cluster, Some(name), None, self.given).release.value()
+        match self.releases.binary_search_by_key(&name, |(name, _)| name) {
+            Ok(index) => self.releases[index].1,
+            Err(_) => Node::of(self.cluster, Some(name), None, self.given).release.value(),
+        }
+    }
+
+    /// The names of the member keys in order, each with its release.
+    pub fn releases(&self) -> &[(&'a str, Option<PatroniVersion>)] {
+        &self.releases
+    }
+
+    /// What decisions start from; `None` without a cluster.
+    pub fn world(&self) -> Option<&World> {
+        self.cluster.map(|cluster| self.world.get_or_init(|| World::collect(cluster, self.given)))
     }
 
     /// The version of PostgreSQL on a node; `None`: no input states it.
@@ -368,35 +403,45 @@ impl<'a> Scene<'a> {
     ) -> Subject<'a> {
         let mut values = self.base.clone();
         let mut global = None;
-        if let Some(member) = member.and_then(|name| self.members.get(name)) {
-            values.insert("member".into(), member.clone());
-        }
-        values.extend(configuration.map(|(_, value)| ("configuration".to_owned(), value.clone())));
+        values.extend(member.and_then(|name| self.members.get(name)).map(|member| ("member", member.clone())));
+        values.extend(configuration.map(|(_, value)| ("configuration", value.clone())));
         if let Some(dynamic) = dynamic {
             let stored = self.dynamic.clone().filter(|_| dynamic.origin == STORED);
             let (written, effective) = stored.unwrap_or_else(|| self.dynamic_values(dynamic));
-            values.insert("dynamic".into(), written);
-            values.insert("dynamic_origin".into(), dynamic.origin.into());
-            values.insert("effective".into(), effective_value(&effective));
-            values.insert("requested".into(), requested(dynamic.node.as_mapping()));
+            values.extend(written);
             global = Some(effective);
         }
         let configuration = configuration.map(|(file, _)| file);
-        let (values, release) = (Value::from(values), OnceLock::new());
+        let (values, release) = (Value::from_object(values), OnceLock::new());
         let (access_file, wrong_values) = (self.access_file, OnceLock::new());
-        Subject { scene: self, member, configuration, access_file, dynamic, global, values, release, wrong_values }
+        Subject {
+            scene: self,
+            member,
+            configuration,
+            access_file,
+            dynamic,
+            global,
+            values,
+            release,
+            spots: OnceLock::new(),
+            wrong_values,
+        }
     }
 
-    fn dynamic_values(&self, dynamic: Dynamic<'_>) -> (Value, GlobalConfig) {
+    fn dynamic_values(&self, dynamic: Dynamic<'_>) -> (DynamicValues, GlobalConfig) {
         let global = GlobalConfig::read(dynamic.node.as_mapping(), Behaviours::of(self.version()));
-        (value(dynamic.node), global)
+        let values = [
+            ("dynamic", value(dynamic.node)),
+            ("dynamic_origin", dynamic.origin.into()),
+            ("effective", effective_value(&global)),
+            ("requested", requested(dynamic.node.as_mapping())),
+        ];
+        (values, global)
     }
 
-    fn base_values(&self) -> BTreeMap<String, Value> {
-        let mut base = BTreeMap::new();
-        let mut put = |name: &str, value: Value| {
-            base.insert(name.to_owned(), value);
-        };
+    fn base_values(&self) -> Record {
+        let mut base = Record::default();
+        let mut put = |name: &str, value: Value| base.extend([(name, value)]);
         if let Some(version) = self.patroni {
             put("patroni", version.to_string().into());
         }
@@ -443,7 +488,7 @@ impl<'a> Scene<'a> {
             let has_key = |name: &&str| self.members.keys().any(|member| member.to_lowercase() == name.to_lowercase());
             let (known, unknown): (Vec<&str>, Vec<&str>) = sync.voters().partition(has_key);
             if dcs.settles("sync") {
-                let standbys = Value::from_pairs([
+                let standbys = Record::value([
                     ("known", known.into_iter().map(Value::from).collect()),
                     ("unknown", unknown.into_iter().map(Value::from).collect()),
                     ("active", Value::from(!sync.is_empty())),
@@ -469,9 +514,7 @@ impl<'a> Scene<'a> {
     /// The members that the leader's release takes for synchronous standbys, or could take.
     fn eligible_standbys(&self) -> Option<Vec<String>> {
         let is_synchronous = self.dynamic.as_ref().is_some_and(|(_, global)| global.synchronous_mode);
-        let cluster = self.cluster.filter(|_| is_synchronous)?;
-        let world = World::collect(cluster, self.given);
-        let situation = Situation::of(&world).ok()?;
+        let situation = Situation::of(is_synchronous.then(|| self.world())??).ok()?;
         Some(situation.eligible().into_iter().map(str::to_owned).collect())
     }
 
@@ -495,7 +538,7 @@ impl<'a> Scene<'a> {
         if let Some(document) = &configuration.document {
             pairs.push(("document", value(document)));
         }
-        Value::from_pairs(pairs)
+        Record::value(pairs)
     }
 
     fn member_values(&self) -> BTreeMap<String, Value> {
@@ -552,7 +595,7 @@ impl<'a> Scene<'a> {
                 }
                 None => {}
             }
-            (member.name.clone(), Value::from_pairs(pairs))
+            (member.name.clone(), Record::value(pairs))
         });
         members.collect()
     }
@@ -561,7 +604,7 @@ impl<'a> Scene<'a> {
 impl<'a> Subject<'a> {
     /// Whether the node's or the dynamic configuration sets a key: `zookeeper.set_acls`.
     pub fn has(&self, key: &str) -> bool {
-        let has = |document: &Tree| key.split('.').try_fold(document, |node, part| node.get(part)).is_some();
+        let has = |document: &Tree| key.split(['.']).try_fold(document, |node, part| node.get(part)).is_some();
         self.configuration.and_then(|configuration| configuration.document.as_ref()).is_some_and(has)
             || self.dynamic.is_some_and(|dynamic| has(dynamic.node))
     }
@@ -625,13 +668,13 @@ impl<'a> Subject<'a> {
             },
             Need::Dynamic => missing(self.dynamic.is_some(), format_args!("no dynamic configuration of {scope}")),
             Need::Pause => {
-                missing(scene.base.contains_key("is_paused"), format_args!("no dynamic configuration of {scope}"))
+                missing(scene.base.get("is_paused").is_some(), format_args!("no dynamic configuration of {scope}"))
             }
             Need::Leader => settled("leader"),
             Need::AllMembers => {
                 missing(scene.settles("members/"), format_args!("no complete list of the members of {scope}"))
             }
-            Need::Members => missing(!scene.member_names().is_empty(), format_args!("no member keys of {scope}")),
+            Need::Members => missing(!scene.releases.is_empty(), format_args!("no member keys of {scope}")),
             Need::Rest => lacking(&|name| scene.rest(name).is_none()).map(|names| format!("no REST answer of {names}")),
             Need::Status => {
                 let known = scene.model().is_some_and(|model| 0 < model.last_lsn);
@@ -738,7 +781,7 @@ pub(super) const EFFECTIVE: [&str; 13] = [
 
 /// The dynamic configuration as Patroni uses it, timings adjusted.
 fn effective_value(global: &GlobalConfig) -> Value {
-    Value::from_pairs([
+    Record::value([
         ("paused", Value::from(global.paused)),
         ("synchronous_mode", global.synchronous_mode.into()),
         ("quorum_commit_mode", global.quorum_commit_mode.into()),
@@ -767,7 +810,7 @@ fn requested(dynamic: Option<&Mapping>) -> Value {
         };
         Some((name, Value::from(seconds)))
     });
-    Value::from_pairs(timings)
+    Record::value(timings)
 }
 
 /// A REST answer as expressions see it, also of a member without a key.
@@ -796,7 +839,7 @@ pub fn value(node: &Tree) -> Value {
         tree::Value::Binary(bytes) => Value::from(format!("{} bytes", bytes.len())),
         tree::Value::Sequence(items) => items.iter().map(value).collect(),
         tree::Value::Mapping(mapping) => {
-            Value::from_pairs(mapping.effective().map(|entry| (value(&entry.key), value(&entry.value))))
+            Record::value(mapping.effective().map(|entry| (value(&entry.key), value(&entry.value))))
         }
         tree::Value::Secret(secret) => secret_value::conceal(secret),
     }

@@ -20,15 +20,16 @@ pub mod order;
 pub mod page;
 pub mod place;
 pub mod proof;
+mod record;
 pub mod registry;
 mod secret_value;
 pub mod settings;
+pub mod spot;
 pub mod suppression;
 pub mod symptoms;
 
 use std::collections::{BTreeSet, HashMap};
 
-use minijinja::value::merge_maps;
 use minijinja::{ErrorKind, Value};
 use rayon::iter::{IndexedParallelIterator, IntoParallelRefIterator, ParallelIterator};
 
@@ -42,6 +43,7 @@ use crate::rules::facts::{Scene, Subject, Subjects};
 use crate::rules::finding::{Cause, Finding, Label, Outcome, Severity};
 use crate::rules::functions::Hit;
 use crate::rules::page::{Affects, Each};
+use crate::rules::record::Record;
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::settings::Settings;
 
@@ -142,11 +144,14 @@ fn judge_all<'a, 's>(registry: &'a Registry, scenes: &'s [Scene<'s>]) -> Vec<Jud
 }
 
 fn judge<'a>(rule: &'a Rule, scenes: &[Subjects<'_>]) -> Judged<'a> {
-    let compiled = &Compiled::default();
     let mut judged = Judged { rule, findings: Vec::new(), missing: BTreeSet::new(), is_checked: false };
-    if rule.is_about_clusters && scenes.iter().all(|subjects| subjects.scene.cluster.is_none()) {
+    let is_about_others = |subjects: &Subjects<'_>| {
+        subjects.scene.cluster.is_none() && (rule.is_about_clusters || subjects.lack(&rule.keys))
+    };
+    if scenes.iter().all(is_about_others) {
         return judged;
     }
+    let compiled = rule.compiled.take();
     for (number, subjects) in scenes.iter().enumerate() {
         let mut missing = BTreeSet::new();
         let speaks = speaks_about(rule, subjects.scene, &mut missing);
@@ -155,7 +160,7 @@ fn judge<'a>(rule: &'a Rule, scenes: &[Subjects<'_>]) -> Judged<'a> {
                 missing.insert(format!("{name} cannot be loaded"));
                 continue;
             }
-            match judge_one(compiled, rule, subject) {
+            match judge_one(&compiled, rule, subject) {
                 Ok(None) => {}
                 Ok(Some(found)) => {
                     judged.is_checked = true;
@@ -165,8 +170,11 @@ fn judge<'a>(rule: &'a Rule, scenes: &[Subjects<'_>]) -> Judged<'a> {
             }
         }
         // A dynamic configuration by itself lacks all the rest, which other inputs may show.
-        judged.missing.extend(missing.into_iter().filter(|_| !subjects.scene.is_draft));
+        if !missing.is_empty() && !subjects.scene.is_draft {
+            judged.missing.extend(missing);
+        }
     }
+    rule.compiled.give_back(compiled);
     judged.findings.sort_by(|(_, one), (_, two)| (one.span(), &one.message).cmp(&(two.span(), &two.message)));
     // Several nodes may share a file.
     judged.findings.dedup_by(|(_, one), (_, two)| one.labels == two.labels && one.message == two.message);
@@ -197,11 +205,7 @@ fn speaks_about(rule: &Rule, scene: &Scene<'_>, missing: &mut BTreeSet<String>) 
 /// # Errors
 ///
 /// The facts that are missing.
-fn judge_one<'r>(
-    compiled: &Compiled<'r>,
-    rule: &'r Rule,
-    subject: &Subject<'_>,
-) -> Result<Option<Vec<Finding>>, Vec<String>> {
+fn judge_one(compiled: &Compiled, rule: &Rule, subject: &Subject<'_>) -> Result<Option<Vec<Finding>>, Vec<String>> {
     let page = rule.page();
     if !page.keys.is_empty() && !page.keys.iter().any(|key| subject.has(key)) {
         return Ok(None);
@@ -227,7 +231,7 @@ fn judge_one<'r>(
         }
         let labels = affected.iter().filter_map(|name| version_label(subject, name)).collect();
         let members: Value = affected.iter().map(|name| subject.scene.member_value(name)).collect();
-        let values = merge_maps([Value::from_pairs([("affected", members)]), values.clone()]);
+        let values = Record::within(values, [("affected", members)]);
         let found = fires(&values)?.then(|| {
             let found = finding(compiled, rule, Some(subject), &values, labels);
             let is_latent = page.latent && found.severity == Severity::Note;
@@ -248,7 +252,7 @@ fn judge_one<'r>(
         }
         let values = match own.is_empty() {
             true => values.clone(),
-            false => merge_maps([Value::from_pairs(own), values.clone()]),
+            false => Record::within(values, own),
         };
         match fires(&values)? {
             false => {}
@@ -266,7 +270,7 @@ fn judge_one<'r>(
 }
 
 /// One hit for each item of an expression's value, as `item`, with its number as `index`.
-fn each_item<'r>(compiled: &Compiled<'r>, items: &'r str, values: &Value) -> Result<Vec<Hit>, Vec<String>> {
+fn each_item(compiled: &Compiled, items: &page::Text, values: &Value) -> Result<Vec<Hit>, Vec<String>> {
     let items = compiled.value(items, values).map_err(|error| lacking(&error, items, values))?;
     let items = items.try_iter().map_err(|error| lacking(&error, "", values))?;
     let hit = |(index, item)| Hit { values: vec![("item", item), ("index", Value::from(index))], ..Hit::default() };
@@ -278,7 +282,7 @@ fn each_item<'r>(compiled: &Compiled<'r>, items: &'r str, values: &Value) -> Res
 /// # Errors
 ///
 /// What is missing: the condition reads a fact that is not there.
-fn holds<'r>(compiled: &Compiled<'r>, condition: &'r str, values: &Value) -> Result<bool, Vec<String>> {
+fn holds(compiled: &Compiled, condition: &page::Text, values: &Value) -> Result<bool, Vec<String>> {
     compiled.holds(condition, values).map_err(|error| lacking(&error, condition, values))
 }
 
@@ -301,19 +305,14 @@ fn affected(subject: &Subject<'_>, affects: &Affects) -> Result<Vec<String>, Vec
         let version = scene.patroni.ok_or_else(|| vec!["the Patroni version is not known".to_owned()])?;
         return Ok(if affects.includes(version) { vec![format!("Patroni {version}")] } else { Vec::new() });
     }
-    let names = match affects.leader_only {
-        true => scene.leader().into_iter().collect(),
-        false => scene.member_names(),
-    };
-    let mut affected = Vec::new();
-    let mut unknown = Vec::new();
-    for name in names {
-        let Some(version) = scene.member_version(name) else {
-            unknown.push(format!("no Patroni version of {name}"));
-            continue;
-        };
-        if affects.includes(version) {
-            affected.push(name.to_owned());
+    let leader = affects.leader_only.then(|| scene.leader().map(|name| (name, scene.member_version(name))));
+    let (mut affected, mut unknown) = (Vec::new(), Vec::new());
+    for alike in leader.as_ref().map_or(scene.releases(), Option::as_slice).chunk_by(|one, two| one.1 == two.1) {
+        let names = alike.iter().map(|(name, _)| *name);
+        match alike[0].1 {
+            None => unknown.extend(names.map(|name| format!("no Patroni version of {name}"))),
+            Some(release) if affects.includes(release) => affected.extend(names.map(str::to_owned)),
+            Some(_) => {}
         }
     }
     if affected.is_empty() && !unknown.is_empty() { Err(unknown) } else { Ok(affected) }
@@ -332,19 +331,19 @@ fn version_label(subject: &Subject<'_>, member: &str) -> Option<Label> {
 }
 
 /// Writes a finding as the rule's page words it.
-pub(crate) fn finding<'r>(
-    compiled: &Compiled<'r>,
-    rule: &'r Rule,
+pub(crate) fn finding(
+    compiled: &Compiled,
+    rule: &Rule,
     subject: Option<&Subject<'_>>,
     values: &Value,
     mut labels: Vec<Label>,
 ) -> Finding {
     let page = rule.page();
-    let write = |text: &'r str| match text.contains('{') {
+    let write = |text: &page::Text| match text.contains('{') {
         true => compiled.text(text, values).ok().map(|text| text.trim().to_owned()),
-        false => Some(text.to_owned()),
+        false => Some(text.to_string()),
     };
-    let is_true = |condition: &'r Option<page::Text>| {
+    let is_true = |condition: &Option<page::Text>| {
         condition.as_ref().is_none_or(|condition| holds(compiled, condition, values).unwrap_or(false))
     };
     let severity = page.severity.iter().find(|(_, condition)| is_true(condition));
@@ -366,7 +365,7 @@ pub(crate) fn finding<'r>(
     }
     let first = labels.first().filter(|_| is_exact);
     let fix = first.zip(subject).and_then(|(label, subject)| {
-        let fix = |text: &'r Option<page::Text>, is_safe| {
+        let fix = |text: &Option<page::Text>, is_safe| {
             let text = write(text.as_ref()?).filter(|text| !text.is_empty())?;
             Fix::replace(&subject.scene.snapshot.sources, label.span, &text, is_safe)
         };
@@ -379,8 +378,8 @@ pub(crate) fn finding<'r>(
         confidence: page.confidence,
         message: write(&page.message).unwrap_or_else(|| page.title.to_string()),
         labels,
-        notes: page.notes.iter().filter_map(|note| write(note)).filter(|note| !note.is_empty()).collect(),
-        help: page.help.as_ref().and_then(|help| write(help)).filter(|help| !help.is_empty()),
+        notes: page.notes.iter().filter_map(write).filter(|note| !note.is_empty()).collect(),
+        help: page.help.as_ref().and_then(write).filter(|help| !help.is_empty()),
         fix,
         caused_by: None,
         latent_in: None,

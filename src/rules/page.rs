@@ -172,9 +172,10 @@ pub struct PageError {
 }
 
 /// The keys of front matter.
-const KEYS: [&str; 23] = [
+const KEYS: [&str; 24] = [
     "code",
     "slug",
+    "since",
     "severity",
     "confidence",
     "needs",
@@ -312,6 +313,7 @@ impl Fields<'_> {
             text.push_str("\n## Sources\n\n");
             page.sources.iter().for_each(|source| text.push_str(&format!("- {source}\n")));
         }
+        text.extend(self.optional("since")?.map(|release| format!("\nSince patrolint {release}.\n")));
         page.text = text.into();
         Ok(page)
     }

@@ -1,8 +1,8 @@
 //! All rules: the built-in pages, the table of known bugs, and a user's own pages.
 
-use std::borrow::Cow;
 use std::sync::OnceLock;
 
+use crate::rules::expression::Kept;
 use crate::rules::functions::{self, Function};
 use crate::rules::page::packed::{Entry, Packed};
 use crate::rules::page::{Page, PageError, Text};
@@ -23,8 +23,12 @@ pub struct Rule {
     slug: Text,
     /// Whether it needs the state of a cluster; where none is, the page is never unpacked.
     pub(super) is_about_clusters: bool,
-    /// The packed page of a built-in rule.
-    packed: &'static str,
+    /// See [`Page::keys`]; where none is set, the page is never unpacked.
+    pub(super) keys: Vec<Text>,
+    /// Where the page of a built-in rule begins in [`BUILT_IN`].
+    packed_at: usize,
+    /// Its expressions and templates.
+    pub(super) compiled: Kept,
     /// Boxed: most runs unpack a third of the pages, and memory costs time when it is first touched.
     page: OnceLock<Box<(Page, Option<Function>)>>,
 }
@@ -32,14 +36,14 @@ pub struct Rule {
 impl Registry {
     /// The rules that come with patrolint. Their conditions are compiled at their first use.
     pub fn builtin() -> Self {
-        let rule = |Entry { code, slug, is_about_clusters, page }: Entry| {
-            let packed = match page {
-                Cow::Borrowed(packed) => packed,
-                Cow::Owned(_) => unreachable!("what is read is borrowed"),
-            };
-            Rule { code, slug, is_about_clusters, packed, page: OnceLock::new() }
+        let mut pages = BUILT_IN;
+        let entries = Vec::<Entry>::read(&mut pages);
+        let mut next = BUILT_IN.len() - pages.len();
+        let rule = |Entry { code, slug, is_about_clusters, keys, page_bytes }: Entry| {
+            let packed_at = next;
+            next += page_bytes;
+            Rule { code, slug, is_about_clusters, keys, packed_at, compiled: Kept::default(), page: OnceLock::new() }
         };
-        let entries = Vec::<Entry>::read(&mut &*BUILT_IN);
         Self { rules: entries.into_iter().map(rule).collect() }
     }
 
@@ -111,14 +115,22 @@ impl Registry {
 
 impl Rule {
     fn new(page: Page) -> Result<Self, String> {
-        let Entry { code, slug, is_about_clusters, .. } = Entry::of(&page);
+        let Entry { code, slug, is_about_clusters, keys, .. } = Entry::of(&page);
         let function = function(&page)?;
-        Ok(Self { code, slug, is_about_clusters, packed: "", page: OnceLock::from(Box::new((page, function))) })
+        Ok(Self {
+            code,
+            slug,
+            is_about_clusters,
+            keys,
+            packed_at: 0,
+            compiled: Kept::default(),
+            page: OnceLock::from(Box::new((page, function))),
+        })
     }
 
     fn unpacked(&self) -> &(Page, Option<Function>) {
         self.page.get_or_init(|| {
-            let page = <Page as Packed>::read(&mut &*self.packed);
+            let page = <Page as Packed>::read(&mut &BUILT_IN[self.packed_at..]);
             let function = function(&page).unwrap_or_else(|message| panic!("{message}"));
             Box::new((page, function))
         })

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use regex::Regex;
+use aho_corasick::{AhoCorasick, AhoCorasickKind, MatchKind};
 
 use crate::evidence::log::sign::Sign::*;
 use crate::model::message::BLANK;
@@ -407,23 +407,22 @@ fn filled_in_cut<'t>(message: &str, text: &'t str) -> Option<Vec<&'t str>> {
 type ByPart = HashMap<&'static str, Vec<(Sign, &'static str)>>;
 
 /// Finds the longest parts, all in one pass.
-static BY_PART: LazyLock<(Regex, ByPart)> = LazyLock::new(|| {
+static BY_PART: LazyLock<(AhoCorasick, ByPart)> = LazyLock::new(|| {
     let mut by_part = ByPart::new();
     for (sign, message) in MESSAGES.iter().chain(OF_POSTGRESQL) {
         let longest = message.split(BLANK).max_by_key(|part| part.len()).unwrap_or_default();
         by_part.entry(longest).or_default().push((*sign, message));
     }
-    let mut parts: Vec<&str> = by_part.keys().copied().collect();
     // Of two that begin at the same place the longer one counts.
-    parts.sort_by_key(|part| (std::cmp::Reverse(part.len()), *part));
-    let pattern = parts.into_iter().map(regex::escape).collect::<Vec<_>>().join("|");
-    (Regex::new(&pattern).expect("escaped texts are a pattern"), by_part)
+    let mut builder = AhoCorasick::builder();
+    builder.match_kind(MatchKind::LeftmostLongest).kind(Some(AhoCorasickKind::ContiguousNFA)).prefilter(false);
+    (builder.build(by_part.keys()).expect("a few hundred short texts are within its limits"), by_part)
 });
 
 /// The sign that a text holds, with what is filled in. Of several messages that fit, the longest one counts.
 fn find(text: &str) -> Option<(Sign, Vec<&str>)> {
     let (pattern, by_part) = &*BY_PART;
-    let fitting = pattern.find_iter(text).flat_map(|found| &by_part[found.as_str()]);
+    let fitting = pattern.find_iter(text).flat_map(|found| &by_part[&text[found.range()]]);
     let fitting = fitting.filter_map(|(sign, message)| Some((message.len(), *sign, filled_in(message, text)?)));
     fitting.max_by_key(|(length, ..)| *length).map(|(_, sign, fields)| (sign, fields))
 }

@@ -92,6 +92,7 @@ fn daemon(files: &Files, file: &str, layers: &[Layer<'_>], known: &Variables) ->
         mounted: Vec::new(),
         command: String::new(),
         is_replicated: false,
+        pod: Vec::new(),
     };
     for layer in layers {
         let node = layer.node;

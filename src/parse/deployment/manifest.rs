@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 
 use crate::parse::deployment::interpolation::{self, Variables};
 use crate::parse::deployment::path::{nearest, resolved};
-use crate::parse::deployment::{CONFIGURATIONS, Daemon, Deployment, Files, Mounted, Place, Variable};
+use crate::parse::deployment::{CONFIGURATIONS, Daemon, Deployment, Files, Mounted, Place, Variable, pod};
 use crate::parse::tree::Node;
 
 /// Kinds of objects with a template of pods.
@@ -37,12 +37,15 @@ pub(super) fn daemons(files: &Files, file: &str, deployment: &Deployment) -> Vec
         if !WORKLOADS.contains(&kind) {
             continue;
         }
-        let spec = if kind == "Pod" { document.get("spec") } else { document.at(&["spec", "template", "spec"]) };
-        let Some(spec) = spec else { continue };
+        let template = if kind == "Pod" { Some(document) } else { document.at(&["spec", "template"]) };
+        let Some((node, spec)) = template.and_then(|node| Some((node, node.get("spec")?))) else { continue };
         let containers = spec.get("containers").and_then(Node::as_sequence).unwrap_or_default();
         for container in containers.iter().filter(|container| container.get("image").is_some()) {
             let workload = Workload { files, file, deployment, spec };
-            daemons.push(workload.daemon(container));
+            let daemon = workload.daemon(container);
+            let scope = daemon.variables.get("PATRONI_SCOPE").and_then(|scope| scope.value.as_deref());
+            let pod = pod::facts(files, pod::Object { file, deployment, node }, container, scope);
+            daemons.push(Daemon { pod, ..daemon });
         }
     }
     daemons
@@ -78,7 +81,7 @@ impl Workload<'_> {
             mounted.extend(variables.remove(name).map(|variable| Mounted::Text(variable.place, String::new())));
         }
         let command = self.deployment.command(&[container.get("command"), container.get("args")]);
-        Daemon { file: self.file.to_owned(), variables, mounted, command, is_replicated: true }
+        Daemon { file: self.file.to_owned(), variables, mounted, command, is_replicated: true, pod: Vec::new() }
     }
 
     fn variable(&self, name: &str, item: &Node, known: &BTreeMap<String, Variable>) -> Variable {

@@ -9,6 +9,7 @@ mod interpolation;
 mod manifest;
 pub mod operator;
 mod path;
+pub mod pod;
 pub mod role;
 mod unit;
 
@@ -102,6 +103,8 @@ pub struct Daemon {
     pub command: String,
     /// Whether its file alone starts a cluster, so that daemons of other files are of other clusters.
     pub is_replicated: bool,
+    /// What Kubernetes does around it.
+    pub pod: Vec<(Place, pod::PodFact)>,
 }
 
 impl Files {

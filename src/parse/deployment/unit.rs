@@ -33,7 +33,14 @@ pub(super) fn daemon(files: &Files, file: &str, deployment: &Deployment) -> Opti
         Some(Mounted::Path(path.to_owned(), argument.to_owned()))
     });
     let mounted = mounted.collect();
-    Some(Daemon { file: file.to_owned(), variables, mounted, command: command.to_owned(), is_replicated: false })
+    Some(Daemon {
+        file: file.to_owned(),
+        variables,
+        mounted,
+        command: command.to_owned(),
+        is_replicated: false,
+        pod: Vec::new(),
+    })
 }
 
 /// The nearest file with the name that a path ends with.

@@ -20,7 +20,7 @@ pub(super) const FORM: Form = Form {
 };
 
 /// What makes a closer look worth it.
-const MARKS: [&str; 8] = [
+const MARKS: [&str; 11] = [
     PREFIX,
     "EnvironmentFile=",
     "SPILO_CONFIGURATION",
@@ -28,7 +28,10 @@ const MARKS: [&str; 8] = [
     "envFrom:",
     "env_file:",
     "postgresql:",
+    "role: master",
+    "roleRef:",
     "secretGenerator:",
+    "verbs:",
 ];
 
 /// So many documents of a manifest are looked at.

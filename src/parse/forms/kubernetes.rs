@@ -114,6 +114,7 @@ struct Object<'a> {
     name: &'a str,
     namespace: &'a str,
     metadata: &'a Mapping,
+    status: Option<&'a Node>,
 }
 
 /// Namespace, scope and Citus group.
@@ -173,7 +174,7 @@ impl<'a> Object<'a> {
         let metadata = node.get("metadata")?.as_mapping()?;
         let text = |name: &str| metadata.get(name).and_then(Node::as_str);
         let namespace = text("namespace").unwrap_or("default");
-        Some(Self { kind: Kind::of(kind)?, name: text("name")?, namespace, metadata })
+        Some(Self { kind: Kind::of(kind)?, name: text("name")?, namespace, metadata, status: node.get("status") })
     }
 
     fn labels(&self) -> Option<&'a Mapping> {
@@ -186,6 +187,20 @@ impl<'a> Object<'a> {
 
     fn annotation(&self, name: &str) -> Option<&'a str> {
         self.metadata.get("annotations")?.get(name)?.as_str()
+    }
+
+    /// Why Patroni may not run in this pod, as `kubectl get pods` names it.
+    fn trouble(&self) -> Option<&'static str> {
+        const STATES: [&str; 7] =
+            ["Evicted", "NodeLost", "CrashLoopBackOff", "ImagePullBackOff", "Failed", "Unknown", "Pending"];
+        if self.metadata.get("deletionTimestamp").and_then(Node::as_str).is_some() {
+            return Some("Terminating");
+        }
+        let status = self.status?;
+        let containers = status.get("containerStatuses").and_then(Node::as_sequence).unwrap_or_default();
+        let of_containers = containers.iter().map(|container| container.at(&["state", "waiting", "reason"]));
+        let shown = of_containers.chain([status.get("reason"), status.get("phase")]).flatten();
+        STATES.into_iter().find(|state| shown.clone().any(|shown| shown.as_str() == Some(state)))
     }
 
     fn is_written_by_patroni(&self) -> bool {
@@ -252,6 +267,12 @@ impl Translation<'_> {
         }
         for pod in &cluster.pods {
             let status = pod.annotation("status");
+            if let Some(state) = status.and(pod.trouble()) {
+                let (scope, name) = (self.id.scope, pod.name);
+                self.dump.doubts.push(format!(
+                    "{scope}: the pod {name} is in the state {state}, and its member key does not expire"
+                ));
+            }
             if status.is_some() || !only_members {
                 self.add(pod, &format!("members/{}", pod.name), status.unwrap_or_default().to_owned())?;
             }

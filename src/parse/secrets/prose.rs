@@ -106,12 +106,14 @@ pub fn is_secret_key(key: &str) -> bool {
     // `pasword`, `passwrod`: a slip of the finger must not show what it hides.
     // More than two letters that the word has not are more than two slips.
     let strange = || name.bytes().filter(|letter| !WORD.as_bytes().contains(letter)).count();
-    let may_be_slip = name.len().abs_diff(WORD.len()) <= 2 && strange() <= 2;
-    let is_slip = may_be_slip && strsim::damerau_levenshtein(&name, WORD) <= 2;
+    let is_slip =
+        || name.len().abs_diff(WORD.len()) <= 2 && strange() <= 2 && strsim::damerau_levenshtein(&name, WORD) <= 2;
     // Every key of every input comes here, and `contains` is slow on short texts.
-    let has = |part: &[u8]| name.as_bytes().windows(part.len()).any(|it| it[0] == part[0] && it == part);
-    let names_secret =
-        PARTS.iter().any(|part| has(part.as_bytes())) || ends_with(&ENDS) || WHOLE.contains(&name.as_str()) || is_slip;
+    let has = |part: &[u8]| name.as_bytes().windows(part.len()).any(|it| it[..4] == part[..4] && it == part);
+    let names_secret = PARTS.iter().any(|part| has(part.as_bytes()))
+        || ends_with(&ENDS)
+        || WHOLE.contains(&name.as_str())
+        || is_slip();
     names_secret && !ends_with(&HARMLESS) && !ends_with(&PATHS)
 }
 

@@ -36,9 +36,9 @@ pub fn failover_chance(subject: &Subject<'_>) -> Found {
         return Ok(Vec::new());
     }
     let question = Question::Crash { nodes: vec![leader.to_owned()] };
-    let world = World::collect(cluster, scene.given);
-    let evaluation = evaluate(&world, &question);
-    let (undecided, _) = undecided(cluster, &world, &question, &evaluation);
+    let Some(world) = scene.world() else { return Ok(Vec::new()) };
+    let evaluation = evaluate(world, &question);
+    let (undecided, _) = undecided(cluster, world, &question, &evaluation);
     if !undecided.is_empty() {
         return Err(undecided.iter().map(|dependency| missing(&dependency.missing)).collect());
     }
@@ -46,7 +46,7 @@ pub fn failover_chance(subject: &Subject<'_>) -> Found {
         return Ok(Vec::new());
     }
     let quorum = scene.model().map_or(0, |model| model.sync.quorum);
-    let lacks_votes = 0 < quorum && !evaluate(&without_quorum(world), &question).winners.is_empty();
+    let lacks_votes = 0 < quorum && !evaluate(&without_quorum(world.clone()), &question).winners.is_empty();
     Ok(vec![
         Hit::default()
             .with("reasons", reasons(&evaluation))
@@ -58,13 +58,12 @@ pub fn failover_chance(subject: &Subject<'_>) -> Found {
 /// Members whose HA loops end in an exception, now or once there is no leader. Circles are the subject of
 /// `replication_circles`.
 pub fn failing_loops(subject: &Subject<'_>) -> Found {
-    let Some(cluster) = subject.scene.cluster else { return Ok(Vec::new()) };
-    let led = World::collect(cluster, subject.scene.given);
+    let Some(led) = subject.scene.world() else { return Ok(Vec::new()) };
     let mut unlocked = led.clone();
     unlocked.suppose_lock_is_free();
     let mut hits: Vec<(String, Hit, Vec<String>)> = Vec::new();
     for name in led.nodes.keys() {
-        let Some(FailingLoop { failure, is_now }) = outlook(&led, &unlocked, name) else { continue };
+        let Some(FailingLoop { failure, is_now }) = outlook(led, &unlocked, name) else { continue };
         if matches!(failure, LoopFailure::Circle { .. }) {
             continue;
         }
@@ -85,8 +84,7 @@ pub fn failing_loops(subject: &Subject<'_>) -> Found {
 
 /// Members whose REST address leads others back to themselves.
 pub fn echoing_addresses(subject: &Subject<'_>) -> Found {
-    let Some(cluster) = subject.scene.cluster else { return Ok(Vec::new()) };
-    let world = World::collect(cluster, subject.scene.given);
+    let Some(world) = subject.scene.world() else { return Ok(Vec::new()) };
     let answers = world.read_by_leader().answers();
     let echoing = world.nodes.keys().filter(|name| answers.leads_back(name));
     let hit = |name: &String| {
@@ -152,8 +150,7 @@ pub fn failsafe_members(subject: &Subject<'_>) -> Found {
             names.push(name.clone());
         }
     }
-    let world = scene.cluster.map(|cluster| World::collect(cluster, scene.given));
-    let primary = world.and_then(|world| Failsafe::of(&world)?.primary).unwrap_or_default();
+    let primary = scene.world().and_then(|world| Failsafe::of(world)?.primary).unwrap_or_default();
     Ok(if names.is_empty() { Vec::new() } else { vec![hit.with("names", names).with("primary", primary)] })
 }
 

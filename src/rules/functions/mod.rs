@@ -1,26 +1,19 @@
-//! What an expression cannot express: Rust functions that rule pages name.
+//! What an expression cannot express: Rust functions that rule pages name, laid out as the groups of the pages are.
 
-mod access;
 pub(super) mod addresses;
-mod bootstrap;
-mod capacity;
-mod clusters;
-mod consequences;
 mod environment;
 mod failover;
-mod hba;
-mod layers;
+pub(super) mod keys;
+mod kubernetes;
 mod nodes;
 mod observations;
 mod parameters;
-mod placement;
-mod releases;
-mod scalars;
-pub(super) mod schema;
-mod settings;
-mod structure;
+mod schema;
+mod security;
+mod standby;
 mod timing;
-mod values;
+mod versions;
+mod yaml;
 
 use minijinja::Value;
 
@@ -47,17 +40,17 @@ pub type Function = fn(&Subject<'_>) -> Result<Vec<Hit>, Vec<String>>;
 /// The functions by the name that pages use, in order.
 const FUNCTIONS: &[(&str, Function)] = &[
     ("almost_one_cluster", nodes::almost_one_cluster),
-    ("basebackup_options", bootstrap::basebackup_options),
-    ("boolean_keys", scalars::boolean_keys),
-    ("bootstrap_drift", placement::bootstrap_drift),
-    ("broken_addresses", values::broken_addresses),
-    ("clear_passwords", hba::clear_passwords),
+    ("basebackup_options", schema::bootstrap::basebackup_options),
+    ("boolean_keys", yaml::scalars::boolean_keys),
+    ("bootstrap_drift", schema::placement::bootstrap_drift),
+    ("broken_addresses", schema::values::broken_addresses),
+    ("clear_passwords", security::hba::clear_passwords),
     ("collections_as_values", parameters::collections_as_values),
     ("config_key_shape", failover::config_key_shape),
-    ("controlled_parameters", settings::controlled_parameters),
+    ("controlled_parameters", schema::settings::controlled_parameters),
     ("converted_wal_keep", parameters::converted_wal_keep),
-    ("date_scalars", scalars::date_scalars),
-    ("deprecated_keys", values::deprecated_keys),
+    ("date_scalars", yaml::scalars::date_scalars),
+    ("deprecated_keys", schema::values::deprecated_keys),
     ("different_bootstrap", nodes::different_bootstrap),
     ("different_credentials", nodes::different_credentials),
     ("different_dcs_sections", nodes::different_dcs_sections),
@@ -70,87 +63,89 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("different_tls", nodes::different_tls),
     ("different_watchdog", nodes::different_watchdog),
     ("drifting_settings", nodes::drifting_settings),
-    ("duplicate_keys", structure::duplicate_keys),
+    ("duplicate_keys", yaml::structure::duplicate_keys),
     ("duplicate_names", nodes::duplicate_names),
     ("echoing_addresses", failover::echoing_addresses),
-    ("empty_sections", structure::empty_sections),
+    ("empty_sections", yaml::structure::empty_sections),
     ("empty_variables", environment::empty_variables),
     ("enforced_feedback", parameters::enforced_feedback),
-    ("everybody", hba::everybody),
-    ("exhausted_senders_and_slots", capacity::exhausted_senders_and_slots),
+    ("everybody", security::hba::everybody),
+    ("exhausted_senders_and_slots", parameters::capacity::exhausted_senders_and_slots),
     ("failing_loops", failover::failing_loops),
     ("failover_chance", failover::failover_chance),
     ("failsafe_members", failover::failsafe_members),
-    ("float_identifiers", scalars::float_identifiers),
-    ("forbidden_addresses", placement::forbidden_addresses),
+    ("float_identifiers", yaml::scalars::float_identifiers),
+    ("forbidden_addresses", schema::placement::forbidden_addresses),
     ("forced_parameters", parameters::forced_parameters),
     ("idle_archiving", parameters::idle_archiving),
-    ("initdb_options", bootstrap::initdb_options),
+    ("initdb_options", schema::bootstrap::initdb_options),
     ("invalid_values", parameters::invalid_values),
     ("judged_elsewhere", judged_elsewhere),
-    ("keys_from_elsewhere", values::keys_from_elsewhere),
-    ("keys_of_other_releases", values::keys_of_other_releases),
-    ("keys_without_effect", values::keys_without_effect),
-    ("limits_below_wal_keep", capacity::limits_below_wal_keep),
-    ("lines_without_effect", hba::lines_without_effect),
+    ("keys_from_elsewhere", schema::values::keys_from_elsewhere),
+    ("keys_of_other_releases", schema::values::keys_of_other_releases),
+    ("keys_without_effect", schema::values::keys_without_effect),
+    ("limits_below_wal_keep", parameters::capacity::limits_below_wal_keep),
+    ("lines_without_effect", security::hba::lines_without_effect),
     ("lonely_credentials", environment::lonely_credentials),
-    ("masks_of_nothing", hba::masks_of_nothing),
+    ("masks_of_nothing", security::hba::masks_of_nothing),
     ("members_without_file", nodes::members_without_file),
-    ("misplaced_keys", placement::misplaced_keys),
-    ("missing_keys", values::missing_keys),
+    ("misplaced_keys", schema::placement::misplaced_keys),
+    ("missing_keys", schema::values::missing_keys),
     ("multiple_primaries", failover::multiple_primaries),
-    ("not_a_mapping", structure::not_a_mapping),
+    ("not_a_mapping", yaml::structure::not_a_mapping),
     ("observations", observations::observations),
-    ("octal_integers", scalars::octal_integers),
-    ("open_rest_apis", access::open_rest_apis),
-    ("overridden_parts", layers::overridden_parts),
+    ("octal_integers", yaml::scalars::octal_integers),
+    ("open_rest_apis", security::access::open_rest_apis),
+    ("overridden_parts", yaml::layers::overridden_parts),
     ("overridden_settings", parameters::overridden_settings),
-    ("overriding_variables", layers::overriding_variables),
-    ("parse_error", structure::parse_error),
-    ("passwords_without_scram", hba::passwords_without_scram),
+    ("overriding_variables", yaml::layers::overriding_variables),
+    ("parse_error", yaml::structure::parse_error),
+    ("passwords_without_scram", security::hba::passwords_without_scram),
     ("pending_switchover", failover::pending_switchover),
     ("permanent_slots_of_members", nodes::permanent_slots_of_members),
-    ("portless_addresses", values::portless_addresses),
-    ("ports_of_several_hosts", placement::ports_of_several_hosts),
-    ("raising_configurations", values::raising_configurations),
+    ("pod_facts", kubernetes::pod_facts),
+    ("portless_addresses", schema::values::portless_addresses),
+    ("ports_of_several_hosts", schema::placement::ports_of_several_hosts),
+    ("raising_configurations", schema::values::raising_configurations),
     ("recovery_parameters", parameters::recovery_parameters),
-    ("refused_by_mistake", values::refused_by_mistake),
-    ("refused_by_the_validator", values::refused_by_the_validator),
-    ("refused_lines", hba::refused_lines),
-    ("refused_members", hba::refused_members),
-    ("refused_options", bootstrap::refused_options),
-    ("rejected_parameters", settings::rejected_parameters),
-    ("replication_circles", settings::replication_circles),
-    ("rule_lists", settings::rule_lists),
-    ("secrets_of_other_types", scalars::secrets_of_other_types),
-    ("sexagesimal_integers", scalars::sexagesimal_integers),
+    ("refused_by_mistake", schema::values::refused_by_mistake),
+    ("refused_by_the_validator", schema::values::refused_by_the_validator),
+    ("refused_lines", security::hba::refused_lines),
+    ("refused_members", security::hba::refused_members),
+    ("refused_options", schema::bootstrap::refused_options),
+    ("rejected_parameters", schema::settings::rejected_parameters),
+    ("replication_circles", schema::settings::replication_circles),
+    ("rule_lists", schema::settings::rule_lists),
+    ("secrets_of_other_types", yaml::scalars::secrets_of_other_types),
+    ("sexagesimal_integers", yaml::scalars::sexagesimal_integers),
     ("shared_addresses", nodes::shared_addresses),
     ("shared_member_addresses", nodes::shared_member_addresses),
     ("shared_slots", nodes::shared_slots),
     ("shortened_sessions", timing::shortened_sessions),
     ("single_endpoints", nodes::single_endpoints),
-    ("standby_clusters_of_same_names", clusters::standby_clusters_of_same_names),
+    ("source_cluster", standby::source_cluster),
+    ("standby_clusters_of_same_names", standby::standby_clusters_of_same_names),
     ("standby_names", parameters::standby_names),
-    ("strings_used_as_booleans", scalars::strings_used_as_booleans),
-    ("suspicious_characters", scalars::suspicious_characters),
+    ("strings_used_as_booleans", yaml::scalars::strings_used_as_booleans),
+    ("suspicious_characters", yaml::scalars::suspicious_characters),
     ("sync_key_shape", failover::sync_key_shape),
-    ("template_leftovers", scalars::template_leftovers),
-    ("trusting_rules", hba::trusting_rules),
+    ("template_leftovers", yaml::scalars::template_leftovers),
+    ("trusting_rules", security::hba::trusting_rules),
     ("two_endpoints", nodes::two_endpoints),
-    ("type_mismatches", values::type_mismatches),
-    ("unbounded_slots", capacity::unbounded_slots),
+    ("type_mismatches", schema::values::type_mismatches),
+    ("unbounded_slots", parameters::capacity::unbounded_slots),
     ("unexpected_parameters", parameters::unexpected_parameters),
-    ("unknown_keys", placement::unknown_keys),
+    ("unknown_keys", schema::placement::unknown_keys),
     ("unknown_variables", environment::unknown_variables),
     ("unparsable_variables", environment::unparsable_variables),
-    ("unreachable_listeners", placement::unreachable_listeners),
-    ("unreadable_integers", settings::unreadable_integers),
+    ("unreachable_listeners", schema::placement::unreachable_listeners),
+    ("unreadable_integers", schema::settings::unreadable_integers),
     ("unreadable_standby_name", failover::unreadable_standby_name),
-    ("unrecognised_modes", settings::unrecognised_modes),
-    ("unsafe_durability", settings::unsafe_durability),
-    ("unsupported_releases", releases::unsupported_releases),
-    ("values_cut_by_comments", scalars::values_cut_by_comments),
-    ("values_out_of_range", values::values_out_of_range),
+    ("unrecognised_modes", schema::settings::unrecognised_modes),
+    ("unsafe_durability", schema::settings::unsafe_durability),
+    ("unsupported_releases", versions::unsupported_releases),
+    ("values_cut_by_comments", yaml::scalars::values_cut_by_comments),
+    ("values_out_of_range", schema::values::values_out_of_range),
     ("variables_without_effect", environment::variables_without_effect),
     ("watchdog_budget", timing::watchdog_budget),
 ];

@@ -16,9 +16,9 @@ use crate::rules::expression::{MAX_ITEMS, joined};
 use crate::rules::facts::{Scene, Subject};
 use crate::rules::finding::Label;
 use crate::rules::functions::addresses::{advertised, host, is_loopback};
-use crate::rules::functions::scalars::template_mark;
-use crate::rules::functions::schema::replaced_by;
-use crate::rules::functions::values::is_ip;
+use crate::rules::functions::keys::replaced_by;
+use crate::rules::functions::schema::values::is_ip;
+use crate::rules::functions::yaml::scalars::template_mark;
 use crate::rules::functions::{Hit, shown};
 use crate::rules::place;
 

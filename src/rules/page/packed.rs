@@ -101,7 +101,7 @@ macro_rules! structures {
     )*};
 }
 
-/// A page in the program: what most runs need of it, and the rest packed.
+/// A page in the program: what most runs need of it. The pages follow all entries, so that a start touches little memory.
 #[derive(Clone, Debug)]
 pub struct Entry {
     /// See [`Page::code`].
@@ -110,27 +110,35 @@ pub struct Entry {
     pub slug: Text,
     /// Whether the rule needs the state of a cluster: it is silent where only files are judged.
     pub is_about_clusters: bool,
-    /// The page.
-    pub page: Text,
+    /// See [`Page::keys`].
+    pub keys: Vec<Text>,
+    /// The length of the packed page.
+    pub page_bytes: usize,
 }
 
 impl Entry {
     /// The entry of a page, without the page.
     pub fn of(page: &Page) -> Self {
         let is_about_clusters = !page.each.iter().any(Each::is_local) && !page.needs.contains(&Need::Configurations);
-        Self { code: page.code.clone(), slug: page.slug.clone(), is_about_clusters, page: Text::default() }
+        Self {
+            code: page.code.clone(),
+            slug: page.slug.clone(),
+            is_about_clusters,
+            keys: page.keys.clone(),
+            page_bytes: 0,
+        }
     }
 
-    /// The entry with the page.
-    pub fn packed(page: &Page) -> Self {
-        let mut packed = String::new();
-        page.write(&mut packed);
-        Self { page: packed.into(), ..Self::of(page) }
+    /// Adds a page to `pages`, and returns its entry.
+    pub fn packed(page: &Page, pages: &mut String) -> Self {
+        let start = pages.len();
+        page.write(pages);
+        Self { page_bytes: pages.len() - start, ..Self::of(page) }
     }
 }
 
 structures! {
-    Entry { code, slug, is_about_clusters, page }
+    Entry { code, slug, is_about_clusters, keys, page_bytes }
     Page {
         code, slug, group, title, severity, confidence, needs, each, affects, keys, applies, items, when, function, at, message, help,
         fix, unsafe_fix, notes, follows, incident, latent, sources, text

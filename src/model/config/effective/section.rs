@@ -69,9 +69,12 @@ pub struct Section {
 struct Table {
     /// `None`: it was taken out.
     entries: Vec<Option<(Value, Setting)>>,
-    /// The places of the entries by the identity of their keys.
+    /// The places of the entries by the identity of their keys; empty while there are [`FEW`].
     index: BTreeMap<String, usize>,
 }
+
+/// So many entries are searched one by one, which is faster than to keep an index.
+const FEW: usize = 32;
 
 impl Setting {
     /// Patroni's default `value`.
@@ -163,7 +166,8 @@ impl Section {
 
     /// What is written in a mapping.
     pub(crate) fn read(mapping: &Mapping, layer: &Layer) -> Self {
-        let mut section = Self::default();
+        let table = Table { entries: Vec::with_capacity(mapping.entries.len()), index: BTreeMap::new() };
+        let mut section = Self { table: Arc::new(table), ignores_case: false };
         for entry in mapping.effective() {
             section.insert(entry.key.value.clone(), Setting::read(&entry.value, layer));
         }
@@ -172,7 +176,7 @@ impl Section {
 
     /// Whether nothing is in it.
     pub fn is_empty(&self) -> bool {
-        self.table.index.is_empty()
+        self.iter().next().is_none()
     }
 
     /// The entries in order.
@@ -201,30 +205,31 @@ impl Section {
 
     /// The entry of a string key.
     pub fn get(&self, name: &str) -> Option<&Setting> {
-        let at = *self.table.index.get(&*self.identity_of_name(name))?;
+        let at = self.position(&self.identity_of_name(name))?;
         self.table.entries[at].as_ref().map(|(_, setting)| setting)
     }
 
     /// The key as it is kept, and the entry, of a string key.
     pub fn entry(&self, name: &str) -> Option<(&Value, &Setting)> {
-        let at = *self.table.index.get(&*self.identity_of_name(name))?;
+        let at = self.position(&self.identity_of_name(name))?;
         self.table.entries[at].as_ref().map(|(key, setting)| (key, setting))
     }
 
     /// The entry of a string key, to change.
     pub fn get_mut(&mut self, name: &str) -> Option<&mut Setting> {
-        self.find_mut(&Value::String(name.into()))
+        let at = self.position(&self.identity_of_name(name))?;
+        Arc::make_mut(&mut self.table).entries[at].as_mut().map(|(_, setting)| setting)
     }
 
     /// The entry of a key.
     pub fn find(&self, key: &Value) -> Option<&Setting> {
-        let at = *self.table.index.get(&*self.identity(key))?;
+        let at = self.position(&self.identity(key))?;
         self.table.entries[at].as_ref().map(|(_, setting)| setting)
     }
 
     /// The entry of a key, to change.
     pub fn find_mut(&mut self, key: &Value) -> Option<&mut Setting> {
-        let at = *self.table.index.get(&*self.identity(key))?;
+        let at = self.position(&self.identity(key))?;
         Arc::make_mut(&mut self.table).entries[at].as_mut().map(|(_, setting)| setting)
     }
 
@@ -241,16 +246,14 @@ impl Section {
 
     /// Sets a key; gives back what it replaced.
     pub fn insert(&mut self, key: Value, setting: Setting) -> Option<Setting> {
-        let identity = self.identity(&key).into_owned();
-        let table = Arc::make_mut(&mut self.table);
-        let Some(at) = table.index.get(&identity) else {
-            table.index.insert(identity, table.entries.len());
-            table.entries.push(Some((key, setting)));
+        let Some(at) = self.position(&self.identity(&key)) else {
+            self.push(key, setting);
             return None;
         };
-        let (known, old) = table.entries[*at].take()?;
+        let table = Arc::make_mut(&mut self.table);
+        let (known, old) = table.entries[at].take()?;
         // A plain dictionary keeps the key that it has; one that ignores case takes the new spelling.
-        table.entries[*at] = Some((if self.ignores_case { key } else { known }, setting));
+        table.entries[at] = Some((if self.ignores_case { key } else { known }, setting));
         Some(old)
     }
 
@@ -262,8 +265,9 @@ impl Section {
     /// Takes a key out.
     pub fn take(&mut self, key: &Value) -> Option<Setting> {
         let identity = self.identity(key);
+        let at = self.position(&identity)?;
         let table = Arc::make_mut(&mut self.table);
-        let at = table.index.remove(&*identity)?;
+        table.index.remove(&*identity);
         table.entries[at].take().map(|(_, setting)| setting)
     }
 
@@ -360,6 +364,31 @@ impl Section {
             merged: false,
         });
         Value::Mapping(Mapping { entries: entries.collect() })
+    }
+
+    /// Adds a key that it does not have.
+    fn push(&mut self, key: Value, setting: Setting) {
+        let at = self.table.entries.len();
+        Arc::make_mut(&mut self.table).entries.push(Some((key, setting)));
+        if FEW <= at {
+            let new = self.table.entries.iter().enumerate().skip(if at == FEW { 0 } else { at });
+            let new = new.filter_map(|(at, entry)| Some((self.identity(&entry.as_ref()?.0).into_owned(), at)));
+            let new: Vec<_> = new.collect();
+            Arc::make_mut(&mut self.table).index.extend(new);
+        }
+    }
+
+    fn position(&self, identity: &str) -> Option<usize> {
+        if FEW < self.table.entries.len() {
+            return self.table.index.get(identity).copied();
+        }
+        let is_name = !identity.starts_with('#');
+        self.table.entries.iter().position(|entry| match entry {
+            Some((Value::String(name), _)) if is_name && !self.ignores_case => name.as_str() == identity,
+            Some((Value::String(name), _)) if is_name && name.is_ascii() => name.eq_ignore_ascii_case(identity),
+            Some((key, _)) => self.identity(key) == identity,
+            None => false,
+        })
     }
 
     fn identity<'k>(&self, key: &'k Value) -> Cow<'k, str> {

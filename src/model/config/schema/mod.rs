@@ -117,14 +117,17 @@ pub fn find(document: Document, path: &[&str]) -> Option<&'static Key> {
 pub fn replacing(document: Document, path: &[&str]) -> impl Iterator<Item = &'static str> {
     let fits = move |pattern: &str| {
         // Alternatives stand in the last part of a pattern alone. Every key of a file comes through here.
-        if let [section, _, ..] = path
-            && !pattern.starts_with(section)
-        {
+        let is_elsewhere = match path {
+            [section, name] => !pattern.starts_with(section) || pattern.len() <= section.len() + name.len(),
+            [_] => document == Document::Local,
+            _ => true,
+        };
+        if is_elsewhere {
             return false;
         }
         let mut names = path.iter();
         let is_one =
-            pattern.split('.').all(|one| names.next().is_some_and(|name| one.split('|').any(|one| one == *name)));
+            pattern.split(['.']).all(|one| names.next().is_some_and(|name| one.split(['|']).any(|one| one == *name)));
         is_one && names.next().is_none()
     };
     REPLACED.iter().filter(move |(place, pattern, _)| *place == document && fits(pattern)).map(|(_, _, by)| *by)

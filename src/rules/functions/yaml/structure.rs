@@ -6,7 +6,7 @@ use crate::model::postgresql::parameter::Parameter;
 use crate::parse::tree::{Entry, Node, Value};
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
-use crate::rules::functions::scalars::suspicious;
+use crate::rules::functions::yaml::scalars::suspicious;
 use crate::rules::functions::{Hit, shown};
 use crate::rules::place;
 
@@ -88,7 +88,7 @@ fn collect_empty_sections<'a>(node: &'a Node, section: &Section<'a>, shown_secti
         return;
     };
     for entry in mapping.effective().filter(|entry| !entry.merged) {
-        let Some(name) = entry.key.as_str() else { continue };
+        let (Some(name), Value::Null | Value::Mapping(_)) = (entry.key.as_str(), &entry.value.value) else { continue };
         let (below, path) = (section.below(name), format!("{shown_section}{name}"));
         if entry.value.value != Value::Null {
             collect_empty_sections(&entry.value, &below, &format!("{path}."), hits);

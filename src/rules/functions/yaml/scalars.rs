@@ -7,7 +7,7 @@ use crate::model::postgresql::parameter::{Kind as PostgresKind, Parameter};
 use crate::parse::tree::{Node, Span, Style, Value};
 use crate::parse::{python, template};
 use crate::rules::facts::Subject;
-use crate::rules::functions::schema::{self, Spot};
+use crate::rules::functions::keys::{self, Spot};
 use crate::rules::functions::{Hit, shown};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
@@ -44,7 +44,7 @@ pub fn octal_integers(subject: &Subject<'_>) -> Found {
 /// Secrets that are numbers, booleans or dates, where Patroni reads a secret.
 pub fn secrets_of_other_types(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
-    schema::visit(subject, &mut |spot| {
+    keys::visit(subject, &mut |spot| {
         let (Some(key), Value::Secret(secret)) = (spot.key, &spot.entry.value.value) else { return };
         let is_other =
             matches!(secret.expose(), Value::Int(_) | Value::Float(_) | Value::Bool(_) | Value::Timestamp(_));
@@ -59,7 +59,7 @@ pub fn secrets_of_other_types(subject: &Subject<'_>) -> Found {
 /// Secrets and commands that end at a `#` that was meant to belong to them: a comment has a blank after it.
 pub fn values_cut_by_comments(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
-    schema::visit(subject, &mut |spot| {
+    keys::visit(subject, &mut |spot| {
         let node = &spot.entry.value;
         if node.style != Style::Plain || spot.entry.merged {
             return;
@@ -84,7 +84,7 @@ pub fn values_cut_by_comments(subject: &Subject<'_>) -> Found {
 /// Names that are numbers, booleans or dates.
 pub fn float_identifiers(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
-    schema::visit(subject, &mut |spot| {
+    keys::visit(subject, &mut |spot| {
         let node = &spot.entry.value;
         let is_other = matches!(node.value, Value::Int(_) | Value::Float(_) | Value::Bool(_) | Value::Timestamp(_));
         if is_other && spot.key.is_some_and(|key| key.kind == Kind::Name) {
@@ -135,7 +135,7 @@ fn collect_keys(subject: &Subject<'_>, node: &Node, hits: &mut Vec<Hit>) {
 /// an escape spells them, they are meant.
 pub fn suspicious_characters(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
-    let mut look = |node: &Node, spot: &Spot<'_, '_>, is_key: bool| {
+    let mut look = |node: &Node, spot: &Spot<'_>, is_key: bool| {
         let source = subject.scene.snapshot.sources.get(node.span.source);
         let raw = source.expose().get(node.span.start..node.span.end).unwrap_or_default();
         let written = suspicious(raw).map(|(at, character, name)| {
@@ -152,7 +152,7 @@ pub fn suspicious_characters(subject: &Subject<'_>) -> Found {
         let hit = Hit::at(span, name).with("path", spot.shown()).with("name", name).with("is_key", is_key);
         hits.push(hit.with("character", format!("U+{:04X}", u32::from(character))));
     };
-    schema::visit(subject, &mut |spot| {
+    keys::visit(subject, &mut |spot| {
         let parameter = matches!(spot.section(), ["postgresql", "parameters"]).then(|| spot.name());
         let is_free = match (parameter, spot.key.map(|key| key.kind)) {
             (Some(name), _) => {
@@ -184,7 +184,7 @@ fn each_scalar<'a>(node: &'a Node, look: &mut dyn FnMut(&'a Node)) {
 }
 
 /// The first character of a text that is none that people type on purpose: where, which, and what it is.
-pub(super) fn suspicious(text: &str) -> Option<(usize, char, &'static str)> {
+pub fn suspicious(text: &str) -> Option<(usize, char, &'static str)> {
     let name = |character| match character {
         '\u{a0}' | '\u{2007}' | '\u{202f}' => Some("a no-break space"),
         '\u{2000}'..='\u{200a}' | '\u{3000}' => Some("a wide or narrow space"),
@@ -204,7 +204,7 @@ pub(super) fn suspicious(text: &str) -> Option<(usize, char, &'static str)> {
 /// Texts that mean "no" to people and true to Python.
 pub fn strings_used_as_booleans(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
-    schema::visit(subject, &mut |spot| {
+    keys::visit(subject, &mut |spot| {
         let Value::String(text) = &spot.entry.value.value else { return };
         let is_tested_by_truth = spot.key.is_some_and(|key| key.kind == Kind::Boolean(Truth::Python));
         if is_tested_by_truth && !text.is_empty() && python::parse_bool(&spot.entry.value.value) != Some(true) {
@@ -242,9 +242,10 @@ pub fn template_leftovers(subject: &Subject<'_>) -> Found {
 }
 
 /// The first mark of a template in a text.
-pub(super) fn template_mark(text: &str) -> Option<&str> {
+pub fn template_mark(text: &str) -> Option<&str> {
     let marks = [("{{", "}}"), ("${", "}"), ("$(", ")"), ("<%", "%>"), ("@@", "@@")].into_iter();
-    let mark = marks.filter_map(|(open, close)| {
+    let has_sign = text.bytes().any(|byte| matches!(byte, b'{' | b'$' | b'<' | b'@'));
+    let mark = marks.filter(|_| has_sign).filter_map(|(open, close)| {
         let start = text.find(open)?;
         let length = text[start + open.len()..].find(close)? + open.len() + close.len();
         Some(&text[start..start + length])

@@ -2,11 +2,21 @@
 
 use crate::evidence::ClusterSnapshot;
 use crate::parse::python;
-use crate::rules::facts::Subject;
+use crate::parse::tree::Node;
+use crate::rules::facts::{Subject, value};
 use crate::rules::functions::Hit;
 use crate::rules::place;
 
 type Found = Result<Vec<Hit>, Vec<String>>;
+
+/// Parameters that must not be lower on a standby than on its primary, with Patroni's defaults.
+const LIMITS: [(&str, i128); 5] = [
+    ("max_connections", 100),
+    ("max_locks_per_transaction", 64),
+    ("max_prepared_transactions", 0),
+    ("max_wal_senders", 10),
+    ("max_worker_processes", 8),
+];
 
 /// Standby clusters of this cluster whose members have names of this one's: PostgreSQL and Patroni recognise a standby by its name alone.
 ///
@@ -30,6 +40,27 @@ pub fn standby_clusters_of_same_names(subject: &Subject<'_>) -> Found {
         Some(hit.with("names", shared))
     });
     Ok(hits.collect())
+}
+
+/// The cluster of the input that this standby cluster replicates from: a primary cluster with the same system identifier.
+pub fn source_cluster(subject: &Subject<'_>) -> Found {
+    let scene = subject.scene;
+    let Some(identifier) = scene.key_text("initialize").filter(|text| !text.is_empty()) else { return Ok(Vec::new()) };
+    let mut sources = scene.snapshot.clusters.iter().filter_map(|other| {
+        let keys = &other.dcs.as_ref()?.keys;
+        let config =
+            keys.get("initialize").filter(|key| key.value.0 == identifier).and(keys.get("config"))?.json.as_ref()?;
+        config.get("standby_cluster").is_none_or(|node| !python::truthy(&node.value)).then_some((other, config))
+    });
+    let Some((source, config)) = sources.next().filter(|_| sources.next().is_none()) else { return Ok(Vec::new()) };
+    let hit = Hit::default().with("source", source.name()).with("source_dynamic", value(config));
+    let mut lower = Vec::new();
+    for (name, default) in LIMITS {
+        let of = |config: &Node| python::parse_int(&config.at(&["postgresql", "parameters", name])?.value, None);
+        let (own, theirs) = (scene.key_json("config").and_then(of).unwrap_or(default), of(config).unwrap_or(default));
+        lower.extend((own < theirs).then(|| format!("{name}={theirs}")));
+    }
+    Ok(vec![hit.with("higher_there", lower)])
 }
 
 fn members(cluster: &ClusterSnapshot) -> impl Iterator<Item = &str> {

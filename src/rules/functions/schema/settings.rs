@@ -9,7 +9,7 @@ use crate::model::postgresql::parameter::Parameter;
 use crate::parse::python;
 use crate::parse::tree::{Node, Span, Value};
 use crate::rules::facts::Subject;
-use crate::rules::functions::schema as schema_keys;
+use crate::rules::functions::keys;
 use crate::rules::functions::{Hit, documents, shown};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
@@ -45,7 +45,7 @@ pub fn unrecognised_modes(subject: &Subject<'_>) -> Found {
         true => &["on", "off", "quorum"],
         false => &["on", "off"],
     };
-    let nearest = schema_keys::nearest(text.trim(), choices).unwrap_or_default();
+    let nearest = keys::nearest(text.trim(), choices).unwrap_or_default();
     let hit = Hit::at(node.span, "counts as off").with("value", shown(node)).with("nearest", nearest);
     Ok(vec![hit.with("choices", choices.join(", "))])
 }
@@ -60,7 +60,7 @@ fn default(controlled: &Controlled) -> String {
 }
 
 /// Whether a file's `postgresql.listen` or `scope` gives a parameter the value that is written for it.
-pub(super) fn says_the_same(file: Option<&Node>, name: &str, written: &str) -> bool {
+pub fn says_the_same(file: Option<&Node>, name: &str, written: &str) -> bool {
     let told = |path: &[&str]| file.and_then(|file| file.at(path)).map(shown);
     let listen = || {
         told(&["postgresql", "listen"]).map(|listen| match listen.rsplit_once(':') {

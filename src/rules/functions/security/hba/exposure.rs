@@ -5,7 +5,7 @@ use crate::parse::edit::Fix;
 use crate::parse::tree::{Node, Value};
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
-use crate::rules::functions::hba::{Found, Lines, majors, rules};
+use crate::rules::functions::security::hba::{Found, Lines, majors, rules};
 use crate::rules::functions::{Hit, documents, shown};
 
 type Hits = Result<Vec<Hit>, Vec<String>>;

@@ -4,7 +4,7 @@ use crate::model::postgresql::hba::{Connection, Method, Rule};
 use crate::parse::hba::Value;
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
-use crate::rules::functions::hba::{Found, is_off, rules};
+use crate::rules::functions::security::hba::{Found, is_off, rules};
 use crate::rules::functions::{Hit, documents};
 
 /// So many lines of a list are compared with one another.

@@ -1,5 +1,7 @@
 //! PostgreSQL parameters: unknown to the server, of a wrong value, or in a place where they do not count.
 
+pub mod capacity;
+
 use crate::model::config::effective::Controlled;
 use crate::model::config::schema::{self, Document};
 use crate::model::postgresql::parameter::{Fit, KNOWN_MAJORS, Kind, Parameter};
@@ -9,7 +11,7 @@ use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Value};
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
-use crate::rules::functions::settings::says_the_same;
+use crate::rules::functions::schema::settings::says_the_same;
 use crate::rules::functions::{Hit, documents, shown};
 use crate::rules::place;
 

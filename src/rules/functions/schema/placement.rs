@@ -12,8 +12,9 @@ use crate::parse::tree::{Entry, Mapping, Node, Span, Value};
 use crate::rules::facts::{Scene, Subject, bootstrap};
 use crate::rules::finding::Label;
 use crate::rules::functions::addresses::{advertised, host, is_loopback};
-use crate::rules::functions::schema::{self, Home};
-use crate::rules::functions::{Hit, shown, values};
+use crate::rules::functions::keys::{self, Home};
+use crate::rules::functions::schema::values;
+use crate::rules::functions::{Hit, shown};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 
@@ -26,7 +27,7 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
     let strangers = strangers(subject).into_iter().filter(|stranger| stranger.home.is_none());
     let mut hits: Vec<Hit> = strangers
         .map(|stranger| {
-            let nearest = schema::nearest(&stranger.key, &stranger.siblings).unwrap_or_default();
+            let nearest = keys::nearest(&stranger.key, &stranger.siblings).unwrap_or_default();
             hit(stranger.span, &stranger.key, &stranger.section, nearest, !stranger.present.contains(&nearest))
         })
         .collect();
@@ -37,7 +38,7 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
     for entry in tags.into_iter().flat_map(Mapping::effective) {
         let Some(name) = entry.key.as_str().filter(|name| !known.contains(name)) else { continue };
         let is_free = |nearest: &str| tags.is_some_and(|tags| tags.get(nearest).is_none());
-        hits.extend(schema::nearest(name, &known).map(|near| hit(entry.key.span, name, "tags", near, is_free(near))));
+        hits.extend(keys::nearest(name, &known).map(|near| hit(entry.key.span, name, "tags", near, is_free(near))));
     }
     Ok(hits)
 }
@@ -69,7 +70,7 @@ pub fn misplaced_keys(subject: &Subject<'_>) -> Found {
         let hit = Hit { labels: group.iter().map(label).collect(), fix, ..Hit::default() };
         let keys: Vec<String> = group.iter().map(|stranger| stranger.key.clone()).collect();
         let hit = hit.with("is_parameter", group[0].home == Some(Home::Parameters)).with("in_effect", "");
-        let weighty = keys.iter().any(|key| schema::protects(key));
+        let weighty = keys.iter().any(|key| keys::protects(key));
         let hit = hit.with("keys", keys).with("section", section).with("home", home).with("value", "");
         hits.push(hit.with("is_dynamic", false).with("weighty", weighty).with("knows_dynamic", false));
     }
@@ -110,7 +111,7 @@ fn of_dynamic(subject: &Subject<'_>, stranger: &Stranger) -> Hit {
         .with("is_dynamic", true)
         .with("is_parameter", false)
         .with("value", value)
-        .with("weighty", schema::protects(&stranger.key))
+        .with("weighty", keys::protects(&stranger.key))
         .with("knows_dynamic", dynamic.is_some())
         .with("in_effect", in_effect)
 }
@@ -138,7 +139,7 @@ struct Stranger {
 
 fn strangers(subject: &Subject<'_>) -> Vec<Stranger> {
     let mut strangers = Vec::new();
-    schema::visit(subject, &mut |spot| {
+    keys::visit(subject, &mut |spot| {
         let is_anchor = spot.section().is_empty() && may_have_any_name(spot.name());
         // What a template fills in below `postgresql` may be a way to create replicas.
         let Span { source, start, end } = spot.entry.value.span;
@@ -165,7 +166,7 @@ fn strangers(subject: &Subject<'_>) -> Vec<Stranger> {
                     key.is_none_or(|key| values::is_of_type(&key.kind, &spot.entry.value))
                 })
                 .collect(),
-            home: schema::home(spot.document, spot.section(), spot.name()),
+            home: keys::home(spot.document, spot.section(), spot.name()),
         });
     });
     strangers

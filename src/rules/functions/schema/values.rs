@@ -9,8 +9,8 @@ use crate::parse::yaml;
 use crate::rules::facts::{Subject, bootstrap};
 use crate::rules::fault::{Fault, WrongValue};
 use crate::rules::functions::addresses::advertised;
-use crate::rules::functions::consequences::consequence;
-use crate::rules::functions::schema::{self, Spot};
+use crate::rules::functions::keys::{self, Spot};
+use crate::rules::functions::schema::consequences::consequence;
 use crate::rules::functions::{Hit, shown};
 use crate::rules::place;
 
@@ -211,7 +211,7 @@ pub fn keys_of_other_releases(subject: &Subject<'_>) -> Found {
     let version = subject.release();
     let mut hits = Vec::new();
     let mut is_unknown = false;
-    schema::visit(subject, &mut |spot| {
+    keys::visit(subject, &mut |spot| {
         let Some(key) = spot.key.filter(|key| !key.is_in_all()) else { return };
         let is_read = |key: &Key| match version {
             Some(version) => key.is_in(version),
@@ -251,7 +251,7 @@ pub fn keys_of_other_releases(subject: &Subject<'_>) -> Found {
 /// Keys that have another name now, or will go.
 pub fn deprecated_keys(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
-    schema::visit(subject, &mut |spot| {
+    keys::visit(subject, &mut |spot| {
         let is_read = |key: &&Key| match subject.release() {
             Some(version) => key.is_in(version),
             None => key.gone_since().is_none(),
@@ -285,12 +285,12 @@ pub fn deprecated_keys(subject: &Subject<'_>) -> Found {
 }
 
 /// The value of the newer name beside an older one.
-fn twin<'a>(subject: &Subject<'a>, spot: &Spot<'_, '_>, name: &str) -> Option<&'a Node> {
+fn twin<'a>(subject: &Subject<'a>, spot: &Spot<'_>, name: &str) -> Option<&'a Node> {
     root(subject, spot.document)?.at(spot.section())?.get(name)
 }
 
 /// The configuration of the subject that a key stands in.
-pub(super) fn root<'a>(subject: &Subject<'a>, document: Document) -> Option<&'a Node> {
+pub fn root<'a>(subject: &Subject<'a>, document: Document) -> Option<&'a Node> {
     match (subject.configuration, document) {
         (Some(file), Document::Local) => file.document.as_ref(),
         (Some(file), Document::Dynamic) => Some(bootstrap(file)?.node),
@@ -299,17 +299,17 @@ pub(super) fn root<'a>(subject: &Subject<'a>, document: Document) -> Option<&'a 
 }
 
 /// The key that Patroni uses in the place of this one.
-fn replaced_by(subject: &Subject<'_>, spot: &Spot<'_, '_>) -> Option<&'static str> {
+fn replaced_by(subject: &Subject<'_>, spot: &Spot<'_>) -> Option<&'static str> {
     let version = subject.release().unwrap_or_else(PatroniVersion::newest);
     let root = root(subject, spot.document)?;
-    let by = schema::replaced_by(root, spot.document, spot.path, version)?;
+    let by = keys::replaced_by(root, spot.document, spot.path.as_slice(), version)?;
     subject.has_both(spot.entry.key.span, root.at(&by.split('.').collect::<Vec<_>>())?.span).then_some(by)
 }
 
 /// Keys that do nothing because another one is missing, or replaces them.
 pub fn keys_without_effect(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
-    schema::visit(subject, &mut |spot| {
+    keys::visit(subject, &mut |spot| {
         // Of two names of one setting PTL123 reports the older one.
         let is_renamed = spot.key.is_some_and(|key| matches!(key.standing, Standing::Renamed(_)));
         let Some(by) = replaced_by(subject, spot).filter(|_| !is_renamed) else { return };
@@ -434,7 +434,7 @@ fn requoted(wrong: &WrongValue<'_>) -> Option<String> {
 
 fn wrong_values<'a>(subject: &Subject<'a>) -> Vec<WrongValue<'a>> {
     let mut values = Vec::new();
-    schema::visit(subject, &mut |spot| {
+    keys::visit(subject, &mut |spot| {
         let Some(key) = spot.key else { return };
         let mut found = Vec::new();
         judge(subject, spot, key, &mut found);
@@ -466,9 +466,9 @@ fn wrong_values<'a>(subject: &Subject<'a>) -> Vec<WrongValue<'a>> {
 }
 
 /// What Patroni makes of a key's wrong value, and whether the node does not work with it.
-fn consequence_of(subject: &Subject<'_>, spot: &Spot<'_, '_>) -> Option<(&'static str, bool)> {
+fn consequence_of(subject: &Subject<'_>, spot: &Spot<'_>) -> Option<(&'static str, bool)> {
     let version = subject.release().unwrap_or_else(PatroniVersion::newest);
-    consequence(root(subject, spot.document)?, spot.document, spot.path, &spot.entry.value.value, version)
+    consequence(root(subject, spot.document)?, spot.document, spot.path.as_slice(), &spot.entry.value.value, version)
 }
 
 /// The word that is most alike, of a key that takes some words alone.
@@ -477,18 +477,18 @@ fn nearest_word(key: &Key, node: &Node) -> &'static str {
     let written = text.trim();
     let nearest = |known: &[&'static str]| {
         let same = known.iter().find(|word| word.eq_ignore_ascii_case(written)).copied();
-        same.or_else(|| schema::nearest(&written.to_lowercase(), known))
-            .or_else(|| schema::nearest(&written.to_uppercase(), known))
+        same.or_else(|| keys::nearest(&written.to_lowercase(), known))
+            .or_else(|| keys::nearest(&written.to_uppercase(), known))
     };
     nearest(values).or_else(|| nearest(also)).unwrap_or_default()
 }
 
 /// What is wrong with a key's value, each fault with its part of the value.
-fn judge<'a>(subject: &Subject<'_>, spot: &Spot<'a, '_>, key: &'static Key, found: &mut Vec<(&'a Node, Fault)>) {
+fn judge<'a>(subject: &Subject<'_>, spot: &Spot<'a>, key: &'static Key, found: &mut Vec<(&'a Node, Fault)>) {
     let node = &spot.entry.value;
     let is_dynamic = spot.document == Document::Dynamic;
     let is_parameter = matches!(spot.section(), ["postgresql", "parameters"]);
-    let is_list_of_rules = matches!(spot.path, ["postgresql", "pg_hba" | "pg_ident"]);
+    let is_list_of_rules = matches!(spot.path.as_slice(), ["postgresql", "pg_hba" | "pg_ident"]);
     let before = found.len();
     match node.value {
         // Whether a parameter is of its type is another rule's; the smallest values are, too.
@@ -500,39 +500,41 @@ fn judge<'a>(subject: &Subject<'_>, spot: &Spot<'a, '_>, key: &'static Key, foun
             }
         }
         // The validator looks at texts alone.
-        Value::Null if spot.path == ["postgresql", "bin_dir"] => {}
+        Value::Null if spot.path.as_slice() == ["postgresql", "bin_dir"] => {}
         Value::Null if consequence_of(subject, spot).is_some_and(|(_, is_fatal)| is_fatal) => {
             found.push((node, Fault::Type(key.kind.expected())));
         }
         Value::Null => found.push((node, Fault::Validator("it is empty".to_owned()))),
-        Value::Bool(true) if is_dynamic && spot.path == ["loop_wait"] => {
+        Value::Bool(true) if is_dynamic && spot.path.as_slice() == ["loop_wait"] => {
             found.push((node, Fault::Validator("it is true or false".to_owned())));
         }
         _ if is_dynamic && JUDGED_ELSEWHERE.contains(&spot.name()) => {}
         // PTL315 describes its effect in synchronous mode.
-        _ if is_dynamic && spot.path == ["synchronous_node_count"] && is_synchronous(subject) => {}
+        _ if is_dynamic && spot.path.as_slice() == ["synchronous_node_count"] && is_synchronous(subject) => {}
         // PTL203: Patroni rejects the whole configuration.
         _ if is_dynamic
-            && is_rejected_as_a_whole(spot.path)
+            && is_rejected_as_a_whole(spot.path.as_slice())
             && python::truthy(&node.value)
             && node.as_mapping().is_none() => {}
         Value::String(ref text)
             if text.is_empty()
                 && matches!(
-                    spot.path,
+                    spot.path.as_slice(),
                     ["namespace" | "scope"] | ["postgresql", "data_dir"] | ["postgresql", "bin_name", _]
                 ) =>
         {
             found.push((node, Fault::Range(key.kind.expected())));
         }
-        Value::String(ref text) if spot.path == ["log", "format"] && !text.is_empty() && !text.contains("%(") => {
+        Value::String(ref text)
+            if spot.path.as_slice() == ["log", "format"] && !text.is_empty() && !text.contains("%(") =>
+        {
             found.push((node, Fault::Range("a string with at least one field, such as %(message)s".to_owned())));
         }
         // A secret of another type is another rule's.
         Value::Secret(_) if key.is_secret() && key.kind == Kind::Text => {}
         _ => fault(&key.kind, node, found),
     }
-    if let (["log", "format"], Value::Sequence(items)) = (spot.path, &node.value) {
+    if let (["log", "format"], Value::Sequence(items)) = (spot.path.as_slice(), &node.value) {
         let has_one = |item: &&Node| item.as_mapping().is_none_or(|mapping| mapping.effective().count() == 1);
         let wrong = items.iter().filter(|item| !has_one(item));
         found.extend(wrong.map(|item| (item, Fault::Range("a string, or a mapping with one key".to_owned()))));
@@ -647,7 +649,7 @@ fn fault<'a>(kind: &Kind, node: &'a Node, found: &mut Vec<(&'a Node, Fault)>) {
 }
 
 /// Whether a value has the type that a key expects, whatever its limits are.
-pub(super) fn is_of_type(kind: &Kind, node: &Node) -> bool {
+pub fn is_of_type(kind: &Kind, node: &Node) -> bool {
     let mut faults = Vec::new();
     fault(kind, node, &mut faults);
     !faults.iter().any(|(_, fault)| matches!(fault, Fault::Type(_)))
@@ -799,7 +801,7 @@ fn address(text: &str, several: Option<bool>, needs_port: bool) -> Option<Fault>
 }
 
 /// Whether `socket.inet_aton` or `inet_pton` takes it.
-pub(super) fn is_ip(text: &str) -> bool {
+pub fn is_ip(text: &str) -> bool {
     let part = |part: &str| match part.strip_prefix("0x").or(part.strip_prefix("0X")) {
         Some(digits) => u64::from_str_radix(digits, 16).ok(),
         None if part.len() > 1 && part.starts_with('0') => u64::from_str_radix(part, 8).ok(),

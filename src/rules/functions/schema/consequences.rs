@@ -113,7 +113,7 @@ const ALLOWS_ALL: &str = "Patroni takes it for an empty list: it refuses no addr
 const METHOD_PER_LETTER: &str = "Patroni takes each character for a method, and creates no replica with it";
 
 /// What Patroni makes of the wrong value of a key, and whether the node does not work with it.
-pub(super) fn consequence(
+pub fn consequence(
     root: &Node,
     document: Document,
     path: &[&str],

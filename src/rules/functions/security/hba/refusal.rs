@@ -7,9 +7,9 @@ use crate::evidence::access::AccessText;
 use crate::model::postgresql::hba::{self, Connection, Fault, MAJORS, Method, Options, Part, Refusal};
 use crate::parse::hba::Line;
 use crate::rules::facts::Subject;
-use crate::rules::functions::hba::{Lines, lists, majors};
-use crate::rules::functions::scalars::template_mark;
-use crate::rules::functions::{Hit, schema};
+use crate::rules::functions::security::hba::{Lines, lists, majors};
+use crate::rules::functions::yaml::scalars::template_mark;
+use crate::rules::functions::{Hit, keys};
 
 /// Lines that PostgreSQL refuses: then a server keeps its old rules, and does not start.
 ///
@@ -81,7 +81,7 @@ impl fmt::Display for Help {
 /// What is wrong, and what to do about it.
 fn words(fault: &Fault, place: &Range<usize>, text: &AccessText<'_>, major: u8) -> (String, Help) {
     let shown = text.shown(place);
-    let meant = |known: &[&'static str]| match schema::nearest(&shown.to_lowercase(), known) {
+    let meant = |known: &[&'static str]| match keys::nearest(&shown.to_lowercase(), known) {
         Some(nearest) => Help::Write(nearest.to_owned()),
         None => Help::Do(String::new()),
     };
@@ -134,7 +134,7 @@ fn of_option(fault: &Fault, text: &AccessText<'_>, place: &Range<usize>, major: 
     match fault {
         Fault::Option => {
             let known: Vec<&str> = Options::names(major).collect();
-            let nearest = schema::nearest(name, &known).map(|nearest| format!("write {nearest}"));
+            let nearest = keys::nearest(name, &known).map(|nearest| format!("write {nearest}"));
             (format!("there is no option {name}"), Help::Do(nearest.unwrap_or_default()))
         }
         Fault::OptionOfOthers(name, methods) => {

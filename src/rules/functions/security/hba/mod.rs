@@ -15,12 +15,12 @@ use crate::parse::edit::Fix;
 use crate::parse::tree::{Node, Span, Value};
 use crate::rules::facts::{Subject, bootstrap};
 
-pub use crate::rules::functions::hba::exposure::{
+pub use crate::rules::functions::security::hba::exposure::{
     clear_passwords, everybody, masks_of_nothing, passwords_without_scram, trusting_rules,
 };
-pub use crate::rules::functions::hba::order::lines_without_effect;
-pub use crate::rules::functions::hba::reach::refused_members;
-pub use crate::rules::functions::hba::refusal::refused_lines;
+pub use crate::rules::functions::security::hba::order::lines_without_effect;
+pub use crate::rules::functions::security::hba::reach::refused_members;
+pub use crate::rules::functions::security::hba::refusal::refused_lines;
 
 /// A list of lines, or a file.
 struct Lines<'a> {

@@ -7,6 +7,7 @@ use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Value};
 use crate::rules::facts::{Subject, bootstrap};
+pub use crate::rules::spot::Spot;
 
 /// Where a misplaced key belongs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,51 +18,6 @@ pub enum Home {
     Below(&'static str),
     /// The parameters of PostgreSQL in the same text.
     Parameters,
-}
-
-/// A key of a configuration, with its row of the schema.
-pub struct Spot<'a, 'p> {
-    /// Which configuration it stands in.
-    pub document: Document,
-    /// Its place below the root of that configuration; `[]` for the items of a list.
-    pub path: &'p [&'a str],
-    /// What stands above the root: `bootstrap.dcs.` or nothing.
-    pub prefix: &'static str,
-    /// The key and its value.
-    pub entry: &'a Entry,
-    /// The row of the schema; `None`: Patroni has no such key there.
-    pub key: Option<&'static Key>,
-}
-
-impl<'a> Spot<'a, '_> {
-    /// The key's name.
-    pub fn name(&self) -> &'a str {
-        self.path.last().copied().unwrap_or_default()
-    }
-
-    /// The names above the key.
-    pub fn section(&self) -> &[&'a str] {
-        &self.path[..self.path.len() - 1]
-    }
-
-    /// The place for people, such as `bootstrap.dcs.ttl` or `kubernetes.ports[].name`.
-    pub fn shown(&self) -> String {
-        self.shown_path(self.path)
-    }
-
-    /// The place of another key of the same configuration for people.
-    pub fn shown_beside(&self, path: &str) -> String {
-        format!("{}{path}", self.prefix)
-    }
-
-    /// The place of the section for people; empty: the root.
-    pub fn shown_section(&self) -> String {
-        self.shown_path(self.section()).trim_end_matches('.').to_owned()
-    }
-
-    fn shown_path(&self, path: &[&str]) -> String {
-        format!("{}{}", self.prefix, path.join(".").replace(".[]", "[]"))
-    }
 }
 
 /// The key beside the one at `path` that Patroni uses in its place; `root` is the configuration that holds both.
@@ -76,18 +32,27 @@ pub fn replaced_by(root: &Node, document: Document, path: &[&str], version: Patr
 /// Looks at every key of a subject's configurations: of the file and its `bootstrap.dcs`, or of what is in the DCS.
 ///
 /// Not looked at: what a merge key brought, as it stands elsewhere, and what lies below an unknown key.
-pub fn visit<'a>(subject: &Subject<'a>, look: &mut dyn FnMut(&Spot<'a, '_>)) {
+pub fn visit<'a>(subject: &Subject<'a>, look: &mut dyn FnMut(&Spot<'a>)) {
+    let spots = subject.spots.get_or_init(|| {
+        let mut spots = Vec::new();
+        collect(subject, &mut spots);
+        spots
+    });
+    spots.iter().for_each(look);
+}
+
+fn collect<'a>(subject: &Subject<'a>, found: &mut Vec<Spot<'a>>) {
     match (subject.configuration, subject.dynamic) {
         (Some(file), _) => {
             let Some(document) = &file.document else { return };
-            Visit::new(Document::Local, "", look).node(document, Section::of(Document::Local));
+            Visit::new(Document::Local, "", found).node(document, Section::of(Document::Local));
             if let Some(bootstrap) = bootstrap(file) {
-                Visit::new(Document::Dynamic, "bootstrap.dcs.", look)
+                Visit::new(Document::Dynamic, "bootstrap.dcs.", found)
                     .node(bootstrap.node, Section::of(Document::Dynamic));
             }
         }
         (None, Some(dynamic)) => {
-            Visit::new(Document::Dynamic, "", look).node(dynamic.node, Section::of(Document::Dynamic));
+            Visit::new(Document::Dynamic, "", found).node(dynamic.node, Section::of(Document::Dynamic));
         }
         (None, None) => {}
     }
@@ -98,12 +63,12 @@ struct Visit<'a, 'l> {
     document: Document,
     prefix: &'static str,
     path: Vec<&'a str>,
-    look: &'l mut dyn FnMut(&Spot<'a, '_>),
+    found: &'l mut Vec<Spot<'a>>,
 }
 
 impl<'a, 'l> Visit<'a, 'l> {
-    fn new(document: Document, prefix: &'static str, look: &'l mut dyn FnMut(&Spot<'a, '_>)) -> Self {
-        Self { document, prefix, path: Vec::new(), look }
+    fn new(document: Document, prefix: &'static str, found: &'l mut Vec<Spot<'a>>) -> Self {
+        Self { document, prefix, path: Vec::new(), found }
     }
 
     fn node(&mut self, node: &'a Node, section: &'static Section) {
@@ -126,9 +91,9 @@ impl<'a, 'l> Visit<'a, 'l> {
                                 && !is_below_method(self.document, &self.path, key)
                         })
                     });
-                    let (document, prefix, path) = (self.document, self.prefix, self.path.as_slice());
+                    let (document, prefix, path) = (self.document, self.prefix, self.path.clone());
                     let key = below.and_then(|below| below.key);
-                    (self.look)(&Spot { document, path, prefix, entry, key });
+                    self.found.push(Spot { document, path, prefix, entry, key });
                     if let Some(below) = below {
                         self.node(&entry.value, below);
                     }

@@ -14,8 +14,8 @@ use crate::rules::facts::{Scene, Subject, bootstrap};
 use crate::rules::finding::Label;
 use crate::rules::functions::Hit;
 use crate::rules::functions::addresses::{advertised, host};
-use crate::rules::functions::hba::{Lines, is_off};
-use crate::rules::functions::scalars::template_mark;
+use crate::rules::functions::security::hba::{Lines, is_off};
+use crate::rules::functions::yaml::scalars::template_mark;
 
 /// What a connection is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,0 +1,7 @@
+//! Keys, their types and their places: the functions of the pages in `rules/schema`.
+
+pub mod bootstrap;
+mod consequences;
+pub mod placement;
+pub mod settings;
+pub mod values;

@@ -1,0 +1,4 @@
+//! Who gets in: the functions of the pages in `rules/security`.
+
+pub mod access;
+pub mod hba;
