@@ -6,13 +6,20 @@ use std::sync::OnceLock;
 use miette::Diagnostic;
 use thiserror::Error;
 
-use crate::decision::prediction::{self, Prediction, Question};
+use crate::decision::api::{Kind, Request};
+use crate::decision::plan::condition::Condition;
+use crate::decision::plan::goal::Goal;
+use crate::decision::plan::{COURSES, Plan, Recorded};
+use crate::decision::prediction::trace::Trace;
+use crate::decision::prediction::{self, Prediction, Question, Via};
 use crate::decision::quorum::{self, QuorumReport};
+use crate::decision::simulation::{MAXIMUM_NODES, Simulation, Unfit};
 use crate::diagnosis::Reader;
 use crate::evidence::assumed::Assumed;
 use crate::evidence::node::Given;
 use crate::evidence::node_configuration::nodes;
 use crate::evidence::overview::Overview;
+use crate::evidence::upkeep::Upkeep;
 use crate::evidence::world::World;
 use crate::evidence::{ClusterSnapshot, OverlayError, Snapshot, SnapshotError};
 use crate::input::RawFile;
@@ -22,7 +29,7 @@ use crate::parse::{encoding, log};
 use crate::report::catalogue::CatalogueEntry;
 use crate::report::prediction::releases;
 use crate::report::words::prediction::{how_to_tell, missing};
-use crate::report::{check, configuration, diagnosis, diff};
+use crate::report::{check, configuration, diagnosis, diff, plan};
 use crate::rules::registry::Registry;
 use crate::rules::settings::Settings;
 use crate::rules::symptoms::symptoms;
@@ -31,7 +38,7 @@ use crate::rules::symptoms::symptoms;
 ///
 /// What it is shows in its content; its name appears in every place that an answer points at.
 #[derive(Clone, Debug)]
-pub struct File(RawFile);
+pub struct File(pub(crate) RawFile);
 
 impl File {
     /// Reads files, directories with everything below them, archives, and standard input (`-`). What cannot be read is
@@ -134,6 +141,9 @@ pub enum AnalysisError {
         /// The exception.
         raised: String,
     },
+    /// The cluster is too large to be simulated.
+    #[error("a simulation takes at most {MAXIMUM_NODES} members")]
+    TooLarge,
     /// The second input cannot be laid over the first one.
     #[error(transparent)]
     #[diagnostic(transparent)]
@@ -141,6 +151,11 @@ pub enum AnalysisError {
 }
 
 impl AnalysisError {
+    fn no_keys(cluster: &ClusterSnapshot) -> Self {
+        let scope = cluster.name().to_owned();
+        Self::NoKeys { help: format!("etcdctl get --prefix /{}/{scope}/ -w json", cluster.namespace), scope }
+    }
+
     /// Refuses the name of a member that the cluster does not have.
     pub(crate) fn need_member(cluster: &ClusterSnapshot, name: &str) -> Result<(), Self> {
         let known = cluster.member_names();
@@ -320,7 +335,7 @@ impl Analysis {
         files: impl IntoIterator<Item = File>,
         options: Options,
     ) -> Result<diagnosis::Report, AnalysisError> {
-        Self::diagnose_with(Reader::default(), files.into_iter().map(|File(file)| file).collect(), options)
+        Self::diagnose_with(Reader::default(), files.into_iter().map(|File(file)| file).collect(), options, &[])
     }
 
     /// The same, where `reader` has read what is too large to be kept.
@@ -328,6 +343,7 @@ impl Analysis {
         mut reader: Reader,
         files: Vec<RawFile>,
         options: Options,
+        facts: &[Assumed],
     ) -> Result<diagnosis::Report, AnalysisError> {
         let mut others = Vec::new();
         for file in files.into_iter().flat_map(offline::unpacked) {
@@ -345,6 +361,7 @@ impl Analysis {
             Err(SnapshotError::Nothing { .. }) => Snapshot::default(),
         };
         options.select(&mut snapshot)?;
+        assume(&mut snapshot, facts)?;
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
         let mut diagnosis = reader.diagnose(cluster, options.given);
         // What a table shows right after an incident is a part of that.
@@ -353,7 +370,7 @@ impl Analysis {
             let findings = check::judged(&snapshot, &registry, options.given, &Settings::default()).findings;
             diagnosis.add_states(symptoms(&registry, findings), &snapshot, options.given);
         }
-        Ok(diagnosis::Report::new(diagnosis))
+        Ok(diagnosis::Report::new(diagnosis, facts))
     }
 
     /// Tells who counts for commits and for elections, and which losses the cluster survives.
@@ -365,12 +382,113 @@ impl Analysis {
         let cluster = self.cluster()?;
         let scope = cluster.name();
         if !cluster.dcs.iter().flat_map(|dcs| dcs.keys.keys()).any(|key| key.starts_with("members/")) {
-            let help = format!("etcdctl get --prefix /{}/{scope}/ -w json", cluster.namespace);
-            return Err(AnalysisError::NoKeys { scope: scope.to_owned(), help });
+            return Err(AnalysisError::no_keys(cluster));
         }
         let world = self.world.get_or_init(|| World::collect(cluster, self.given));
-        quorum::report(cluster, world)
-            .map_err(|raised| AnalysisError::Unloadable { scope: scope.to_owned(), raised: raised.to_string() })
+        let mut report = quorum::report(cluster, world)
+            .map_err(|raised| AnalysisError::Unloadable { scope: scope.to_owned(), raised: raised.to_string() })?;
+        if report.missing.is_empty() && 2 < world.nodes.len() {
+            report.succession = self.simulation(0, &[]).ok().and_then(Simulation::succession);
+        }
+        Ok(report)
+    }
+
+    /// Simulates one possible course of an event or a request; the seed decides durations, and who comes first.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Analysis::quorum`]; the cluster is too large.
+    pub fn trace(&self, question: &Question, seed: u64) -> Result<Trace, AnalysisError> {
+        Ok(Trace::of(self.simulation(seed, &[])?, question, seed))
+    }
+
+    /// Plans a maintenance.
+    ///
+    /// ```
+    /// use patrolint::plan::{Goal, Verb};
+    /// use patrolint::{Analysis, File, Options};
+    ///
+    /// let analysis = Analysis::of(File::read(&["fixtures/captured/sync-415-3n".to_owned()])?, Options::default())?;
+    /// let steps = analysis.plan(&Goal::Reboot(vec!["pg1".to_owned()]))?.plan.steps;
+    /// assert!(steps.iter().map(|step| step.action.verb).eq([Verb::Switchover, Verb::Stop, Verb::Reboot]));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Analysis::trace`]; the goal names no member of the cluster.
+    pub fn plan(&self, goal: &Goal) -> Result<plan::Report, AnalysisError> {
+        let cluster = self.cluster()?;
+        let courses: Vec<Simulation> =
+            (0..COURSES).map(|seed| self.simulation(seed, &goal.returning())).collect::<Result<_, _>>()?;
+        let mut strangers = goal.members().iter().filter(|name| courses[0].index(name).is_none());
+        strangers.try_for_each(|name| AnalysisError::need_member(cluster, name))?;
+        let plan = Plan::of(goal, courses);
+        // What a change of the leader depends on, a plan depends on.
+        let question = match cluster.leader().filter(|_| !goal.is_rescue()) {
+            Some(_) => Question::Change { kind: Kind::Switchover, request: Request::default(), via: Via::Ctl },
+            None => Question::crash(),
+        };
+        let Prediction { scope, mut depends_on, assumptions, seen, .. } = self.predict(&question)?;
+        depends_on.retain(|_| cluster.dcs_unreachable.is_none());
+        let hazards = plan::hazards(&plan, &self.snapshot, self.registry(), self.given);
+        let configuration = plan::USUAL_CONFIGURATION.to_owned();
+        Ok(plan::Report {
+            plan,
+            scope,
+            group: cluster.group,
+            configuration,
+            progress: None,
+            hazards,
+            depends_on,
+            assumptions,
+            seen,
+        })
+    }
+
+    /// Finds at which step of a plan the cluster stands, of which at least `done` are done, and tries the rest from there.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Analysis::plan`]; the plan is for another cluster.
+    pub fn check_plan(&self, recorded: &Recorded, done: usize) -> Result<plan::Report, AnalysisError> {
+        let scope = self.cluster()?.name();
+        if scope != recorded.scope {
+            return Err(AnalysisError::unknown("cluster", &recorded.scope, [scope.to_owned()].into_iter()));
+        }
+        let progress = recorded.progress(&self.simulation(0, &[])?, done);
+        let rest = recorded.steps[progress.done..].iter().filter(|_| progress.differences.is_empty());
+        let goal = Goal::Continue(rest.map(|(action, _)| action.clone()).collect(), recorded.is_rescue);
+        Ok(plan::Report { progress: Some(progress), ..self.plan(&goal)? })
+    }
+
+    /// The conditions that do not hold, each with the value instead.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Analysis::trace`].
+    pub fn unmet(&self, conditions: &[Condition]) -> Result<Vec<(Condition, String)>, AnalysisError> {
+        let cluster = self.cluster()?;
+        if cluster.dcs.is_none() {
+            return Err(AnalysisError::no_keys(cluster));
+        }
+        let simulation = self.simulation(0, &[])?;
+        Ok(conditions.iter().filter_map(|it| Some((it.clone(), it.unmet(&simulation)?))).collect())
+    }
+
+    /// The cluster, ready to be simulated; `absent` are members of which no input need show anything.
+    fn simulation(&self, seed: u64, absent: &[&str]) -> Result<Simulation, AnalysisError> {
+        let cluster = self.cluster()?;
+        let world = self.world.get_or_init(|| World::collect(cluster, self.given));
+        let mut upkeep = Upkeep::of_members(cluster, &self.snapshot.configurations);
+        absent.iter().for_each(|name| _ = upkeep.entry((*name).to_owned()).or_default());
+        Simulation::of(world, &upkeep, seed).map_err(|unfit| match unfit {
+            Unfit::NoMembers => AnalysisError::no_keys(cluster),
+            Unfit::TooLarge => AnalysisError::TooLarge,
+            Unfit::Unloadable(raised) => {
+                AnalysisError::Unloadable { scope: cluster.name().to_owned(), raised: raised.to_string() }
+            }
+        })
     }
 
     /// Tells what changes when `newer` takes the place of what it is about: a node's file, the dynamic configuration, the cluster.

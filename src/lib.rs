@@ -87,6 +87,7 @@ pub mod prediction {
     pub use crate::decision::prediction::remarks::Remark;
     pub use crate::decision::prediction::seen::{Dump, Seen};
     pub use crate::decision::prediction::shutdown::{LockIsFree, ShutdownReport};
+    pub use crate::decision::prediction::trace::Trace;
     pub use crate::decision::prediction::ways::Way;
     pub use crate::decision::prediction::{
         Gate, GateReport, GateVerdict, KnownBug, LogLine, NotSent, Prediction, Question, Racer, Standpoint, Verdict,
@@ -94,6 +95,7 @@ pub mod prediction {
     };
     pub use crate::decision::race::RaceDecision;
     pub use crate::decision::shutdown::{ShutdownDecision, ShutdownOutcome};
+    pub use crate::decision::simulation::journal::{Exposure, Happening, Moment, Postgres};
     pub use crate::decision::step::{Level, Step};
     pub use crate::decision::view::Action;
     pub use crate::evidence::DcsKind;
@@ -121,7 +123,19 @@ pub mod quorum {
     };
     pub use crate::decision::quorum::situation::Mode;
     pub use crate::decision::quorum::{QuorumReport, Site, Supposition, Tolerance};
+    pub use crate::decision::simulation::margin::Succession;
     pub use crate::decision::sync_standbys::Choice as StandbyChoice;
+}
+
+/// The goals of [`Analysis::plan`], and its answer: steps with what to wait for, or an obstacle.
+pub mod plan {
+    pub use crate::decision::plan::action::{Action, Verb};
+    pub use crate::decision::plan::condition::{Aspect, Condition, NoCondition};
+    pub use crate::decision::plan::goal::Goal;
+    pub use crate::decision::plan::step::{Mishap, Obstacle, Step, Writes};
+    pub use crate::decision::plan::{Plan, Progress, Recorded};
+    pub use crate::report::plan::Report;
+    pub use crate::report::plan::json::read;
 }
 
 /// What [`Analysis::diagnose`] answers: incidents with causes, proofs and ways out.

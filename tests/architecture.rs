@@ -14,8 +14,17 @@ const FOLDERS: [&str; 10] =
     ["input", "parse", "model", "evidence", "capture", "decision", "diagnosis", "rules", "report", "cli"];
 
 /// Files of `decision` that write what Patroni writes: its log lines, answers and errors.
-const MIRRORS: [&str; 8] =
-    ["api.rs", "ctl.rs", "leader.rs", "quorum_state.rs", "standby_names.rs", "step.rs", "sync_step.rs", "view.rs"];
+const MIRRORS: [&str; 9] = [
+    "api.rs",
+    "ctl.rs",
+    "leader.rs",
+    "quorum_state.rs",
+    "simulation/cycle.rs",
+    "standby_names.rs",
+    "step.rs",
+    "sync_step.rs",
+    "view.rs",
+];
 
 /// Folders whose `mod.rs` denies the methods listed in clippy.toml.
 const DENYING: [&str; 7] = ["parse", "model", "evidence", "decision", "diagnosis", "rules", "report"];

@@ -34,6 +34,11 @@ impl ConfigurationOptions {
         self.config.is_some()
     }
 
+    /// The path of `-c`.
+    pub fn path(&self) -> Option<&str> {
+        self.config.as_deref()
+    }
+
     /// Whether any option is given.
     pub fn is_given(&self) -> bool {
         self.config.is_some() || self.env_file.is_some()

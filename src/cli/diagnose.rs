@@ -59,7 +59,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     unread.iter().for_each(Failure::print);
     let choice = &arguments.choice;
     let options = Options { scope: choice.scope.clone(), group: choice.group, given: choice.given()? };
-    let mut diagnosis = Analysis::diagnose_with(reader, files, options)?;
+    let mut diagnosis = Analysis::diagnose_with(reader, files, options, &choice.facts())?;
     diagnosis.has_timeline = arguments.timeline;
     let report = Report::Diagnosis(Box::new(diagnosis));
     let exit = if unread.is_empty() { Exit::of(&report, None) } else { Exit::Failed };

@@ -219,7 +219,7 @@ impl Arguments {
         Ok(InputOptions {
             paths: before.map(str::to_owned).into_iter().collect(),
             choice: self.choice.clone(),
-            assume: Vec::new(),
+            set: Vec::new(),
             configuration: self.configurations.before()?,
             #[cfg(feature = "online")]
             online: self.online.clone(),

@@ -11,6 +11,7 @@ use crate::capture::Scale;
 use crate::cli::configuration_options::ConfigurationOptions;
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
+use crate::cli::what_if_options::{WhatIfOptions, of_member};
 use crate::cli::{Exit, Failure};
 use crate::evidence::assumed::Assumed;
 use crate::evidence::node::Given;
@@ -36,12 +37,9 @@ pub struct InputOptions {
     #[command(flatten)]
     pub choice: ClusterChoice,
 
-    /// State a fact that the input lacks, or try another value; may be repeated
-    ///
-    /// config=defaults, config.KEY=VALUE, keys=complete, leader=NODE, sync=NODE,NODE, quorum=NUMBER, NODE.lag=SIZE, NODE.reachable=no,
-    /// NODE.release=VERSION, NODE.state=streaming|running|starting|stopped|down, NODE.nofailover=yes (also nosync, nostream)
-    #[arg(long, value_name = "FACT=VALUE")]
-    pub assume: Vec<Assumed>,
+    /// The dynamic configuration has this value, for example synchronous_mode=quorum
+    #[arg(long, value_name = "KEY=VALUE", help_heading = "What if", value_parser = |text: &str| format!("config.{text}").parse::<Assumed>())]
+    pub set: Vec<Assumed>,
 
     #[command(flatten)]
     pub configuration: ConfigurationOptions,
@@ -99,9 +97,12 @@ pub struct ClusterChoice {
     #[arg(long, value_name = "NUMBER")]
     pub group: Option<u32>,
 
-    /// Judge as if every node and patronictl were of this Patroni release, for example 4.0.6; predict also takes all
+    /// Judge as if every node and patronictl were of this Patroni release, for example 4.0.6, or one node: pg2=4.0.6; predict also takes all
     #[arg(long, value_name = "VERSION")]
-    pub patroni_version: Option<Release>,
+    patroni_version: Vec<Release>,
+
+    #[command(flatten)]
+    what_if: WhatIfOptions,
 }
 
 /// Option of the commands to which the version of PostgreSQL makes a difference.
@@ -141,8 +142,10 @@ fn seconds_since_1970(text: &str) -> Result<f64, String> {
 }
 
 /// The release to judge with.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Release {
+#[derive(Clone, Debug)]
+enum Release {
+    /// That of one member.
+    OfMember(Assumed),
     /// Only this release.
     One(PatroniVersion),
     /// Each known one in turn.
@@ -150,10 +153,14 @@ pub enum Release {
 }
 
 impl FromStr for Release {
-    type Err = VersionError;
+    type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        if text.eq_ignore_ascii_case("all") { Ok(Self::All) } else { text.parse().map(Self::One) }
+        match text {
+            _ if text.eq_ignore_ascii_case("all") => Ok(Self::All),
+            _ if text.contains('=') => of_member(text, "release").map(Self::OfMember),
+            _ => text.parse().map(Self::One).map_err(|error: VersionError| error.to_string()),
+        }
     }
 }
 
@@ -174,6 +181,14 @@ impl InputOptions {
     /// Those of [`Self::load`].
     pub fn analysis(&self, given: Given) -> Result<Analysis, Failure> {
         Ok(Analysis::on(self.load()?, given))
+    }
+
+    /// `predict crash pg1 dump.json`: what is no file is the name of a node.
+    pub fn nodes_and_paths(&self, nodes: &[String]) -> (Vec<String>, Self) {
+        let is_path = |text: &String| text == "-" || text.contains(['/', '.']) || std::path::Path::new(text).exists();
+        let (paths, named): (Vec<String>, Vec<String>) = self.paths.iter().cloned().partition(is_path);
+        let nodes = nodes.iter().cloned().chain(named).collect();
+        (nodes, Self { paths, ..self.clone() })
     }
 
     /// Why there is no answer, in terms of this command line.
@@ -203,7 +218,7 @@ impl InputOptions {
         if self.selection.past.is_none() {
             report_problems(&snapshot)?;
         }
-        assume(&mut snapshot, &self.assume)?;
+        assume(&mut snapshot, &[self.set.clone(), self.choice.facts()].concat())?;
         Ok((snapshot, named))
     }
 
@@ -291,11 +306,25 @@ impl ClusterChoice {
     ///
     /// The user's: `all` was given to a command that answers for one release at a time.
     pub fn given(&self) -> Result<Given, Failure> {
-        match self.patroni_version {
-            None => Ok(Given::default()),
-            Some(Release::One(version)) => Ok(Given { patroni: Some(version), ..Given::default() }),
-            Some(Release::All) => Err(Failure::new("--patroni-version all works only with predict")),
-        }
+        self.patroni_version.iter().try_fold(Given::default(), |given, release| match release {
+            Release::OfMember(_) => Ok(given),
+            Release::One(version) => Ok(Given { patroni: Some(*version), ..given }),
+            Release::All => Err(Failure::new("--patroni-version all works only with predict")),
+        })
+    }
+
+    /// Whether each known release is to be judged in turn.
+    pub fn is_for_all_releases(&self) -> bool {
+        self.patroni_version.iter().any(|release| matches!(release, Release::All))
+    }
+
+    /// What the user states or supposes of the cluster.
+    pub fn facts(&self) -> Vec<Assumed> {
+        let releases = self
+            .patroni_version
+            .iter()
+            .filter_map(|it| if let Release::OfMember(fact) = it { Some(fact.clone()) } else { None });
+        self.what_if.facts().chain(releases).collect()
     }
 
     /// Reads the input, and of several clusters keeps the selected one.

@@ -15,6 +15,7 @@ mod input_options;
 #[cfg(feature = "online")]
 mod online_options;
 mod output_options;
+mod plan;
 mod predict;
 mod quorum;
 mod rule_options;
@@ -23,7 +24,10 @@ mod schema;
 mod settings_options;
 mod show;
 #[cfg(feature = "online")]
+mod wait;
+#[cfg(feature = "online")]
 mod watch;
+mod what_if_options;
 
 use std::ffi::OsString;
 use std::io::{self, Write};
@@ -141,6 +145,11 @@ commands! {
     "check" Check(check),
     /// Predict what Patroni would do: refuse or not, at which gate, why, and which member would win
     "predict" Predict(predict),
+    /// Plan a maintenance: go or no-go, and the steps in order, each tried in a simulation
+    "plan" Plan(plan),
+    /// Wait until a live cluster is in a state
+    #[cfg(feature = "online")]
+    "wait" Wait(wait),
     /// Explain why a switchover, failover or leader failed, from logs, pasted sessions and tables
     "diagnose" Diagnose(diagnose),
     /// Show the effect of a configuration change: live, with a reload, with a restart, or none, and on which nodes
@@ -170,6 +179,7 @@ impl Command {
         match self {
             Self::Check(arguments) => Some(arguments.output()),
             Self::Predict(arguments) => Some(arguments.output()),
+            Self::Plan(arguments) => Some(arguments.output()),
             Self::Quorum(arguments) => Some(arguments.output()),
             Self::Diagnose(arguments) => Some(arguments.output()),
             Self::Diff(arguments) => Some(arguments.output()),
@@ -177,7 +187,7 @@ impl Command {
             Self::Rules(arguments) => Some(arguments.output()),
             Self::Baseline(_) | Self::Explain(_) | Self::Schema(_) | Self::Completions(_) => None,
             #[cfg(feature = "online")]
-            Self::Capture(_) => None,
+            Self::Capture(_) | Self::Wait(_) => None,
         }
     }
 }
@@ -209,6 +219,7 @@ impl Exit {
                 let verdict = report.prediction.verdict;
                 (verdict == Verdict::Refused, verdict == Verdict::Depends)
             }
+            Report::Plan(report) => (report.verdict() == Verdict::Refused, report.verdict() == Verdict::Depends),
             Report::Releases(report) => (!report.is_accepted(), false),
             Report::Quorum(report) => {
                 let is_too_weak = report.is_too_weak();

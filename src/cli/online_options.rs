@@ -71,18 +71,23 @@ impl OnlineOptions {
         scope: Option<&str>,
         scale: Scale,
     ) -> Result<Picture, Failure> {
-        let target = self.target(configuration, scope, scale)?;
-        let bar = Bar::new();
-        let picture = online::run(take(&target, &bar))?;
-        bar.0.finish_and_clear();
-        let picture = picture?;
+        let picture = Self::read(&self.target(configuration, scope, scale)?)?;
         for failure in &picture.failures {
             Failure::new(failure).warn();
         }
         Ok(picture)
     }
 
-    fn target(
+    /// The same without a word on what failed.
+    pub(super) fn read(target: &Target) -> Result<Picture, Failure> {
+        let bar = Bar::new();
+        let picture = online::run(take(target, &bar))?;
+        bar.0.finish_and_clear();
+        Ok(picture?)
+    }
+
+    /// Where the options and the configuration lead.
+    pub(super) fn target(
         &self,
         configuration: &ConfigurationOptions,
         scope: Option<&str>,

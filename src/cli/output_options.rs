@@ -120,6 +120,11 @@ pub fn with_monitoring(format: Arg) -> Arg {
     format.value_parser(one_of(&[Format::Text, Format::Json, Format::Nagios, Format::Prometheus]))
 }
 
+/// The formats of a plan: an attribute for `mut_arg`.
+pub fn with_script(format: Arg) -> Arg {
+    format.value_parser(one_of(&[Format::Text, Format::Json, Format::Markdown, Format::Shell]))
+}
+
 /// The formats of a command that prints YAML: an attribute for `mut_arg`.
 pub fn with_yaml(format: Arg) -> Arg {
     format.value_parser(one_of(&[Format::Text, Format::Json, Format::Yaml]))
@@ -138,6 +143,7 @@ fn one_of(formats: &'static [Format]) -> impl TypedValueParser<Value = Format> {
             Format::Gitlab => "GitLab's code quality report",
             Format::Junit => "JUnit's XML, for the lists of tests in CI",
             Format::Checkstyle => "Checkstyle's XML",
+            Format::Shell => "A script that checks before each step; it changes nothing without --execute",
             Format::Nagios => "The output and the exit code of a Nagios plugin",
             Format::Prometheus => "Metrics for the textfile collector of Prometheus' node exporter",
         })
@@ -357,6 +363,7 @@ pub(super) fn print(bytes: &[u8]) -> Result<(), Failure> {
 }
 
 /// An answer without what changes all the time, such as positions.
+#[cfg_attr(not(feature = "online"), expect(dead_code, reason = "only a live cluster is watched"))]
 fn essence(report: &Report<'_>) -> String {
     match report {
         Report::Findings(report) => {
@@ -378,6 +385,7 @@ fn essence(report: &Report<'_>) -> String {
         Report::Change(_)
         | Report::Configuration(_)
         | Report::Diagnosis(_)
+        | Report::Plan(_)
         | Report::Overview(_)
         | Report::Rules(_) => String::new(),
     }

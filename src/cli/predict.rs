@@ -6,7 +6,7 @@ use std::cell::Cell;
 use clap::{Args, Subcommand, ValueEnum};
 
 use crate::analysis::AnalysisError;
-use crate::cli::input_options::{ForceOption, InputOptions, Release, TimeOption};
+use crate::cli::input_options::{ForceOption, InputOptions, TimeOption};
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, with_monitoring};
 #[cfg(feature = "online")]
 use crate::cli::watch::{self, WatchOption};
@@ -207,6 +207,10 @@ enum Way {
 #[derive(Debug, Args)]
 #[command(mut_arg("format", with_monitoring))]
 struct CommonOptions {
+    /// Also simulate it: what each node does when, with its log lines. Each seed is another possible course
+    #[arg(long, value_name = "SEED", num_args = 0..=1, require_equals = true, default_missing_value = "0", help_heading = "Output")]
+    trace: Option<u64>,
+
     #[command(flatten)]
     input: InputOptions,
 
@@ -252,7 +256,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             answer(change(Kind::Failover, request, failover.via.via), &failover.common, &failover.common.input)
         }
         Action::Crash(crash) => {
-            let (nodes, input) = nodes_and_paths(&crash.nodes, &crash.common.input);
+            let (nodes, input) = crash.common.input.nodes_and_paths(&crash.nodes);
             let event = crash.what.map(|what| match what {
                 Part::Host => Event::HostLoss,
                 Part::Patroni => Event::PatroniCrash,
@@ -276,7 +280,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
 }
 
 fn answer_event(event: Event, on: &NodeOptions) -> Result<Exit, Failure> {
-    let (nodes, input) = nodes_and_paths(&on.nodes, &on.common.input);
+    let (nodes, input) = on.common.input.nodes_and_paths(&on.nodes);
     answer(Question::Event { event, nodes }, &on.common, &input)
 }
 
@@ -287,14 +291,6 @@ fn change(kind: Kind, request: Request, way: Way) -> Question {
         Way::Dcs => Via::Dcs,
     };
     Question::Change { kind, request, via }
-}
-
-/// `predict crash pg1 dump.json`: what is no file is the name of a node.
-fn nodes_and_paths(nodes: &[String], input: &InputOptions) -> (Vec<String>, InputOptions) {
-    let is_path = |text: &String| text == "-" || text.contains(['/', '.']) || std::path::Path::new(text).exists();
-    let (paths, named): (Vec<String>, Vec<String>) = input.paths.iter().cloned().partition(is_path);
-    let nodes = nodes.iter().cloned().chain(named).collect();
-    (nodes, InputOptions { paths, ..input.clone() })
 }
 
 /// A verdict to wait for.
@@ -371,7 +367,7 @@ fn answer_once(
     input: &InputOptions,
     look: impl FnOnce(&Prediction),
 ) -> Result<Answer, Failure> {
-    let is_for_all = input.choice.patroni_version == Some(Release::All);
+    let is_for_all = input.choice.is_for_all_releases();
     let given = if is_for_all { Given::default() } else { input.choice.given()? };
     let analysis = input.analysis(Given { now: common.time.now, ..given })?;
     common.output.need_whole(analysis.snapshot())?;
@@ -388,7 +384,8 @@ fn answer_once(
         false => {
             let prediction = analysis.predict(question).map_err(failure)?;
             look(&prediction);
-            Report::Prediction(Box::new(prediction::Report::new(prediction)))
+            let trace = common.trace.map(|seed| analysis.trace(question, seed)).transpose().map_err(failure)?;
+            Report::Prediction(Box::new(prediction::Report { trace, ..prediction::Report::new(prediction) }))
         }
     };
     let exit = Exit::of(&report, None).of_input(&analysis.snapshot().problems);

@@ -55,7 +55,7 @@ Exit codes:
   3  undetermined: the input lacks a required fact or the DCS contents; the report names it";
 
 /// `dc1=pg1,pg2`
-fn site(text: &str) -> Result<Site, String> {
+pub(super) fn site(text: &str) -> Result<Site, String> {
     let (name, members) = text.split_once('=').ok_or("write it like dc1=pg1,pg2")?;
     let members: Vec<String> = members.split(',').map(|member| member.trim().to_owned()).collect();
     match members.iter().any(String::is_empty) || name.is_empty() {

@@ -68,25 +68,27 @@ pub fn wait(
     limit: Duration,
     output: &OutputOptions,
     is_so: impl Fn(&Answer) -> bool,
-    mut answer: impl FnMut() -> Result<Answer, Failure>,
+    answer: impl FnMut() -> Result<Answer, Failure>,
 ) -> Result<Exit, Failure> {
+    let last = repeat(limit, &is_so, answer)?;
+    output.deliver(&last)?;
+    Ok(if is_so(&last) { Exit::Clean } else { Exit::Findings })
+}
+
+/// The same for any kind of answer, which is returned.
+pub(super) fn repeat<T>(
+    limit: Duration,
+    is_so: impl Fn(&T) -> bool,
+    mut answer: impl FnMut() -> Result<T, Failure>,
+) -> Result<T, Failure> {
     const INTERVAL: Duration = Duration::from_secs(1);
     let watch = Stopwatch::start();
     loop {
         let last = answer();
-        let is_over = limit.as_millis() <= u128::from(watch.milliseconds());
-        match last {
-            Ok(answer) if is_so(&answer) => {
-                output.deliver(&answer)?;
-                return Ok(Exit::Clean);
-            }
-            Ok(answer) if is_over => {
-                output.deliver(&answer)?;
-                return Ok(Exit::Findings);
-            }
-            Err(failure) if is_over => return Err(failure),
-            Ok(_) | Err(_) => std::thread::sleep(INTERVAL.min(limit)),
+        if last.as_ref().is_ok_and(&is_so) || limit.as_millis() <= u128::from(watch.milliseconds()) {
+            return last;
         }
+        std::thread::sleep(INTERVAL.min(limit));
     }
 }
 

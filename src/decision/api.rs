@@ -3,7 +3,7 @@
 use crate::decision::step::Level;
 use crate::decision::view::View;
 use crate::model::behaviour::{Behaviour, Behaviours};
-use crate::model::cluster::{Limitation, Member, Raised};
+use crate::model::cluster::{FailoverKey, Limitation, Member, Raised, ScheduledAt};
 use crate::model::time::{ParsedTime, parse_time, parse_time_at};
 
 /// Which end point of the REST API.
@@ -58,6 +58,21 @@ impl Request {
     /// `scheduled_at`, if it is not empty.
     pub fn scheduled_at(&self) -> Option<&str> {
         self.scheduled_at.as_deref().filter(|text| !text.is_empty())
+    }
+
+    /// The value of `/failover` that the request leads to.
+    ///
+    /// Source: patroni/dcs/__init__.py, `AbstractDCS.manual_failover`, 4.1.5.
+    pub(crate) fn key(&self, now: f64) -> FailoverKey {
+        let scheduled_at = self.scheduled_at().filter(|text| *text != "now");
+        let scheduled_at = scheduled_at.map(|text| ScheduledAt::new(text.to_owned(), parse_time_at(text, now)));
+        let name = |name: Option<&str>| name.map(str::to_owned);
+        FailoverKey {
+            leader: name(self.leader()),
+            candidate: name(self.candidate()),
+            scheduled_at,
+            odd_candidate: None,
+        }
     }
 
     /// Whether the JSON object has no key at all.

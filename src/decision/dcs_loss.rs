@@ -10,7 +10,7 @@ pub fn has_majority(servers: &DcsServers, is_lost: impl Fn(&str) -> bool) -> boo
     let is_gone =
         |server: &&PlacedServer| !server.members.is_empty() && server.members.iter().all(|member| is_lost(member));
     let gone = servers.all.iter().filter(is_gone).count();
-    !servers.is_complete || 2 * gone < servers.all.len()
+    !servers.is_down && (!servers.is_complete || 2 * gone < servers.all.len())
 }
 
 /// Whether a leader that cannot reach the DCS runs on while the members in `is_lost` do not answer.

@@ -50,10 +50,19 @@ impl SyncReplicationDecision<'_> {
 ///
 /// Source: patroni/ha.py, `Ha.process_sync_replication`, 2.0.0 to 4.1.5.
 pub fn process_sync_replication<'a>(view: &View<'a>, replication: &'a Replication) -> SyncReplicationDecision<'a> {
+    continue_sync_replication(view, replication, &mut SyncHandler::default())
+}
+
+/// The same in a process that has looked before, and keeps `handler` in mind.
+pub fn continue_sync_replication<'a>(
+    view: &View<'a>,
+    replication: &'a Replication,
+    handler: &mut SyncHandler,
+) -> SyncReplicationDecision<'a> {
     let mut leader = Leader {
         view: *view,
         replication,
-        handler: SyncHandler::default(),
+        handler: std::mem::take(handler),
         setting: replication.synchronous_standby_names.clone(),
         clock: view.now,
         steps: Vec::new(),
@@ -71,6 +80,7 @@ pub fn process_sync_replication<'a>(view: &View<'a>, replication: &'a Replicatio
         leader.disable_synchronous_replication();
         Ok(())
     };
+    *handler = leader.handler;
     SyncReplicationDecision { steps: leader.steps, outcome, replicas: leader.replicas.unwrap_or_default() }
 }
 

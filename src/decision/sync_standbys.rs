@@ -110,6 +110,17 @@ impl SyncHandler {
         })
     }
 
+    /// The names that were set last take effect when the primary is at this position, in bytes.
+    pub(super) fn take_effect_at(&mut self, lsn: i128) {
+        self.primary_flush_lsn = lsn;
+    }
+
+    /// Takes everybody in this value of `synchronous_standby_names` for confirmed.
+    pub(super) fn confirm(&mut self, setting: &str) {
+        (self.text, self.names) = (setting.to_owned(), StandbyNames::parse(setting).unwrap_or_default());
+        self.ready = self.names.listed();
+    }
+
     /// `SyncHandler._handle_synchronous_standby_names_change`
     pub(super) fn handle_change(&mut self, view: &View<'_>, setting: &str, steps: &mut Vec<SyncStep>) {
         if !view.has(Behaviour::SyncStandbysAreConfirmed) || self.text == setting {

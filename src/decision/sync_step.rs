@@ -84,7 +84,6 @@ impl SyncStep {
     /// The line that Patroni writes at this step, without time and prefix; `None` if it is silent.
     ///
     /// The names in a line are in the order of the names here, where Patroni's own differs from run to run.
-    #[cfg_attr(not(feature = "internals"), expect(dead_code, reason = "tests compare it with Patroni's"))]
     pub fn log(&self) -> Option<(Level, String)> {
         use Level::{Info, Warning};
         Some(match self {

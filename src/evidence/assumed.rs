@@ -30,6 +30,11 @@ pub(super) enum Claim {
     Leader(Option<String>),
     Standbys(Vec<String>),
     Quorum(u16),
+    /// A switchover to this member is over.
+    Promoted(String),
+    NoDcs,
+    /// The first member does not reach the REST API of the second.
+    Cut([String; 2]),
     Member(String, OfMember),
 }
 
@@ -40,6 +45,8 @@ pub(super) enum OfMember {
     Release(PatroniVersion),
     State(&'static str),
     Tag(&'static str, bool),
+    Priority(&'static str, i32),
+    Upstream(String),
 }
 
 /// The state of a member of which nothing runs.
@@ -52,10 +59,20 @@ impl Assumed {
     /// The members that it names.
     pub(crate) fn members(&self) -> &[String] {
         match &self.0 {
-            Claim::Leader(Some(name)) | Claim::Member(name, _) => std::slice::from_ref(name),
+            Claim::Leader(Some(name)) | Claim::Promoted(name) | Claim::Member(name, _) => std::slice::from_ref(name),
             Claim::Standbys(names) => names,
+            Claim::Cut(names) => names,
             _ => &[],
         }
+    }
+
+    /// Who does not reach whom, if it states that.
+    pub(super) fn cut(&self) -> Option<&[String; 2]> {
+        if let Claim::Cut(names) = &self.0 { Some(names) } else { None }
+    }
+
+    pub(super) fn stops_dcs(&self) -> bool {
+        matches!(self.0, Claim::NoDcs)
     }
 
     /// What it states of this member.
@@ -72,8 +89,9 @@ impl FromStr for Assumed {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        const FACTS: &str = "expected config=defaults, config.KEY=VALUE, keys=complete, leader=NODE, sync=NODE,NODE, quorum=NUMBER, or \
-                             NODE.FACT=VALUE with lag, reachable, release, state, nofailover, nosync or nostream";
+        const FACTS: &str = "expected config=defaults, config.KEY=VALUE, keys=complete, leader=NODE, sync=NODE,NODE, quorum=NUMBER, \
+                             promoted=NODE, dcs=down, unreachable=NODE:NODE, or \
+                             NODE.FACT=VALUE with lag, reachable, release, state, or a tag of Patroni";
         let (fact, value) = text.split_once('=').ok_or(FACTS)?;
         let named = Some(value).filter(|value| !matches!(*value, "none" | ""));
         Ok(Self(match (fact, fact.strip_prefix("config.")) {
@@ -81,6 +99,15 @@ impl FromStr for Assumed {
             ("config", _) if value == "defaults" => Claim::Defaults,
             ("keys", _) if value == "complete" => Claim::Complete,
             ("leader", _) => Claim::Leader(named.map(str::to_owned)),
+            ("promoted", _) => Claim::Promoted(value.to_owned()),
+            ("dcs", _) if value == "down" => Claim::NoDcs,
+            ("unreachable", _) => {
+                let (from, to) = ["→", "->", ":"]
+                    .iter()
+                    .find_map(|sign| value.split_once(sign))
+                    .ok_or("expected two members, such as pg1:pg2")?;
+                Claim::Cut([from, to].map(str::to_owned))
+            }
             ("sync", _) => {
                 Claim::Standbys(named.iter().flat_map(|names| names.split(',')).map(str::to_owned).collect())
             }
@@ -90,11 +117,15 @@ impl FromStr for Assumed {
                 let scalar = Value::String(value.into());
                 let truth = || python::parse_bool(&scalar).ok_or("expected yes or no");
                 let bytes = || u64::try_from(python::parse_int(&scalar, Some("B"))?).ok();
+                let number = || value.parse().map_err(|_| "expected a whole number");
                 let state = || STATES.into_iter().find(|state| *state == value);
                 let fact = match fact {
                     "lag" => OfMember::LagBytes(bytes().ok_or("expected bytes, or a size such as 16MB")?),
                     "reachable" => OfMember::Reachable(truth()?),
                     "release" => OfMember::Release(value.parse().map_err(|_| "expected a release such as 4.0.6")?),
+                    "failover_priority" => OfMember::Priority("failover_priority", number()?),
+                    "sync_priority" => OfMember::Priority("sync_priority", number()?),
+                    "replicatefrom" => OfMember::Upstream(value.to_owned()),
                     "state" => {
                         OfMember::State(state().ok_or_else(|| format!("expected one of {}", STATES.join(", ")))?)
                     }
@@ -117,6 +148,11 @@ impl fmt::Display for Assumed {
                     value.parse::<i64>().is_ok() && names_below(Document::Dynamic, &[]).contains(&key.as_str());
                 write!(out, "config.{key}={}", if is_mode || is_number { value } else { "***" })
             }
+            Claim::Promoted(name) => write!(out, "promoted={name}"),
+            Claim::NoDcs => write!(out, "dcs=down"),
+            Claim::Cut([from, to]) => write!(out, "unreachable={from}:{to}"),
+            Claim::Member(name, OfMember::Priority(tag, number)) => write!(out, "{name}.{tag}={number}"),
+            Claim::Member(name, OfMember::Upstream(other)) => write!(out, "{name}.replicatefrom={other}"),
             Claim::Complete => write!(out, "keys=complete"),
             Claim::Leader(name) => write!(out, "leader={}", name.as_deref().unwrap_or("none")),
             Claim::Standbys(names) if names.is_empty() => write!(out, "sync=none"),

@@ -44,12 +44,11 @@ impl Snapshot {
                 (dcs.extent, dcs.incomplete) = (Extent::All, None);
                 dcs.stated.extend(["leader", "members/", "status"].map(str::to_owned));
             }
-            Claim::Leader(name) => {
-                dcs.stated.insert("leader".to_owned());
-                dcs.keys.remove("leader");
-                let key = |name: &String| views::key(source, name.clone(), node(Value::String(name.as_str().into())));
-                dcs.keys.extend(name.iter().map(|name| ("leader".to_owned(), key(name))));
-            }
+            Claim::Leader(name) => cluster.state_leader(name.as_deref(), span),
+            Claim::Promoted(name) => cluster.state_switchover(name, span),
+            Claim::NoDcs => cluster.dcs_unreachable = Some("supposed with --without-dcs".to_owned()),
+            // No key shows it.
+            Claim::Cut(_) => {}
             Claim::Standbys(names) => cluster.state_sync("sync_standby", Value::String(names.join(",").into()), span),
             Claim::Quorum(votes) => cluster.state_sync("quorum", Value::Int((*votes).into()), span),
             Claim::Member(name, fact) => cluster.state_member(name, fact, span),
@@ -59,6 +58,39 @@ impl Snapshot {
 }
 
 impl ClusterSnapshot {
+    fn state_leader(&mut self, name: Option<&str>, span: Span) {
+        let Some(dcs) = &mut self.dcs else { return };
+        dcs.stated.insert("leader".to_owned());
+        dcs.keys.remove("leader");
+        let node = |name: &str| Node { value: Value::String(name.into()), span, style: Style::Plain };
+        dcs.keys.extend(name.map(|name| ("leader".to_owned(), views::key(span.source, name.to_owned(), node(name)))));
+    }
+
+    /// The member and the leader change places, in `/sync` too.
+    fn state_switchover(&mut self, name: &str, span: Span) {
+        let text = |text: &str| Value::String(text.into());
+        let former = self.leader().filter(|former| *former != name).map(str::to_owned);
+        let role = self.leader().and_then(|leader| self.field(&format!("members/{leader}"), "role")).cloned();
+        let runs = |former: &&String| !matches!(self.rest.get(*former), Some(RestAnswer::Unreachable { .. }));
+        let follower = former.as_ref().filter(runs).map(|former| (former.as_str(), "streaming", text("replica")));
+        let standbys = self.field("sync", "sync_standby").filter(|names| python::truthy(names)).map(python::str);
+        let in_its_place = |standby| if standby == name { former.as_deref() } else { Some(standby) };
+        let standbys =
+            standbys.as_ref().map(|names| names.split(',').filter_map(in_its_place).collect::<Vec<_>>().join(","));
+        for (member, state, role) in
+            follower.into_iter().chain([(name, "running", role.unwrap_or_else(|| text("primary")))])
+        {
+            self.state_member(member, &OfMember::LagBytes(0), span);
+            self.state_member(member, &OfMember::State(state), span);
+            self.state(&format!("members/{member}"), "role", role, span);
+        }
+        self.state_leader(Some(name), span);
+        if self.field("sync", "leader").is_some_and(python::truthy) {
+            self.state("sync", "leader", text(name), span);
+            self.state("sync", "sync_standby", standbys.map_or(Value::Null, |names| text(&names)), span);
+        }
+    }
+
     fn state_sync(&mut self, field: &str, value: Value, span: Span) {
         let leader = self.leader().map_or(Value::Null, |leader| Value::String(leader.into()));
         self.state("sync", field, value, span);
@@ -91,6 +123,10 @@ impl ClusterSnapshot {
                 self.state(&key, "replication_state", if streams { text(state) } else { Value::Null }, span);
             }
             OfMember::Tag(tag, truth) => self.state(&key, &format!("tags.{tag}"), Value::Bool(*truth), span),
+            OfMember::Priority(tag, number) => {
+                self.state(&key, &format!("tags.{tag}"), Value::Int((*number).into()), span)
+            }
+            OfMember::Upstream(other) => self.state(&key, "tags.replicatefrom", text(other), span),
             OfMember::LagBytes(bytes) => {
                 let position = self.leader_position(span).saturating_sub((*bytes).into()).max(1);
                 self.state(&key, "xlog_location", Value::Int(position), span);

@@ -21,6 +21,12 @@ pub struct DcsServers {
     pub is_complete: bool,
     /// Whether the DCS lists them itself; otherwise the members' configurations do.
     pub is_listed: bool,
+    /// Whether the user supposes that none of them answers.
+    pub is_down: bool,
+    /// Whether one of them did not answer, or has an alarm.
+    pub has_error: bool,
+    /// The address of the one that leads them.
+    pub leader: Option<String>,
 }
 
 /// A server of the DCS and where it runs.
@@ -117,11 +123,22 @@ impl DcsServers {
             configured().flat_map(|(name, it)| it.dcs.iter().map(|server| (Some(name.as_str()), server.as_str())));
         let named = members.place(named);
         if named.len() <= listed.len() {
-            return Self { is_complete: 1 < listed.len(), is_listed: true, all: listed };
+            return Self { is_complete: 1 < listed.len(), is_listed: true, all: listed, ..Self::state_of(cluster) };
         }
         let with_dcs = configured().filter(|(_, it)| !it.dcs.is_empty()).count();
         let is_complete = configured().any(|(_, it)| 1 < it.dcs.len()) || with_dcs == members.of_member.len();
-        Self { is_complete: is_complete && 1 < named.len(), is_listed: false, all: named }
+        Self { is_complete: is_complete && 1 < named.len(), is_listed: false, all: named, ..Self::state_of(cluster) }
+    }
+
+    fn state_of(cluster: &ClusterSnapshot) -> Self {
+        let mut servers = cluster.dcs.iter().flat_map(|dcs| &dcs.servers);
+        Self {
+            is_down: cluster.assumed.iter().any(|assumed| assumed.stops_dcs()),
+            has_error: cluster.dcs_unreachable.is_some()
+                || servers.clone().any(|it| it.error.is_some() || !it.alarms.is_empty()),
+            leader: servers.find(|server| server.is_leader == Some(true)).map(|server| server.endpoint.clone()),
+            ..Self::default()
+        }
     }
 
     /// How many of them, whichever they are, can be lost; `None`: there may be others.
@@ -185,7 +202,7 @@ impl<'a> MemberHosts<'a> {
 }
 
 /// Host and port of a URL or an address; the host in one spelling.
-fn host_and_port(address: &str) -> (String, &str) {
+pub(super) fn host_and_port(address: &str) -> (String, &str) {
     let address = address.split_once("://").map_or(address, |(_, rest)| rest);
     // A password may contain a slash.
     let address = address.rsplit_once('@').map_or(address, |(_, address)| address);

@@ -18,6 +18,7 @@ mod node_files;
 pub mod observations;
 mod overlay;
 pub mod overview;
+pub mod upkeep;
 mod views;
 pub mod world;
 

@@ -53,6 +53,8 @@ pub struct World {
     former_leader: Option<String>,
     patronictl: (PatroniVersion, Origin),
     flipped: Option<Behaviour>,
+    /// Nodes, each with one whose REST API it does not reach.
+    cuts: Vec<[String; 2]>,
     /// The keys as the input holds them, without `/config`.
     keys: Arc<BTreeMap<String, DcsKey>>,
     /// The dynamic configuration.
@@ -238,6 +240,7 @@ impl World {
             former_leader: None,
             patronictl,
             flipped: None,
+            cuts: snapshot.assumed.iter().filter_map(|assumed| assumed.cut().cloned()).collect(),
             keys: Arc::new(keys),
             config,
             shown_settings,
@@ -346,6 +349,11 @@ impl World {
         let key = snapshot.dcs.as_ref().and_then(|dcs| dcs.keys.get("config").cloned());
         (self.config_key, self.config) = config_in(key);
         self.read_config();
+    }
+
+    /// The dynamic configuration as far as it is known.
+    pub fn settings(&self) -> Arc<Mapping> {
+        self.config.clone().unwrap_or_default()
     }
 
     /// Whether the value of a setting is known without `/config`.
@@ -543,7 +551,7 @@ impl World {
     fn reading(&self, behaviours: Behaviours) -> Reading {
         let mut cluster = Cluster::load(self.keys.as_ref(), behaviours).map(Arc::new);
         self.changes.iter().for_each(|change| change.apply(&mut cluster, behaviours));
-        let mut answers = Answers::default();
+        let mut answers = Answers::with_cuts(self.cuts.clone());
         for (name, node) in &self.nodes {
             answers.set(name, node.status_for(behaviours));
         }

@@ -13,7 +13,7 @@ use crate::decision::quorum::QuorumReport;
 use crate::report::catalogue::{self, CatalogueEntry};
 use crate::report::monitoring::{self, Service, State, write_nagios, write_prometheus};
 use crate::report::terminal::{Detail, Look};
-use crate::report::{check, configuration, diagnosis, diff, failure, overview, prediction, quorum};
+use crate::report::{check, configuration, diagnosis, diff, failure, overview, plan, prediction, quorum};
 
 /// An answer as plain data.
 #[derive(Debug)]
@@ -32,6 +32,8 @@ pub enum Report<'a> {
     Configuration(configuration::Report<'a>),
     /// Why something failed.
     Diagnosis(Box<diagnosis::Report>),
+    /// How to do a maintenance.
+    Plan(Box<plan::Report>),
     /// The clusters at a glance.
     Overview(overview::Report),
     /// Which rules there are.
@@ -65,6 +67,8 @@ pub enum Format {
     Junit,
     /// Checkstyle's XML.
     Checkstyle,
+    /// A script for a POSIX shell.
+    Shell,
 }
 
 /// Why a report is not written.
@@ -100,7 +104,7 @@ impl FromStr for Format {
 
 impl Format {
     /// Every format.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Text,
         Self::Json,
         Self::JsonLines,
@@ -113,6 +117,7 @@ impl Format {
         Self::Checkstyle,
         Self::Nagios,
         Self::Prometheus,
+        Self::Shell,
     ];
 
     /// Its name in options.
@@ -130,6 +135,7 @@ impl Format {
             Self::Gitlab => "gitlab",
             Self::Junit => "junit",
             Self::Checkstyle => "checkstyle",
+            Self::Shell => "sh",
         }
     }
 
@@ -159,7 +165,11 @@ impl Report<'_> {
             Format::Nagios => write_nagios(&self.service(format)?, out)?,
             Format::Prometheus => write_prometheus(&self.service(format)?, out)?,
             Format::JsonLines => check::json::write_lines(self.findings(format)?, out)?,
-            Format::Markdown => check::markup::write_markdown(self.findings(format)?, out)?,
+            Format::Markdown => match self.plan(format) {
+                Ok(report) => plan::text::write_markdown(report, out)?,
+                Err(_) => check::markup::write_markdown(self.findings(format)?, out)?,
+            },
+            Format::Shell => plan::script::write(self.plan(format)?, out)?,
             Format::Sarif => check::sarif::write(self.findings(format)?, out)?,
             Format::Github => check::github::write(self.findings(format)?, out)?,
             Format::Gitlab => check::gitlab::write(self.findings(format)?, out)?,
@@ -178,6 +188,7 @@ impl Report<'_> {
             Self::Change(report) => diff::text::write(report, look, detail, out),
             Self::Configuration(report) => report.write_yaml(look, out),
             Self::Diagnosis(report) => diagnosis::text::write(report, look, detail, out),
+            Self::Plan(report) => plan::text::write(report, look, detail, out),
             Self::Overview(report) => overview::text::write(report, look, detail, out),
             Self::Rules(entries) => catalogue::write_text(entries, look, out),
         }
@@ -192,6 +203,7 @@ impl Report<'_> {
             Self::Change(report) => diff::json::write(report, out),
             Self::Configuration(report) => configuration::json::write(report, out),
             Self::Diagnosis(report) => diagnosis::json::write(report, out),
+            Self::Plan(report) => plan::json::write(report, out),
             Self::Overview(report) => overview::json::write(report, out),
             Self::Rules(entries) => catalogue::write_json(entries, out),
         }
@@ -207,8 +219,13 @@ impl Report<'_> {
             | Self::Change(_)
             | Self::Diagnosis(_)
             | Self::Overview(_)
+            | Self::Plan(_)
             | Self::Rules(_) => Err(self.unsupported(Format::Yaml)),
         }
+    }
+
+    fn plan(&self, format: Format) -> Result<&plan::Report, FormatError> {
+        if let Self::Plan(report) = self { Ok(report) } else { Err(self.unsupported(format)) }
     }
 
     fn findings(&self, format: Format) -> Result<&check::Report<'_>, FormatError> {
@@ -221,6 +238,7 @@ impl Report<'_> {
             | Self::Configuration(_)
             | Self::Diagnosis(_)
             | Self::Overview(_)
+            | Self::Plan(_)
             | Self::Rules(_) => Err(self.unsupported(format)),
         }
     }
@@ -240,6 +258,7 @@ impl Report<'_> {
             | Self::Configuration(_)
             | Self::Diagnosis(_)
             | Self::Overview(_)
+            | Self::Plan(_)
             | Self::Rules(_) => Err(self.unsupported(format)),
         }
     }
@@ -253,6 +272,7 @@ impl Report<'_> {
             Self::Change(_) => "a configuration change",
             Self::Configuration(_) => "a node's configuration",
             Self::Diagnosis(_) => "a diagnosis",
+            Self::Plan(_) => "a plan",
             Self::Overview(_) => "a cluster at a glance",
             Self::Rules(_) => "the list of rules",
         };
@@ -275,6 +295,7 @@ pub fn write_failure(message: &str, help: Option<&str>, format: Format, out: &mu
         | Format::Github
         | Format::Gitlab
         | Format::Junit
+        | Format::Shell
         | Format::Checkstyle => Ok(()),
         Format::Json | Format::JsonLines => failure::write(message, help, out),
         Format::Nagios => {

@@ -19,6 +19,7 @@ pub mod monitoring;
 pub mod overview;
 pub mod page;
 pub mod palette;
+pub mod plan;
 pub mod prediction;
 pub mod quorum;
 pub mod table;

@@ -9,6 +9,7 @@ pub mod transition;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use crate::decision::change::parameters::NOT_BELOW_THE_PRIMARYS;
 use crate::decision::change::parameters::parameter;
 use crate::model::behaviour::Releases;
 use crate::model::config::effective::{Because, COPIED, Effective, Layer, Origin, Setting, Unused};

@@ -11,8 +11,7 @@ use crate::decision::prediction::question::{Question, Via};
 use crate::decision::prediction::shutdown;
 use crate::decision::prediction::standpoint::Standpoint;
 use crate::evidence::world::{World, WorldNode};
-use crate::model::cluster::{FailoverKey, LocalState, MemberStatus, ScheduledAt, Silence};
-use crate::model::time::parse_time_at;
+use crate::model::cluster::{LocalState, MemberStatus, ScheduledAt, Silence};
 use crate::model::version::PatroniVersion;
 
 pub use crate::decision::prediction::outcome::{Evaluation, Outcome};
@@ -20,6 +19,7 @@ pub use crate::decision::prediction::outcome::{Evaluation, Outcome};
 /// Judges every gate for `question`.
 pub fn evaluate(world: &World, question: &Question) -> Evaluation {
     match question {
+        _ if world.dcs_servers.is_down => incident::without_dcs(world, question),
         Question::Change { kind, request, via } => evaluate_change(world, *kind, request, *via),
         Question::Crash { nodes } => evaluate_crash(world, nodes),
         Question::Event { event, nodes } => incident::evaluate(world, *event, nodes),
@@ -46,7 +46,7 @@ fn evaluate_change(world: &World, kind: Kind, request: &Request, via: Via) -> Ev
     let (api_report, answer) = api_gate(world, api_node.as_deref(), kind, &request, via);
     let falls_back = api_report.verdict == GateVerdict::Bypassed;
     gates.push(api_report);
-    let key = failover_key(&request, world.now);
+    let key = request.key(world.now);
     let due = key.scheduled_at.as_ref().and_then(ScheduledAt::seconds).unwrap_or(world.now);
     let now = world.now.max(due);
     let mut asked = world.clone();
@@ -156,21 +156,6 @@ fn api_gate(world: &World, node: Option<&str>, kind: Kind, request: &Request, vi
         ApiOutcome::Raises(raised) => return (report(GateVerdict::Refuses, Why::Raises(raised)), answer),
     };
     (report(verdict, Why::Api(api, kind, request.clone())), answer)
-}
-
-/// The value of `/failover` that the request leads to.
-///
-/// Source: patroni/dcs/__init__.py, `AbstractDCS.manual_failover`, 4.1.5.
-fn failover_key(request: &Request, now: f64) -> FailoverKey {
-    let scheduled_at = request.scheduled_at().filter(|text| *text != "now");
-    let scheduled_at = scheduled_at.map(|text| ScheduledAt::new(text.to_owned(), parse_time_at(text, now)));
-    let name = |name: Option<&str>| name.map(str::to_owned);
-    FailoverKey {
-        leader: name(request.leader()),
-        candidate: name(request.candidate()),
-        scheduled_at,
-        odd_candidate: None,
-    }
 }
 
 /// Judges the gate `leader` in a world in which `/failover` holds the request.

@@ -73,6 +73,8 @@ pub enum Why {
     Api(Standpoint, Kind, Request),
     /// There is no leader: the lock is free already.
     NoLeader,
+    /// The DCS is supposed to be down.
+    NoDcs,
     /// This leader is dead, and its key has not expired yet.
     LeaderIsDead(String),
     /// What the leader does with the request in `/failover`.

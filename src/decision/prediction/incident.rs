@@ -9,6 +9,7 @@ use crate::decision::prediction::demotion::after_demotion;
 use crate::decision::prediction::event::{Endurance, Event, outlasts, patience};
 use crate::decision::prediction::gate::{Gate, GateReport, GateVerdict, Why};
 use crate::decision::prediction::outcome::Evaluation;
+use crate::decision::prediction::question::{Question, Via};
 use crate::decision::prediction::standpoint::Standpoint;
 use crate::decision::quorum::commits::commit_quorum;
 use crate::decision::quorum::situation::Situation;
@@ -36,6 +37,27 @@ pub(super) fn evaluate(world: &World, event: Event, nodes: &[String]) -> Evaluat
         }
         _ => evaluate_crash(world, nodes),
     }
+}
+
+/// While the DCS is down, no request gets to the leader, and nobody takes over.
+pub(super) fn without_dcs(world: &World, question: &Question) -> Evaluation {
+    let (struck, reading) = (struck(world, question.nodes()), world.read_by_leader());
+    let is_lost = |name: &str| struck.iter().any(|lost| lost == name);
+    let runs_on = |leader: &&str| {
+        !is_lost(leader)
+            && reading.cluster().is_ok_and(|it| dcs_loss::leader_runs_on(leader, it, reading.config(), is_lost))
+    };
+    let gate = match (question, world.leader().filter(runs_on)) {
+        (Question::Event { event: Event::DcsOutage { .. }, .. }, _) => return evaluate_outage(world, None),
+        (Question::Change { via: Via::Api, .. }, _) => Gate::Api,
+        (Question::Change { .. }, _) => Gate::Ctl,
+        (_, Some(leader)) => return stays(leader),
+        (_, None) => Gate::Race,
+    };
+    Evaluation::alone(
+        GateReport::new(gate, None, world.patronictl_version(), GateVerdict::Refuses, Why::NoDcs),
+        Vec::new(),
+    )
 }
 
 fn struck(world: &World, nodes: &[String]) -> Vec<String> {

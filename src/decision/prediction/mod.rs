@@ -17,6 +17,7 @@ pub mod remarks;
 pub mod seen;
 pub mod shutdown;
 mod standpoint;
+pub mod trace;
 pub mod ways;
 
 use std::sync::Arc;

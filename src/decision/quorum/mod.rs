@@ -30,6 +30,7 @@ use crate::decision::quorum::outlook::Outlook;
 use crate::decision::quorum::overlap::Overlap;
 use crate::decision::quorum::seats::Seat;
 use crate::decision::quorum::situation::{Mode, Situation};
+use crate::decision::simulation::margin::Succession;
 use crate::evidence::ClusterSnapshot;
 use crate::evidence::world::World;
 use crate::model::cluster::Raised;
@@ -58,6 +59,8 @@ pub struct QuorumReport<'a> {
     pub outlook: Outlook,
     /// What would be survived in the steady state, if that is another one than the present.
     pub steady: Option<Tolerance>,
+    /// What is survived one loss after another; `None`: it was not simulated, or clients cannot write even now.
+    pub succession: Option<Succession>,
     /// Other values of `synchronous_node_count` with what would be survived.
     pub choices: Vec<Choice>,
     /// Facts that are missing and without which the rest is a guess.
@@ -141,6 +144,7 @@ pub fn report<'a>(snapshot: &'a ClusterSnapshot, world: &'a World) -> Result<Quo
         } else {
             Vec::new()
         },
+        succession: None,
         required: None,
         sites: Vec::new(),
         supposed: supposed(&situation, &commits),

@@ -26,6 +26,15 @@ pub enum Mode {
 }
 
 impl Mode {
+    /// That of a dynamic configuration.
+    pub(crate) fn of(config: &GlobalConfig) -> Self {
+        match (config.synchronous_mode, config.quorum_commit_mode) {
+            (false, _) => Self::Asynchronous,
+            (true, false) => Self::Synchronous,
+            (true, true) => Self::Quorum,
+        }
+    }
+
     /// As in the configuration.
     pub fn name(self) -> &'static str {
         match self {
@@ -73,11 +82,7 @@ impl<'a> Situation<'a> {
         let version = world.leader_version();
         let reading = world.read_by_leader();
         let (cluster, config) = (reading.cluster().map_err(Clone::clone)?, reading.config());
-        let mode = match (config.synchronous_mode, config.quorum_commit_mode) {
-            (false, _) => Mode::Asynchronous,
-            (true, false) => Mode::Synchronous,
-            (true, true) => Mode::Quorum,
-        };
+        let mode = Mode::of(config);
         let is_active = mode != Mode::Asynchronous && !cluster.sync.is_empty();
         let mut situation = Self {
             world,

@@ -10,6 +10,8 @@ pub struct Answers {
     answers: HashMap<String, Answer>,
     /// Whether an address leads back to whoever connects.
     has_local: bool,
+    /// Nodes, each with one whose REST API it does not reach.
+    cuts: Vec<[String; 2]>,
 }
 
 #[derive(Clone, Debug)]
@@ -24,6 +26,16 @@ struct Answer {
 static NO_ANSWER: MemberStatus = MemberStatus::Unreachable(Silence::NoAnswer);
 
 impl Answers {
+    /// No answers yet; the first node of each pair gets none of the second.
+    pub fn with_cuts(cuts: Vec<[String; 2]>) -> Self {
+        Self { cuts, ..Self::default() }
+    }
+
+    /// Whether `reader` does not reach `name`, though others may.
+    pub fn is_cut(&self, reader: &str, name: &str) -> bool {
+        self.cuts.iter().any(|pair| *pair == [reader, name])
+    }
+
     /// Sets the answer of a member.
     pub fn set(&mut self, name: &str, status: MemberStatus) {
         match self.answers.get_mut(name) {
@@ -54,7 +66,7 @@ impl Answers {
 
     /// The answer that the node `reader` gets at the address of `name`: its own one, if that leads back to itself.
     pub fn read_by(&self, reader: &str, name: &str) -> &MemberStatus {
-        let Some(answer) = self.find(name) else { return &NO_ANSWER };
+        let Some(answer) = self.find(name).filter(|_| !self.is_cut(reader, name)) else { return &NO_ANSWER };
         let own = if self.has_local { self.find(reader) } else { None };
         match own {
             Some(own) if answer.leads_to(own) => &own.status,

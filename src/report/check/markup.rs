@@ -78,7 +78,7 @@ fn write(report: &Report<'_>, (name, template): (&str, &str), out: &mut impl Wri
 }
 
 /// The text with every character escaped that Markdown or HTML would take for its own.
-fn markdown(text: &str) -> String {
+pub(crate) fn markdown(text: &str) -> String {
     let is_special = |character: char| {
         matches!(character, '\\' | '`' | '*' | '_' | '[' | ']' | '<' | '>' | '|' | '~' | '&' | '#' | '@')
     };

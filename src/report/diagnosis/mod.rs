@@ -6,6 +6,7 @@ pub mod text;
 use crate::decision::prediction::KnownBug;
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::{Diagnosis, Incident, Outcome};
+use crate::evidence::assumed::Assumed;
 use crate::report::prediction::BugRule;
 
 /// What `patrolint diagnose` reports.
@@ -15,17 +16,19 @@ pub struct Report {
     pub diagnosis: Diagnosis,
     /// Whether all lines that count are listed, in order of time.
     pub has_timeline: bool,
+    /// What the user stated.
+    assumed: Vec<String>,
     /// The rule on the bug that refuses named candidates, if an incident is due to it.
     bug: Option<(KnownBug, BugRule)>,
 }
 
 impl Report {
     /// Adds the rule on the known bug.
-    pub fn new(diagnosis: Diagnosis) -> Self {
+    pub fn new(diagnosis: Diagnosis, assumed: &[Assumed]) -> Self {
         let is_due = diagnosis.incidents.iter().any(is_quorum_bug);
         let bug = KnownBug::of_named_candidates().filter(|_| is_due);
         let bug = bug.and_then(|bug| BugRule::on(&bug).map(|rule| (bug, rule)));
-        Self { diagnosis, has_timeline: false, bug }
+        Self { diagnosis, has_timeline: false, assumed: assumed.iter().map(ToString::to_string).collect(), bug }
     }
 
     /// Whether anything failed of which the cause is found.

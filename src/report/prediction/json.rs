@@ -3,16 +3,20 @@
 use std::io::{self, Write};
 
 use serde::Serialize;
+use serde_json::json;
 
 use crate::decision::api::Kind;
 use crate::decision::losses::{Commits, Gap, Losses};
 use crate::decision::prediction::event::Event;
 use crate::decision::prediction::open::Dependency;
 use crate::decision::prediction::shutdown::LockIsFree;
+use crate::decision::prediction::trace::Trace;
 use crate::decision::prediction::{GateReport, GateVerdict, KnownBug, LogLine, Question, Verdict, Via};
 use crate::report::prediction::{BugRule, Report};
 use crate::report::words::gate::{self as gate_words, Count};
-use crate::report::words::{event as event_words, losses as losses_words, prediction as words, ways as ways_words};
+use crate::report::words::{
+    event as event_words, losses as losses_words, prediction as words, simulation, ways as ways_words,
+};
 
 /// Version of the form; it grows when a field changes its meaning or goes.
 const SCHEMA_VERSION: u32 = 1;
@@ -47,6 +51,8 @@ struct Document<'a> {
     ways: Vec<WayDocument<'a>>,
     remarks: Vec<String>,
     seen: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    trace: Option<serde_json::Value>,
 }
 
 #[derive(Default, Serialize)]
@@ -169,8 +175,16 @@ struct WayDocument<'a> {
     losses: Option<LossesDocument<'a>>,
 }
 
+fn trace(trace: &Trace) -> serde_json::Value {
+    let moments = trace.moments.iter().map(|moment| {
+        let (kind, text) = simulation::happening(&moment.what, &trace.nodes);
+        json!({"milliseconds": moment.at, "node": moment.node.map(|node| &trace.nodes[node]), "kind": kind, "text": text})
+    });
+    json!({"seed": trace.seed, "comes_to_rest": trace.comes_to_rest, "moments": moments.collect::<Vec<_>>()})
+}
+
 fn document(report: &Report) -> Document<'_> {
-    let Report { prediction, bug } = report;
+    let Report { prediction, bug, trace } = report;
     let evaluation = &prediction.evaluation;
     // What depends has no gate, status or winners of its own: those of the likely world stand in `gates`.
     let is_decided = prediction.verdict != Verdict::Depends;
@@ -221,6 +235,7 @@ fn document(report: &Report) -> Document<'_> {
             .collect(),
         remarks: prediction.remarks.iter().map(words::remark).collect(),
         seen: words::seen(&prediction.seen),
+        trace: trace.as_ref().map(self::trace),
     }
 }
 

@@ -4,6 +4,7 @@ pub mod json;
 pub mod releases;
 pub mod text;
 
+use crate::decision::prediction::trace::Trace;
 use crate::decision::prediction::{KnownBug, Prediction};
 use crate::rules::registry::{Registry, Rule};
 
@@ -14,6 +15,8 @@ pub struct Report {
     pub prediction: Prediction,
     /// The rule on the known bug, if one decides.
     pub bug: Option<BugRule>,
+    /// One possible course of events, if it was simulated.
+    pub trace: Option<Trace>,
 }
 
 /// The rule that describes a bug of Patroni.
@@ -33,7 +36,7 @@ impl Report {
     /// Adds the rule on the known bug.
     pub fn new(prediction: Prediction) -> Self {
         let bug = prediction.known_bug.as_ref().and_then(BugRule::on);
-        Self { prediction, bug }
+        Self { prediction, bug, trace: None }
     }
 }
 

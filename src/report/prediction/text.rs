@@ -6,13 +6,14 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::decision::losses::Losses;
 use crate::decision::prediction::evaluation::Outcome;
+use crate::decision::prediction::trace::Trace;
 use crate::decision::prediction::{Gate, GateReport, GateVerdict, LogLine, Prediction, Racer, Verdict};
 use crate::input::source_map::one_line;
 use crate::report::palette::Palette;
 use crate::report::prediction::{BugRule, Report};
 use crate::report::terminal::{Detail, Look, printable};
 use crate::report::words::gate::{self as gate_words, Count};
-use crate::report::words::{cluster, consequence, losses, prediction as words, ways};
+use crate::report::words::{cluster, consequence, losses, prediction as words, simulation, ways};
 
 /// Width of the report without a terminal, in columns.
 const DEFAULT_WIDTH: usize = 110;
@@ -29,12 +30,12 @@ const NUMBERS_WIDTH: usize = 13;
 ///
 /// The writer fails.
 pub fn write(report: &Report, look: Look, detail: Detail, out: &mut impl Write) -> io::Result<()> {
-    let Report { prediction, bug } = report;
+    let Report { prediction, bug, trace } = report;
     let width = look.width.unwrap_or(DEFAULT_WIDTH).clamp(60, 140);
     let mut report = Text { prediction, verbose: detail == Detail::Full, palette: look.palette, width, out };
     report.headline()?;
     if detail == Detail::Brief {
-        return Ok(());
+        return trace.iter().try_for_each(|trace| report.trace(trace));
     }
     report.dependencies()?;
     report.gates()?;
@@ -43,6 +44,7 @@ pub fn write(report: &Report, look: Look, detail: Detail, out: &mut impl Write) 
     report.racers()?;
     report.known_bug(bug.as_ref())?;
     report.ways()?;
+    trace.iter().try_for_each(|trace| report.trace(trace))?;
     report.evidence()
 }
 
@@ -55,6 +57,22 @@ struct Text<'a, W> {
 }
 
 impl<W: Write> Text<'_, W> {
+    fn trace(&mut self, trace: &Trace) -> io::Result<()> {
+        let look = Look { palette: self.palette, width: Some(self.width) };
+        writeln!(self.out, "\n  {} (seed {})", self.palette.bold("One possible course"), trace.seed)?;
+        let width = trace.nodes.iter().map(|name| one_line(name).width()).max().unwrap_or(0).min(SECTION_INDENT);
+        for moment in &trace.moments {
+            let node = moment.node.map(|node| one_line(&trace.nodes[node])).unwrap_or_default();
+            let first = format!("  {:>7.1} s  {node:width$}  ", moment.at as f64 / 1000.0);
+            let text = simulation::happening(&moment.what, &trace.nodes).1;
+            let text =
+                if moment.node.is_none() { self.palette.bold(&one_line(&text)) } else { one_line(&text).into_owned() };
+            write!(self.out, "{}", look.wrap(&first, &" ".repeat(width + 15), &text))?;
+        }
+        let end = if trace.comes_to_rest { "Then nothing changes" } else { "It does not come to rest" };
+        write!(self.out, "{}", look.wrap("  ", "    ", &format!("{end}. Assumed: {}.", simulation::durations())))
+    }
+
     fn headline(&mut self) -> io::Result<()> {
         let prediction = self.prediction;
         let is_crash = !prediction.question.is_request();

@@ -58,6 +58,7 @@ struct Document<'a> {
     overlap: OverlapDocument<'a>,
     steady_state: SteadyDocument,
     margins: MarginsDocument<'a>,
+    over_time: Option<serde_json::Value>,
     requirement: Option<RequirementDocument>,
     advice: Vec<AdviceDocument>,
     missing: Vec<MissingDocument>,
@@ -289,6 +290,7 @@ fn document<'a>(report: &'a QuorumReport<'a>) -> Document<'a> {
         overlap: overlap(&report.overlap),
         steady_state: steady(report),
         margins: margins(report),
+        over_time: report.succession.as_ref().map(|it| serde_json::json!({"survived": it.survived, "is_lower_bound": it.is_bound, "breaking_order": it.breaking})),
         requirement: report.required.map(|losses| RequirementDocument {
             losses,
             met: report.is_too_weak().map(|is_too_weak| !is_too_weak),

@@ -18,7 +18,7 @@ use crate::report::terminal::{Detail, Look, counted, listed, printable};
 use crate::report::words::prediction::{
     ailment, assumption, how_to_state, how_to_tell, missing, otherwise, outcomes, seen,
 };
-use crate::report::words::{cluster, losses, quorum as words};
+use crate::report::words::{cluster, losses, quorum as words, simulation};
 
 /// Width of the report without a terminal, in columns.
 const DEFAULT_WIDTH: usize = 110;
@@ -388,6 +388,9 @@ impl<'a, W: Write> Text<'a, '_, W> {
         writeln!(self.out)?;
         self.request()?;
         self.hurts_most()?;
+        if let Some(succession) = &self.report.succession {
+            self.section("Over time", &simulation::succession(succession))?;
+        }
         self.overlap()?;
         self.sources()?;
         self.outlook()?;

@@ -23,6 +23,7 @@ pub fn because(report: &GateReport) -> String {
         Why::NotSent(why) => not_sent(why),
         Why::Api(node, kind, request) => api(&node.answer(*kind, request), node.view().answers),
         Why::LeaderIsDead(leader) => format!("{leader} is lost: the request waits until the leader key expires"),
+        Why::NoDcs => "the DCS is down: no request is stored, and no member gets the leader key".to_owned(),
         Why::NoLeader => "there is no leader: the leader key is already free".to_owned(),
         Why::Leader(node) => leader(&node.lead()),
         Why::RunsOn(leader, _) => format!("{leader} keeps running without the DCS"),

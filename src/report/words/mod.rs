@@ -6,8 +6,10 @@ pub mod diagnosis;
 pub mod event;
 pub mod gate;
 pub mod losses;
+pub mod plan;
 pub mod prediction;
 pub mod quorum;
+pub mod simulation;
 pub mod step;
 pub mod ways;
 

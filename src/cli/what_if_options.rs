@@ -1,0 +1,55 @@
+//! Facts that the user states or supposes. Each option is a short form of `--assume`.
+
+use clap::Args;
+
+use crate::evidence::assumed::Assumed;
+
+/// Options of every command that reads a cluster.
+#[derive(Clone, Debug, Args)]
+#[command(next_help_heading = "What if")]
+pub struct WhatIfOptions {
+    /// Nothing runs on this member
+    #[arg(long, value_name = "NODE", value_parser = |node: &str| format!("{node}.state=down").parse::<Assumed>())]
+    down: Vec<Assumed>,
+
+    /// A member has this tag, for example pg2.nofailover=true
+    #[arg(long, value_name = "NODE.TAG=VALUE")]
+    tag: Vec<Assumed>,
+
+    /// A member lags so far, for example pg2=16MB
+    #[arg(long, value_name = "NODE=SIZE", value_parser = |text: &str| of_member(text, "lag"))]
+    lag: Vec<Assumed>,
+
+    /// A switchover to this member is over
+    #[arg(long, value_name = "NODE", value_parser = |node: &str| format!("promoted={node}").parse::<Assumed>())]
+    promote: Option<Assumed>,
+
+    /// No member reaches the DCS
+    #[arg(long)]
+    without_dcs: bool,
+
+    /// The first member does not reach the REST API of the second; also written A→B
+    #[arg(long, value_name = "A:B", value_parser = |pair: &str| format!("unreachable={pair}").parse::<Assumed>())]
+    unreachable: Vec<Assumed>,
+
+    /// State a fact that the input lacks, or try another value; like the other options it may be repeated
+    ///
+    /// config=defaults, config.KEY=VALUE, keys=complete, leader=NODE, sync=NODE,NODE, quorum=NUMBER, NODE.lag=SIZE, NODE.reachable=no,
+    /// NODE.release=VERSION, NODE.state=streaming|running|starting|stopped|down, NODE.nofailover=yes (also Patroni's other tags)
+    #[arg(long, value_name = "FACT=VALUE")]
+    assume: Vec<Assumed>,
+}
+
+impl WhatIfOptions {
+    /// All facts, in the order in which they are applied.
+    pub fn facts(&self) -> impl Iterator<Item = Assumed> {
+        let lists = [&self.assume[..], self.promote.as_slice(), &self.tag, &self.lag, &self.down, &self.unreachable];
+        lists.into_iter().flatten().cloned().chain("dcs=down".parse().ok().filter(|_| self.without_dcs))
+    }
+}
+
+/// `pg2=16MB` as a fact of this name.
+pub fn of_member(text: &str, fact: &str) -> Result<Assumed, String> {
+    let (node, value) = text.split_once('=').ok_or("expected a member, = and a value")?;
+    format!("{node}.{fact}={value}").parse()
+}

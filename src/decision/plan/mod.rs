@@ -1,0 +1,186 @@
+//! Maintenance as ordered steps, each tried in the simulation on the state that the steps before it leave.
+//!
+//! A goal and simulations of the cluster in; steps, or an obstacle with the smallest change that removes it, out. Absent: commands and sentences.
+
+pub mod action;
+pub mod condition;
+pub mod goal;
+mod recipe;
+mod rehearsal;
+pub mod step;
+
+use crate::decision::plan::action::{Action, Verb};
+use crate::decision::plan::condition::{Aspect, Condition};
+use crate::decision::plan::goal::Goal;
+use crate::decision::plan::rehearsal::Rehearsal;
+use crate::decision::plan::step::{Mishap, Obstacle, Step, Writes};
+use crate::decision::simulation::Simulation;
+
+/// Every step is tried in the courses of the seeds below this: usual, fastest, slowest, and random ones.
+pub const COURSES: u64 = 12;
+
+/// So many changes are combined at most to remove an obstacle.
+const MAXIMUM_CHANGES: usize = 3;
+
+/// So many combinations of changes, times the number of nodes, are tried.
+const MAXIMUM_EFFORT: usize = 120;
+
+/// How to reach a goal.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    /// The goal.
+    pub goal: Goal,
+    /// Why there is no safe order; `None`: go.
+    pub obstacle: Option<Obstacle>,
+    /// What has to hold before the first step.
+    pub before: Vec<Condition>,
+    /// The steps to the goal; with an obstacle, the smallest change after which there is a safe order, if one was found.
+    pub steps: Vec<Step>,
+}
+
+impl Plan {
+    /// Plans on at least one simulation of the cluster.
+    pub(crate) fn of(goal: &Goal, courses: Vec<Simulation>) -> Self {
+        let mut start = Rehearsal::new(courses);
+        let refused =
+            |obstacle, steps| Self { goal: goal.clone(), obstacle: Some(obstacle), before: Vec::new(), steps };
+        if let Some(name) = unusable_name(start.usual(), goal) {
+            return refused(Obstacle::UnusableName(name), Vec::new());
+        }
+        let servers = start.usual().dcs_servers();
+        if servers.is_down || servers.has_error && (!goal.is_rescue() || start.usual().cluster().members.is_empty()) {
+            return refused(
+                Obstacle::Unready(Aspect::Dcs.is("", "healthy"), "failing".to_owned()),
+                vec![repair_of_dcs()],
+            );
+        }
+        // What Patroni is about to finish is a part of the state that the first step waits for.
+        if !goal.is_rescue() && start.take(Verb::Wait.on("")).is_ok() {
+            start.steps.clear();
+        }
+        let mut tried = start.clone();
+        let mut obstacle = tried.pursue(goal).err();
+        if let (Goal::Resume, [Step { action, loses: Some(why), .. }]) = (goal, tried.steps.as_slice()) {
+            obstacle = Some(Obstacle::Fails(action.clone(), Mishap::Loses(*why)));
+        }
+        let steps = match obstacle {
+            None => tried.steps,
+            Some(_) if matches!(goal, Goal::Continue(..) | Goal::Resume) => Vec::new(),
+            Some(Obstacle::Trouble | Obstacle::OtherMajor | Obstacle::NoQuorumMode(_)) => Vec::new(),
+            Some(_) => smallest_change(&start, goal),
+        };
+        let waits_first = steps.first().is_some_and(|first| first.action.verb == Verb::Wait);
+        let before = if waits_first { Vec::new() } else { start.state.clone() };
+        (start.has_margins, start.is_rescue) = (true, goal.is_rescue() || obstacle.is_some());
+        let again = steps.into_iter().try_for_each(|step| start.take(step.action));
+        Self { goal: goal.clone(), obstacle: obstacle.or(again.err()), before, steps: start.steps }
+    }
+}
+
+/// A name that a command would take for an option or for several, or a new one that a member has.
+fn unusable_name(simulation: &Simulation, goal: &Goal) -> Option<String> {
+    const LONGEST: usize = 253;
+    let is_odd = |name: &&String| {
+        let is_plain = name.chars().all(|letter| letter.is_alphanumeric() || "._-:@+".contains(letter));
+        !is_plain || name.starts_with('-') || !(1..=LONGEST).contains(&name.len()) || *name == "none"
+    };
+    let is_taken =
+        |name: &&String| simulation.cluster().members.iter().any(|member| member.name.eq_ignore_ascii_case(name));
+    let new = if let Goal::Add(name) | Goal::Rename(_, name) = goal { Some(name) } else { None };
+    simulation.nodes().iter().map(|node| &node.name).chain(new).find(is_odd).or(new.filter(is_taken)).cloned()
+}
+
+/// Without the keys nothing can be simulated.
+fn repair_of_dcs() -> Step {
+    let action = Verb::RepairDcs.on("");
+    Step {
+        awaited: action.aims(),
+        after: action.aims(),
+        action,
+        host: None,
+        hosts_dcs: false,
+        former: None,
+        writes: Writes::Unknown,
+        loses: None,
+        indispensable: Vec::new(),
+    }
+}
+
+/// The fewest changes, none of which loses a commit, after which the goal can be reached.
+fn smallest_change(start: &Rehearsal, goal: &Goal) -> Vec<Step> {
+    let is_lost = |action: &Action| matches!(goal, Goal::Recover(lost) if lost.contains(&action.subject));
+    let remedies: Vec<Action> = start.remedies().into_iter().filter(|action| !is_lost(action)).collect();
+    let mut tries = 0..MAXIMUM_EFFORT / start.usual().nodes().len();
+    let mut states = vec![(start.clone(), 0)];
+    for _ in 0..MAXIMUM_CHANGES {
+        for (state, first) in std::mem::take(&mut states) {
+            for ((index, remedy), _) in remedies.iter().enumerate().skip(first).zip(&mut tries) {
+                let mut changed = state.clone();
+                changed.is_rescue = true;
+                let is_harmless = |step: &Step| step.loses.is_none() || goal.is_rescue();
+                if changed.take(remedy.clone()).is_ok() && changed.steps.iter().all(is_harmless) {
+                    if changed.clone().pursue(goal).is_ok() {
+                        return changed.steps;
+                    }
+                    states.push((changed, index + 1));
+                }
+            }
+        }
+    }
+    Vec::new()
+}
+
+/// A plan as it was written down.
+#[derive(Clone, Debug)]
+pub struct Recorded {
+    /// The cluster that it is for.
+    pub scope: String,
+    /// See [`Goal::is_rescue`].
+    pub is_rescue: bool,
+    /// See [`Plan::before`].
+    pub before: Vec<Condition>,
+    /// Each action, with all that holds after it.
+    pub steps: Vec<(Action, Vec<Condition>)>,
+}
+
+/// Where a cluster stands in a plan.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Progress {
+    /// How many steps the plan has.
+    pub total: usize,
+    /// How many of them are done; if something differs, after how many the cluster would be most like it is.
+    pub done: usize,
+    /// The later steps after which it would look the same.
+    pub alike: Vec<usize>,
+    /// What differs from that state, each with the value instead.
+    pub differences: Vec<(Condition, String)>,
+}
+
+impl Recorded {
+    /// Compares the cluster with the state after each step, from `done` on.
+    pub(crate) fn progress(&self, simulation: &Simulation, done: usize) -> Progress {
+        let states: Vec<&Vec<Condition>> =
+            [&self.before].into_iter().chain(self.steps.iter().map(|(_, after)| after)).collect();
+        let unmet = |step: usize| states[step].iter().filter_map(|it| Some((it.clone(), it.unmet(simulation)?)));
+        let (total, possible) = (self.steps.len(), done.min(self.steps.len())..states.len());
+        // Of states that fit, a later one counts only if it shows more than the earlier one does.
+        let fewest = possible.clone().map(|step| unmet(step).count()).min().unwrap_or(0);
+        let fitting: Vec<usize> = possible.filter(|step| unmet(*step).count() == fewest).collect();
+        let shows_more = |later: usize, earlier: usize| {
+            states[later]
+                .iter()
+                .any(|it| it.aspect != Aspect::Dcs && !states[earlier].contains(it) && it.unmet(simulation).is_none())
+        };
+        let done = fitting
+            .iter()
+            .copied()
+            .reduce(|done, later| if shows_more(later, done) { later } else { done })
+            .unwrap_or(total);
+        Progress {
+            total,
+            done,
+            alike: fitting.into_iter().filter(|step| done < *step).collect(),
+            differences: unmet(done).collect(),
+        }
+    }
+}

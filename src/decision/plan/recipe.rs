@@ -1,0 +1,328 @@
+//! The order of steps for each goal. Whether it is safe is not decided here: each step is tried.
+
+use std::cmp::Reverse;
+
+use crate::decision::change::NOT_BELOW_THE_PRIMARYS;
+use crate::decision::plan::action::{Action, Verb};
+use crate::decision::plan::condition::{Aspect, Condition};
+use crate::decision::plan::goal::Goal;
+use crate::decision::plan::rehearsal::Rehearsal;
+use crate::decision::plan::step::Obstacle;
+use crate::decision::quorum::situation::Mode;
+use crate::decision::simulation::Simulation;
+use crate::decision::simulation::journal::Postgres;
+use crate::decision::simulation::node::{Daemon, Node};
+use crate::model::behaviour::Behaviour;
+use crate::model::postgresql::version::PostgresVersion;
+
+type Planned = Result<(), Obstacle>;
+
+impl Rehearsal {
+    /// Adds the steps to a goal.
+    pub fn pursue(&mut self, goal: &Goal) -> Planned {
+        self.is_rescue = goal.is_rescue();
+        if !self.is_rescue && !matches!(goal, Goal::Continue(..)) {
+            self.need_calm(goal)?;
+        }
+        match goal {
+            Goal::Reboot(names) => {
+                self.roll(|node| names.contains(&node.name) || names.is_empty() && node.runs(), Verb::Reboot, "")
+            }
+            Goal::Restart(names) => self.restart(names),
+            Goal::UpgradePatroni(release) => {
+                let (is_old, release) = (|node: &Node| node.runs() && node.release != *release, release.to_string());
+                let in_place =
+                    self.in_order(is_old).iter().map(|name| Verb::UpgradePatroni.with(name, &release)).collect();
+                self.either(|it| it.roll(is_old, Verb::UpgradePatroni, &release), |it| it.while_paused(in_place))
+            }
+            Goal::UpgradePostgres(text) => {
+                let wanted: PostgresVersion = text.parse().map_err(|_| Obstacle::OtherMajor)?;
+                let mut running = self
+                    .usual()
+                    .nodes()
+                    .iter()
+                    .filter_map(|it| PostgresVersion::of_number(it.upkeep.server_version?.into()));
+                if running.any(|running| running.major_number() != wanted.major_number()) {
+                    return Err(Obstacle::OtherMajor);
+                }
+                self.roll(
+                    |node| node.runs() && node.upkeep.server_version != Some(wanted.number()),
+                    Verb::UpgradePostgres,
+                    text,
+                )
+            }
+            Goal::Rename(old, new) => {
+                self.stop(old)?;
+                self.take_all([Verb::Expire.on(old), Verb::Rename.with(old, new)])
+            }
+            Goal::Remove(name) => self.stop(name).and_then(|()| self.take(Verb::Retire.on(name))),
+            Goal::Add(name) => self.take(Verb::Add.on(name)),
+            Goal::Dcs => {
+                let servers = self.usual().dcs_servers();
+                let mut restarts: Vec<Action> =
+                    servers.all.iter().map(|server| Verb::RestartDcs.on(&server.endpoint)).collect();
+                restarts.sort_by_key(|restart| servers.leader.as_ref() == Some(&restart.subject));
+                restarts.extend(restarts.is_empty().then(|| Verb::RestartDcs.on("")));
+                self.either(|it| it.take_all(restarts.clone()), |it| it.while_paused(restarts.clone()))
+            }
+            Goal::SwitchSite(site) => self.switch_site(&site.members),
+            Goal::PromoteStandbyCluster if !self.usual().config().standby_cluster => Ok(()),
+            Goal::PromoteStandbyCluster => self.take_all([Verb::Fence.on(""), Verb::PromoteCluster.on("")]),
+            Goal::DemoteToStandbyCluster(host, port) => self.unless_done(Verb::DemoteCluster.with(host, port)),
+            Goal::ChangeMode(mode) => self.change_mode(*mode),
+            Goal::Pause => self.unless_done(Verb::Pause.on("")),
+            Goal::Resume => self.unless_done(Verb::Resume.on("")),
+            Goal::Recover(lost) => self.recover(lost),
+            Goal::Continue(actions, _) => self.take_all(actions.iter().cloned()),
+        }
+    }
+
+    /// Maintenance begins with a cluster that works and is about to do nothing.
+    fn need_calm(&self, goal: &Goal) -> Planned {
+        let need = |condition: Condition| {
+            self.unmet(&condition).map_or(Ok(()), |found| Err(Obstacle::Unready(condition, found)))
+        };
+        need(Aspect::Dcs.is("", "healthy"))?;
+        need(Aspect::Request.is("", "none"))?;
+        if !matches!(goal, Goal::Dcs | Goal::Restart(_) | Goal::ChangeMode(_)) {
+            need(Aspect::Pause.is("", "off"))?;
+        }
+        let works = self.always(|course| course.serves() && course.leader().is_some_and(|leader| course.is_up(leader)));
+        if works { Ok(()) } else { Err(Obstacle::Trouble) }
+    }
+
+    fn take_all(&mut self, actions: impl IntoIterator<Item = Action>) -> Planned {
+        actions.into_iter().try_for_each(|action| self.take(action))
+    }
+
+    fn unless_done(&mut self, action: Action) -> Planned {
+        if action.aims().iter().all(|aim| self.unmet(aim).is_none()) { Ok(()) } else { self.take(action) }
+    }
+
+    /// The first way, else the second; what stands in the way of the first counts.
+    fn either(
+        &mut self,
+        first: impl FnOnce(&mut Self) -> Planned,
+        second: impl FnOnce(&mut Self) -> Planned,
+    ) -> Planned {
+        let before = self.clone();
+        first(self).or_else(|obstacle| {
+            *self = before;
+            second(self).map_err(|_| obstacle)
+        })
+    }
+
+    fn while_paused(&mut self, actions: Vec<Action>) -> Planned {
+        self.take_all([Verb::Pause.on("")].into_iter().chain(actions).chain([Verb::Resume.on("")]))
+    }
+
+    fn leader(&self) -> String {
+        Aspect::Leader.of(self.usual(), "")
+    }
+
+    /// Those that are down first, then replicas for which no commit waits, the leader last.
+    fn in_order(&self, is_meant: impl Fn(&Node) -> bool) -> Vec<String> {
+        let (usual, leader) = (self.usual(), self.leader());
+        let mut nodes: Vec<&Node> = usual.nodes().iter().filter(|node| is_meant(node)).collect();
+        nodes.sort_by_key(|node| (node.name == leader, node.runs(), usual.cluster().sync.is_standby(&node.name)));
+        nodes.into_iter().map(|node| node.name.clone()).collect()
+    }
+
+    /// Stops one member after another, and does this, which starts it again.
+    fn roll(&mut self, is_meant: impl Fn(&Node) -> bool, verb: Verb, value: &str) -> Planned {
+        self.in_order(is_meant)
+            .iter()
+            .try_for_each(|name| self.stop(name).and_then(|()| self.take(verb.with(name, value))))
+    }
+
+    fn stop(&mut self, name: &str) -> Planned {
+        if self.leader() == name {
+            self.hand_over(None)?;
+        }
+        self.unless_done(Verb::Stop.on(name))
+    }
+
+    fn need_no_lag(&self) -> Planned {
+        let lagging = self.usual().nodes().iter().find(|node| node.runs() && 0 < node.lag_bytes);
+        lagging.map_or(Ok(()), |node| Err(Obstacle::Lags(node.name.clone(), node.lag_bytes)))
+    }
+
+    /// A switchover to the best of these members, or of all.
+    fn hand_over(&mut self, among: Option<&[String]>) -> Planned {
+        self.need_no_lag()?;
+        let (usual, leader) = (self.usual(), self.leader());
+        let replicas =
+            usual.nodes().iter().enumerate().filter(|(index, node)| usual.is_up(*index) && node.name != leader);
+        let mut able: Vec<&Node> = replicas.map(|(_, node)| node).filter(|node| !node.tags.nofailover()).collect();
+        // Which of several replicas has become the synchronous one in the steps before is up to chance.
+        let is_open = Mode::of(usual.config()) == Mode::Synchronous && 2 < able.len() && !self.steps.is_empty();
+        able.retain(|node| among.is_none_or(|among| among.contains(&node.name)));
+        able.sort_by_key(|node| {
+            Reverse((usual.cluster().sync.is_standby(&node.name), node.tags.failover_priority(), node.release))
+        });
+        let mut names: Vec<&str> = able.iter().map(|node| node.name.as_str()).collect();
+        if among.is_none() && !names.is_empty() {
+            names.insert(if is_open { 0 } else { names.len() }, "");
+        }
+        let switchovers: Vec<Action> = names.into_iter().map(|name| Verb::Switchover.with(&leader, name)).collect();
+        let mut first = None;
+        for switchover in switchovers {
+            let Err(obstacle) = self.take(switchover) else { return Ok(()) };
+            first.get_or_insert(obstacle);
+        }
+        Err(first.unwrap_or(Obstacle::NoCandidate(leader)))
+    }
+
+    /// If only a synchronous standby can take over, and none is there, all but one member there decline for the time.
+    fn switch_site(&mut self, members: &[String]) -> Planned {
+        let leader = self.leader();
+        if members.contains(&leader) {
+            return Ok(());
+        }
+        let could_be_chosen = |node: &Node| node.runs() && node.name != leader && !node.tags.nosync(node.behaviours);
+        let chosen = self
+            .in_order(|node| could_be_chosen(node) && !node.tags.nofailover() && members.contains(&node.name))
+            .pop();
+        let others = self.in_order(|node| could_be_chosen(node) && Some(&node.name) != chosen.as_ref());
+        self.either(
+            |it| it.hand_over(Some(members)),
+            |it| {
+                it.take_all(others.iter().map(|name| Verb::NoSync.with(name, true)))?;
+                it.hand_over(Some(chosen.as_slice()))?;
+                it.take_all(others.iter().map(|name| Verb::NoSync.with(name, false)))
+            },
+        )
+    }
+
+    /// A standby needs some parameters at least as large as its primary has them: what grows is restarted there first, what shrinks last.
+    fn restart(&mut self, names: &[String]) -> Planned {
+        let is_meant =
+            |node: &Node| names.contains(&node.name) || names.is_empty() && node.upkeep.pending_restart.is_some();
+        let (mut standbys, leader) = (self.in_order(is_meant), self.leader());
+        let primary = standbys.pop_if(|last| *last == leader).map(|name| Verb::Restart.on(&name));
+        let pending = self
+            .usual()
+            .nodes()
+            .iter()
+            .find(|node| node.name == leader)
+            .and_then(|it| it.upkeep.pending_restart.clone());
+        let may = |shrink: bool| {
+            let limits = |(name, shrinks): &(String, bool)| {
+                *shrinks == shrink && NOT_BELOW_THE_PRIMARYS.iter().any(|it| it.0 == name)
+            };
+            pending.as_ref().is_some_and(|changes| changes.is_empty() || changes.iter().any(limits))
+        };
+        let each = |verb: Verb| standbys.iter().map(move |name| verb.on(name));
+        if primary.is_some() {
+            self.need_no_lag()?;
+            // A standby that still has the smaller value would stop its replay.
+            let left_out =
+                self.in_order(|node| may(false) && !is_meant(node) && node.upkeep.pending_restart.is_some()).pop();
+            left_out.map_or(Ok(()), |name| {
+                Err(Obstacle::Unready(Aspect::PendingRestart.is(&name, "no"), "yes".to_owned()))
+            })?;
+        }
+        match (may(false), may(true), primary) {
+            (_, false, primary) => self.take_all(each(Verb::Restart).chain(primary)),
+            (_, true, None) => self.take_all(each(Verb::RestartFirst)),
+            (false, true, primary) => self.take_all(primary.into_iter().chain(each(Verb::Restart))),
+            (true, true, primary) => {
+                self.take_all(each(Verb::RestartFirst).chain(primary).chain(each(Verb::RestartAgain)))
+            }
+        }
+    }
+
+    fn change_mode(&mut self, mode: Mode) -> Planned {
+        match self.in_order(|node| mode == Mode::Quorum && !node.behaviours.has(Behaviour::QuorumCommit)).pop() {
+            Some(name) => Err(Obstacle::NoQuorumMode(name)),
+            None => self.unless_done(Verb::Set.with("synchronous_mode", mode.name())),
+        }
+    }
+
+    /// From what loses nothing to what gives something up, each only if it is still needed.
+    fn recover(&mut self, lost: &[String]) -> Planned {
+        let has_leader =
+            |it: &Self| it.always(|course| course.leader().is_some_and(|leader| course.nodes()[leader].runs()));
+        let mut waited = self.clone();
+        if waited.take(Verb::Wait.on("")).is_ok() && waited.state != self.state {
+            *self = waited;
+        }
+        if self.usual().request().is_some() && self.usual().scheduled_at().is_none_or(|at| at < self.usual().now()) {
+            self.take(Verb::RemoveRequest.on(""))?;
+        }
+        let primaries = self.usual().nodes().iter().filter(|node| node.postgres == Postgres::Primary).count();
+        let is_stopped = |node: &Node| !node.runs() && !lost.contains(&node.name);
+        if !has_leader(self) || 1 < primaries || !self.in_order(is_stopped).is_empty() {
+            self.unless_done(Verb::Resume.on(""))?;
+        }
+        let down = self.by_position(|node| node.patroni == Daemon::Down && !lost.contains(&node.name));
+        self.take_all(down.iter().map(|name| Verb::Start.on(name)))?;
+        for name in self.by_position(Node::runs) {
+            if !has_leader(self) {
+                // What is refused leaves the next member.
+                let _ = self.take(Verb::Failover.on(&name));
+            }
+        }
+        for name in self.in_order(|node| node.runs() && !lost.contains(&node.name)) {
+            if has_leader(self) && self.unless_done(Verb::CatchUp.on(&name)).is_err() {
+                self.either(|it| it.take_all([Verb::Examine.on(&name), Verb::Reinit.on(&name)]), |_| Ok(()))?;
+            }
+        }
+        let works = |it: &Self| has_leader(it) && it.always(|course| course.serves() && course.is_steady());
+        for change in self.concessions() {
+            let mut changed = self.clone();
+            if !works(self) && changed.take(change).is_ok() && works(&changed) {
+                *self = changed;
+            }
+        }
+        if has_leader(self) && self.always(Simulation::serves) { Ok(()) } else { Err(Obstacle::NoWayOut) }
+    }
+
+    /// Those with the most WAL first.
+    fn by_position(&self, is_meant: impl Fn(&Node) -> bool) -> Vec<String> {
+        let sync = &self.usual().cluster().sync;
+        let mut nodes: Vec<&Node> = self.usual().nodes().iter().filter(|node| is_meant(node)).collect();
+        nodes.sort_by_key(|node| Reverse((node.lsn(), sync.leader_matches(&node.name), sync.is_standby(&node.name))));
+        nodes.into_iter().map(|node| node.name.clone()).collect()
+    }
+
+    /// Other settings of synchronous replication, those first that give up least.
+    fn concessions(&self) -> Vec<Action> {
+        let (config, replicas) = (self.usual().config(), self.in_order(Node::runs).len().saturating_sub(1) as i128);
+        let counts = [replicas, config.synchronous_node_count.saturating_sub(1), 1]
+            .into_iter()
+            .filter(|count| 0 < *count && *count != config.synchronous_node_count);
+        let counts = counts.map(|count| Verb::Set.with("synchronous_node_count", count));
+        let lenient = config.synchronous_mode_strict.then(|| Verb::Set.with("synchronous_mode_strict", false));
+        counts
+            .chain(lenient)
+            .chain([Verb::Set.with("synchronous_mode", "off")])
+            .filter(|_| config.synchronous_mode)
+            .collect()
+    }
+
+    /// What may remove an obstacle, the smallest change first.
+    pub fn remedies(&self) -> Vec<Action> {
+        let usual = self.usual();
+        let each = |verb: Verb, value: &str, is_meant: &dyn Fn(&Node) -> bool| {
+            self.in_order(is_meant).iter().map(|name| verb.with(name, value)).collect::<Vec<_>>()
+        };
+        let request =
+            usual.request().map(|key| if key.scheduled_at.is_some() { Verb::Flush } else { Verb::RemoveRequest });
+        let of_cluster =
+            request.into_iter().chain(usual.config().paused.then_some(Verb::Resume)).map(|verb| verb.on(""));
+        let of_members = [
+            each(Verb::CatchUp, "", &|node| 0 < node.lag_bytes),
+            each(Verb::Start, "", &|node| node.patroni == Daemon::Down),
+            each(Verb::Restart, "", &|node| node.upkeep.pending_restart.is_some() && node.name != self.leader()),
+            each(Verb::NoFailover, "false", &|node| node.tags.nofailover()),
+            each(Verb::NoSync, "false", &|node| node.tags.nosync(node.behaviours)),
+        ];
+        let spare = (2..).map(|number| format!("pg{number}")).find(|name| usual.index(name).is_none());
+        of_cluster
+            .chain(of_members.concat())
+            .chain(self.concessions())
+            .chain(spare.map(|name| Verb::Add.on(&name)))
+            .collect()
+    }
+}

@@ -1,0 +1,81 @@
+//! What maintenance of a member depends on, beyond what Patroni's decisions read.
+
+use std::collections::BTreeMap;
+
+use crate::evidence::dcs_servers::host_and_port;
+use crate::evidence::node::{Given, Node};
+use crate::evidence::{ClusterSnapshot, LocalConfiguration};
+use crate::model::time::{ParsedTime, parse_time};
+use crate::parse::python;
+use crate::parse::tree::Node as Tree;
+
+/// Facts about a member.
+#[derive(Clone, Debug, Default)]
+pub struct Upkeep {
+    /// The host in its `api_url`.
+    pub host: Option<String>,
+    /// `server_version_num` by its REST answer.
+    pub server_version: Option<u32>,
+    /// When its PostgreSQL started, by its own clock, in seconds since 1970.
+    pub started_at: Option<i64>,
+    /// Whether a restart is pending: the parameters that require it as far as they are shown, each with whether it shrinks.
+    pub pending_restart: Option<Vec<(String, bool)>>,
+    /// Whether Patroni repairs a diverged data directory: by pg_rewind, or by a new copy.
+    pub rewinds: bool,
+    /// Whether its configuration requires a watchdog.
+    pub requires_watchdog: bool,
+}
+
+impl Upkeep {
+    /// Of every member of a cluster, by name; also of those of which only the configuration is left.
+    pub fn of_members(cluster: &ClusterSnapshot, configurations: &[LocalConfiguration]) -> BTreeMap<String, Self> {
+        let own =
+            configurations.iter().filter(|file| file.scope.as_ref() == Some(&cluster.scope) && cluster.group.is_none());
+        let files: BTreeMap<&str, &Tree> =
+            own.filter_map(|file| file.node.as_deref().zip(file.document.as_ref())).collect();
+        let dynamic = cluster.dynamic();
+        let of = |name: &str| {
+            let node = Node::of(Some(cluster), Some(name), None, Given::default());
+            let (answer, key) = (node.rest.and_then(|rest| rest.own(name)), node.key.and_then(|key| key.json.as_ref()));
+            let field = |field: &str| answer.or(key)?.get(field).filter(|node| python::truthy(&node.value));
+            let is_on = |setting: &str| {
+                let mut documents = files.get(name).copied().into_iter().chain(&dynamic);
+                documents
+                    .find_map(|document| document.at(&["postgresql", setting]))
+                    .is_some_and(|it| python::truthy(&it.value))
+            };
+            Self {
+                host: key.and_then(|key| key.get("api_url")?.as_str()).map(|url| host_and_port(url).0),
+                server_version: field("server_version").and_then(|it| u32::try_from(python::int(&it.value)?).ok()),
+                started_at: match field("postmaster_start_time").and_then(Tree::as_str).map(parse_time) {
+                    Some(ParsedTime::Zoned { seconds, .. }) => Some(seconds as i64),
+                    _ => None,
+                },
+                pending_restart: field("pending_restart").map(|_| changes(field("pending_restart_reason"))),
+                rewinds: is_on("use_pg_rewind") || is_on("remove_data_directory_on_diverged_timelines"),
+                requires_watchdog: cluster.watched.contains(name),
+            }
+        };
+        cluster
+            .member_names()
+            .into_iter()
+            .chain(files.keys().copied())
+            .map(|name| (name.to_owned(), of(name)))
+            .collect()
+    }
+
+    /// PostgreSQL starts, later than any time in the input.
+    pub(crate) fn restart(&mut self) {
+        (self.started_at, self.pending_restart) = (Some(i64::MAX), None);
+    }
+}
+
+/// Source: patroni/postgresql/config.py, `get_param_diff`, 3.3.0 to 4.1.5.
+fn changes(reasons: Option<&Tree>) -> Vec<(String, bool)> {
+    let entries = reasons.and_then(Tree::as_mapping).into_iter().flat_map(|reasons| reasons.effective());
+    let changes = entries.filter_map(|entry| {
+        let number = |field: &str| python::parse_int(&entry.value.get(field)?.value, None);
+        Some((entry.key.as_str()?.to_owned(), number("new_value") < number("old_value")))
+    });
+    changes.collect()
+}

@@ -1,0 +1,162 @@
+//! Plans as text, Markdown, JSON and a script.
+
+mod command;
+pub mod json;
+pub mod script;
+pub mod text;
+
+use crate::decision::plan::action::Verb;
+use crate::decision::plan::step::{Step, Writes};
+use crate::decision::plan::{Plan, Progress};
+use crate::decision::prediction::Verdict;
+use crate::decision::prediction::open::{Assumption, Dependency};
+use crate::decision::prediction::seen::Seen;
+use crate::evidence::Snapshot;
+use crate::evidence::node::Given;
+use crate::report::check;
+use crate::report::plan::command::{Commands, quoted};
+use crate::report::terminal::counted;
+use crate::report::words::prediction::{assumption, how_to_tell, missing};
+use crate::report::words::simulation::{durations, exposure};
+use crate::report::words::{cluster, plan as words};
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::registry::Registry;
+use crate::rules::settings::Settings;
+
+/// The configuration that commands name, unless the user names another one.
+pub const USUAL_CONFIGURATION: &str = "/etc/patroni/patroni.yml";
+
+/// What `patrolint plan` reports.
+#[derive(Clone, Debug)]
+pub struct Report {
+    /// The steps, or the obstacle.
+    pub plan: Plan,
+    /// The cluster.
+    pub scope: String,
+    /// Its Citus group.
+    pub group: Option<u32>,
+    /// The path of Patroni's configuration where the commands are run.
+    pub configuration: String,
+    /// Where the work stands, if the plan is the rest of another one.
+    pub progress: Option<Progress>,
+    /// Findings that the simulation does not cover, each with the number of steps after which it appears.
+    pub hazards: Vec<(usize, Finding)>,
+    /// Facts that are missing, and without which the plan is a guess.
+    pub depends_on: Vec<Dependency>,
+    /// What was taken for granted.
+    pub assumptions: Vec<Assumption>,
+    /// What was looked at.
+    pub seen: Seen,
+}
+
+impl Report {
+    /// Go, no-go, or undetermined.
+    pub fn verdict(&self) -> Verdict {
+        match self.objection() {
+            _ if !self.depends_on.is_empty() => Verdict::Depends,
+            Some(_) => Verdict::Refused,
+            None => Verdict::Accepted,
+        }
+    }
+
+    /// Why it is no-go.
+    fn objection(&self) -> Option<String> {
+        let astray = self.progress.as_ref().filter(|progress| !progress.differences.is_empty());
+        astray.map(words::progress).or_else(|| self.plan.obstacle.as_ref().map(words::obstacle))
+    }
+
+    /// The verdict in a word, and in a sentence.
+    fn headline(&self) -> (&'static str, String) {
+        let steps = &self.plan.steps;
+        let pauses =
+            steps.iter().filter_map(|step| if let Writes::Pause(gap) = step.writes { Some(gap) } else { None });
+        let returns = steps.iter().position(|step| matches!(step.writes, Writes::Return(_)));
+        let writes = match (returns, pauses.clone().count(), pauses.max()) {
+            (Some(step), ..) => format!("are possible after step {}", self.number(step)),
+            (_, 1, Some(gap)) => format!("{}, once", words::writes(Writes::Pause(gap))),
+            (_, times, Some(gap)) => format!("{}, {times} times", words::writes(Writes::Pause(gap))),
+            (.., None) => words::writes(steps.last().map_or(Writes::GoOn, |last| last.writes)),
+        };
+        let loses = steps.iter().position(|step| step.loses.is_some());
+        let loses =
+            loses.map(|step| format!("; step {} CAN LOSE acknowledged commits", self.number(step))).unwrap_or_default();
+        let answer = match self.objection() {
+            Some(objection) => objection,
+            None if steps.is_empty() => "nothing to do".to_owned(),
+            None => format!("{}; writes {writes}{loses}", counted(steps.len(), "step")),
+        };
+        let (word, doubt) = match self.verdict() {
+            Verdict::Accepted => ("GO", ""),
+            Verdict::Refused => ("NO-GO", ""),
+            Verdict::Depends => ("DEPENDS", "the input lacks a required fact; by the others: "),
+        };
+        (word, format!("{} (cluster {}): {doubt}{answer}", words::goal(&self.plan.goal), cluster(&self.scope)))
+    }
+
+    /// The number of the step of this index.
+    fn number(&self, index: usize) -> usize {
+        self.progress.as_ref().map_or(0, |progress| progress.done) + index + 1
+    }
+
+    fn commands(&self) -> Commands<'_> {
+        Commands { config: quoted(&self.configuration), scope: &self.scope, group: self.group }
+    }
+
+    fn hazards_after(&self, steps: usize) -> impl Iterator<Item = String> {
+        let found = self.hazards.iter().filter(move |(after, _)| *after == steps);
+        found.map(|(_, finding)| format!("{} {}", finding.code, finding.message))
+    }
+
+    fn unknown(&self) -> impl Iterator<Item = String> {
+        self.depends_on.iter().map(|it| format!("{}; to find out: {}", missing(&it.missing), how_to_tell(&it.missing)))
+    }
+
+    fn assumed(&self) -> impl Iterator<Item = String> {
+        self.assumptions.iter().map(assumption).chain((!self.plan.steps.is_empty()).then(durations))
+    }
+
+    /// What people read of a step: titles and texts, each with whether it is a command.
+    fn rows(&self, index: usize, step: &Step) -> Vec<(&'static str, String, bool)> {
+        let commands = self.commands();
+        let rows = [
+            ("Check", commands.guard(&step.action)),
+            ("Run", commands.of(&step.action, step.host.as_deref())),
+            ("Wait", commands.wait(&step.awaited)),
+            ("Writes", Some(words::writes(step.writes))),
+            ("Commits", step.loses.map(|why| format!("acknowledged commits CAN BE LOST: {}", exposure(why)))),
+            ("Margin", words::margin(step)),
+            ("Unsafe if", words::risk(step)),
+            ("Go back", commands.undo(step)),
+        ];
+        let rows = rows.into_iter().chain(self.hazards_after(index + 1).map(|text| ("Hazard", Some(text))));
+        let is_command =
+            |text: &str| ["patrolint ", "patronictl ", "ssh "].iter().any(|program| text.starts_with(program));
+        rows.filter_map(|(title, text)| text.map(|text| (title, text.clone(), is_command(&text)))).collect()
+    }
+}
+
+/// The errors that the cluster has now, and the findings that appear when a step changes a release.
+pub(crate) fn hazards(plan: &Plan, snapshot: &Snapshot, registry: &Registry, given: Given) -> Vec<(usize, Finding)> {
+    let findings = |snapshot: &Snapshot| {
+        let found = check::judged(snapshot, registry, given, &Settings::default()).findings.into_iter();
+        found.filter(|finding| Severity::Warning <= finding.severity && finding.caused_by.is_none())
+    };
+    let mut hazards: Vec<(usize, Finding)> = Vec::new();
+    let (mut snapshot, mut known) = (snapshot.clone(), Vec::new());
+    let facts = plan.steps.iter().enumerate().filter_map(|(index, Step { action, .. })| match action.verb {
+        Verb::UpgradePatroni => Some((index + 1, format!("{}.release={}", action.subject, action.value).parse().ok())),
+        _ => None,
+    });
+    for (after, fact) in [(0, None)].into_iter().chain(facts) {
+        if fact.is_some_and(|fact| snapshot.assume(0, &fact).is_err()) {
+            continue;
+        }
+        for finding in findings(&snapshot) {
+            if !known.contains(&finding.code) {
+                known.push(finding.code.clone());
+                hazards.extend((0 < after || finding.severity == Severity::Error).then_some((after, finding)));
+            }
+        }
+    }
+    hazards
+}

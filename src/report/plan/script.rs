@@ -1,0 +1,69 @@
+//! A plan as a script for a POSIX shell. patrolint never runs it.
+
+use std::io::{self, Write};
+
+use crate::decision::plan::action::{Action, Verb};
+use crate::decision::prediction::Verdict;
+use crate::decision::prediction::open::Assumption;
+use crate::input::source_map::one_line;
+use crate::report::plan::Report;
+use crate::report::plan::command::{Commands, arguments, quoted};
+use crate::report::words::plan as words;
+use crate::report::words::prediction::assumption;
+
+/// The options and the functions of every script.
+const HEAD: &str = include_str!("script.sh");
+
+/// Writes the script; unless the plan is a go, it prints why and fails.
+///
+/// # Errors
+///
+/// The writer fails.
+pub fn write(report: &Report, out: &mut impl Write) -> io::Result<()> {
+    let (word, answer) = report.headline();
+    let headline = one_line(&format!("{word}: {answer}")).into_owned();
+    writeln!(out, "#!/bin/sh\n# {headline}")?;
+    let is_go = report.verdict() == Verdict::Accepted;
+    if !is_go || report.plan.steps.is_empty() {
+        return writeln!(out, "printf '%s\\n' {} >&2\nexit {}", quoted(&headline), u8::from(!is_go));
+    }
+    let mut stated = report.assumptions.iter().filter(|it| matches!(it, Assumption::Stated(_)));
+    stated.try_for_each(|it| writeln!(out, "# Assumed: {}", one_line(&assumption(it))))?;
+    let commands = Commands { config: "\"$config\"".to_owned(), ..report.commands() };
+    writeln!(out, "{HEAD}\nconfig={}\nconfig=${{PLAN_CONFIG:-$config}}\n", quoted(&report.configuration))?;
+    writeln!(out, "# expect SECONDS CONDITION...\nexpect() {{")?;
+    writeln!(
+        out,
+        "    patrolint wait {} --timeout \"$@\" || stop 'the cluster differs from the plan'\n}}",
+        commands.live()
+    )?;
+    let (patience, mut before) = ("\"${PLAN_PATIENCE:-60}\"", &report.plan.before);
+    for (index, step) in report.plan.steps.iter().enumerate() {
+        let action @ Action { verb, subject, value } = &step.action;
+        writeln!(out)?;
+        let remarks =
+            report.rows(index, step).into_iter().filter(|(title, _, is_command)| !is_command || *title == "Go back");
+        remarks.into_iter().try_for_each(|(title, text, _)| writeln!(out, "# {title}: {}", one_line(&text)))?;
+        let warning = if step.loses.is_some() { " (CAN LOSE acknowledged commits)" } else { "" };
+        writeln!(out, "if begin {} {}; then", report.number(index), quoted(&(words::action(action) + warning)))?;
+        if !before.is_empty() {
+            writeln!(out, "    expect {patience} {}", arguments(before))?;
+        }
+        if let Some(guard) = commands.guard(action) {
+            writeln!(
+                out,
+                "    {guard} --quiet --wait-for accepted --timeout {patience} || stop 'Patroni would refuse'"
+            )?;
+        }
+        if !matches!(verb, Verb::Wait | Verb::Expire) {
+            let command = commands.patronictl(action).unwrap_or_else(|| {
+                let usual = commands.of(action, step.host.as_deref()).unwrap_or_else(|| "manually".to_owned());
+                format!("on_host {} {} {} {usual}", verb.name(), quoted(subject), quoted(value))
+            });
+            writeln!(out, "    {command} || stop 'it failed'")?;
+        }
+        writeln!(out, "    expect \"${{PLAN_TIMEOUT:-1800}}\" {}\nfi", arguments(&step.after))?;
+        before = &step.after;
+    }
+    writeln!(out, "\nif [ -n \"$execute\" ]; then echo 'Done.'; else echo 'Nothing was changed: add --execute.'; fi")
+}
