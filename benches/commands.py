@@ -186,7 +186,7 @@ def seconds_and_mebibytes(command):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--env', type=pathlib.Path, default=ROOT / 'target/oracle-env', metavar='DIR')
-    parser.add_argument('--runs', type=int, default=20, metavar='N')
+    parser.add_argument('--runs', type=int, default=60, metavar='N')
     parser.add_argument('--program', type=pathlib.Path, metavar='PATH')
     parser.add_argument('--log-megabytes', type=int, default=20, metavar='N')
     arguments = parser.parse_args()

@@ -232,9 +232,10 @@ impl Arguments {
         let [of_before, of_after] = self.configurations.names();
         let live = self.is_live().then_some("the live cluster");
         let edit = self.edit.is_given().then(|| format!("edit-config {}", self.edit.command()));
+        let assumed: Vec<String> = self.choice.facts().iter().map(|fact| format!("assuming {fact}")).collect();
         let join = |parts: &mut dyn Iterator<Item = &str>| parts.collect::<Vec<_>>().join(", ");
         [
-            join(&mut live.into_iter().chain(before).chain(of_before)),
+            join(&mut live.into_iter().chain(before).chain(of_before).chain(assumed.iter().map(String::as_str))),
             join(&mut after.into_iter().chain(of_after).chain(edit.as_deref())),
         ]
     }

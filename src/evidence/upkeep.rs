@@ -22,6 +22,8 @@ pub struct Upkeep {
     pub pending_restart: Option<Vec<(String, bool)>>,
     /// Whether Patroni repairs a diverged data directory: by pg_rewind, or by a new copy.
     pub rewinds: bool,
+    /// Whether somebody has paused its replay: it then follows no new timeline.
+    pub pauses_replay: bool,
     /// Whether its configuration requires a watchdog.
     pub requires_watchdog: bool,
 }
@@ -53,6 +55,9 @@ impl Upkeep {
                 },
                 pending_restart: field("pending_restart").map(|_| changes(field("pending_restart_reason"))),
                 rewinds: is_on("use_pg_rewind") || is_on("remove_data_directory_on_diverged_timelines"),
+                pauses_replay: field("xlog")
+                    .and_then(|wal| wal.get("paused"))
+                    .is_some_and(|it| python::truthy(&it.value)),
                 requires_watchdog: cluster.watched.contains(name),
             }
         };
@@ -66,7 +71,7 @@ impl Upkeep {
 
     /// PostgreSQL starts, later than any time in the input.
     pub(crate) fn restart(&mut self) {
-        (self.started_at, self.pending_restart) = (Some(i64::MAX), None);
+        (self.started_at, self.pending_restart, self.pauses_replay) = (Some(i64::MAX), None, false);
     }
 }
 

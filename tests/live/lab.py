@@ -35,18 +35,20 @@ class Lab:
     """A running cluster `demo` with the nodes pg1, pg2, …
 
     `mode` is that of `synchronous_mode`: off, on or quorum; `tags` are by node, `settings` dynamic ones. With a `network` each node has
-    a host of its own.
+    a host of its own. A `store` is used in place of one etcd.
     """
     scope = 'demo'
     prefix = f'/service/{scope}/'
 
-    def __init__(self, servers, release, mode='off', nodes=3, dcs='etcd3', tags=None, settings=None, network=None):
+    def __init__(self, servers, release, mode='off', nodes=3, dcs='etcd3', tags=None, settings=None, network=None, store=None):
         self.servers, self.release = servers, release
         self.environment = environment(release)
         self.owner = owner()
         self.folder = self.make_folder(pathlib.Path(tempfile.mkdtemp(dir=servers.folder, prefix=f'lab-{release}-')))
         self.network = network
-        etcd = Etcd(servers, host=(network or Loopback).address)
+        # What was done to it and what was refused, each with its time, in the words of examples/simulation.
+        self.notes = []
+        etcd = store or Etcd(servers, host=(network or Loopback).address)
         self.store = Etcd2(etcd) if dcs == 'etcd' else etcd
         self.settings = {
             'ttl': TTL_SECONDS, 'loop_wait': LOOP_WAIT_SECONDS, 'retry_timeout': 5, 'maximum_lag_on_failover': 1 << 20,
@@ -65,6 +67,9 @@ class Lab:
             node.start()
         self.wait_until_healthy()
 
+    def note(self, *words):
+        self.notes.append((time.monotonic(), ' '.join(map(str, words))))
+
     def make_folder(self, path):
         path.mkdir(exist_ok=True)
         path.chmod(0o755)
@@ -75,7 +80,7 @@ class Lab:
     @property
     def configuration(self):
         """Of a node: the way to the cluster."""
-        return self.nodes['pg1'].configuration
+        return next(iter(self.nodes.values())).configuration
 
     def keys(self):
         return self.store.keys(self.prefix)
@@ -95,6 +100,7 @@ class Lab:
 
     def set(self, **settings):
         """Changes the dynamic configuration, as patronictl would; `None` removes a key."""
+        self.note('set', json.dumps(settings))
         changed = {**json.loads(self.keys()['config']), **settings}
         self.store.put(self.prefix + 'config', json.dumps({name: value for name, value in changed.items() if value is not None}))
 
@@ -116,7 +122,8 @@ class Lab:
             except TimeoutError:
                 name = (self.ailment() or 'nobody').split()[0]
                 if name in self.nodes:
-                    self.ctl('reinit', self.scope, name, '--force')
+                    self.note('reinit', name)
+                    self.nodes[name].ask('POST', '/reinitialize', {'force': True})
         self.wait_until_healthy()
 
     def ailment(self):
@@ -147,15 +154,16 @@ class Lab:
         return self.ailment_of_sync(keys, leader, running)
 
     def ailment_of_sync(self, keys, leader, running):
-        mode = json.loads(keys['config']).get('synchronous_mode')
+        config = json.loads(keys['config'])
+        mode, count = config.get('synchronous_mode'), config.get('synchronous_node_count', 1)
         sync = json.loads(keys.get('sync') or '{}')
         standbys = [name for name in (sync.get('sync_standby') or '').split(',') if name]
         if not mode:
             return '/sync is not empty yet' if standbys else None
         able = [node for node in running if node is not leader and not node.tags.get('nosync')]
         voters = [node for node in able if not node.tags.get('nofailover')]
-        wanted = len(voters) if mode == 'quorum' else min(1, len(able))
-        is_steady = mode != 'quorum' or sync.get('quorum') == max(0, len(standbys) - 1)
+        wanted = len(voters) if mode == 'quorum' else min(count, len(able))
+        is_steady = mode != 'quorum' or sync.get('quorum') == max(0, len(standbys) - count)
         if sync.get('leader') != leader.name or len(standbys) < wanted or not is_steady:
             return '/sync is not steady'
         if not {node.name for node in running} >= set(standbys):
@@ -175,6 +183,8 @@ class Node:
         self.configuration = self.folder / 'patroni.yml'
         # `is_down`: on purpose, for now.
         self.process, self.is_down = None, False
+        # What is installed there, and further settings of its REST API.
+        self.environment, self.programs, self.restapi = lab.environment, programs(), {}
         self.configure()
 
     def configure(self, rest=None, **sections):
@@ -184,22 +194,23 @@ class Node:
         # JSON is YAML.
         self.configuration.write_text(json.dumps({
             'scope': self.lab.scope, 'name': self.name,
-            'restapi': {'listen': self.rest, 'connect_address': rest or self.rest},
+            'restapi': {'listen': self.rest, 'connect_address': rest or self.rest, **self.restapi},
             **sections,
             **self.lab.store.section,
             'bootstrap': {'dcs': self.lab.settings, 'initdb': [{'encoding': 'UTF8'}, {'locale': 'C.UTF-8'}, 'data-checksums']},
             'postgresql': {
                 'listen': self.postgres, 'connect_address': self.postgres, 'data_dir': str(self.data),
-                'bin_dir': str(programs()), 'pgpass': str(self.folder / 'pgpass'), 'basebackup': {'checkpoint': 'fast'},
+                'bin_dir': str(self.programs), 'pgpass': str(self.folder / 'pgpass'), 'basebackup': {'checkpoint': 'fast'},
                 'authentication': {'superuser': user('postgres'), 'replication': user('replicator'), 'rewind': user('rewinder')},
                 'pg_hba': ['local all all trust', 'host replication replicator all md5', 'host all all all md5'],
                 'parameters': {'unix_socket_directories': str(self.folder)}},
             'tags': self.tags}, indent=1))
 
     def start(self):
-        environment = {'PATH': f'{programs()}:/usr/bin:/bin', 'HOME': str(self.folder), 'LC_ALL': 'C.UTF-8',
+        environment = {'PATH': f'{self.programs}:/usr/bin:/bin', 'HOME': str(self.folder), 'LC_ALL': 'C.UTF-8',
                        'PYTHONUNBUFFERED': '1'}
-        command = [self.lab.environment / 'bin' / 'patroni', self.configuration]
+        self.lab.note('start', self.name)
+        command = [self.environment / 'bin' / 'patroni', self.configuration]
         owner = self.lab.owner
         if self.lab.network:
             command, owner = [*self.host.inside('postgres'), *command], {}
@@ -214,16 +225,22 @@ class Node:
     def reload(self, **changes):
         """Changes its configuration; see `configure`."""
         self.configure(**changes)
+        owners = [node.name for node in self.lab.nodes.values() if node.rest == changes.get('rest', self.rest)]
+        self.lab.note('tag', self.name, json.dumps(self.tags))
+        self.lab.note('announce', self.name, *owners)
+        self.lab.note('watchdog', self.name, changes.get('watchdog', {}).get('device'))
         self.process.send_signal(signal.SIGHUP)
 
     def runs(self):
         return self.process is not None and self.process.poll() is None
 
     def shut_down(self):
+        self.lab.note('stop', self.name)
         end(self.process, signal.SIGTERM)
 
     def kill(self):
         """Ends Patroni and PostgreSQL as a crash would."""
+        self.lab.note('crash', self.name)
         if self.process:
             end(self.process)
         if postmaster := self.postmaster():

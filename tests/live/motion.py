@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Runs `patrolint predict` on a live cluster under load, lets the event happen, and compares.
 
-    tests/live/motion.py [--releases 2.1.7,3.3.11,4.0.5,4.1.5] [--only TEXT] [--quick]
+    tests/live/motion.py [--releases 2.1.7,3.3.11,4.0.5,4.1.5] [--only TEXT] [--quick] [--part I/N]
     tests/live/motion.py --kills 25
 
 A line for each situation. The exit code is 0 if what happened was always among what was predicted: the leader, how long nobody could
-write, and whether acknowledged commits were lost. --quick takes five situations on one cluster of 4.1.5. --kills kills the leader so often
+write, and whether acknowledged commits were lost; and, without --quick, if the simulator allows the whole course.
+--quick takes five situations on one cluster of 4.1.5. --kills kills the leader so often
 on each release, and counts how often a single winner was predicted.
 """
 import argparse
@@ -20,9 +21,10 @@ import time
 import traceback
 import typing
 
+from course import Course
 from lab import LOOP_WAIT_SECONDS, TTL_SECONDS, Lab, programs
 from network import Network, is_available
-from servers import Servers, binary, end, patrolint
+from servers import Servers, binary, end, part, patrolint
 from situations import ENVIRONMENT, QUICK, SITUATIONS, Load, kill_leader, lose_at_once, roles
 
 # A promotion or a restart on a slow machine; the predictions leave it out.
@@ -39,13 +41,14 @@ def main():
     arguments.add_argument('--only', default='', metavar='TEXT', help='situations whose description contains this')
     arguments.add_argument('--quick', action='store_true', help='five situations on one cluster of 4.1.5')
     arguments.add_argument('--kills', type=int, default=0, metavar='NUMBER', help='kill the leader so often on each release')
+    arguments.add_argument('--part', type=part, default='1/1', metavar='I/N', help='every Nth situation, for N runs side by side')
     options = arguments.parse_args()
     binary()
     started, outcomes = time.monotonic(), []
     for release in ['4.1.5'] if options.quick else options.releases.split(','):
         situations = QUICK if options.quick else [kill_leader()] * options.kills or SITUATIONS
         situations = [it for it in situations if options.only in str(it) and it.exists_in(release)]
-        outcomes += try_out(release, situations, options.quick)
+        outcomes += try_out(release, situations[options.part], options.quick)
     if options.kills:
         single = sum(outcome.names_one for outcome in outcomes)
         print(f'{single} of {len(outcomes)} predictions named a single winner')
@@ -88,8 +91,8 @@ class Trials:
     def __init__(self, servers, release, is_quick):
         self.network = Network(servers) if is_available() and not is_quick else None
         self.lab = Lab(servers, release, 'on' if is_quick else 'off', network=self.network)
-        self.primary, self.standby = Trial(self.lab), None
-        Writer(self.lab).execute('CREATE TABLE written (number int PRIMARY KEY); CREATE TABLE load (filler text)')
+        self.primary, self.standby = Trial(self.lab, not is_quick), None
+        Writer(self.lab).prepare()
 
     def for_situation(self, situation):
         if situation.is_standby and not self.standby:
@@ -103,8 +106,8 @@ class Trials:
 class Trial:
     """Situations on one cluster."""
 
-    def __init__(self, lab):
-        self.lab = lab
+    def __init__(self, lab, is_simulated=True):
+        self.lab, self.is_simulated = lab, is_simulated
         # Those that differ from the first ones.
         self.settings = {}
 
@@ -113,7 +116,7 @@ class Trial:
         lab = self.lab
         self.set(situation.settings)
         names = roles(lab)
-        with contextlib.ExitStack() as state:
+        with Course(lab, situation) as course, contextlib.ExitStack() as state:
             state.enter_context(situation.state(lab, names))
             state.enter_context(Load(lab, situation.is_busy))
             # Some states begin with another leader.
@@ -133,6 +136,8 @@ class Trial:
                 'stepped down': 'because DCS is not accessible' in log or 'failed to update leader lock' in log}
         differences = list(situation.differences(prediction, seen) if question.startswith('diff') else
                            differences_between(prediction, seen))
+        if self.is_simulated:
+            differences += course.differences()
         said = prediction.get('verdict') and f'{prediction["verdict"]}, {" or ".join(prediction["winners"]) or "nobody"}; '
         observed = f'{after or "nobody"} leads, no writes for {seen["gap"]:.1f} s, {seen["lost"]} commits lost'
         print(f'{"DIFFERS" if differences else "ok":8}{lab.release:8}{situation}: {said or ""}{observed}', flush=True)
@@ -193,6 +198,9 @@ class Writer:
         self.session = None
         self.thread = threading.Thread(target=self.write)
 
+    def prepare(self):
+        self.execute('CREATE TABLE written (number int PRIMARY KEY); CREATE TABLE load (filler text)')
+
     def __enter__(self):
         self.began = time.monotonic()
         self.thread.start()
@@ -240,9 +248,10 @@ class Writer:
         return subprocess.run(command, env=ENVIRONMENT, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=True,
                               timeout=60).stdout
 
-    def gap(self):
+    def gap(self, began=None, ended=None):
         """The longest time without an acknowledged commit, seconds."""
-        times = [self.began, *(moment for moment, _ in self.acknowledged), self.ended]
+        began, ended = began or self.began, ended or self.ended
+        times = [began, *(moment for moment, _ in self.acknowledged if began < moment < ended), ended]
         return max(later - earlier for earlier, later in itertools.pairwise(times))
 
     def lost(self):

@@ -114,6 +114,12 @@ def commands(*way):
     yield 'capture', '-o', '/dev/null', *(word for word in way if word != '--online')
 
 
+def part(text):
+    """`2/4` as a slice: every fourth item, from the second on."""
+    index, count = map(int, text.split('/'))
+    return slice(index - 1, None, count)
+
+
 def wait_for(condition, what, seconds=PATIENCE_SECONDS):
     """Waits until a condition holds, and returns its value."""
     end = time.monotonic() + seconds
@@ -310,8 +316,17 @@ class Etcd:
 
     def keys(self, prefix):
         """Key below the prefix → value."""
-        found = json.loads(self.checked('get', '--prefix', prefix, '-w', 'json')).get('kvs', [])
-        return {decoded(item['key']).removeprefix(prefix): decoded(item.get('value', '')) for item in found}
+        try:
+            # Much cheaper than a process, for those who poll.
+            with self.post('kv/range', below(prefix)) as answer:
+                found = json.load(answer)
+        except OSError:
+            found = json.loads(self.checked('get', '--prefix', prefix, '-w', 'json'))
+        return {decoded(item['key']).removeprefix(prefix): decoded(item.get('value', '')) for item in found.get('kvs', [])}
+
+    def post(self, path, body, timeout=10):
+        """The open answer of the first server's JSON gateway."""
+        return urllib.request.urlopen(f'{self.endpoints[0]}/v3/{path}', json.dumps(body).encode(), timeout)
 
     def revision(self):
         """Grows with every write."""
@@ -360,6 +375,11 @@ def has_api_2():
     """It is gone in etcd 3.6."""
     told = subprocess.run(['etcd', '--help'], capture_output=True, text=True)
     return '--enable-v2' in told.stdout + told.stderr
+
+
+def below(prefix):
+    """The keys with this prefix, for etcd's JSON gateway."""
+    return {'key': base64.b64encode(prefix.encode()).decode(), 'range_end': base64.b64encode(prefix.encode() + b'\xff').decode()}
 
 
 def decoded(text):

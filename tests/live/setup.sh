@@ -34,6 +34,7 @@ install_packages() {
 command -v etcd >/dev/null || missing="$missing etcd-server"
 command -v etcdctl >/dev/null || missing="$missing etcd-client"
 command -v openssl >/dev/null || missing="$missing openssl"
+command -v shellcheck >/dev/null || missing="$missing shellcheck"
 command -v zstd >/dev/null || missing="$missing zstd"
 # PostgreSQL and a Python that its user may run are for Patroni alone.
 if [ $# -gt 0 ]; then

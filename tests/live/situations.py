@@ -5,15 +5,14 @@ A question names members by their place: `{leader}`, `{standby}` (the synchronou
 import contextlib
 import dataclasses
 import json
-import os
-import signal
 import subprocess
 import time
 import typing
 
-from lab import LOOP_WAIT_SECONDS, TTL_SECONDS, programs
+from lab import LOOP_WAIT_SECONDS, TTL_SECONDS
 from network import is_available
-from servers import HOST, SECRET, end, wait_for
+from servers import HOST, end, wait_for
+from stimuli import ENVIRONMENT, meanwhile, perform, psql, sql
 
 # An election, and what a slow machine adds to it.
 ELECTION_SECONDS = TTL_SECONDS + 10 * LOOP_WAIT_SECONDS
@@ -97,18 +96,6 @@ class Load:
             end(self.process)
 
 
-ENVIRONMENT = {**os.environ, 'PGPASSWORD': SECRET}
-
-
-def psql(node, statement):
-    host, port = node.postgres.split(':')
-    return [programs() / 'psql', '-XAtqc', statement, f'host={host} port={port} user=postgres dbname=postgres connect_timeout=5']
-
-
-def sql(node, statement):
-    return subprocess.run(psql(node, statement), env=ENVIRONMENT, capture_output=True, text=True, check=True, timeout=60).stdout
-
-
 def roles(lab):
     """The leader, the member that /sync names first, and another one."""
     leader = wait_for(lab.leader, 'a leader', ELECTION_SECONDS)
@@ -150,7 +137,7 @@ def kill(node):
 
 
 def kill_patroni(node):
-    end(node.process)
+    perform(node.lab, f'kill-patroni {node.name}')
 
 
 def shut(node):
@@ -171,61 +158,37 @@ def lose_at_once(lab, names):
     """The keys of the leader that is killed vanish at once, not after `ttl`."""
     leader = names['leader']
     lab.nodes[leader].kill()
-    for key in ('leader', f'members/{leader}'):
-        lab.store.delete(lab.prefix + key)
+    perform(lab, f'expire {leader}')
     return next_leader(lab, leader)
 
 
 def lose_postgres(lab, names):
-    os.kill(lab.nodes[names['leader']].postmaster(), signal.SIGKILL)
+    perform(lab, f'kill-postgres {names["leader"]}')
     time.sleep(3 * LOOP_WAIT_SECONDS)
     return lab.leader()
 
 
 def freeze(lab, names):
     """Patroni and every process of PostgreSQL."""
-    before = lab.nodes[names['leader']]
-    with stopped(before.process.pid, before.postmaster(), *children(before)):
-        return next_leader(lab, before.name)
+    with meanwhile(lab, 'freeze', names['leader']):
+        return next_leader(lab, names['leader'])
 
 
 def freeze_patroni(lab, names):
     """Patroni alone."""
-    with stopped(lab.nodes[names['leader']].process.pid):
+    with meanwhile(lab, 'freeze-patroni', names['leader']):
         return next_leader(lab, names['leader'])
-
-
-@contextlib.contextmanager
-def stopped(*pids):
-    for pid in pids:
-        os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        for pid in pids:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGCONT)
-
-
-def children(node, *pattern):
-    """Process ids below the postmaster, of those with this title."""
-    found = subprocess.run(['pgrep', '-P', str(node.postmaster()), *pattern], capture_output=True, text=True).stdout
-    return map(int, found.split())
 
 
 def cut_off(lab, names, place='leader'):
     """The node's cable is pulled until another one leads."""
-    host = lab.nodes[names[place]].host
-    host.cut()
-    try:
+    with meanwhile(lab, 'isolate', names[place]):
         return leader_after(lab, names['leader'], [names[place]])
-    finally:
-        host.mend()
 
 
 def restart(place):
     def happen(lab, names):
-        lab.ctl('restart', lab.scope, names[place], '--force')
+        perform(lab, f'restart {names[place]}')
         return lab.leader()
     return happen
 
@@ -233,10 +196,8 @@ def restart(place):
 def outage(seconds):
     """Stops the DCS for so long."""
     def happen(lab, _):
-        lab.store.stop(0)
-        time.sleep(seconds)
-        lab.store.start(0)
-        lab.store.wait()
+        for words in ('stop-dcs', f'wait {seconds * 1000}', 'start-dcs'):
+            perform(lab, words)
         return wait_for(lab.leader, 'a leader', ELECTION_SECONDS)
     return happen
 
@@ -244,8 +205,7 @@ def outage(seconds):
 def change_leader(kind, place):
     """Asks the leader for it."""
     def happen(lab, names):
-        leader = {'leader': names['leader']} if kind == 'switchover' else {}
-        lab.nodes[names['leader']].ask('POST', f'/{kind}', {**leader, 'candidate': names[place]})
+        perform(lab, f'{kind} {names[place]}')
         return wait_for(lab.leader, 'a leader', ELECTION_SECONDS)
     return happen
 
@@ -328,7 +288,7 @@ def unanswering(place):
     """Its Patroni hangs."""
     @state(f'Patroni of {place} hangs')
     def holds(lab, names):
-        with stopped(lab.nodes[names[place]].process.pid):
+        with meanwhile(lab, 'freeze-patroni', names[place]):
             yield
     return holds
 
@@ -337,8 +297,8 @@ def lagging(place):
     """It has stopped to receive WAL, and is more than `maximum_lag_on_failover` behind."""
     @state(f'{place} lags')
     def holds(lab, names):
-        with stopped(*children(lab.nodes[names[place]], '-f', 'walreceiver')):
-            sql(lab.nodes[names['leader']], 'INSERT INTO load SELECT md5(i::text) FROM generate_series(1, 40000) i')
+        with meanwhile(lab, 'stall', names[place]):
+            perform(lab, 'write 4000000')
             time.sleep(2 * LOOP_WAIT_SECONDS)
             yield
     return holds
@@ -388,7 +348,7 @@ def paused(lab, _):
 @state('0.2 s after a switchover')
 def just_moved(lab, names):
     # Without a candidate: 4.0.5 refuses any in quorum mode.
-    lab.store.put(lab.prefix + 'failover', json.dumps({'leader': names['leader']}))
+    perform(lab, 'request')
     wait_for(lambda: lab.leader() not in (None, names['leader']), 'the switchover', ELECTION_SECONDS)
     time.sleep(.2)
     yield
@@ -401,6 +361,7 @@ def renamed(lab, names):
     old = node.name
     node.shut_down()
     node.name = 'pg9'
+    lab.note('rename', old, node.name)
     node.configure()
     node.start()
     wait_for(lambda: 'members/pg9' in lab.keys(), 'its new key', ELECTION_SECONDS)

@@ -104,7 +104,10 @@ class ZooKeeper:
     def put(self, key, value, **options):
         client = self.clients[-1] if self.clients else self.client()
         is_ephemeral = '/members/' in key or key.endswith('/leader')
-        client.create(key, value.encode(), makepath=True, ephemeral=is_ephemeral, **options)
+        if client.exists(key):
+            client.set(key, value.encode())
+        else:
+            client.create(key, value.encode(), makepath=True, ephemeral=is_ephemeral, **options)
 
     def walk(self, path='/'):
         data, stat = self.clients[0].get(path)

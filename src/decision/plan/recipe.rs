@@ -143,7 +143,7 @@ impl Rehearsal {
     }
 
     fn need_no_lag(&self) -> Planned {
-        let lagging = self.usual().nodes().iter().find(|node| node.runs() && 0 < node.lag_bytes);
+        let lagging = self.usual().nodes().iter().find(|node| node.lags());
         lagging.map_or(Ok(()), |node| Err(Obstacle::Lags(node.name.clone(), node.lag_bytes)))
     }
 
@@ -312,7 +312,7 @@ impl Rehearsal {
         let of_cluster =
             request.into_iter().chain(usual.config().paused.then_some(Verb::Resume)).map(|verb| verb.on(""));
         let of_members = [
-            each(Verb::CatchUp, "", &|node| 0 < node.lag_bytes),
+            each(Verb::CatchUp, "", &Node::lags),
             each(Verb::Start, "", &|node| node.patroni == Daemon::Down),
             each(Verb::Restart, "", &|node| node.upkeep.pending_restart.is_some() && node.name != self.leader()),
             each(Verb::NoFailover, "false", &|node| node.tags.nofailover()),

@@ -53,7 +53,7 @@ pub enum Obstacle {
     Unready(Condition, String),
     /// There is no leader, clients cannot write, or another member is about to take over.
     Trouble,
-    /// This member lags by so many bytes: a shutdown of the leader waits for it.
+    /// This member lags by so many bytes: a shutdown of the leader waits for it. 0: its replay is paused.
     Lags(String, i128),
     /// A name contains what commands cannot carry, or is taken.
     UnusableName(String),

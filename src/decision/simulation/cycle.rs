@@ -218,6 +218,7 @@ impl Simulation {
             return Ok(());
         }
         self.set_leader(Some(me));
+        self.nodes[me].process.leads_until = self.now + self.nodes[me].ttl();
         if let Some(request) = self.request().cloned() {
             let stays = self.nodes[me].config.paused && request.leader().is_some() && request.candidate().is_some();
             self.log(

@@ -341,7 +341,7 @@ impl Simulation {
         let node = &self.nodes[me];
         let works = match self.leader() == Some(me) {
             true => node.postgres == if node.config.standby_cluster { Postgres::Standby } else { Postgres::Primary },
-            false => node.link == Link::Streaming && node.lag_bytes == 0,
+            false => node.link == Link::Streaming && !node.lags(),
         };
         works && self.serves_api(me) && self.is_published(me)
     }
@@ -359,6 +359,12 @@ impl Simulation {
                 let decision = continue_sync_replication(view, &replication, &mut handler);
                 decision.outcome.is_ok() && !decision.steps.iter().any(changes)
             })
+    }
+
+    /// How many processes take the leader key for their own.
+    #[cfg(feature = "internals")]
+    pub fn holders(&self) -> usize {
+        self.nodes.iter().filter(|node| self.now < node.process.leads_until).count()
     }
 
     /// Whether every set of standbys that can acknowledge a commit on the leader meets every set of voters that can elect one of them.

@@ -82,6 +82,8 @@ pub(super) struct Process {
     pub task: Option<(Millis, Task)>,
     /// The primary that leads for it without the DCS, and until when.
     pub failsafe: Option<(usize, Millis)>,
+    /// `Ha._leader_expiry`: until when it takes the leader key for its own.
+    pub leads_until: Millis,
     /// `Ha._promote_timestamp`
     pub leads_since: Option<Millis>,
     /// `Ha._disable_sync`
@@ -184,6 +186,11 @@ impl Node {
     /// Whether its PostgreSQL accepts connections.
     pub fn runs(&self) -> bool {
         matches!(self.postgres, Postgres::Standby | Postgres::Primary)
+    }
+
+    /// Whether it runs and does not keep up with its upstream.
+    pub fn lags(&self) -> bool {
+        self.runs() && (0 < self.lag_bytes || self.upkeep.pauses_replay)
     }
 
     /// The end of its WAL, in bytes.

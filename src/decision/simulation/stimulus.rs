@@ -154,7 +154,7 @@ impl Simulation {
             Touch::Thaw => {
                 node.faults =
                     Faults { patroni_hangs: false, postgres_hangs: false, receiver_hangs: false, ..node.faults };
-                node.lag_bytes = 0;
+                (node.lag_bytes, node.upkeep.pauses_replay) = (0, false);
             }
             Touch::Isolate => node.faults.is_isolated = true,
             Touch::LoseDcs => node.faults.lacks_dcs = true,

@@ -96,6 +96,7 @@ impl Simulation {
 
     /// `Ha.update_lock`
     pub(super) fn update_lock(&mut self, me: usize) {
+        self.nodes[me].process.leads_until = self.now + self.nodes[me].ttl();
         let node = &self.nodes[me];
         self.store.leader = Some((me, self.now + node.ttl()));
         let members = || self.cluster().members.iter().filter(|member| member.api_url.is_some());
@@ -127,6 +128,7 @@ impl Simulation {
     /// `Ha.release_leader_key_voluntarily`
     pub(super) fn release_lock(&mut self, me: usize) {
         if self.leader() == Some(me) && self.reaches_dcs(me) {
+            self.nodes[me].process.leads_until = 0;
             self.set_leader(None);
             self.touch_member(me);
         }

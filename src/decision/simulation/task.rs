@@ -54,7 +54,10 @@ impl Simulation {
         let node = &self.nodes[me];
         let is_held_up = node.postgres == Postgres::Stopping && self.standbys(me).any(|it| it.link != Link::Streaming);
         match task {
-            Task::Promote if node.postgres == Postgres::Standby => self.promote(me),
+            Task::Promote if node.postgres == Postgres::Standby => {
+                self.promote(me);
+                self.feed_watchdog(me);
+            }
             Task::Promote => {}
             Task::Start(state) => {
                 let node = &mut self.nodes[me];

@@ -54,6 +54,8 @@ enum Line<'a> {
 #[derive(Serialize)]
 struct CheckDocument<'a> {
     schema_version: u32,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    assumed: Vec<String>,
     summary: SummaryObject,
     findings: Vec<FindingObject<'a>>,
     unknown: Vec<UnknownObject<'a>>,
@@ -179,6 +181,13 @@ struct SkippedObject<'a> {
 fn document<'a>(report: &'a Report<'_>) -> CheckDocument<'a> {
     CheckDocument {
         schema_version: SCHEMA_VERSION,
+        assumed: report
+            .snapshot
+            .clusters
+            .iter()
+            .flat_map(|cluster| &cluster.assumed)
+            .map(ToString::to_string)
+            .collect(),
         summary: SummaryObject {
             errors: report.count(Severity::Error),
             warnings: report.count(Severity::Warning),

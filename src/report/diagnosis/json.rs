@@ -25,6 +25,7 @@ pub fn write(report: &Report, out: &mut impl Write) -> io::Result<()> {
     let material = &diagnosis.material;
     let document = Document {
         schema_version: SCHEMA_VERSION,
+        assumed: report.assumed.clone(),
         cluster: diagnosis.scope.as_deref(),
         leader: diagnosis.leader.as_deref(),
         incidents: diagnosis.incidents.iter().map(|incident| incident_document(report, incident)).collect(),
@@ -38,6 +39,8 @@ pub fn write(report: &Report, out: &mut impl Write) -> io::Result<()> {
 #[derive(Serialize)]
 struct Document<'a> {
     schema_version: u32,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    assumed: Vec<String>,
     cluster: Option<&'a str>,
     leader: Option<&'a str>,
     incidents: Vec<IncidentDocument<'a>>,

@@ -31,10 +31,7 @@ const MAX_END: usize = 60;
 pub fn write(report: &Report, look: Look, detail: Detail, out: &mut impl Write) -> io::Result<()> {
     let diagnosis = &report.diagnosis;
     let look = Look { width: Some(look.width.unwrap_or(DEFAULT_WIDTH)), ..look };
-    report
-        .assumed
-        .iter()
-        .try_for_each(|fact| writeln!(out, "Assumed: {}, as given.", crate::report::terminal::printable(fact)))?;
+    report.assumed.iter().try_for_each(|fact| writeln!(out, "Assumed, as given: {}", printable(fact)))?;
     let mut text = Text { report, look, detail, out };
     let mut incidents = diagnosis.incidents.as_slice();
     let mut is_first = true;

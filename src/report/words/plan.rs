@@ -39,7 +39,7 @@ pub fn action(Action { verb, subject, value }: &Action) -> String {
     match verb {
         Verb::Wait => "Wait: Patroni acts by itself".to_owned(),
         Verb::CatchUp => {
-            format!("Let {subject} catch up; if it does not, check its disk, its network, and whether a process hangs")
+            format!("Let {subject} catch up: resume its replay if that is paused, and check its disk and its network")
         }
         Verb::Examine => format!(
             "Read in PostgreSQL's log on {subject} why it does not stream; go on only if its WAL has diverged or is missing"
@@ -178,6 +178,7 @@ pub fn obstacle(obstacle: &Obstacle) -> String {
         Obstacle::Trouble => {
             "the cluster has no healthy leader that accepts writes; run patrolint plan recover first".to_owned()
         }
+        Obstacle::Lags(name, 0) => format!("replay is paused on {name}, which would not follow a new primary"),
         Obstacle::Lags(name, bytes) => format!(
             "{name} lags {} MiB, and the primary does not finish a shutdown before it has caught up",
             bytes >> 20
