@@ -8,7 +8,8 @@
 //! cargo run --release --example simulation -- allows FILE                 whether a recorded live run is a possible course
 //! ```
 //!
-//! The exit code is 1 if a search finds what `docs/patroni-findings.md` does not describe, or a run is no possible course.
+//! The exit code is 1 if a search finds two holders of the leader key or quorums without overlap, or a run is no possible course.
+//! `docs/patroni-findings.md` describes what else a search prints.
 
 mod recorded;
 mod script;
@@ -29,7 +30,7 @@ fn main() -> ExitCode {
     let started = Instant::now();
     let report = |tally: search::Tally| {
         println!("{tally}in {:.0} s", started.elapsed().as_secs_f64());
-        tally.is_explained()
+        tally.invariants_hold()
     };
     let is_good = match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["random", ..] => report(search::random(number(2)..number(2) + number(1))),

@@ -14,6 +14,7 @@ use patrolint::input::RawFile;
 use patrolint::input::source_map::SourceId;
 use patrolint::model::cluster::Tags;
 use patrolint::parse::yaml;
+use patrolint::prediction::{Happening, Moment};
 use serde_json::{Map, Value, json};
 
 /// What simulations begin with.
@@ -121,8 +122,8 @@ pub fn perform(simulation: &mut Simulation, words: &str) {
     simulation.apply(&stimulus);
 }
 
-fn is_line(moment: &patrolint::prediction::Moment) -> bool {
-    matches!(moment.what, patrolint::prediction::Happening::Logs(..))
+fn is_line(moment: &Moment) -> bool {
+    matches!(moment.what, Happening::Logs(..))
 }
 
 fn touch(simulation: &Simulation, verb: &str, value: &str) -> Touch {

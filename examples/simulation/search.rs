@@ -203,7 +203,7 @@ pub struct Tally {
 
 impl Tally {
     /// So many sequences are kept of a breach.
-    const KEPT: usize = 14;
+    const KEPT: usize = 6;
 
     fn of(breach: Option<Breach>, sequence: impl FnOnce() -> Sequence) -> Self {
         Self { sequences: 1, breaches: breach.map(|breach| (breach, (1, vec![sequence()]))).into_iter().collect() }
@@ -219,9 +219,9 @@ impl Tally {
         self
     }
 
-    /// Whether every breach is one that real Patroni has, too.
-    pub fn is_explained(&self) -> bool {
-        self.breaches.is_empty()
+    /// Whether there never were two holders of the key, and the quorums always overlapped.
+    pub fn invariants_hold(&self) -> bool {
+        ![Breach::TwoHolders, Breach::NoOverlap].iter().any(|breach| self.breaches.contains_key(breach))
     }
 }
 

@@ -1,6 +1,7 @@
 //! What maintenance of a member depends on, beyond what Patroni's decisions read.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use crate::evidence::dcs_servers::host_and_port;
 use crate::evidence::node::{Given, Node};
@@ -12,7 +13,7 @@ use crate::parse::tree::Node as Tree;
 /// Facts about a member.
 #[derive(Clone, Debug, Default)]
 pub struct Upkeep {
-    /// The host in its `api_url`.
+    /// The host in its `api_url`, unless that means another machine on each machine.
     pub host: Option<String>,
     /// `server_version_num` by its REST answer.
     pub server_version: Option<u32>,
@@ -47,7 +48,7 @@ impl Upkeep {
                     .is_some_and(|it| python::truthy(&it.value))
             };
             Self {
-                host: key.and_then(|key| key.get("api_url")?.as_str()).map(|url| host_and_port(url).0),
+                host: key.and_then(|key| key.get("api_url")?.as_str()).and_then(remote_host),
                 server_version: field("server_version").and_then(|it| u32::try_from(python::int(&it.value)?).ok()),
                 started_at: match field("postmaster_start_time").and_then(Tree::as_str).map(parse_time) {
                     Some(ParsedTime::Zoned { seconds, .. }) => Some(seconds as i64),
@@ -83,4 +84,13 @@ fn changes(reasons: Option<&Tree>) -> Vec<(String, bool)> {
         Some((entry.key.as_str()?.to_owned(), number("new_value") < number("old_value")))
     });
     changes.collect()
+}
+
+fn remote_host(url: &str) -> Option<String> {
+    let host = host_and_port(url).0;
+    let is_local = match host.trim_matches(['[', ']']).parse::<IpAddr>() {
+        Ok(address) => address.is_loopback() || address.is_unspecified(),
+        Err(_) => matches!(host.to_lowercase().split('.').next(), Some("" | "*" | "localhost")),
+    };
+    (!is_local).then_some(host)
 }

@@ -6,6 +6,7 @@ use patrolint::model::message::Message;
 use patrolint::model::postgresql::hba;
 use patrolint::parse::hba::lines;
 use patrolint::parse::{environment, json, template, yaml};
+use patrolint::plan::Goal;
 use patrolint::prediction::{self, Event, Question};
 use patrolint::{Analysis, Detail, File, Format, Look, Options, Report};
 
@@ -50,6 +51,11 @@ pub fn answer(bytes: &[u8]) {
     }
     if let Ok(quorum) = analysis.quorum() {
         write(&Report::Quorum(Box::new(quorum)));
+    }
+    for goal in [Goal::Reboot(Vec::new()), Goal::Recover(Vec::new())] {
+        if let Ok(plan) = analysis.plan(&goal) {
+            write(&Report::Plan(Box::new(plan)));
+        }
     }
     if let Some(newer) = files(&text).pop()
         && let Ok(newer) = Analysis::of([newer], Options::default())

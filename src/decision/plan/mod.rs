@@ -61,7 +61,7 @@ impl Plan {
         let mut tried = start.clone();
         let mut obstacle = tried.pursue(goal).err();
         if let (Goal::Resume, [Step { action, loses: Some(why), .. }]) = (goal, tried.steps.as_slice()) {
-            obstacle = Some(Obstacle::Fails(action.clone(), Mishap::Loses(*why)));
+            obstacle = Some(Obstacle::Fails(Box::new(action.clone()), Mishap::Loses(*why)));
         }
         let steps = match obstacle {
             None => tried.steps,
@@ -161,7 +161,12 @@ impl Recorded {
     pub(crate) fn progress(&self, simulation: &Simulation, done: usize) -> Progress {
         let states: Vec<&Vec<Condition>> =
             [&self.before].into_iter().chain(self.steps.iter().map(|(_, after)| after)).collect();
-        let unmet = |step: usize| states[step].iter().filter_map(|it| Some((it.clone(), it.unmet(simulation)?)));
+        // An unknown time of start speaks neither for a step nor against it.
+        let differs =
+            |(it, found): &(Condition, String)| it.aspect != Aspect::StartedAfter || found.parse::<i64>().is_ok();
+        let unmet = |step: usize| {
+            states[step].iter().filter_map(|it| Some((it.clone(), it.unmet(simulation)?))).filter(differs)
+        };
         let (total, possible) = (self.steps.len(), done.min(self.steps.len())..states.len());
         // Of states that fit, a later one counts only if it shows more than the earlier one does.
         let fewest = possible.clone().map(|step| unmet(step).count()).min().unwrap_or(0);

@@ -54,7 +54,7 @@ impl Rehearsal {
 
     /// Adds a step, unless it goes wrong: then nothing changes.
     pub fn take(&mut self, action: Action) -> Result<(), Obstacle> {
-        *self = self.after(&action).map_err(|mishap| Obstacle::Fails(action, mishap))?;
+        *self = self.after(&action).map_err(|mishap| Obstacle::Fails(Box::new(action), mishap))?;
         Ok(())
     }
 

@@ -66,7 +66,7 @@ pub enum Obstacle {
     /// No step leads to a cluster that accepts writes.
     NoWayOut,
     /// An action goes wrong.
-    Fails(Action, Mishap),
+    Fails(Box<Action>, Mishap),
 }
 
 /// How an action goes wrong.

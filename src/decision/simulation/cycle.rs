@@ -192,7 +192,9 @@ impl Simulation {
         let sleeps = candidate.is_some() || node.tags.nofailover() && !node.config.paused;
         let queries = candidate != Some(&node.name) && node.postgres != Postgres::Primary;
         let wait = self.time_of_queries(me, queries);
-        self.nodes[me].process.exposure = exposure;
+        let runs_on =
+            self.nodes.iter().any(|it| it.postgres == Postgres::Primary && (!it.is_awake() || it.config.paused));
+        self.nodes[me].process.exposure = exposure.or(runs_on.then_some(Exposure::Unsupervised));
         match takes_lock? {
             true => self.go_on(me, wait, Errand::Acquire),
             false => self.go_on(me, wait + Millis::from(sleeps) * 2 * SECOND, Errand::Follow),

@@ -1,0 +1,117 @@
+//! Plans, traces and what-if options on recorded clusters. `tests/live/plans.py` carries plans out.
+
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::cli::{Run, file, finish, folder, program};
+use crate::schema::assert_valid;
+
+fn run(words: &str, capture: &str) -> Run {
+    finish(program(&words.split_whitespace().collect::<Vec<_>>()).arg(format!("fixtures/captured/{capture}")))
+}
+
+fn plan(words: &str, capture: &str) -> Value {
+    let run = run(&format!("plan {words} --format json"), capture);
+    let plan = serde_json::from_str(&run.stdout).unwrap_or_else(|_| panic!("{words} {capture}: {}", run.stderr));
+    assert_valid("plan.schema.json", &plan);
+    assert_eq!(run.code == 0, plan["verdict"] == "go");
+    plan
+}
+
+fn each<'a>(steps: &'a Value, field: &str) -> Vec<&'a str> {
+    steps.as_array().expect("steps").iter().filter_map(|step| step[field].as_str()).collect()
+}
+
+#[test]
+fn replicas_come_before_the_leader() {
+    let steps = &plan("reboot", "sync-415-3n")["steps"];
+    assert_eq!(each(steps, "verb"), ["stop", "reboot", "stop", "reboot", "switchover", "stop", "reboot"]);
+    assert_eq!(each(steps, "subject"), ["pg3", "pg3", "pg2", "pg2", "pg1", "pg1", "pg1"]);
+}
+
+#[test]
+fn a_candidate_is_named_only_where_the_release_accepts_one() {
+    assert_eq!(plan("reboot pg1", "quorum-405-3n-nc1")["steps"][0]["value"], "");
+    assert_eq!(plan("reboot pg1", "quorum-406-3n-nc1")["steps"][0]["value"], "pg2");
+}
+
+#[test]
+fn a_loopback_address_does_not_reboot_the_operators_machine() {
+    assert_eq!(plan("reboot pg3", "sync-415-3n")["steps"][1]["command"], "ssh pg3 sudo systemctl reboot");
+}
+
+#[test]
+fn a_no_go_names_the_smallest_change() {
+    for (capture, change) in
+        [("paused-415", "resume"), ("all-replicas-nofailover-415", "nofailover"), ("scheduled-switchover-415", "flush")]
+    {
+        let plan = plan("reboot pg1", capture);
+        assert_eq!((&plan["verdict"], each(&plan["changes"], "verb")), (&json!("no-go"), vec![change]));
+    }
+}
+
+#[test]
+fn no_maintenance_of_any_capture_loses_a_commit() {
+    for capture in std::fs::read_dir("fixtures/captured").expect("captures") {
+        let capture = capture.expect("a capture").file_name().into_string().expect("a name");
+        for task in ["reboot", "dcs", "upgrade --to 4.1.5", "change-mode on"] {
+            let plan = plan(task, &capture);
+            let steps = plan["steps"].as_array().expect("steps");
+            assert!(steps.iter().all(|step| step["can_lose_commits"] == false), "{task} {capture}");
+        }
+    }
+}
+
+#[test]
+fn check_finds_the_step_and_what_differs() {
+    let written = file(&folder("plan-check"), "plan.json", plan("reboot pg1", "sync-415-3n").to_string());
+    let progress = |what_if: &[&str]| {
+        let arguments = ["plan", "--check", &written, "--format=json", "fixtures/captured/sync-415-3n"];
+        serde_json::from_str::<Value>(&finish(program(&arguments).args(what_if)).stdout).expect("JSON")["progress"]
+            .take()
+    };
+    assert_eq!(progress(&[])["done"], 0);
+    assert_eq!(progress(&["--promote=pg2"]), json!({"done": 1, "total": 3, "alike": [3], "differences": []}));
+    assert_eq!(progress(&["--down=pg3"])["differences"], json!(["expected pg3.state=up, found down"]));
+}
+
+#[test]
+fn the_script_runs_no_program_without_execute_and_stops_if_its_check_fails() {
+    let script = file(&folder("plan-script"), "plan.sh", run("plan reboot pg1 --format sh", "sync-415-3n").stdout);
+    let start = |options: &[&str]| {
+        finish(Command::new("/bin/sh").arg(&script).args(options).env_clear().env("PATH", "/nowhere"))
+    };
+    let listed = start(&[]).exits(0);
+    assert!(listed.stdout.contains("== 3. Reboot pg1") && !listed.stderr.contains("not found"));
+    let stopped = start(&["--execute"]).exits(1);
+    assert!(stopped.stderr.contains("STOPPED at step 1") && !stopped.stderr.contains("patronictl"));
+}
+
+#[test]
+fn each_what_if_changes_the_verdict_and_is_named() {
+    run("predict switchover --candidate pg2", "quorum-415-3n-nc1").exits(0);
+    for what_if in [
+        "--down pg2",
+        "--tag pg2.nofailover=true",
+        "--lag pg2=16MB",
+        "--promote pg2",
+        "--unreachable pg1:pg2",
+        "--patroni-version pg1=4.0.5",
+    ] {
+        let answer = run(&format!("predict switchover --candidate pg2 {what_if}"), "quorum-415-3n-nc1").exits(1);
+        assert!(answer.stdout.contains("as given"), "{what_if}");
+    }
+}
+
+#[test]
+fn the_seed_determines_a_trace() {
+    let trace = |seed: u64| {
+        let answer = run(&format!("predict crash --trace={seed} --format json"), "quorum-415-3n-nc1").exits(0);
+        let mut answer: Value = serde_json::from_str(&answer.stdout).expect("JSON");
+        assert_valid("predict.schema.json", &answer);
+        answer["trace"]["moments"].take()
+    };
+    assert_eq!(trace(7), trace(7));
+    assert_ne!(trace(7), trace(8));
+}
