@@ -9,7 +9,7 @@ import argparse
 import sys
 import time
 
-from courses import play
+from courses import STRICT, play
 from lab import TTL_SECONDS, Lab
 from motion import Writer
 from network import Network
@@ -27,11 +27,19 @@ def stall(lab):
     return is_leaderless and f'no leader {3 * TTL_SECONDS} s after the crash; {leader} leads once /failover is deleted'
 
 
-def loss(lab):
+def candidate(lab):
+    return loss(lab, '0 schedule S 3600; 3 isolate S; 4 isolate L; 0 crash L; 0 mend S')
+
+
+def voter(lab):
+    return loss(lab, '3 isolate O; 3 crash S; 6 isolate L; 0 crash L; 0 mend O')
+
+
+def loss(lab, steps):
     writer = Writer(lab)
     writer.prepare()
     with writer:
-        names = play(lab, '0 schedule S 3600; 3 isolate S; 4 isolate L; 0 crash L; 0 mend S')
+        names = play(lab, steps)
     wait_for(lambda: lab.leader() not in (None, names['leader']), 'another leader', 90)
     wait_for(lambda: writer.execute('SELECT pg_is_in_recovery()').strip() == 'f', 'its promotion', 60)
     return (lost := writer.lost()) and f'{lab.leader()} lacks {lost} of {len(writer.acknowledged)} acknowledged commits'
@@ -43,7 +51,7 @@ def error(lab):
     return 5 < len(lines) and f'{len(lines)} times in 25 s: {lines[-1]}'
 
 
-FINDINGS = [(stall, 'on', 3, {}), (loss, 'quorum', 3, {}), (error, 'quorum', 5, {'synchronous_node_count': 2})]
+FINDINGS = [(stall, 'on', 3, {}), (candidate, 'quorum', 3, {}), (voter, 'quorum', 3, STRICT), (error, 'quorum', 5, {'synchronous_node_count': 2})]
 
 
 def main():

@@ -7,6 +7,9 @@ use crate::decision::loop_failure::LoopFailure;
 use crate::decision::prediction::evaluation::{Evaluation, evaluate};
 use crate::decision::prediction::open::undecided;
 use crate::decision::prediction::{GateReport, Question};
+use crate::decision::quorum::commits::commit_quorum;
+use crate::decision::quorum::outlook::{Outlook, Stuck};
+use crate::decision::quorum::situation::Situation;
 use crate::decision::standby_names::{FIRST_WITH_QUORUM_COMMIT, StandbyNames, value_of};
 use crate::evidence::world::World;
 use crate::model::behaviour::{Behaviour, Behaviours};
@@ -199,6 +202,16 @@ pub fn config_key_shape(subject: &Subject<'_>) -> Found {
         Some(_) => "a single value",
     };
     Ok(vec![Hit::default().with("kind", kind)])
+}
+
+/// The leader raises in each loop instead of adapting the quorum: `exception` is the class.
+pub fn stuck_quorum(subject: &Subject<'_>) -> Found {
+    let situation = subject.scene.world().and_then(|world| Situation::of(world).ok());
+    let resolves = |situation: &Situation<'_>| matches!(situation.current_state(), Some(Ok(_)));
+    Ok(match situation.filter(resolves).and_then(|it| Outlook::of(&it, &commit_quorum(&it)).stuck) {
+        Some(Stuck::Raises(text)) => vec![Hit::default().with("exception", text.split(':').next().unwrap_or_default())],
+        _ => Vec::new(),
+    })
 }
 
 /// `/sync` that Patroni cannot read as it was meant.

@@ -127,6 +127,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("standby_clusters_of_same_names", standby::standby_clusters_of_same_names),
     ("standby_names", parameters::standby_names),
     ("strings_used_as_booleans", yaml::scalars::strings_used_as_booleans),
+    ("stuck_quorum", failover::stuck_quorum),
     ("suspicious_characters", yaml::scalars::suspicious_characters),
     ("sync_key_shape", failover::sync_key_shape),
     ("template_leftovers", yaml::scalars::template_leftovers),
