@@ -55,11 +55,13 @@ pub enum Access {
 
 /// Decides by the lines in their order.
 pub fn access(rules: &[Rule], request: Request<'_>) -> Access {
-    let mut may_be_accepted = false;
+    let (mut may_be_accepted, mut may_be_rejected) = (false, false);
     for (index, rule) in rules.iter().enumerate() {
         match matches(rule, request) {
             Some(false) => {}
-            None => may_be_accepted |= rule.method != Method::Reject,
+            None if rule.method == Method::Reject => may_be_rejected = true,
+            None => may_be_accepted = true,
+            Some(true) if rule.method != Method::Reject && may_be_rejected => return Access::Depends,
             Some(true) if rule.method != Method::Reject => return Access::Accepted,
             Some(true) if may_be_accepted => return Access::Depends,
             Some(true) => return Access::Rejected(index),
@@ -185,6 +187,8 @@ mod tests {
             check(line, Target::Database("postgres"), "10.0.0.2", Access::Depends);
             let then_rejected = format!("{line}\nhost all all all reject");
             check(&then_rejected, Target::Database("postgres"), "10.0.0.2", Access::Depends);
+            let then_accepted = format!("{}\nhost all all all md5", line.replace("md5", "reject"));
+            check(&then_accepted, Target::Database("postgres"), "10.0.0.2", Access::Depends);
         }
         check("host all other db1 md5", Target::Database("postgres"), "10.0.0.2", Access::Refused);
     }
