@@ -81,6 +81,17 @@ fn a_member_that_does_not_stream_can_lack_commits() {
 }
 
 #[test]
+fn commits_are_promised_only_if_enough_voters_have_the_leaders_position() {
+    let mut snapshot = healthy(3, r#"{"synchronous_mode":"quorum"}"#, VOTERS);
+    for (name, is_promised) in [("members/pg02", true), ("members/pg03", false)] {
+        let key = snapshot.dcs.as_mut().expect("it has keys").keys.get_mut(name).expect("it is a member");
+        let text = key.value.0.replace("1000", "900");
+        (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok(), text);
+        assert_eq!(losses(&snapshot, &crash(&[])).commits == Commits::Kept, is_promised, "{name}");
+    }
+}
+
+#[test]
 fn a_crash_costs_what_quorum_names() {
     let mut compared = 0;
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/captured");

@@ -42,6 +42,20 @@ fn a_loopback_address_does_not_reboot_the_operators_machine() {
 }
 
 #[test]
+fn a_member_that_is_down_is_named() {
+    assert!(run("plan reboot -q --down pg3", "async-415-3n").stdout.contains("down: pg3"));
+}
+
+#[test]
+fn a_host_of_two_members_is_not_rebooted() {
+    let dump = std::fs::read_to_string("fixtures/captured/sync-415-3n/dcs/etcdctl-get.simple.txt").expect("a dump");
+    let dump = file(&folder("plan-host"), "dump.txt", dump.replace("127.0.0.1", "192.0.2.1"));
+    assert!(
+        finish(&mut program(&["plan", "reboot", "pg3", &dump])).exits(1).stdout.contains("pg1 has the address of pg3")
+    );
+}
+
+#[test]
 fn a_no_go_names_the_smallest_change() {
     for (capture, change) in
         [("paused-415", "resume"), ("all-replicas-nofailover-415", "nofailover"), ("scheduled-switchover-415", "flush")]
@@ -93,6 +107,7 @@ fn each_what_if_changes_the_verdict_and_is_named() {
     run("predict switchover --candidate pg2", "quorum-415-3n-nc1").exits(0);
     for what_if in [
         "--down pg2",
+        "--without-dcs",
         "--tag pg2.nofailover=true",
         "--lag pg2=16MB",
         "--promote pg2",

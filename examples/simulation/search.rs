@@ -46,6 +46,8 @@ pub enum Breach {
     TwoHolders,
     /// Two primaries run, though Patroni was never dead, hung or paused.
     TwoPrimaries,
+    /// A former primary takes the leader key back after the promotion of another node.
+    Reclaims,
     /// Standbys can acknowledge a commit of which an election need not hear.
     NoOverlap,
     /// An acknowledged commit is lost, and none of Patroni's documented exceptions applies.
@@ -91,6 +93,7 @@ impl Watched {
         let of_state = [
             (1 < simulation.holders(), Breach::TwoHolders),
             (self.is_supervised && 1 < primaries, Breach::TwoPrimaries),
+            (simulation.is_reclaimed(), Breach::Reclaims),
             (!simulation.quorums_overlap(), Breach::NoOverlap),
         ];
         self.breach = self.breach.or(lost).or(of_state.into_iter().find_map(|(is_so, breach)| is_so.then_some(breach)));
@@ -203,7 +206,7 @@ pub struct Tally {
 
 impl Tally {
     /// So many sequences are kept of a breach.
-    const KEPT: usize = 6;
+    const KEPT: usize = 12;
 
     fn of(breach: Option<Breach>, sequence: impl FnOnce() -> Sequence) -> Self {
         Self { sequences: 1, breaches: breach.map(|breach| (breach, (1, vec![sequence()]))).into_iter().collect() }
@@ -219,9 +222,11 @@ impl Tally {
         self
     }
 
-    /// Whether there never were two holders of the key, and the quorums always overlapped.
+    /// Whether there never were two holders of the key, the quorums always overlapped, and each loss has a known cause.
     pub fn invariants_hold(&self) -> bool {
-        ![Breach::TwoHolders, Breach::NoOverlap].iter().any(|breach| self.breaches.contains_key(breach))
+        ![Breach::TwoHolders, Breach::NoOverlap, Breach::Loses(Exposure::Unexplained)]
+            .iter()
+            .any(|breach| self.breaches.contains_key(breach))
     }
 }
 

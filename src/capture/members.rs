@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::pin::pin;
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use futures_util::{StreamExt as _, stream};
 
 use crate::capture::{Progress, Scale};
@@ -62,20 +62,21 @@ pub async fn api_urls_of_view(
     own: &Address,
     scope: Option<&str>,
 ) -> Result<BTreeMap<MemberId, Option<Address>>, OnlineError> {
-    let answer = members.get(own, Some("/cluster")).await?;
-    let tree = std::str::from_utf8(&answer.body).ok().and_then(|text| json::parse(NOWHERE, text).ok());
+    // Patroni reads the DCS for `/cluster`: without it that answer is late, or the connection is closed.
+    let (view, status) = join(members.get(own, Some("/cluster")), members.get(own, Some(STATUS))).await;
+    let voucher = view.as_ref().map(|view| view.voucher).unwrap_or_default();
+    let tree = view.ok().and_then(|view| json::parse(NOWHERE, std::str::from_utf8(&view.body).ok()?).ok());
     let text = |node: &Node, name: &str| node.get(name).and_then(Node::as_str).map(str::to_owned);
     let cluster = scope.map(str::to_owned).or_else(|| text(tree.as_ref()?, "scope")).unwrap_or_default();
     let mut urls = BTreeMap::new();
     for member in tree.as_ref().and_then(|tree| tree.get("members")).and_then(Node::as_sequence).unwrap_or_default() {
         if let (Some(name), Some(url)) = (text(member, "name"), text(member, "api_url")) {
-            let url = Address::reported(&url, answer.voucher, std::slice::from_ref(own));
+            let url = Address::reported(&url, voucher, std::slice::from_ref(own));
             urls.insert(MemberId { cluster: cluster.clone(), name }, Some(url));
         }
     }
     if urls.is_empty() {
-        // Without the DCS its answer may lack the others; it still contains itself.
-        let answer = members.get(own, Some(STATUS)).await?;
+        let answer = status?;
         let tree = std::str::from_utf8(&answer.body).ok().and_then(|text| json::parse(NOWHERE, text).ok());
         let name = tree.as_ref().and_then(|tree| tree.at(&["patroni", "name"])).and_then(Node::as_str);
         urls.insert(MemberId { cluster, name: name.unwrap_or("self").to_owned() }, Some(own.clone()));

@@ -7,6 +7,7 @@ use clap::Args;
 use crate::analysis::{Analysis, Options};
 use crate::cli::input_options::ClusterChoice;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
+use crate::cli::what_if_options::SetOption;
 use crate::cli::{Exit, Failure};
 use crate::diagnosis::Reader;
 use crate::input::source_map::one_line;
@@ -26,6 +27,9 @@ pub struct Arguments {
 
     #[command(flatten)]
     choice: ClusterChoice,
+
+    #[command(flatten)]
+    set: SetOption,
 
     #[command(flatten)]
     output: OutputOptions,
@@ -59,7 +63,8 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     unread.iter().for_each(Failure::print);
     let choice = &arguments.choice;
     let options = Options { scope: choice.scope.clone(), group: choice.group, given: choice.given()? };
-    let mut diagnosis = Analysis::diagnose_with(reader, files, options, &choice.facts())?;
+    let mut diagnosis =
+        Analysis::diagnose_with(reader, files, options, &[arguments.set.facts.clone(), choice.facts()].concat())?;
     diagnosis.has_timeline = arguments.timeline;
     let report = Report::Diagnosis(Box::new(diagnosis));
     let exit = if unread.is_empty() { Exit::of(&report, None) } else { Exit::Failed };

@@ -20,6 +20,7 @@ use crate::parse::tree::{Node, Value};
 use crate::parse::yaml;
 use crate::report::diff;
 use crate::report::format::Report;
+use crate::report::plan::command::quoted;
 use crate::rules::settings::Settings;
 
 #[derive(Debug, Args)]
@@ -219,7 +220,7 @@ impl Arguments {
         Ok(InputOptions {
             paths: before.map(str::to_owned).into_iter().collect(),
             choice: self.choice.clone(),
-            set: Vec::new(),
+            set: Default::default(),
             configuration: self.configurations.before()?,
             #[cfg(feature = "online")]
             online: self.online.clone(),
@@ -284,15 +285,6 @@ impl EditOptions {
         let parameters = self.parameter.iter().map(|pair| ("-p", masked(pair, of_parameter)));
         let all = files.chain(pairs).chain(parameters).map(|(option, value)| format!("{option} {}", quoted(&value)));
         all.collect::<Vec<_>>().join(" ")
-    }
-}
-
-/// As a word of a shell.
-fn quoted(text: &str) -> String {
-    let is_plain = |letter: char| letter.is_alphanumeric() || "=._-/:,*".contains(letter);
-    match text.chars().all(is_plain) {
-        true => text.to_owned(),
-        false => format!("'{}'", text.replace('\'', "'\\''")),
     }
 }
 

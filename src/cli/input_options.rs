@@ -11,7 +11,7 @@ use crate::capture::Scale;
 use crate::cli::configuration_options::ConfigurationOptions;
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
-use crate::cli::what_if_options::{WhatIfOptions, of_member};
+use crate::cli::what_if_options::{SetOption, WhatIfOptions, of_member};
 use crate::cli::{Exit, Failure};
 use crate::evidence::assumed::Assumed;
 use crate::evidence::node::Given;
@@ -37,9 +37,8 @@ pub struct InputOptions {
     #[command(flatten)]
     pub choice: ClusterChoice,
 
-    /// The dynamic configuration has this value, for example synchronous_mode=quorum
-    #[arg(long, value_name = "KEY=VALUE", help_heading = "What if", value_parser = |text: &str| format!("config.{text}").parse::<Assumed>())]
-    pub set: Vec<Assumed>,
+    #[command(flatten)]
+    pub set: SetOption,
 
     #[command(flatten)]
     pub configuration: ConfigurationOptions,
@@ -218,7 +217,7 @@ impl InputOptions {
         if self.selection.past.is_none() {
             report_problems(&snapshot)?;
         }
-        assume(&mut snapshot, &[self.set.clone(), self.choice.facts()].concat())?;
+        assume(&mut snapshot, &[self.set.facts.clone(), self.choice.facts()].concat())?;
         Ok((snapshot, named))
     }
 

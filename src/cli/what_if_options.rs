@@ -40,6 +40,14 @@ pub struct WhatIfOptions {
     assume: Vec<Assumed>,
 }
 
+/// Option of every command that reads a cluster, but for `diff`, where it is the change.
+#[derive(Clone, Debug, Default, Args)]
+pub struct SetOption {
+    /// The dynamic configuration has this value, for example synchronous_mode=quorum
+    #[arg(id = "set", long, value_name = "KEY=VALUE", help_heading = "What if", value_parser = |text: &str| format!("config.{text}").parse::<Assumed>())]
+    pub facts: Vec<Assumed>,
+}
+
 impl WhatIfOptions {
     /// All facts, in the order in which they are applied.
     pub fn facts(&self) -> impl Iterator<Item = Assumed> {

@@ -1,7 +1,7 @@
 //! What a change of the leader costs: acknowledged commits, and the time without writes.
 
 use crate::decision::motion;
-use crate::decision::quorum::commits::commit_quorum;
+use crate::decision::quorum::commits::{CommitQuorum, commit_quorum};
 use crate::decision::quorum::contest::Contest;
 use crate::decision::quorum::margins::{Judge, Writes};
 use crate::decision::quorum::situation::{Mode, Situation};
@@ -35,6 +35,8 @@ pub enum Commits {
         /// Those of them for which no commit waits although synchronous mode is on.
         not_awaited: Vec<String>,
     },
+    /// No, unless the quorum has shrunk since these voters fell behind.
+    KeptUnlessShrunk(Vec<Behind>),
     /// Yes.
     AtRisk {
         /// The members that can take over without having all of them.
@@ -54,10 +56,17 @@ pub enum Commits {
 }
 
 impl Commits {
+    /// Where `/sync` promises that each of `winners` has all commits.
+    pub(crate) fn promised(situation: &Situation<'_>, quorum: &CommitQuorum, winners: &[impl AsRef<str>]) -> Self {
+        let behind = quorum.behind().iter().filter(|name| winners.iter().any(|winner| winner.as_ref() == *name));
+        let behind: Vec<Behind> = behind.map(|name| Behind::of(situation, name)).collect();
+        if behind.is_empty() { Self::Kept } else { Self::KeptUnlessShrunk(behind) }
+    }
+
     /// Whether somebody can win for whom no commit waited, although synchronous mode is on, or who cannot catch up.
     pub fn are_exposed(&self) -> bool {
         match self {
-            Self::Elsewhere | Self::Kept | Self::Vacant => false,
+            Self::Elsewhere | Self::Kept | Self::KeptUnlessShrunk(_) | Self::Vacant => false,
             Self::KeptByShutdown { not_awaited, .. } => !not_awaited.is_empty(),
             Self::AtRisk { .. } | Self::Discarded { .. } => true,
         }
@@ -213,7 +222,7 @@ pub fn of_change(world: &World, winners: &[String]) -> Option<Losses> {
             .is_some_and(|node| node.streaming.map_or_else(|| follows_former(node), |streams| !streams))
     };
     let commits = match &leader {
-        _ if lacking.is_empty() => Commits::Kept,
+        _ if lacking.is_empty() => Commits::promised(&situation, &quorum, winners),
         Some(leader) if !lacking.iter().any(is_cut_off) => {
             let not_awaited = lacking.iter().map(|member| member.name.clone());
             let not_awaited = not_awaited.filter(|name| situation.is_active && !is_awaited(name)).collect();
@@ -246,7 +255,7 @@ pub fn of_crash<'n>(world: &World, lost: impl Iterator<Item = &'n str>) -> Optio
     let commits = match (config.standby_cluster, members.as_slice()) {
         (true, _) => Commits::Elsewhere,
         (false, []) if is_vacant => Commits::Vacant,
-        (false, []) => Commits::Kept,
+        (false, []) => Commits::promised(&situation, &quorum, &contest.names_of(outcome.winners)),
         (false, members) => Commits::AtRisk {
             members: members.iter().map(|name| Behind::of(&situation, name)).collect(),
             limit: (situation.mode == Mode::Asynchronous).then(|| Limit::of(config)),

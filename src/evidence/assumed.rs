@@ -71,7 +71,7 @@ impl Assumed {
         if let Claim::Cut(names) = &self.0 { Some(names) } else { None }
     }
 
-    pub(super) fn stops_dcs(&self) -> bool {
+    pub(crate) fn stops_dcs(&self) -> bool {
         matches!(self.0, Claim::NoDcs)
     }
 

@@ -8,6 +8,7 @@ The exit code is 0 if Patroni shows each of them. Needs root for its network.
 import argparse
 import sys
 import time
+from datetime import datetime, timedelta, timezone
 
 from courses import STRICT, play
 from lab import TTL_SECONDS, Lab
@@ -51,7 +52,30 @@ def error(lab):
     return 5 < len(lines) and f'{len(lines)} times in 25 s: {lines[-1]}'
 
 
-FINDINGS = [(stall, 'on', 3, {}), (candidate, 'quorum', 3, {}), (voter, 'quorum', 3, STRICT), (error, 'quorum', 5, {'synchronous_node_count': 2})]
+def restart(lab):
+    leader = lab.nodes[play(lab, '0 stall O; 0 write 1000')['leader']]
+    leader.ask('POST', '/restart', {'schedule': (datetime.now(timezone.utc) + timedelta(seconds=3)).isoformat()})
+    wait_for(lambda: leader.status()['state'] != 'running', 'its shutdown', 30)
+    leader.host.cut()
+    other = wait_for(lambda: lab.leader() != leader.name and lab.leader(), 'another leader', 90)
+    known = len(leader.log.read_text())
+    wait_for(lambda: 'and I was a leader' in leader.log.read_text()[known:], 'its demotion', 120)
+    return f'{leader.name} has started as a primary while {other} led'
+
+
+def stale(lab):
+    """The query of the lost leader takes each node two seconds, in which pg2 begins to hang."""
+    writer = Writer(lab)
+    writer.prepare()
+    play(lab, '20 freeze pg1; 1 expire pg1; 1 freeze-patroni pg2; 3 crash pg1; 25 wait 0')
+    with writer:
+        play(lab, '5 crash pg3; 0 expire pg3; 2 thaw pg2')
+    wait_for(lambda: lab.leader() == 'pg2' and writer.execute('SELECT pg_is_in_recovery()').strip() == 'f', 'its promotion', 60)
+    return (lost := writer.lost()) and f'pg2 lacks {lost} of {len(writer.acknowledged)} acknowledged commits'
+
+
+FINDINGS = [(restart, 'on', 3, {}), (stale, 'quorum', 3, {}),
+            (stall, 'on', 3, {}), (candidate, 'quorum', 3, {}), (voter, 'quorum', 3, STRICT), (error, 'quorum', 5, {'synchronous_node_count': 2})]
 
 
 def main():

@@ -33,6 +33,7 @@ EVERY_TASK = ['reboot {leader}', 'restart 50 8', 'switch-site there={other}', 'd
 QUICK = ['reboot {leader}', 'change-mode on', 'restart 50 8', 'remove {other}', 'dcs']
 RECOVER = ['recover']
 BOTH_LOST = '0 crash S; 0 crash L; 25 wait 0'
+DIVERGED = '0 stop S; 0 stop O; 0 write 1000; 2 crash L; 0 expire L; 0 start S; 0 start O; 20 start L; 15 wait 0'
 
 
 def mix(lab):
@@ -104,7 +105,7 @@ STATES = [
     state('trouble: too few votes', '4.1.5', 'quorum', BOTH_LOST, ['recover --lost {leader}']),
     state('trouble: too few votes for good', '4.1.5', 'quorum', BOTH_LOST, ['recover --lost {leader} --lost {standby}']),
     state('trouble: a stuck request', '4.1.5', 'off', leave_request, RECOVER),
-    state('trouble: an old timeline', '4.1.5', 'off', '0 crash L; 0 expire L; 8 start L; 15 wait 0', RECOVER,
+    state('trouble: an old timeline', '4.1.5', 'off', DIVERGED, RECOVER,
           settings={'postgresql': {'parameters': {'shared_buffers': '16MB'}}}),
     state('trouble: two primaries', '4.1.5', 'off', '0 set {"pause": true}; 4 promote O; 5 wait 0', RECOVER),
     state('trouble: nobody may promote', '4.1.5', 'off', '0 crash L; 25 wait 0', ['recover --lost pg1'], nodes=2, tags={'pg2': {'nofailover': True}}),

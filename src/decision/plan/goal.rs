@@ -60,6 +60,12 @@ impl Goal {
         actions.iter().filter(starts).map(|action| action.subject.as_str()).collect()
     }
 
+    /// Whether it is about every member that runs.
+    pub(super) fn is_for_all(&self) -> bool {
+        matches!(self, Self::Reboot(_) | Self::UpgradePatroni(_) | Self::UpgradePostgres(_))
+            && self.members().is_empty()
+    }
+
     /// Whether it begins with a cluster that may be in trouble.
     pub fn is_rescue(&self) -> bool {
         matches!(self, Self::Recover(_) | Self::Pause | Self::Resume | Self::Continue(_, true))

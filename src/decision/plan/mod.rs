@@ -36,14 +36,21 @@ pub struct Plan {
     pub before: Vec<Condition>,
     /// The steps to the goal; with an obstacle, the smallest change after which there is a safe order, if one was found.
     pub steps: Vec<Step>,
+    /// The members that a goal for all members does not reach, because they are down.
+    pub left_out: Vec<String>,
 }
 
 impl Plan {
     /// Plans on at least one simulation of the cluster.
     pub(crate) fn of(goal: &Goal, courses: Vec<Simulation>) -> Self {
         let mut start = Rehearsal::new(courses);
-        let refused =
-            |obstacle, steps| Self { goal: goal.clone(), obstacle: Some(obstacle), before: Vec::new(), steps };
+        let refused = |obstacle, steps| Self {
+            goal: goal.clone(),
+            obstacle: Some(obstacle),
+            before: Vec::new(),
+            steps,
+            left_out: Vec::new(),
+        };
         if let Some(name) = unusable_name(start.usual(), goal) {
             return refused(Obstacle::UnusableName(name), Vec::new());
         }
@@ -58,6 +65,8 @@ impl Plan {
         if !goal.is_rescue() && start.take(Verb::Wait.on("")).is_ok() {
             start.steps.clear();
         }
+        let down = start.usual().nodes().iter().filter(|node| goal.is_for_all() && !node.runs());
+        let left_out = down.map(|node| node.name.clone()).collect();
         let mut tried = start.clone();
         let mut obstacle = tried.pursue(goal).err();
         if let (Goal::Resume, [Step { action, loses: Some(why), .. }]) = (goal, tried.steps.as_slice()) {
@@ -66,14 +75,16 @@ impl Plan {
         let steps = match obstacle {
             None => tried.steps,
             Some(_) if matches!(goal, Goal::Continue(..) | Goal::Resume) => Vec::new(),
-            Some(Obstacle::Trouble | Obstacle::OtherMajor | Obstacle::NoQuorumMode(_)) => Vec::new(),
+            Some(Obstacle::Trouble | Obstacle::OtherMajor | Obstacle::NoQuorumMode(_) | Obstacle::SharedHost(..)) => {
+                Vec::new()
+            }
             Some(_) => smallest_change(&start, goal),
         };
         let waits_first = steps.first().is_some_and(|first| first.action.verb == Verb::Wait);
         let before = if waits_first { Vec::new() } else { start.state.clone() };
         (start.has_margins, start.is_rescue) = (true, goal.is_rescue() || obstacle.is_some());
         let again = steps.into_iter().try_for_each(|step| start.take(step.action));
-        Self { goal: goal.clone(), obstacle: obstacle.or(again.err()), before, steps: start.steps }
+        Self { goal: goal.clone(), obstacle: obstacle.or(again.err()), before, steps: start.steps, left_out }
     }
 }
 

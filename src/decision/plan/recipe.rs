@@ -25,9 +25,7 @@ impl Rehearsal {
             self.need_calm(goal)?;
         }
         match goal {
-            Goal::Reboot(names) => {
-                self.roll(|node| names.contains(&node.name) || names.is_empty() && node.runs(), Verb::Reboot, "")
-            }
+            Goal::Reboot(names) => self.reboot(|node| names.contains(&node.name) || names.is_empty() && node.runs()),
             Goal::Restart(names) => self.restart(names),
             Goal::UpgradePatroni(release) => {
                 let (is_old, release) = (|node: &Node| node.runs() && node.release != *release, release.to_string());
@@ -133,6 +131,18 @@ impl Rehearsal {
         self.in_order(is_meant)
             .iter()
             .try_for_each(|name| self.stop(name).and_then(|()| self.take(verb.with(name, value))))
+    }
+
+    fn reboot(&mut self, is_meant: impl Fn(&Node) -> bool) -> Planned {
+        let nodes = self.usual().nodes();
+        for node in nodes.iter().filter(|node| is_meant(node) && node.upkeep.host.is_some()) {
+            if let Some(other) =
+                nodes.iter().find(|it| it.name != node.name && it.runs() && it.upkeep.host == node.upkeep.host)
+            {
+                return Err(Obstacle::SharedHost(other.name.clone(), node.name.clone()));
+            }
+        }
+        self.roll(is_meant, Verb::Reboot, "")
     }
 
     fn stop(&mut self, name: &str) -> Planned {

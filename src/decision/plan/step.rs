@@ -55,6 +55,8 @@ pub enum Obstacle {
     Trouble,
     /// This member lags by so many bytes: a shutdown of the leader waits for it. 0: its replay is paused.
     Lags(String, i128),
+    /// The first member runs on the host of the second, which is to be rebooted.
+    SharedHost(String, String),
     /// A name contains what commands cannot carry, or is taken.
     UnusableName(String),
     /// This member's release has no quorum mode.

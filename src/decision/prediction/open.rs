@@ -300,7 +300,8 @@ fn undetermined(world: &World, fact: Fact) -> Dependency {
 
 /// A fact that is missing so thoroughly that no list of its values can be tried.
 fn unknowable(snapshot: &ClusterSnapshot) -> Option<Fact> {
-    match snapshot.dcs.as_ref().filter(|_| snapshot.dcs_unreachable.is_none()) {
+    let is_supposed = snapshot.assumed.iter().any(|assumed| assumed.stops_dcs());
+    match snapshot.dcs.as_ref().filter(|_| snapshot.dcs_unreachable.is_none() || is_supposed) {
         None => Some(Fact::Keys(snapshot.dcs_unreachable.clone())),
         Some(dcs) => (!dcs.keys.keys().any(|key| key.starts_with("members/"))).then_some(Fact::MemberKeys),
     }

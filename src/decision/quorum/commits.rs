@@ -32,6 +32,9 @@ pub enum Contradiction {
     Asynchronous(String),
     /// It is synchronous, and `/sync` does not name it.
     NotInSync(String),
+    /// Fewer voters than a commit waits for have reported the position in `/status`; these have reported less. If the quorum has shrunk
+    /// since, they can lack commits that a former voter acknowledged: Patroni does not wait for them to catch up.
+    Behind(Vec<String>),
     /// The quorum does not fit `synchronous_node_count`.
     Count {
         /// `quorum` of `/sync`.
@@ -83,7 +86,31 @@ pub fn commit_quorum(situation: &Situation<'_>) -> CommitQuorum {
         contradictions.push(Contradiction::Count { quorum: sync.quorum, fitting: needed, wanted });
     }
     let least = if situation.mode == Mode::Quorum { needed.min(wanted.max(0)) } else { needed };
+    contradictions.extend(behind(situation, least).map(Contradiction::Behind));
     CommitQuorum { needed, least, names, any_standby, contradictions }
+}
+
+impl CommitQuorum {
+    /// See [`Contradiction::Behind`].
+    pub fn behind(&self) -> &[String] {
+        let found = self.contradictions.iter().find_map(|it| match it {
+            Contradiction::Behind(names) => Some(names.as_slice()),
+            _ => None,
+        });
+        found.unwrap_or_default()
+    }
+}
+
+/// Source: patroni/quorum.py, `QuorumStateResolver.__remove_gone_nodes`, 4.1.5.
+fn behind(situation: &Situation<'_>, needed: i128) -> Option<Vec<String>> {
+    let cluster = situation.cluster;
+    let is_behind = |name: &&str| {
+        let node = situation.world.nodes.get(*name).filter(|node| !node.local.primary);
+        node.is_some_and(|node| (1..cluster.last_lsn).contains(&node.local.lsn))
+    };
+    let (behind, others): (Vec<&str>, Vec<&str>) = cluster.sync.voters().partition(is_behind);
+    let is_open = situation.mode == Mode::Quorum && !behind.is_empty() && (others.len() as i128) < needed;
+    is_open.then(|| behind.into_iter().map(str::to_owned).collect())
 }
 
 /// Takes out whom the leader calls asynchronous, and adds whom it calls synchronous though `/sync` does not.

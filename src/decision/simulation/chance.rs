@@ -77,6 +77,11 @@ impl Chance {
         least + (most - least) * per_mille / 1000
     }
 
+    /// Whether a lag in the input lasts; it may also be that of a member key which is one loop old.
+    pub(super) fn lasts(&mut self) -> bool {
+        self.seed < 3 || self.between(0, 1) == 0
+    }
+
     /// Whether a node notices a change before its next loop, where that depends on the kind of DCS.
     pub(super) fn is_prompt(&mut self) -> bool {
         self.seed < 2 || self.seed != 2 && self.between(0, 3) != 0

@@ -74,6 +74,8 @@ pub enum Exposure {
     Switchover,
     /// The new leader hung between its decision and its promotion.
     StaleDecision,
+    /// The quorum was lowered while the new leader lacked commits.
+    ShrunkQuorum,
     /// None of these.
     Unexplained,
 }

@@ -63,6 +63,8 @@ pub struct Simulation {
     wal: Wal,
     /// Up to where commits are acknowledged, and whether synchronous mode was in force for the last one.
     acknowledged: (Position, bool),
+    /// Up to where they were acknowledged when the quorum was last lowered.
+    before_shrinking: Option<Position>,
     /// The branches on which commits were acknowledged after another one had begun.
     forked: Vec<usize>,
     /// What explains a loss by the last promotion.
@@ -359,6 +361,13 @@ impl Simulation {
                 let decision = continue_sync_replication(view, &replication, &mut handler);
                 decision.outcome.is_ok() && !decision.steps.iter().any(changes)
             })
+    }
+
+    /// Whether a former primary leads again, on its old timeline, after the promotion of another node.
+    #[cfg(feature = "internals")]
+    pub fn is_reclaimed(&self) -> bool {
+        let leader = self.leader().map(|leader| &self.nodes[leader]);
+        leader.is_some_and(|it| it.postgres == Postgres::Primary && it.position.branch != self.wal.newest())
     }
 
     /// How many processes take the leader key for their own.

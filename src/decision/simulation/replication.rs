@@ -81,13 +81,14 @@ impl Simulation {
         let branch = self.wal.branch(self.wal.timeline(from) + 1, Some(from));
         node.position = Position { branch, lsn: from.lsn + 2 * RECORD_BYTES };
         (node.upstream, node.follows_source, node.lag_bytes, node.faults.is_stuck) = (None, false, 0, false);
+        let shrunk = self.before_shrinking.filter(|end| !self.wal.contains(from, *end)).map(|_| Exposure::ShrunkQuorum);
         self.exposure = match is_promised && node.config.synchronous_mode {
-            true => node.process.exposure.unwrap_or(Exposure::Unexplained),
+            true => node.process.exposure.or(shrunk).unwrap_or(Exposure::Unexplained),
             false => Exposure::Asynchronous,
         };
         self.set_postgres(me, Postgres::Primary);
         if !self.wal.contains(from, acknowledged) {
-            self.acknowledged = (Position::default(), false);
+            (self.acknowledged, self.before_shrinking) = ((Position::default(), false), None);
             self.record(Some(me), Happening::Loses(self.exposure));
         }
     }

@@ -35,6 +35,7 @@ impl Simulation {
             dcs_servers: Arc::clone(&world.dcs_servers),
             wal: Wal::default(),
             acknowledged: (Position::default(), false),
+            before_shrinking: None,
             forked: Vec::new(),
             exposure: Exposure::Forced,
             is_writable: false,
@@ -186,7 +187,7 @@ impl Simulation {
         }
     }
 
-    /// A standby that lags too far keeps its distance, and one that does not stream from a running upstream cannot.
+    /// A standby that lags too far may keep its distance, and one that does not stream from a running upstream cannot.
     fn connect(&mut self, me: usize, seen: &WorldNode, world: &World) {
         if self.nodes[me].postgres == Postgres::Primary {
             return self.restore_standby_names(me);
@@ -206,7 +207,8 @@ impl Simulation {
         let (end, allowed_bytes) = (upstream.position, node.config.maximum_lag_on_failover.max(1 << 20));
         let node = &mut self.nodes[me];
         if node.runs() && streams {
-            (node.link, node.lag_bytes) = (Link::Streaming, if allowed_bytes < lag_bytes { lag_bytes } else { 0 });
+            (node.link, node.lag_bytes) =
+                (Link::Streaming, if allowed_bytes < lag_bytes && self.chance.lasts() { lag_bytes } else { 0 });
             node.position = self.wal.before(end, (end.lsn - node.position.lsn).max(0));
         }
         node.faults.is_stuck = node.runs() && !streams;

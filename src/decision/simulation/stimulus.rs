@@ -170,7 +170,7 @@ impl Simulation {
                 (node.patroni, node.process.errand) = (Daemon::Exiting, None);
                 self.stop_gently(me, Purpose::Exit);
             }
-            Touch::Start if matches!(node.patroni, Daemon::Down | Daemon::Exiting) => {
+            Touch::Start if node.patroni == Daemon::Down => {
                 node.faults.host_is_lost = false;
                 self.end_patroni(me);
                 self.nodes[me].patroni = Daemon::Starting;

@@ -137,6 +137,9 @@ impl Simulation {
     pub(super) fn write_sync(&mut self, key: Option<SyncKey>) {
         self.store.sync_version += 1;
         if self.store.sync != key {
+            if key.as_ref().zip(self.store.sync.as_ref()).is_some_and(|(new, old)| new.quorum < old.quorum) {
+                self.before_shrinking = Some(self.acknowledged.0);
+            }
             self.store.change(|cluster, behaviours| cluster.sync = sync_state(key.as_ref(), behaviours));
             self.store.sync.clone_from(&key);
             self.record(None, Happening::Sync(key));

@@ -1,6 +1,6 @@
 //! Plans as text, Markdown, JSON and a script.
 
-mod command;
+pub(crate) mod command;
 pub mod json;
 pub mod script;
 pub mod text;
@@ -84,6 +84,10 @@ impl Report {
             Some(objection) => objection,
             None if steps.is_empty() => "nothing to do".to_owned(),
             None => format!("{}; writes {writes}{loses}", counted(steps.len(), "step")),
+        };
+        let answer = match self.plan.left_out.as_slice() {
+            [] => answer,
+            names => format!("{answer}; left out, because down: {}", names.join(", ")),
         };
         let (word, doubt) = match self.verdict() {
             Verdict::Accepted => ("GO", ""),

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use crate::decision::ailment::Ailment;
-use crate::decision::losses::{Behind, Limit};
+use crate::decision::losses::{Behind, Commits, Limit};
 use crate::decision::quorum::margins::{Alike, Margins, Outcome, Property, Writes, collapse};
 use crate::decision::quorum::outlook::SyncPair;
 use crate::decision::quorum::overlap::Overlap;
@@ -111,7 +111,10 @@ impl<'a, W: Write> Text<'a, '_, W> {
         let commits = match (tolerance.commits, situation.mode) {
             _ if situation.config.standby_cluster => "",
             (_, Mode::Asynchronous) => "; a failover can lose acknowledged commits",
-            (Some(count), _) if margins.names().len() <= count => "; acknowledged commits are safe",
+            (Some(count), _) if margins.names().len() <= count => match self.report.commits.behind() {
+                [] => "; acknowledged commits are safe",
+                _ => "; acknowledged commits are safe unless the quorum has shrunk",
+            },
             _ => "; acknowledged commits can be lost",
         };
         if let Some((leader, what)) = self.report.ailment {
@@ -307,8 +310,10 @@ impl<'a, W: Write> Text<'a, '_, W> {
             return Cell::new("safe");
         }
         if outcome.may_lack_commit == 0 {
-            let text = if outcome.winners == 0 { "kept" } else { "safe" };
-            return Cell::new(text);
+            return match Commits::promised(situation, &self.report.commits, &margins.names_of(outcome.winners)) {
+                Commits::Kept => Cell::new(if outcome.winners == 0 { "kept" } else { "safe" }),
+                _ => Cell::painted("safe unless the quorum has shrunk", Palette::open),
+            };
         }
         let names = margins.names_of(outcome.may_lack_commit);
         let behind = names.iter().map(|name| Behind::of(situation, name).bytes);

@@ -8,6 +8,11 @@ pub fn commits(commits: &Commits) -> String {
     match commits {
         Commits::Elsewhere => "Clients commit in the primary cluster, not here.".to_owned(),
         Commits::Kept => "No acknowledged commit can be lost.".to_owned(),
+        Commits::KeptUnlessShrunk(members) => format!(
+            "No acknowledged commit is lost, unless the quorum has shrunk since {} fell behind /status; the leader's log shows each \
+             change of the quorum.",
+            listed(&members.iter().map(member).collect::<Vec<_>>())
+        ),
         Commits::Vacant => "No commit is lost while no member takes over.".to_owned(),
         Commits::Discarded { leader, seconds: Some(seconds) } => format!(
             "Acknowledged commits can be lost: {leader} accepts writes for up to {seconds} s (loop_wait + retry_timeout) after it is cut \

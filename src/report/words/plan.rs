@@ -183,6 +183,9 @@ pub fn obstacle(obstacle: &Obstacle) -> String {
             "{name} lags {} MiB, and the primary does not finish a shutdown before it has caught up",
             bytes >> 20
         ),
+        Obstacle::SharedHost(other, name) => {
+            format!("{other} has the address of {name}, and would go down with that host; stop {other} first")
+        }
         Obstacle::UnusableName(name) => {
             format!("the name \"{name:.80}\" is taken, or cannot be used safely in a command")
         }

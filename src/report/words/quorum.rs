@@ -331,6 +331,11 @@ pub fn contradiction(contradiction: &Contradiction) -> String {
         Contradiction::NotInSync(name) => {
             format!("to the leader's PostgreSQL {name} is synchronous, but /sync lacks it")
         }
+        Contradiction::Behind(names) => format!(
+            "{} reported less WAL than /status shows: if the quorum has shrunk since, a failover can lose commits that a former voter \
+             acknowledged (PTL335)",
+            listed(names)
+        ),
         Contradiction::Count { quorum, fitting, wanted } => format!(
             "quorum {quorum} in /sync fits {fitting} acknowledgements, and synchronous_node_count is {wanted}: the leader is \
              about to change them, or /sync was edited manually (check SHOW synchronous_standby_names)"

@@ -56,6 +56,7 @@ pub fn exposure(why: Exposure) -> &'static str {
         Exposure::Unsupervised => "a second primary accepts writes, and its Patroni does not demote it",
         Exposure::Switchover => "the candidate of a switchover takes a free leader key without a comparison",
         Exposure::StaleDecision => "the new leader hung between the race and its promotion",
+        Exposure::ShrunkQuorum => "the quorum shrank to voters that were behind",
         Exposure::Unexplained => "the new primary lacks them although synchronous mode is on",
     }
 }

@@ -11,6 +11,7 @@ use crate::decision::quorum::commits::commit_quorum;
 use crate::decision::quorum::outlook::{Outlook, Stuck};
 use crate::decision::quorum::situation::Situation;
 use crate::decision::standby_names::{FIRST_WITH_QUORUM_COMMIT, StandbyNames, value_of};
+use crate::evidence::node::Origin;
 use crate::evidence::world::World;
 use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::cluster::{FailoverKey, ScheduledAt, ScheduledMoment};
@@ -202,6 +203,21 @@ pub fn config_key_shape(subject: &Subject<'_>) -> Found {
         Some(_) => "a single value",
     };
     Ok(vec![Hit::default().with("kind", kind)])
+}
+
+/// The voters that may lack commits of a former quorum: `name`. A member key is up to one loop older than `/status`, so its position counts
+/// only if the member is not known to stream.
+pub fn voters_behind(subject: &Subject<'_>) -> Found {
+    let Some(situation) = subject.scene.world().and_then(|world| Situation::of(world).ok()) else {
+        return Ok(Vec::new());
+    };
+    let is_certain = |name: &String| {
+        let node = &situation.world.nodes[name];
+        node.status_origin == Origin::Rest || node.unreached.is_some() || node.streaming != Some(true)
+    };
+    let quorum = commit_quorum(&situation);
+    let behind = Some(quorum.behind()).filter(|names| names.iter().all(is_certain)).unwrap_or_default();
+    Ok(behind.iter().map(|name| Hit::default().with("name", name.as_str())).collect())
 }
 
 /// The leader raises in each loop instead of adapting the quorum: `exception` is the class.

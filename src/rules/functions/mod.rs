@@ -148,6 +148,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("values_cut_by_comments", yaml::scalars::values_cut_by_comments),
     ("values_out_of_range", schema::values::values_out_of_range),
     ("variables_without_effect", environment::variables_without_effect),
+    ("voters_behind", failover::voters_behind),
     ("watchdog_budget", timing::watchdog_budget),
 ];
 
