@@ -92,6 +92,19 @@ fn commits_are_promised_only_if_enough_voters_have_the_leaders_position() {
 }
 
 #[test]
+fn a_member_that_is_ahead_on_an_old_timeline_lacks_commits() {
+    let mut snapshot = healthy(3, r#"{"synchronous_mode":"quorum"}"#, SYNC);
+    for (name, key) in &mut snapshot.dcs.as_mut().expect("it has keys").keys {
+        let text = match name.as_str() {
+            "members/pg03" => key.value.0.replace("1000", "9000").replace("streaming", "in archive recovery"),
+            _ => key.value.0.replace("\"timeline\":1", "\"timeline\":2"),
+        };
+        (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok(), text);
+    }
+    assert!(sentences(&snapshot, &crash(&[])).starts_with("Acknowledged commits can be lost: pg03"));
+}
+
+#[test]
 fn a_crash_costs_what_quorum_names() {
     let mut compared = 0;
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/captured");

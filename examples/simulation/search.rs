@@ -46,8 +46,8 @@ pub enum Breach {
     TwoHolders,
     /// Two primaries run, though Patroni was never dead, hung or paused.
     TwoPrimaries,
-    /// A former primary takes the leader key back after the promotion of another node.
-    Reclaims,
+    /// The leader is a primary after which another node was promoted, or held the key.
+    Superseded,
     /// Standbys can acknowledge a commit of which an election need not hear.
     NoOverlap,
     /// An acknowledged commit is lost, and none of Patroni's documented exceptions applies.
@@ -55,7 +55,18 @@ pub enum Breach {
     /// After every fault is repaired, each HA loop of a node raises.
     Raises,
     /// After every fault is repaired, nobody can write.
-    Stalls,
+    Stalls(Stall),
+}
+
+/// What stands in the way of a leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Stall {
+    /// A request in `/failover`.
+    Request,
+    /// `/failsafe` lacks a member.
+    Failsafe,
+    /// Neither.
+    Other,
 }
 
 /// A cluster, a seed, and what is done to it.
@@ -72,13 +83,24 @@ struct Watched {
     simulation: Simulation,
     /// So much of the journal is judged.
     judged: usize,
+    /// The last holder of the key in that part, and a bit for each primary at its end.
+    holder: Option<usize>,
+    primaries: u32,
     is_supervised: bool,
     breach: Option<Breach>,
 }
 
 impl Watched {
     fn of(simulation: Simulation) -> Self {
-        Self { simulation, judged: 0, is_supervised: true, breach: None }
+        let holder = simulation.leader();
+        Self {
+            simulation,
+            holder,
+            primaries: holder.map_or(0, |node| 1 << node),
+            judged: 0,
+            is_supervised: true,
+            breach: None,
+        }
     }
 
     fn perform(&mut self, step: &str) {
@@ -87,13 +109,23 @@ impl Watched {
         let simulation = &self.simulation;
         let lost = simulation.journal[self.judged..].iter().find_map(|moment| match moment.what {
             Happening::Loses(why) if Exposure::Unsupervised < why => Some(Breach::Loses(why)),
+            Happening::Postgres(state) => {
+                self.primaries =
+                    self.primaries & !(1 << moment.node?) | u32::from(state == Postgres::Primary) << moment.node?;
+                None
+            }
+            Happening::Leader(Some(ref name)) => {
+                let node = simulation.index(name)?;
+                (self.holder.replace(node) != Some(node) && self.primaries & 1 << node != 0)
+                    .then_some(Breach::Superseded)
+            }
             _ => None,
         });
         let primaries = simulation.nodes().iter().filter(|node| node.postgres == Postgres::Primary).count();
         let of_state = [
             (1 < simulation.holders(), Breach::TwoHolders),
             (self.is_supervised && 1 < primaries, Breach::TwoPrimaries),
-            (simulation.is_reclaimed(), Breach::Reclaims),
+            (simulation.is_superseded(), Breach::Superseded),
             (!simulation.quorums_overlap(), Breach::NoOverlap),
         ];
         self.breach = self.breach.or(lost).or(of_state.into_iter().find_map(|(is_so, breach)| is_so.then_some(breach)));
@@ -114,9 +146,17 @@ impl Watched {
                 break;
             }
         }
+        let is_short = self.simulation.cluster().failsafe.as_ref().is_some_and(|listed| listed.len() < names.len());
+        let stall = match self.simulation.request() {
+            Some(_) => Stall::Request,
+            None if is_short => Stall::Failsafe,
+            None => Stall::Other,
+        };
         let raises = self.simulation.nodes().iter().any(|node| node.raised.is_some());
-        self.breach =
-            self.breach.or(raises.then_some(Breach::Raises)).or((!self.simulation.serves()).then_some(Breach::Stalls));
+        self.breach = self
+            .breach
+            .or(raises.then_some(Breach::Raises))
+            .or((!self.simulation.serves()).then_some(Breach::Stalls(stall)));
     }
 }
 
@@ -206,7 +246,7 @@ pub struct Tally {
 
 impl Tally {
     /// So many sequences are kept of a breach.
-    const KEPT: usize = 12;
+    const KEPT: usize = 6;
 
     fn of(breach: Option<Breach>, sequence: impl FnOnce() -> Sequence) -> Self {
         Self { sequences: 1, breaches: breach.map(|breach| (breach, (1, vec![sequence()]))).into_iter().collect() }

@@ -41,9 +41,7 @@ def loss(lab, steps):
     writer.prepare()
     with writer:
         names = play(lab, steps)
-    wait_for(lambda: lab.leader() not in (None, names['leader']), 'another leader', 90)
-    wait_for(lambda: writer.execute('SELECT pg_is_in_recovery()').strip() == 'f', 'its promotion', 60)
-    return (lost := writer.lost()) and f'{lab.leader()} lacks {lost} of {len(writer.acknowledged)} acknowledged commits'
+    return lacks(lab, writer, wait_for(lambda: lab.leader() != names['leader'] and lab.leader(), 'another leader', 90))
 
 
 def error(lab):
@@ -70,12 +68,45 @@ def stale(lab):
     play(lab, '20 freeze pg1; 1 expire pg1; 1 freeze-patroni pg2; 3 crash pg1; 25 wait 0')
     with writer:
         play(lab, '5 crash pg3; 0 expire pg3; 2 thaw pg2')
-    wait_for(lambda: lab.leader() == 'pg2' and writer.execute('SELECT pg_is_in_recovery()').strip() == 'f', 'its promotion', 60)
-    return (lost := writer.lost()) and f'pg2 lacks {lost} of {len(writer.acknowledged)} acknowledged commits'
+    return lacks(lab, writer, 'pg2')
 
 
-FINDINGS = [(restart, 'on', 3, {}), (stale, 'quorum', 3, {}),
-            (stall, 'on', 3, {}), (candidate, 'quorum', 3, {}), (voter, 'quorum', 3, STRICT), (error, 'quorum', 5, {'synchronous_node_count': 2})]
+def diverge(lab):
+    """pg1 is down with WAL that nobody has received; returns the new leader and its standby."""
+    play(lab, '3 isolate pg2; 0 isolate pg3; 0 write 20000000; 0 isolate pg1; 0 crash pg1; 0 mend pg2; 0 mend pg3')
+    leader = wait_for(lambda: lab.leader() != 'pg1' and lab.leader(), 'another leader', 90)
+    time.sleep(TTL_SECONDS)
+    return leader, 'pg3' if leader == 'pg2' else 'pg2'
+
+
+def timeline(lab):
+    """The standby lags too far to take the key itself; else it would race with pg1."""
+    writer = Writer(lab)
+    writer.prepare()
+    leader, other = diverge(lab)
+    with writer:
+        time.sleep(8)
+    play(lab, f'0 set {{"maximum_lag_on_failover": 1000}}; 4 isolate {other}; 0 write 100000; 4 isolate {leader}; 0 crash {leader}; '
+              f'0 mend {other}; 0 mend pg1; 0 start pg1')
+    return lacks(lab, writer, 'pg1')
+
+
+def failsafe(lab):
+    leader, _ = diverge(lab)
+    play(lab, f'0 crash {leader}; 0 mend pg1; 0 start pg1; {TTL_SECONDS + 5} start {leader}; {3 * TTL_SECONDS} wait 0')
+    runs = all(node.status().get('state') == 'running' for node in lab.nodes.values())
+    return runs and not lab.leader() and f'no leader {3 * TTL_SECONDS} s after all members are back'
+
+
+def lacks(lab, writer, name):
+    wait_for(lambda: lab.leader() == name and writer.execute('SELECT pg_is_in_recovery()').strip() == 'f', f'the promotion of {name}', 90)
+    return (lost := writer.lost()) and f'{name} lacks {lost} of {len(writer.acknowledged)} acknowledged commits'
+
+
+ANY_LAG = {'maximum_lag_on_failover': 1 << 30}
+FINDINGS = [(timeline, 'quorum', 3, {**STRICT, **ANY_LAG}), (failsafe, 'off', 3, {'failsafe_mode': True, **ANY_LAG}), (restart, 'on', 3, {}),
+            (stale, 'quorum', 3, {}), (stall, 'on', 3, {}), (candidate, 'quorum', 3, {}), (voter, 'quorum', 3, STRICT),
+            (error, 'quorum', 5, {'synchronous_node_count': 2})]
 
 
 def main():

@@ -31,6 +31,8 @@ pub struct Contest<'a> {
     advancing: Vec<(usize, Nodes)>,
     /// Whom these can overtake: all that are not ahead of the leader.
     overtaken: Nodes,
+    /// Who is on an older timeline than another standby, and has more WAL: the race takes it for being ahead.
+    diverged: Nodes,
     /// The racers when nobody is lost; `None` when each loss takes a race of its own.
     racers: Option<Racers>,
 }
@@ -135,7 +137,14 @@ impl<'a> Contest<'a> {
         let upstreams = |name| motion::upstreams(world, name).filter_map(|(name, _)| place(name)).fold(0, add);
         let advancing =
             motion::advancing(world).filter_map(|(name, _)| Some((place(name)?, upstreams(name)))).collect();
-        Some(Self { world, names, vacant, advancing, overtaken, racers })
+        let diverged = set(&|name| {
+            let own = &world.nodes[name];
+            let mut others = world.nodes.values().map(|other| &other.local).filter(|other| !other.primary);
+            own.streaming != Some(true)
+                && own.local.timeline.is_some()
+                && others.any(|other| own.local.timeline < other.timeline && (1..own.local.lsn).contains(&other.lsn))
+        });
+        Some(Self { world, names, vacant, advancing, overtaken, diverged, racers })
     }
 
     /// Whether each loss takes a race of its own: a request is pending in `/failover`, or the address of a member leads to another one.
@@ -182,7 +191,7 @@ impl<'a> Contest<'a> {
     }
 
     /// Who may take the lock without having a commit that `needed` of `acknowledging` (and of `unknown` nodes more that are
-    /// gone) have acknowledged, wherever all nodes are. The nodes that acknowledged are ahead of all others.
+    /// gone) have acknowledged, wherever all nodes are. The nodes that acknowledged are ahead of all others on their timeline.
     pub fn winners_without_commit(&self, lost: Nodes, acknowledging: Nodes, unknown: i128, needed: i128) -> Nodes {
         let alive = self.all() & !lost;
         let may_lack = |racer: &Racer, index: usize| {
@@ -191,7 +200,7 @@ impl<'a> Contest<'a> {
             }
             // An acknowledging node that the racer would hear of stops it, so the commit is on others alone.
             let silent = acknowledging & !(1 << index) & !(racer.would_block & alive);
-            needed <= i128::from(silent.count_ones()) + unknown
+            needed <= i128::from(silent.count_ones()) + unknown || self.diverged & (1 << index) != 0
         };
         self.with_racers(lost, |Racers { favoured: racers, .. }| {
             let have_all = (0..racers.len()).filter(|index| racers[*index].has_all).fold(0, add);

@@ -192,9 +192,10 @@ impl Simulation {
         let sleeps = candidate.is_some() || node.tags.nofailover() && !node.config.paused;
         let queries = candidate != Some(&node.name) && node.postgres != Postgres::Primary;
         let wait = self.time_of_queries(me, queries);
-        let runs_on =
-            self.nodes.iter().any(|it| it.postgres == Postgres::Primary && (!it.is_awake() || it.config.paused));
-        self.nodes[me].process.exposure = exposure.or(runs_on.then_some(Exposure::Unsupervised));
+        let runs_on = self.nodes.iter().any(|it| it.postgres == Postgres::Primary && !it.supervises());
+        // It may have written itself into `/sync` for a promotion that did not come about.
+        let earlier = self.nodes[me].exposure.filter(|_| self.cluster().sync.leader_matches(&self.nodes[me].name));
+        self.nodes[me].exposure = earlier.or(exposure).or(runs_on.then_some(Exposure::Unsupervised));
         match takes_lock? {
             true => self.go_on(me, wait, Errand::Acquire),
             false => self.go_on(me, wait + Millis::from(sleeps) * 2 * SECOND, Errand::Follow),

@@ -76,6 +76,10 @@ pub enum Exposure {
     StaleDecision,
     /// The quorum was lowered while the new leader lacked commits.
     ShrunkQuorum,
+    /// The new leader had more WAL than the others, but of an older timeline.
+    OldTimeline,
+    /// A release before 3.0.0 named a synchronous standby that had not caught up.
+    EarlyStandby,
     /// None of these.
     Unexplained,
 }

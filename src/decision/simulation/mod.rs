@@ -63,8 +63,8 @@ pub struct Simulation {
     wal: Wal,
     /// Up to where commits are acknowledged, and whether synchronous mode was in force for the last one.
     acknowledged: (Position, bool),
-    /// Up to where they were acknowledged when the quorum was last lowered.
-    before_shrinking: Option<Position>,
+    /// Up to where they were acknowledged when `/sync` last promised more without a look at the standbys.
+    overstated: Option<(Position, Exposure)>,
     /// The branches on which commits were acknowledged after another one had begun.
     forked: Vec<usize>,
     /// What explains a loss by the last promotion.
@@ -363,9 +363,9 @@ impl Simulation {
             })
     }
 
-    /// Whether a former primary leads again, on its old timeline, after the promotion of another node.
+    /// Whether the leader is a primary after which another node was promoted.
     #[cfg(feature = "internals")]
-    pub fn is_reclaimed(&self) -> bool {
+    pub fn is_superseded(&self) -> bool {
         let leader = self.leader().map(|leader| &self.nodes[leader]);
         leader.is_some_and(|it| it.postgres == Postgres::Primary && it.position.branch != self.wal.newest())
     }

@@ -41,6 +41,8 @@ pub struct Node {
     /// `Ha.old_cluster`
     pub(super) old_cluster: Option<Arc<Cluster>>,
     pub(super) process: Process,
+    /// What explains a loss of commits by its next promotion.
+    pub(super) exposure: Option<Exposure>,
     pub(super) position: Position,
     /// `synchronous_standby_names`, as written and as read.
     pub(super) standby_names: (String, StandbyNames),
@@ -91,8 +93,6 @@ pub(super) struct Process {
     /// It has seen its PostgreSQL run as the primary, and has not demoted it.
     pub was_primary: bool,
     pub handler: SyncHandler,
-    /// What explains a loss of commits by its promotion.
-    pub exposure: Option<Exposure>,
 }
 
 /// The rest of an HA loop.
@@ -201,6 +201,11 @@ impl Node {
     /// Whether its Patroni does anything.
     pub(super) fn is_awake(&self) -> bool {
         self.patroni != Daemon::Down && !self.faults.patroni_hangs
+    }
+
+    /// Whether its Patroni would demote a primary that has lost the leader key.
+    pub(super) fn supervises(&self) -> bool {
+        self.is_awake() && self.patroni != Daemon::Starting && !self.config.paused
     }
 
     /// Whether packets to it are lost.

@@ -67,7 +67,7 @@ impl Simulation {
             self.forked.push(position.branch);
             let exposure = match is_promised {
                 false => Exposure::Asynchronous,
-                true if !node.is_awake() || node.config.paused => Exposure::Unsupervised,
+                true if !node.supervises() => Exposure::Unsupervised,
                 true => self.exposure,
             };
             self.record(Some(me), Happening::Loses(exposure));
@@ -81,14 +81,16 @@ impl Simulation {
         let branch = self.wal.branch(self.wal.timeline(from) + 1, Some(from));
         node.position = Position { branch, lsn: from.lsn + 2 * RECORD_BYTES };
         (node.upstream, node.follows_source, node.lag_bytes, node.faults.is_stuck) = (None, false, 0, false);
-        let shrunk = self.before_shrinking.filter(|end| !self.wal.contains(from, *end)).map(|_| Exposure::ShrunkQuorum);
+        let overstated = self.overstated.filter(|(end, _)| !self.wal.contains(from, *end)).map(|(_, why)| why);
+        let has_diverged = from.branch != acknowledged.branch && !self.wal.contains(acknowledged, from);
+        let cause = node.exposure.take().or(has_diverged.then_some(Exposure::OldTimeline)).or(overstated);
         self.exposure = match is_promised && node.config.synchronous_mode {
-            true => node.process.exposure.or(shrunk).unwrap_or(Exposure::Unexplained),
+            true => cause.unwrap_or(Exposure::Unexplained),
             false => Exposure::Asynchronous,
         };
         self.set_postgres(me, Postgres::Primary);
         if !self.wal.contains(from, acknowledged) {
-            (self.acknowledged, self.before_shrinking) = ((Position::default(), false), None);
+            (self.acknowledged, self.overstated) = ((Position::default(), false), None);
             self.record(Some(me), Happening::Loses(self.exposure));
         }
     }

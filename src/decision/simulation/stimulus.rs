@@ -147,7 +147,7 @@ impl Simulation {
                 if matches!(node.process.errand, Some((_, Errand::Acquire)))
                     || matches!(node.process.task, Some((_, Task::Promote)))
                 {
-                    node.process.exposure.get_or_insert(Exposure::StaleDecision);
+                    node.exposure.get_or_insert(Exposure::StaleDecision);
                 }
             }
             Touch::Stall => node.faults.receiver_hangs = true,
@@ -189,7 +189,7 @@ impl Simulation {
             },
             Touch::Restart | Touch::Reinit => self.record(Some(me), Happening::Refused(Some(503))),
             Touch::Promote if node.postgres == Postgres::Standby => {
-                node.process.exposure = Some(Exposure::Forced);
+                node.exposure = Some(Exposure::Forced);
                 self.promote(me);
             }
             Touch::Stop | Touch::Start | Touch::Promote => {}

@@ -4,12 +4,16 @@ use std::sync::Arc;
 
 use crate::decision::simulation::Simulation;
 use crate::decision::simulation::chance::{Lasting, Millis};
-use crate::decision::simulation::journal::{Happening, Postgres};
+use crate::decision::simulation::journal::{Exposure, Happening, Postgres};
 use crate::decision::simulation::node::{Daemon, Watchdog};
 use crate::model::behaviour::Behaviours;
 use crate::model::cluster::{Cluster, FailoverKey, Member, SyncKey, SyncState};
 use crate::model::config::global::GlobalConfig;
+use crate::model::version::PatroniVersion;
 use crate::parse::tree::Mapping;
+
+/// Since this release a standby has to catch up before `/sync` names it.
+const AWAITS_STANDBYS: PatroniVersion = PatroniVersion::new(3, 0, 0);
 
 /// The watchdog fires so long before the leader key expires: the default of `safety_margin`.
 const SAFETY_MARGIN: Millis = 5000;
@@ -138,7 +142,11 @@ impl Simulation {
         self.store.sync_version += 1;
         if self.store.sync != key {
             if key.as_ref().zip(self.store.sync.as_ref()).is_some_and(|(new, old)| new.quorum < old.quorum) {
-                self.before_shrinking = Some(self.acknowledged.0);
+                self.overstated = Some((self.acknowledged.0, Exposure::ShrunkQuorum));
+            }
+            let is_hasty = self.leader().is_some_and(|leader| self.nodes[leader].release < AWAITS_STANDBYS);
+            if is_hasty && key.as_ref().is_some_and(|key| key.sync_standby.is_some()) {
+                self.overstated = Some((self.acknowledged.0, Exposure::EarlyStandby));
             }
             self.store.change(|cluster, behaviours| cluster.sync = sync_state(key.as_ref(), behaviours));
             self.store.sync.clone_from(&key);

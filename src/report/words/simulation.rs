@@ -57,6 +57,8 @@ pub fn exposure(why: Exposure) -> &'static str {
         Exposure::Switchover => "the candidate of a switchover takes a free leader key without a comparison",
         Exposure::StaleDecision => "the new leader hung between the race and its promotion",
         Exposure::ShrunkQuorum => "the quorum shrank to voters that were behind",
+        Exposure::OldTimeline => "the new primary won with WAL of an older timeline",
+        Exposure::EarlyStandby => "/sync named the new primary before it had caught up",
         Exposure::Unexplained => "the new primary lacks them although synchronous mode is on",
     }
 }
