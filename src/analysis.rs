@@ -1,7 +1,7 @@
 //! The library's way in: files in, answers out.
 
 use std::collections::BTreeSet;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use miette::Diagnostic;
 use thiserror::Error;
@@ -221,7 +221,7 @@ pub struct Analysis {
     snapshot: Snapshot,
     given: Given,
     /// The rules, once one is needed.
-    registry: OnceLock<Registry>,
+    registry: OnceLock<Arc<Registry>>,
     /// The only cluster as decisions see it, once a question needed it.
     world: OnceLock<World>,
     /// What the user decided about rules and findings.
@@ -259,8 +259,8 @@ impl Analysis {
     }
 
     /// Judges by these rules.
-    pub(crate) fn with_rules(self, registry: Registry) -> Self {
-        Self { registry: registry.into(), ..self }
+    pub(crate) fn with_rules(self, registry: impl Into<Arc<Registry>>) -> Self {
+        Self { registry: registry.into().into(), ..self }
     }
 
     /// Judges by what the user decided.
@@ -518,8 +518,12 @@ impl Analysis {
         self.registry().rules().iter().map(CatalogueEntry::of).collect()
     }
 
-    fn registry(&self) -> &Registry {
-        self.registry.get_or_init(Registry::builtin)
+    pub(crate) fn given(&self) -> Given {
+        self.given
+    }
+
+    pub(crate) fn registry(&self) -> &Registry {
+        self.registry.get_or_init(|| Registry::builtin().into())
     }
 
     /// What the user decided about rules and findings.
@@ -560,7 +564,7 @@ fn only_cluster(snapshot: &Snapshot) -> Result<&ClusterSnapshot, AnalysisError> 
                 None => cluster.scope.clone(),
             });
             let scopes: Vec<String> = scopes.collect();
-            let help = format!("select one by its {}: {}", by.name(), scopes.join(", "));
+            let help = format!("select one by its {}: {}", by.name(), crate::rules::expression::joined(&scopes, ", "));
             Err(AnalysisError::SeveralClusters { scopes, by, help })
         }
     }

@@ -14,6 +14,8 @@ pub mod decision;
 #[cfg(feature = "internals")]
 pub mod diagnosis;
 #[cfg(feature = "internals")]
+pub mod editor;
+#[cfg(feature = "internals")]
 pub mod evidence;
 #[cfg(feature = "internals")]
 pub mod input;
@@ -35,6 +37,8 @@ mod decision;
 #[cfg(not(feature = "internals"))]
 mod diagnosis;
 #[cfg(not(feature = "internals"))]
+mod editor;
+#[cfg(not(feature = "internals"))]
 mod evidence;
 #[cfg(not(feature = "internals"))]
 mod input;
@@ -48,6 +52,7 @@ mod report;
 mod rules;
 
 mod analysis;
+mod survey;
 
 pub use crate::analysis::{Analysis, AnalysisError, File, Options, Selector};
 pub use crate::evidence::assumed::Assumed;
@@ -56,8 +61,10 @@ pub use crate::input::offline::InputError;
 pub use crate::model::postgresql::version::{PostgresVersion, PostgresVersionError};
 pub use crate::model::version::{PatroniVersion, VersionError};
 pub use crate::report::catalogue::CatalogueEntry;
-pub use crate::report::format::{Format, FormatError, Report, UnknownFormat};
+pub use crate::report::fleet::Summary as FleetSummary;
+pub use crate::report::format::{Chapter, Format, FormatError, Report, UnknownFormat};
 pub use crate::report::terminal::{Detail, Look};
+pub use crate::survey::Survey;
 
 /// What [`Analysis::check`] answers: findings, and the rules that lack a fact.
 pub mod findings {

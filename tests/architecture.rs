@@ -10,8 +10,8 @@ use std::path::Path;
 use std::process::Command;
 
 /// The data's way. A folder may name those before it, never one after it.
-const FOLDERS: [&str; 10] =
-    ["input", "parse", "model", "evidence", "capture", "decision", "diagnosis", "rules", "report", "cli"];
+const FOLDERS: [&str; 11] =
+    ["input", "parse", "model", "evidence", "capture", "decision", "diagnosis", "rules", "report", "editor", "cli"];
 
 /// Files of `decision` that write what Patroni writes: its log lines, answers and errors.
 const MIRRORS: [&str; 9] = [
@@ -27,7 +27,7 @@ const MIRRORS: [&str; 9] = [
 ];
 
 /// Folders whose `mod.rs` denies the methods listed in clippy.toml.
-const DENYING: [&str; 7] = ["parse", "model", "evidence", "decision", "diagnosis", "rules", "report"];
+const DENYING: [&str; 8] = ["parse", "model", "evidence", "decision", "diagnosis", "rules", "report", "editor"];
 
 /// Folders that are functions of their arguments.
 const PURE: [&str; 3] = ["decision", "diagnosis", "rules"];
@@ -36,7 +36,7 @@ const PURE: [&str; 3] = ["decision", "diagnosis", "rules"];
 const IMPURE: [&str; 5] = ["fs", "net", "env", "process", "thread"];
 
 /// Folders that handle only what people may see.
-const BLIND: [&str; 7] = ["evidence", "capture", "decision", "diagnosis", "rules", "report", "cli"];
+const BLIND: [&str; 8] = ["evidence", "capture", "decision", "diagnosis", "rules", "report", "editor", "cli"];
 
 /// Files in them that judge a value as it is, and give back only what is wrong with it.
 const JUDGING: [&str; 8] = [

@@ -132,7 +132,8 @@ fn help_is_as_reviewed() {
 #[test]
 fn version_is_that_of_the_package() {
     let version = patrolint(&["--version"]).exits(0).stdout;
-    assert_eq!(version, format!("patrolint {}\n", env!("CARGO_PKG_VERSION")));
+    assert!(version.starts_with(&format!("patrolint {}\nPatroni 2.0.0 to ", env!("CARGO_PKG_VERSION"))), "{version}");
+    assert_eq!(version.contains("+zookeeper"), cfg!(feature = "zookeeper"));
 }
 
 #[test]

@@ -140,7 +140,12 @@ fn the_report_names_both_losses() {
     let world = World::collect(cluster, Given::default());
     let report = report(cluster, &world).expect("the keys are sound");
     let mut out = Vec::new();
-    text::write(&report, Look::new(false, Some(140)), Detail::Usual, &mut out).expect("memory");
+    patrolint::report::document::text::write(
+        &text::document(&report, Detail::Usual),
+        Look::new(false, Some(140)),
+        &mut out,
+    )
+    .expect("memory");
     let out = String::from_utf8(out).expect("text");
     insta::assert_snapshot!("dcs-hosts", out);
     let mut out = Vec::new();

@@ -84,7 +84,12 @@ fn any_cluster_gets_a_report() {
         let Ok(report) = report(&snapshot, &world) else { continue };
         for width in [80, 140] {
             let mut out = Vec::new();
-            text::write(&report, Look::new(true, Some(width)), Detail::Usual, &mut out).expect("memory");
+            patrolint::report::document::text::write(
+                &text::document(&report, Detail::Usual),
+                Look::new(true, Some(width)),
+                &mut out,
+            )
+            .expect("memory");
             let out = String::from_utf8(out).expect("text");
             assert!(out.ends_with(".\n") && out.lines().count() < 200, "{}: {out}", scenario["id"]);
         }

@@ -246,7 +246,7 @@ fn outputs(registry: &Registry, name: &str, input: &str) -> String {
 fn write(report: &format::Report<'_>, out: &mut Vec<u8>) {
     for format in format::Format::ALL {
         match report.write(format, Look::new(false, None), Detail::Full, out) {
-            Ok(()) | Err(format::FormatError::Unsupported { .. }) => {}
+            Ok(()) | Err(format::FormatError::Unsupported { .. } | format::FormatError::NoPicture) => {}
             Err(error) => panic!("writing to memory does not fail: {error}"),
         }
     }

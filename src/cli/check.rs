@@ -3,24 +3,28 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use clap::Args;
 
 use crate::analysis::Analysis;
 use crate::cli::fix_options::{Change, FixOptions};
+use crate::cli::fleet_options::{FleetOptions, Job};
 use crate::cli::input_options::{InputOptions, PostgresOption, Selection, TimeOption};
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, print, with_all_but_yaml};
 use crate::cli::rule_options::{FailOnOption, RuleOptions};
-use crate::cli::settings_options::{SettingsOptions, read_baseline};
+use crate::cli::settings_options::{Found, SettingsOptions, read_baseline};
 #[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;
 use crate::cli::{Exit, Failure};
+use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
 use crate::input::offline::Entries;
 use crate::input::offline::revision::Past;
 use crate::report::format::Report;
 use crate::report::terminal::{counted, printable};
 use crate::rules::baseline::Baseline;
+use crate::rules::registry::Registry;
 
 #[derive(Debug, Args)]
 #[command(after_help = AFTER_HELP, mut_arg("format", with_all_but_yaml))]
@@ -33,6 +37,9 @@ pub struct Arguments {
 
     #[command(flatten)]
     detail: DetailOptions,
+
+    #[command(flatten)]
+    fleet: FleetOptions,
 
     #[cfg(feature = "online")]
     #[command(flatten)]
@@ -49,7 +56,7 @@ pub struct Arguments {
     baseline: Option<String>,
 
     /// Report only findings that the files did not have at this git revision, such as origin/main
-    #[arg(long, value_name = "REVISION", help_heading = "Judgement", conflicts_with = "baseline")]
+    #[arg(long, value_name = "REVISION", help_heading = "Judgement", conflicts_with_all = ["baseline", "fleet", "shard"])]
     changed_since: Option<String>,
 }
 
@@ -57,7 +64,7 @@ pub struct Arguments {
 #[derive(Debug, Args)]
 pub struct CheckedOptions {
     #[command(flatten)]
-    input: InputOptions,
+    pub input: InputOptions,
 
     #[command(flatten)]
     postgres: PostgresOption,
@@ -103,26 +110,56 @@ impl CheckedOptions {
     }
 
     fn analysis_of(&self, baseline: Option<Baseline>, past: Option<(Past, PathBuf)>) -> Result<Analysis, Failure> {
+        let judge = self.judge(baseline)?;
+        Ok(judge.analysis(self.selected(&judge, past).load()?))
+    }
+
+    /// The rules and settings for this input.
+    pub(super) fn judge(&self, baseline: Option<Baseline>) -> Result<Judge, Failure> {
         let mut found = self.settings.find(&self.input.paths, self.time.now)?;
         if let Some(baseline) = baseline {
             found.settings.known = baseline;
         }
-        let folders: Vec<String> =
-            found.settings.rule_folders().map(|folder| folder.to_string_lossy().into_owned()).collect();
-        let registry = self.rules.registry_with(folders)?;
-        found.settings.check_names(&registry)?;
-        let given = self.input.choice.given()?;
-        let given = Given {
-            patroni: given.patroni.or_else(|| found.settings.patroni()),
-            postgres: self.postgres.postgres_version.or_else(|| found.settings.postgres()),
-            now: self.time.now,
-        };
+        Judge::new(
+            found,
+            &self.rules,
+            Given { postgres: self.postgres.postgres_version, now: self.time.now, ..self.input.choice.given()? },
+        )
+    }
+
+    /// The input without what the settings leave out.
+    fn selected(&self, Judge { found, .. }: &Judge, past: Option<(Past, PathBuf)>) -> InputOptions {
         let by = found.file.clone().map(|file| (found.settings.clone(), file));
-        let mut snapshot =
-            InputOptions { selection: Selection { entries: Entries::OfRepository, by, past }, ..self.input.clone() }
-                .load()?;
-        let settings = found.join(&mut snapshot);
-        Ok(Analysis::on(snapshot, given).with_rules(registry).with_settings(settings))
+        InputOptions { selection: Selection { entries: Entries::OfRepository, by, past }, ..self.input.clone() }
+    }
+}
+
+/// Rules, settings and releases, for any number of inputs.
+pub struct Judge {
+    pub found: Found,
+    pub given: Given,
+    registry: Arc<Registry>,
+}
+
+impl Judge {
+    /// What options give outranks the settings.
+    pub(super) fn new(found: Found, rules: &RuleOptions, given: Given) -> Result<Self, Failure> {
+        let settings = &found.settings;
+        let registry =
+            rules.registry_with(settings.rule_folders().map(|folder| folder.to_string_lossy().into_owned()))?;
+        settings.check_names(&registry)?;
+        let given = Given {
+            patroni: given.patroni.or(settings.patroni()),
+            postgres: given.postgres.or(settings.postgres()),
+            ..given
+        };
+        Ok(Self { found, given, registry: registry.into() })
+    }
+
+    /// An input, ready to be judged.
+    pub(super) fn analysis(&self, mut snapshot: Snapshot) -> Analysis {
+        let settings = self.found.clone().join(&mut snapshot);
+        Analysis::on(snapshot, self.given).with_rules(Arc::clone(&self.registry)).with_settings(settings)
     }
 }
 
@@ -152,6 +189,9 @@ const MAX_ROUNDS: usize = 10;
 
 /// Runs all rules on all inputs and prints the report.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
+    if arguments.fleet.is_given() {
+        return fleet(arguments);
+    }
     if arguments.fixes.is_showing() {
         return show_changes(arguments);
     }
@@ -170,6 +210,24 @@ fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
     let threshold = arguments.fail_on.threshold(analysis.settings());
     let exit = Exit::of(&report, threshold).of_input(&analysis.snapshot().problems);
     arguments.output.answer(&report, arguments.detail.detail(), exit)
+}
+
+fn fleet(arguments: &Arguments) -> Result<Exit, Failure> {
+    if arguments.fixes.is_showing() || arguments.fixes.is_writing() {
+        return Err(Failure::new("a fleet cannot be fixed").with_help("leave out --fleet"));
+    }
+    let mut judge = arguments.checked.judge(arguments.baseline.as_deref().map(read_baseline).transpose()?)?;
+    // What one cluster does not need of the settings, another one may.
+    judge.found.settings.is_for_all = false;
+    let mut input = arguments.checked.selected(&judge, None);
+    input.selection.entries = Entries::All;
+    let job = Job {
+        input: &input,
+        analysis: &|snapshot| judge.analysis(snapshot),
+        answer: &|analysis| Ok(Report::Findings(analysis.check())),
+        fail_on: arguments.fail_on.threshold(&judge.found.settings),
+    };
+    arguments.fleet.run(&job, &arguments.output, arguments.detail.detail())
 }
 
 /// Prints the changes that fixes would make.

@@ -4,7 +4,7 @@ use std::io::BufRead;
 
 use clap::Args;
 
-use crate::analysis::{Analysis, Options};
+use crate::analysis::Analysis;
 use crate::cli::input_options::ClusterChoice;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
 use crate::cli::what_if_options::SetOption;
@@ -62,7 +62,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let unread: Vec<Failure> = files.iter().filter_map(refused).collect();
     unread.iter().for_each(Failure::print);
     let choice = &arguments.choice;
-    let options = Options { scope: choice.scope.clone(), group: choice.group, given: choice.given()? };
+    let options = choice.options(choice.given()?);
     let mut diagnosis =
         Analysis::diagnose_with(reader, files, options, &[arguments.set.facts.clone(), choice.facts()].concat())?;
     diagnosis.has_timeline = arguments.timeline;

@@ -197,6 +197,8 @@ impl InputOptions {
                 let failure = Failure::from(error);
                 Failure { message: format!("{}: {}", self.paths.join(", "), failure.message), ..failure }
             }
+            AnalysisError::SeveralClusters { ref help, .. } => Failure::new(error.to_string())
+                .with_help(format!("{help}; predict and quorum answer for all with --fleet")),
             AnalysisError::NoKeys { .. } => Failure { exit: Exit::Unjudged, ..Failure::from(error) },
             _ => Failure::from(error),
         }
@@ -209,7 +211,20 @@ impl InputOptions {
     ///
     /// Those of [`Self::load`].
     pub fn load_named(&self, node: Option<&str>) -> Result<(Snapshot, Option<usize>), Failure> {
-        let mut snapshot = self.read()?;
+        self.snapshot_of(self.files()?, node)
+    }
+
+    /// The same of what [`Self::files`] has read.
+    pub(super) fn snapshot_of(
+        &self,
+        files: Vec<RawFile>,
+        node: Option<&str>,
+    ) -> Result<(Snapshot, Option<usize>), Failure> {
+        let mut snapshot = if self.paths.is_empty() && !self.is_live() {
+            Snapshot::default()
+        } else {
+            self.choice.assemble(files, &self.paths)?
+        };
         let given = self.choice.given().unwrap_or_default();
         let named = self.configuration.add_to(&mut snapshot, self.is_live(), node, given)?;
         self.need_paths(&snapshot)?;
@@ -217,7 +232,7 @@ impl InputOptions {
         if self.selection.past.is_none() {
             report_problems(&snapshot)?;
         }
-        assume(&mut snapshot, &[self.set.facts.clone(), self.choice.facts()].concat())?;
+        assume(&mut snapshot, &self.facts())?;
         Ok((snapshot, named))
     }
 
@@ -242,19 +257,49 @@ impl InputOptions {
         Ok(())
     }
 
+    /// What the user states or supposes of the cluster.
+    pub fn facts(&self) -> Vec<Assumed> {
+        [self.set.facts.clone(), self.choice.facts()].concat()
+    }
+
     /// The input without the configuration of `-c`.
-    fn read(&self) -> Result<Snapshot, Failure> {
+    pub(super) fn files(&self) -> Result<Vec<RawFile>, Failure> {
+        Ok(self.live_files()?.into_iter().flatten().chain(self.selection.read(&self.paths)?).collect())
+    }
+
+    /// What live clusters answer, if any are looked at; else there has to be another input.
+    pub(super) fn live_files(&self) -> Result<Option<Vec<RawFile>>, Failure> {
         #[cfg(feature = "online")]
         if self.online.is_asked() {
-            let picture = self.online.take(&self.configuration, self.choice.scope.as_deref(), Scale::Verdicts)?;
-            let mut files = picture.files;
-            files.extend(self.selection.read(&self.paths)?);
-            return self.choice.assemble(files, &self.paths);
+            return Ok(Some(
+                self.online.take(&self.configuration, self.choice.scope.as_deref(), Scale::Verdicts)?.files,
+            ));
         }
-        match self.paths.is_empty() && self.configuration.is_given() {
-            true => Ok(Snapshot::default()),
-            false => self.choice.load_selected(&self.selection, &self.paths),
-        }
+        if self.paths.is_empty() && !self.configuration.is_given() { Err(no_input()) } else { Ok(None) }
+    }
+
+    /// A piece of a fleet: these files, or those at this path.
+    pub(super) fn of_fleet(&self, name: &str, files: Option<Vec<RawFile>>) -> Result<Snapshot, Failure> {
+        let paths = [name.to_owned()];
+        let files = match files {
+            Some(files) => files
+                .into_iter()
+                .flat_map(|file| if file.named { offline::unpacked(file) } else { vec![file] })
+                .collect(),
+            None => self.selection.read(&paths)?,
+        };
+        let snapshot = Some(self.choice.assemble(files, &paths)?).filter(|snapshot| !snapshot.has_nothing());
+        snapshot.ok_or_else(|| {
+            Failure::unjudged(format!("{name}: no Patroni configuration, DCS dump or REST answer found"))
+        })
+    }
+
+    /// Whether every cluster of a live DCS is looked at.
+    pub fn is_of_all_scopes(&self) -> bool {
+        #[cfg(feature = "online")]
+        return self.online.all_scopes && self.choice.group.is_none();
+        #[cfg(not(feature = "online"))]
+        return false;
     }
 
     /// Whether a live cluster is looked at.
@@ -277,6 +322,11 @@ impl InputOptions {
             false => Err(Failure::new(format!("{option} requires a live cluster")).with_help("add --online or --dcs")),
         }
     }
+}
+
+fn no_input() -> Failure {
+    Failure::new("no input: name a file or directory, or - for standard input")
+        .with_help("patroni.yml, a DCS dump (etcdctl get --prefix /service/ -w json), or a directory with several")
 }
 
 /// So many problems of an input are printed one by one; `--format json` has all.
@@ -333,16 +383,7 @@ impl ClusterChoice {
     /// The user's or the environment's: no path, a path that cannot be read or parsed, nothing to look at in it, no
     /// such cluster.
     pub fn load(&self, paths: &[String]) -> Result<Snapshot, Failure> {
-        self.load_selected(&Selection::default(), paths)
-    }
-
-    fn load_selected(&self, selection: &Selection, paths: &[String]) -> Result<Snapshot, Failure> {
-        if paths.is_empty() {
-            return Err(Failure::new("no input: name a file or directory, or - for standard input").with_help(
-                "patroni.yml, a DCS dump (etcdctl get --prefix /service/ -w json), or a directory with several",
-            ));
-        }
-        self.assemble(selection.read(paths)?, paths)
+        if paths.is_empty() { Err(no_input()) } else { self.assemble(offline::read(paths)?, paths) }
     }
 
     /// Reads files that are laid over another input.
@@ -369,14 +410,15 @@ impl ClusterChoice {
             let paths = paths.join(", ");
             Failure::new(format!("{paths}: no Patroni configuration, DCS dump or REST answer found")).with_help(help)
         })?;
-        self.options().select(&mut snapshot).inspect_err(|_| {
+        self.options(Given::default()).select(&mut snapshot).inspect_err(|_| {
             // What they hide may be the cluster that was selected.
             snapshot.problems.iter().cloned().map(Failure::from).for_each(|problem| problem.print());
         })?;
         Ok(snapshot)
     }
 
-    fn options(&self) -> Options {
-        Options { scope: self.scope.clone(), group: self.group, ..Options::default() }
+    /// The same for the library.
+    pub fn options(&self, given: Given) -> Options {
+        Options { scope: self.scope.clone(), group: self.group, given }
     }
 }

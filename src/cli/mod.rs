@@ -10,14 +10,18 @@ mod diagnose;
 mod diff;
 mod explain;
 mod fix_options;
+mod fleet_options;
 mod hints;
 mod input_options;
+mod lsp;
+mod man;
 #[cfg(feature = "online")]
 mod online_options;
 mod output_options;
 mod plan;
 mod predict;
 mod quorum;
+mod report;
 mod rule_options;
 mod rules;
 mod schema;
@@ -32,12 +36,15 @@ mod what_if_options;
 use std::ffi::OsString;
 use std::io::{self, Write};
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::cli::output_options::OutputOptions;
 use crate::decision::prediction::Verdict;
+use crate::model::postgresql::parameter::KNOWN_MAJORS;
+use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 use crate::parse::forms::problem::DocumentError;
 use crate::report::format::Report;
 use crate::report::monitoring::State;
@@ -68,11 +75,31 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
 /// patrolint reads Patroni's configuration and the DCS data of a cluster, from files or, with --online, from the live
 /// cluster, and reports what is wrong. It changes nothing, opens no connection without an option for it, and shows no password.
 #[derive(Debug, Parser)]
-#[command(name = "patrolint", version, arg_required_else_help = true)]
+#[command(name = "patrolint", version, long_version = long_version(), arg_required_else_help = true)]
 #[command(after_help = EXIT_CODES)]
 pub struct CommandLine {
     #[command(subcommand)]
     command: Command,
+}
+
+/// The version, the releases that are judged, and what this build can read.
+fn long_version() -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| {
+        let features = [
+            ("online", cfg!(feature = "online")),
+            ("etcd-grpc", cfg!(feature = "etcd-grpc")),
+            ("kubernetes", cfg!(feature = "kubernetes")),
+            ("zookeeper", cfg!(feature = "zookeeper")),
+        ];
+        let features = features.map(|(name, is_on)| format!("{}{name}", if is_on { '+' } else { '-' })).join(" ");
+        let ((oldest, newest), (first, last)) =
+            ((KNOWN_RELEASES[0], PatroniVersion::newest()), KNOWN_MAJORS.into_inner());
+        format!(
+            "{}\nPatroni {oldest} to {newest}, PostgreSQL {first} to {last}\nfeatures: {features}",
+            env!("CARGO_PKG_VERSION")
+        )
+    });
+    &TEXT
 }
 
 /// The subcommands. Their options are described to clap when they are the selected ones: to describe all takes a
@@ -156,6 +183,8 @@ commands! {
     "diff" Diff(diff),
     /// Show which members count for commits and for elections, and what losses the cluster survives
     "quorum" Quorum(quorum),
+    /// Write all answers on a cluster as one report to hand on: a page, Markdown or text
+    "report" Report(report),
     /// Show how patrolint reads the input
     "show" Show(show),
     /// Save the state of a live cluster in one file, without secrets, for every other command to read
@@ -171,6 +200,10 @@ commands! {
     "schema" Schema(schema),
     /// Print a completion script for a shell
     "completions" Completions(completions),
+    /// Write the manual pages
+    "man" Man(man),
+    /// Serve an editor: findings while typing, explanations, completion and fixes
+    "lsp" Lsp(lsp),
 }
 
 impl Command {
@@ -185,7 +218,13 @@ impl Command {
             Self::Diff(arguments) => Some(arguments.output()),
             Self::Show(arguments) => Some(arguments.output()),
             Self::Rules(arguments) => Some(arguments.output()),
-            Self::Baseline(_) | Self::Explain(_) | Self::Schema(_) | Self::Completions(_) => None,
+            Self::Report(arguments) => Some(&arguments.output),
+            Self::Man(_)
+            | Self::Lsp(_)
+            | Self::Baseline(_)
+            | Self::Explain(_)
+            | Self::Schema(_)
+            | Self::Completions(_) => None,
             #[cfg(feature = "online")]
             Self::Capture(_) | Self::Wait(_) => None,
         }
@@ -233,7 +272,7 @@ impl Exit {
             Report::Configuration(report) => (!report.is_sound(), false),
             Report::Diagnosis(report) => (report.has_cause(), report.is_open()),
             // What is missing is marked.
-            Report::Overview(_) | Report::Rules(_) => (false, false),
+            Report::Overview(_) | Report::Rules(_) | Report::Fleet(_) | Report::Chapters(_) => (false, false),
         };
         match (is_bad, is_open) {
             (true, _) => Self::Findings,

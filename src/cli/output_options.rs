@@ -20,7 +20,7 @@ use crate::report::terminal::{Detail, Look};
 #[command(next_help_heading = "Output")]
 pub struct OutputOptions {
     /// Format of the report
-    #[arg(long, value_name = "FORMAT", default_value_t = Format::Text, value_parser = one_of(&[Format::Text, Format::Json]))]
+    #[arg(long, value_name = "FORMAT", default_value_t = Format::Text, value_parser = one_of(&[Format::Text, Format::Json, Format::Markdown, Format::Html]))]
     pub format: Format,
 
     /// Write the report to this file instead of standard output; with FORMAT= a further report in that format, - is standard output
@@ -99,11 +99,12 @@ enum Color {
 
 /// The formats of a list of findings: an attribute for `mut_arg`.
 pub fn with_all_but_yaml(format: Arg) -> Arg {
-    const FORMATS: [Format; 11] = [
+    const FORMATS: [Format; 12] = [
         Format::Text,
         Format::Json,
         Format::JsonLines,
         Format::Markdown,
+        Format::Html,
         Format::Sarif,
         Format::Github,
         Format::Gitlab,
@@ -117,12 +118,39 @@ pub fn with_all_but_yaml(format: Arg) -> Arg {
 
 /// The formats of a command whose answer monitoring systems take, too: an attribute for `mut_arg`.
 pub fn with_monitoring(format: Arg) -> Arg {
-    format.value_parser(one_of(&[Format::Text, Format::Json, Format::Nagios, Format::Prometheus]))
+    format.value_parser(one_of(&[
+        Format::Text,
+        Format::Json,
+        Format::JsonLines,
+        Format::Markdown,
+        Format::Html,
+        Format::Svg,
+        Format::Mermaid,
+        Format::Nagios,
+        Format::Prometheus,
+    ]))
+}
+
+/// The formats of a cluster at a glance: an attribute for `mut_arg`.
+pub fn with_pictures(format: Arg) -> Arg {
+    format.value_parser(one_of(&[
+        Format::Text,
+        Format::Json,
+        Format::Markdown,
+        Format::Html,
+        Format::Svg,
+        Format::Mermaid,
+    ]))
+}
+
+/// The formats of a plain list: an attribute for `mut_arg`.
+pub fn with_text_and_json(format: Arg) -> Arg {
+    format.value_parser(one_of(&[Format::Text, Format::Json]))
 }
 
 /// The formats of a plan: an attribute for `mut_arg`.
 pub fn with_script(format: Arg) -> Arg {
-    format.value_parser(one_of(&[Format::Text, Format::Json, Format::Markdown, Format::Shell]))
+    format.value_parser(one_of(&[Format::Text, Format::Json, Format::Markdown, Format::Html, Format::Shell]))
 }
 
 /// The formats of a command that prints YAML: an attribute for `mut_arg`.
@@ -135,9 +163,12 @@ fn one_of(formats: &'static [Format]) -> impl TypedValueParser<Value = Format> {
         PossibleValue::new(format.name()).help(match format {
             Format::Text => "For people",
             Format::Json => "For programs; a versioned contract",
-            Format::JsonLines => "A JSON object for each finding, on a line of its own",
+            Format::JsonLines => "A line of JSON for each finding; with --fleet for each cluster",
             Format::Yaml => "For YAML readers: the same without colours, a document for each node",
-            Format::Markdown => "For a comment, or the summary of a job",
+            Format::Markdown => "For a ticket, a comment, or the summary of a job",
+            Format::Html => "One page that works offline and on paper",
+            Format::Svg => "The pictures alone",
+            Format::Mermaid => "The pictures for Mermaid",
             Format::Sarif => "SARIF 2.1.0, for code scanning services and editors",
             Format::Github => "Annotations of a GitHub workflow",
             Format::Gitlab => "GitLab's code quality report",
@@ -201,6 +232,51 @@ impl OutputOptions {
         })
     }
 
+    /// Runs what writes JSON Lines while it works, if these are wanted, and then writes its summary in the other formats.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Self::answer`] and [`Self::deliver`].
+    pub fn stream(
+        &self,
+        detail: Detail,
+        run: impl FnOnce(Option<&mut dyn Write>) -> io::Result<(Report<'static>, Exit)>,
+    ) -> Result<Exit, Failure> {
+        let summary =
+            |report: &Report<'_>| {
+                self.each(|format, look, bytes| {
+                    if format == Format::JsonLines { Ok(()) } else { Ok(report.write(format, look, detail, bytes)?) }
+                })
+            };
+        // A wrong format shows before the work.
+        summary(&Report::Fleet(Default::default()))?;
+        let lines: Vec<&str> =
+            self.destinations().filter(|(format, _)| *format == Format::JsonLines).map(|(_, file)| file).collect();
+        let ran = match lines[..] {
+            [] => run(None),
+            [Destination::STDOUT] => run(Some(&mut io::stdout().lock())),
+            [file] => replace_with(file, |file| run(Some(file))),
+            _ => return Err(Failure::new("the lines of a fleet can go to one place only")),
+        };
+        match ran {
+            Ok((report, exit)) => {
+                let mut answer = Answer { exit, ..summary(&report)? };
+                answer.files.retain(|(_, bytes)| !bytes.is_empty());
+                self.deliver(&answer)
+            }
+            // The rest of the fleet is not judged.
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Exit::Unjudged),
+            Err(error) => Err(Failure::new(format!("cannot write {}: {error}", lines.concat()))),
+        }
+    }
+
+    /// Each format with its file.
+    fn destinations(&self) -> impl Iterator<Item = (Format, &str)> {
+        let is_elsewhere = self.outputs.iter().any(|output| output.format.is_none() || output.is_stdout());
+        let named = self.outputs.iter().map(|output| (output.format.unwrap_or(self.format), output.file.as_str()));
+        named.chain((!is_elsewhere).then_some((self.format, Destination::STDOUT)))
+    }
+
     /// Lets every output be written, and gathers what goes where.
     fn each(&self, write: impl Fn(Format, Look, &mut Vec<u8>) -> Result<(), Failure>) -> Result<Answer, Failure> {
         let mut answer = Answer {
@@ -212,18 +288,16 @@ impl OutputOptions {
             #[cfg(feature = "online")]
             essence: String::new(),
         };
-        let main = Destination { format: None, file: Destination::STDOUT.to_owned() };
-        let is_elsewhere = self.outputs.iter().any(|output| output.format.is_none() || output.is_stdout());
         if 1 < self.outputs.iter().filter(|output| output.is_stdout()).count() {
             return Err(Failure::new("two reports cannot go to standard output")
                 .with_help("name a file for all but one, such as --output sarif=patrolint.sarif"));
         }
-        for output in self.outputs.iter().chain((!is_elsewhere).then_some(&main)) {
-            let (format, mut bytes) = (output.format.unwrap_or(self.format), Vec::new());
-            write(format, self.color.look(output.is_stdout()), &mut bytes)?;
-            match output.is_stdout() {
-                true => answer.out = bytes,
-                false => answer.files.push((output.file.clone(), bytes)),
+        for (format, file) in self.destinations() {
+            let mut bytes = Vec::new();
+            write(format, self.color.look(file == Destination::STDOUT), &mut bytes)?;
+            match file {
+                Destination::STDOUT => answer.out = bytes,
+                _ => answer.files.push((file.to_owned(), bytes)),
             }
         }
         Ok(answer)
@@ -312,6 +386,10 @@ fn write_file(name: &str, bytes: &[u8]) -> Result<(), Failure> {
 ///
 /// The environment's; or the name is a link, which somebody else may have put there.
 pub(super) fn replace(name: &str, content: &[u8]) -> io::Result<()> {
+    replace_with(name, |file| file.write_all(content))
+}
+
+fn replace_with<T>(name: &str, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
     let old = fs::symlink_metadata(name).ok();
     // `/dev/stdout` is a link, too, and nobody but root puts links there.
     let is_link = old.as_ref().is_some_and(fs::Metadata::is_symlink) && !Path::new(name).starts_with("/dev");
@@ -319,14 +397,14 @@ pub(super) fn replace(name: &str, content: &[u8]) -> io::Result<()> {
         return Err(io::Error::other("it is a symbolic link; name the file that it leads to"));
     }
     if old.as_ref().is_some_and(|old| !old.is_file()) {
-        return fs::write(name, content);
+        return write(&mut File::create(name)?);
     }
     // Nobody can guess this name, and a file or link that has it is not touched.
     let beside = format!("{name}.{:016x}.tmp", RandomState::new().hash_one(name));
     let mut file = File::options().write(true).create_new(true).open(&beside)?;
     let permissions = old.map_or(Ok(()), |old| file.set_permissions(old.permissions()));
-    let written = permissions.and_then(|()| file.write_all(content));
-    written.and_then(|()| fs::rename(&beside, name)).inspect_err(|_| {
+    let written = permissions.and_then(|()| write(&mut file));
+    written.and_then(|result| fs::rename(&beside, name).map(|()| result)).inspect_err(|_| {
         let _ = fs::remove_file(&beside);
     })
 }
@@ -387,6 +465,8 @@ fn essence(report: &Report<'_>) -> String {
         | Report::Diagnosis(_)
         | Report::Plan(_)
         | Report::Overview(_)
+        | Report::Fleet(_)
+        | Report::Chapters(_)
         | Report::Rules(_) => String::new(),
     }
 }

@@ -5,7 +5,8 @@ use std::cell::Cell;
 
 use clap::{Args, Subcommand, ValueEnum};
 
-use crate::analysis::AnalysisError;
+use crate::analysis::{Analysis, AnalysisError};
+use crate::cli::fleet_options::{FleetOptions, Job};
 use crate::cli::input_options::{ForceOption, InputOptions, TimeOption};
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, with_monitoring};
 #[cfg(feature = "online")]
@@ -223,13 +224,16 @@ struct CommonOptions {
     #[command(flatten)]
     detail: DetailOptions,
 
+    #[command(flatten)]
+    fleet: FleetOptions,
+
     #[cfg(feature = "online")]
     #[command(flatten)]
     watch: WatchOption,
 
     /// Repeat until the verdict is this one, at most for --timeout: then the exit code is 0, otherwise 1
     #[cfg(feature = "online")]
-    #[arg(long, value_enum, value_name = "VERDICT", conflicts_with = "watch", help_heading = "Live cluster")]
+    #[arg(long, value_enum, value_name = "VERDICT", conflicts_with_all = ["watch", "fleet", "shard", "all_scopes"], help_heading = "Live cluster")]
     wait_for: Option<Awaited>,
 
     /// How long --wait-for waits
@@ -318,8 +322,38 @@ impl Arguments {
     }
 }
 
-#[cfg(feature = "online")]
 fn answer(question: Question, common: &CommonOptions, input: &InputOptions) -> Result<Exit, Failure> {
+    let is_fleet = common.fleet.is_given() || input.is_of_all_scopes();
+    #[cfg(feature = "online")]
+    let is_fleet = is_fleet && common.watch.watch.is_none();
+    if !is_fleet {
+        return answer_for_one(question, common, input);
+    }
+    if input.choice.is_for_all_releases() {
+        return Err(Failure::new("--patroni-version all works on one cluster, not on a fleet"));
+    }
+    let given = Given { now: common.time.now, ..input.choice.given()? };
+    let job = Job {
+        input,
+        analysis: &|snapshot| Analysis::on(snapshot, given),
+        answer: &|analysis| Ok(Report::Prediction(predicted(&question, common, analysis)?)),
+        fail_on: None,
+    };
+    common.fleet.run(&job, &common.output, common.detail.detail())
+}
+
+fn predicted(
+    question: &Question,
+    common: &CommonOptions,
+    analysis: &Analysis,
+) -> Result<Box<prediction::Report>, AnalysisError> {
+    let report = prediction::Report::new(analysis.predict(question)?);
+    let trace = common.trace.map(|seed| analysis.trace(question, seed)).transpose()?;
+    Ok(Box::new(prediction::Report { trace, ..report }))
+}
+
+#[cfg(feature = "online")]
+fn answer_for_one(question: Question, common: &CommonOptions, input: &InputOptions) -> Result<Exit, Failure> {
     let Some(awaited) = common.wait_for else {
         return common.watch.run(input, &common.output, || answer_once(&question, common, input, |_| {}));
     };
@@ -340,7 +374,7 @@ fn answer(question: Question, common: &CommonOptions, input: &InputOptions) -> R
 }
 
 #[cfg(not(feature = "online"))]
-fn answer(question: Question, common: &CommonOptions, input: &InputOptions) -> Result<Exit, Failure> {
+fn answer_for_one(question: Question, common: &CommonOptions, input: &InputOptions) -> Result<Exit, Failure> {
     common.output.deliver(&answer_once(&question, common, input, |_| {})?)
 }
 
@@ -382,10 +416,9 @@ fn answer_once(
     let report = match is_for_all {
         true => Report::Releases(analysis.predict_for_releases(question).map_err(failure)?),
         false => {
-            let prediction = analysis.predict(question).map_err(failure)?;
-            look(&prediction);
-            let trace = common.trace.map(|seed| analysis.trace(question, seed)).transpose().map_err(failure)?;
-            Report::Prediction(Box::new(prediction::Report { trace, ..prediction::Report::new(prediction) }))
+            let report = predicted(question, common, &analysis).map_err(failure)?;
+            look(&report.prediction);
+            Report::Prediction(report)
         }
     };
     let exit = Exit::of(&report, None).of_input(&analysis.snapshot().problems);

@@ -2,7 +2,8 @@
 
 use clap::Args;
 
-use crate::analysis::AnalysisError;
+use crate::analysis::{Analysis, AnalysisError};
+use crate::cli::fleet_options::{FleetOptions, Job};
 use crate::cli::input_options::{InputOptions, TimeOption};
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, with_monitoring};
 #[cfg(feature = "online")]
@@ -35,6 +36,9 @@ pub struct Arguments {
     #[command(flatten)]
     detail: DetailOptions,
 
+    #[command(flatten)]
+    fleet: FleetOptions,
+
     #[cfg(feature = "online")]
     #[command(flatten)]
     watch: WatchOption,
@@ -66,16 +70,34 @@ pub(super) fn site(text: &str) -> Result<Site, String> {
 
 /// Makes the table and prints it.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
+    let (input, given) = (&arguments.input, Given { now: arguments.time.now, ..arguments.input.choice.given()? });
+    let is_fleet = arguments.fleet.is_given() || input.is_of_all_scopes();
     #[cfg(feature = "online")]
-    return arguments.watch.run(&arguments.input, &arguments.output, || answer(arguments));
+    let is_fleet = is_fleet && arguments.watch.watch.is_none();
+    if is_fleet {
+        let job = Job {
+            input,
+            analysis: &|snapshot| Analysis::on(snapshot, given),
+            answer: &|it| report(arguments, it),
+            fail_on: None,
+        };
+        return arguments.fleet.run(&job, &arguments.output, arguments.detail.detail());
+    }
+    #[cfg(feature = "online")]
+    return arguments.watch.run(&arguments.input, &arguments.output, || answer(arguments, given));
     #[cfg(not(feature = "online"))]
-    return arguments.output.deliver(&answer(arguments)?);
+    return arguments.output.deliver(&answer(arguments, given)?);
 }
 
-fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
-    let given = Given { now: arguments.time.now, ..arguments.input.choice.given()? };
+fn answer(arguments: &Arguments, given: Given) -> Result<Answer, Failure> {
     let analysis = arguments.input.analysis(given)?;
     arguments.output.need_whole(analysis.snapshot())?;
+    let report = report(arguments, &analysis)?;
+    let exit = Exit::of(&report, None).of_input(&analysis.snapshot().problems);
+    arguments.output.answer(&report, arguments.detail.detail(), exit)
+}
+
+fn report<'a>(arguments: &Arguments, analysis: &'a Analysis) -> Result<Report<'a>, Failure> {
     let mut quorum = analysis.quorum().map_err(|error| arguments.input.failure(error))?;
     let cluster = analysis.cluster().map_err(|error| arguments.input.failure(error))?;
     let mut members = arguments.sites.iter().flat_map(|site| &site.members);
@@ -83,7 +105,5 @@ fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
         .try_for_each(|member| AnalysisError::need_member(cluster, member))
         .map_err(|error| arguments.input.failure(error))?;
     (quorum.required, quorum.sites) = (arguments.require, arguments.sites.clone());
-    let report = Report::Quorum(Box::new(quorum));
-    let exit = Exit::of(&report, None).of_input(&analysis.snapshot().problems);
-    arguments.output.answer(&report, arguments.detail.detail(), exit)
+    Ok(Report::Quorum(Box::new(quorum)))
 }

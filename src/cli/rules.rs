@@ -14,6 +14,7 @@ use crate::rules::registry::{Registry, Rule};
 
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
+#[command(mut_arg("format", crate::cli::output_options::with_text_and_json))]
 pub struct Arguments {
     #[command(subcommand)]
     command: Option<Command>,

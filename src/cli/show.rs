@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 
 use crate::analysis::AnalysisError;
 use crate::cli::input_options::InputOptions;
-use crate::cli::output_options::{DetailOptions, OutputOptions, with_yaml};
+use crate::cli::output_options::{DetailOptions, OutputOptions, with_pictures, with_yaml};
 use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
@@ -28,7 +28,7 @@ enum What {
 
 /// Show the cluster on one screen, as patrolint reads it from all inputs together
 #[derive(Debug, Args)]
-#[command(after_help = CLUSTER_HELP)]
+#[command(after_help = CLUSTER_HELP, mut_arg("format", with_pictures))]
 struct ClusterArguments {
     #[command(flatten)]
     input: InputOptions,

@@ -188,7 +188,7 @@ pub enum Check {
 }
 
 /// What the material shows.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Diagnosis {
     /// The incidents, in order of time.
     pub incidents: Vec<Incident>,

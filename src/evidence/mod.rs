@@ -72,6 +72,23 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
+    /// Each cluster with its own configurations, and with all that names no cluster.
+    pub fn into_clusters(mut self) -> Box<dyn Iterator<Item = Self>> {
+        if self.clusters.len() < 2 {
+            return Box::new(std::iter::once(self));
+        }
+        let mut by_scope: BTreeMap<Option<String>, Vec<LocalConfiguration>> = BTreeMap::new();
+        self.configurations.drain(..).for_each(|file| by_scope.entry(file.scope.clone()).or_default().push(file));
+        (self.read, self.skipped) = Default::default();
+        Box::new(std::mem::take(&mut self.clusters).into_iter().map(move |cluster| {
+            let own =
+                [Some(cluster.scope.clone()), None].map(|scope| by_scope.get(&scope).cloned().unwrap_or_default());
+            let mut one = Self { configurations: own.concat(), ..self.clone() };
+            one.drafts.retain(|draft| draft.scope == cluster.scope || draft.scope.is_empty());
+            Self { clusters: vec![cluster], ..one }
+        }))
+    }
+
     /// Whether no input holds anything that can be judged.
     pub fn has_nothing(&self) -> bool {
         self.clusters.is_empty()

@@ -24,6 +24,8 @@ pub struct Overview {
     pub facts: Vec<Known>,
     /// What is known of each member, by name.
     pub members: BTreeMap<String, Vec<Known>>,
+    /// The members that the tags `replicatefrom` name, by the members that have them.
+    pub upstreams: BTreeMap<String, String>,
     /// Why the data may be stale, incomplete or inconsistent.
     pub doubts: Vec<String>,
 }
@@ -117,6 +119,12 @@ impl Overview {
                 .nodes
                 .iter()
                 .map(|(name, node)| (name.clone(), collector.member(name, node)))
+                .collect(),
+            upstreams: collector
+                .world
+                .nodes
+                .iter()
+                .filter_map(|(name, node)| Some((name.clone(), node.local.tags.replicatefrom.clone()?)))
                 .collect(),
             doubts: unreachable.chain(doubts).collect(),
         }

@@ -86,7 +86,8 @@ pub struct Position {
 /// All texts of one run.
 #[derive(Clone, Debug, Default)]
 pub struct SourceMap {
-    sources: Vec<Source>,
+    /// Each cluster of a fleet has a copy of the map.
+    sources: Arc<Vec<Source>>,
     /// Names of parts, each with the file and how many lines of it come before the part.
     parts: HashMap<String, (String, usize)>,
 }
@@ -117,7 +118,7 @@ impl SourceMap {
         let (name, lines_above) = self.parts.get(&name).cloned().unwrap_or((name, 0));
         let name = one_line(&name).into_owned();
         let has_lines = written.trim_end().contains('\n');
-        self.sources.push(Source {
+        Arc::make_mut(&mut self.sources).push(Source {
             name,
             text: "".into(),
             written,
@@ -133,7 +134,7 @@ impl SourceMap {
 
     /// Shows the harmless parts of a text.
     pub fn show(&mut self, id: SourceId, shown: Shown) {
-        let source = &mut self.sources[id.0 as usize];
+        let source = &mut Arc::make_mut(&mut self.sources)[id.0 as usize];
         assert_eq!(source.written.len(), shown.0.len(), "a mask keeps every offset");
         source.text = shown.0;
         if source.text == source.written {
@@ -143,18 +144,18 @@ impl SourceMap {
 
     /// Notes that another program completes a text before it is used, and the places that it fills in.
     pub fn mark_unfinished(&mut self, id: SourceId, filled_in: Vec<Range<usize>>) {
-        self.sources[id.0 as usize].filled_in = Some(filled_in.into());
+        Arc::make_mut(&mut self.sources)[id.0 as usize].filled_in = Some(filled_in.into());
     }
 
     /// Notes the parts of a text that stand under a condition, so that one may be there without the other; inner ones come first.
     pub fn mark_conditional(&mut self, id: SourceId, conditional: Vec<Range<usize>>) {
-        self.sources[id.0 as usize].conditional = conditional.into();
+        Arc::make_mut(&mut self.sources)[id.0 as usize].conditional = conditional.into();
     }
 
     /// Adds all sources of another map, in their order; gives back by how much their ids grow.
     pub fn append(&mut self, other: &Self) -> u32 {
         let known = u32::try_from(self.sources.len()).expect("fewer than 2^32 sources fit in memory");
-        self.sources.extend(other.sources.iter().cloned());
+        Arc::make_mut(&mut self.sources).extend(other.sources.iter().cloned());
         known
     }
 

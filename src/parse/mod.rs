@@ -9,6 +9,7 @@ pub mod dump;
 pub mod edit;
 pub mod encoding;
 pub mod environment;
+pub mod fleet;
 pub mod forms;
 pub mod hba;
 pub mod json;

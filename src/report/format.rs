@@ -11,9 +11,11 @@ use thiserror::Error;
 
 use crate::decision::quorum::QuorumReport;
 use crate::report::catalogue::{self, CatalogueEntry};
+use crate::report::document::{Block, Document, html, markdown, mermaid, svg, text};
+use crate::report::fleet::line::{Line, Subject};
 use crate::report::monitoring::{self, Service, State, write_nagios, write_prometheus};
 use crate::report::terminal::{Detail, Look};
-use crate::report::{check, configuration, diagnosis, diff, failure, overview, plan, prediction, quorum};
+use crate::report::{check, configuration, diagnosis, diff, failure, fleet, overview, plan, prediction, quorum};
 
 /// An answer as plain data.
 #[derive(Debug)]
@@ -38,6 +40,21 @@ pub enum Report<'a> {
     Overview(overview::Report),
     /// Which rules there are.
     Rules(Vec<CatalogueEntry>),
+    /// What was found in how many clusters.
+    Fleet(fleet::Summary),
+    /// Several answers on one input.
+    Chapters(Vec<Chapter<'a>>),
+}
+
+/// One of several answers.
+#[derive(Debug)]
+pub struct Chapter<'a> {
+    /// Its field in JSON.
+    pub name: &'static str,
+    /// Its heading.
+    pub title: &'static str,
+    /// The answer, or why there is none.
+    pub report: Result<Report<'a>, String>,
 }
 
 /// How a report is written.
@@ -69,6 +86,12 @@ pub enum Format {
     Checkstyle,
     /// A script for a POSIX shell.
     Shell,
+    /// One page that needs nothing else.
+    Html,
+    /// The pictures alone.
+    Svg,
+    /// The same for Mermaid.
+    Mermaid,
 }
 
 /// Why a report is not written.
@@ -83,6 +106,10 @@ pub enum FormatError {
         /// The format.
         format: Format,
     },
+    /// The user's: this report has no picture.
+    #[error("this report has no picture")]
+    #[diagnostic(help("show cluster, quorum and predict --trace have pictures"))]
+    NoPicture,
     /// The environment's: the writer fails.
     #[error("cannot write the report: {0}")]
     Unwritable(#[from] io::Error),
@@ -104,7 +131,7 @@ impl FromStr for Format {
 
 impl Format {
     /// Every format.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 16] = [
         Self::Text,
         Self::Json,
         Self::JsonLines,
@@ -118,6 +145,9 @@ impl Format {
         Self::Nagios,
         Self::Prometheus,
         Self::Shell,
+        Self::Html,
+        Self::Svg,
+        Self::Mermaid,
     ];
 
     /// Its name in options.
@@ -136,6 +166,9 @@ impl Format {
             Self::Junit => "junit",
             Self::Checkstyle => "checkstyle",
             Self::Shell => "sh",
+            Self::Html => "html",
+            Self::Svg => "svg",
+            Self::Mermaid => "mermaid",
         }
     }
 
@@ -159,15 +192,25 @@ impl Report<'_> {
     /// There is no such format of this report, or the writer fails.
     pub fn write(&self, format: Format, look: Look, detail: Detail, out: &mut impl Write) -> Result<(), FormatError> {
         match format {
-            Format::Text => self.write_text(look, detail, out)?,
+            Format::Text => match self {
+                Self::Configuration(report) => report.write_yaml(look, out)?,
+                Self::Rules(entries) => catalogue::write_text(entries, look, out)?,
+                _ => text::write(&self.document(format, detail)?.1, look, out)?,
+            },
             Format::Json => self.write_json(out)?,
             Format::Yaml => self.configuration()?.write_yaml(Look::new(false, None), out)?,
             Format::Nagios => write_nagios(&self.service(format)?, out)?,
             Format::Prometheus => write_prometheus(&self.service(format)?, out)?,
             Format::JsonLines => check::json::write_lines(self.findings(format)?, out)?,
-            Format::Markdown => match self.plan(format) {
-                Ok(report) => plan::text::write_markdown(report, out)?,
-                Err(_) => check::markup::write_markdown(self.findings(format)?, out)?,
+            Format::Markdown => match self {
+                Self::Findings(report) => check::markup::write_markdown(report, out)?,
+                _ => self.document(format, detail).map(|(title, it)| markdown::write(title, &it, out))??,
+            },
+            Format::Html => self.document(format, detail).map(|(title, it)| html::write(title, &it, out))??,
+            Format::Svg | Format::Mermaid => match self.document(format, Detail::Usual)?.1.pictures().as_slice() {
+                [] => return Err(FormatError::NoPicture),
+                pictures if format == Format::Svg => out.write_all(svg::image(pictures, svg::STYLE).as_bytes())?,
+                pictures => out.write_all(mermaid::diagram(pictures).as_bytes())?,
             },
             Format::Shell => plan::script::write(self.plan(format)?, out)?,
             Format::Sarif => check::sarif::write(self.findings(format)?, out)?,
@@ -179,18 +222,41 @@ impl Report<'_> {
         Ok(())
     }
 
-    fn write_text(&self, look: Look, detail: Detail, out: &mut impl Write) -> io::Result<()> {
+    /// The report for people, with its title.
+    fn document(&self, format: Format, detail: Detail) -> Result<(&'static str, Document<'_>), FormatError> {
+        Ok(match self {
+            Self::Findings(report) => ("Findings", check::text::document(report, detail)),
+            Self::Prediction(report) => ("Prediction", prediction::text::document(report, detail)),
+            Self::Releases(report) => ("Prediction for every release", prediction::releases::document(report)),
+            Self::Quorum(report) => ("Votes and margins", quorum::text::document(report, detail)),
+            Self::Change(report) => ("Configuration change", diff::text::document(report, detail)),
+            Self::Diagnosis(report) => ("Diagnosis", diagnosis::text::document(report, detail)),
+            Self::Plan(report) => ("Maintenance plan", plan::text::document(report, detail)),
+            Self::Overview(report) => ("State", overview::text::document(report, detail)),
+            Self::Fleet(summary) => ("Fleet", summary.document(detail)),
+            Self::Chapters(chapters) => {
+                let mut all = Document::default();
+                for Chapter { title, report, .. } in chapters {
+                    let mut chapter = Document::default();
+                    match report {
+                        Ok(report) => chapter = report.document(format, detail)?.1,
+                        Err(why) => chapter.paragraph(0, 0, format!("No answer: {why}.")),
+                    }
+                    chapter.gap();
+                    all.push(Block::Chapter(title, chapter));
+                }
+                ("Patroni report", all)
+            }
+            Self::Configuration(_) | Self::Rules(_) => return Err(self.unsupported(format)),
+        })
+    }
+
+    /// The report as that of one cluster of a fleet.
+    pub(crate) fn line(&self, subject: Subject<'_>) -> Result<Line, FormatError> {
         match self {
-            Self::Findings(report) => check::text::write(report, look, detail, out),
-            Self::Prediction(report) => prediction::text::write(report, look, detail, out),
-            Self::Releases(report) => prediction::releases::write_text(report, look, out),
-            Self::Quorum(report) => quorum::text::write(report, look, detail, out),
-            Self::Change(report) => diff::text::write(report, look, detail, out),
-            Self::Configuration(report) => report.write_yaml(look, out),
-            Self::Diagnosis(report) => diagnosis::text::write(report, look, detail, out),
-            Self::Plan(report) => plan::text::write(report, look, detail, out),
-            Self::Overview(report) => overview::text::write(report, look, detail, out),
-            Self::Rules(entries) => catalogue::write_text(entries, look, out),
+            Self::Prediction(report) => Ok(subject.predicted(report)),
+            Self::Quorum(report) => Ok(subject.counted(report)),
+            _ => self.findings(Format::JsonLines).map(|report| subject.checked(report)),
         }
     }
 
@@ -206,6 +272,19 @@ impl Report<'_> {
             Self::Plan(report) => plan::json::write(report, out),
             Self::Overview(report) => overview::json::write(report, out),
             Self::Rules(entries) => catalogue::write_json(entries, out),
+            Self::Fleet(summary) => summary.write_json(out),
+            Self::Chapters(chapters) => {
+                let mut all = serde_json::Map::new();
+                for Chapter { name, report, .. } in chapters {
+                    let mut json = Vec::new();
+                    match report {
+                        Ok(report) => report.write_json(&mut json)?,
+                        Err(why) => failure::write(why, None, &mut json)?,
+                    }
+                    all.insert((*name).to_owned(), serde_json::from_slice(&json)?);
+                }
+                writeln!(out, "{:#}", serde_json::Value::Object(all))
+            }
         }
     }
 
@@ -220,6 +299,8 @@ impl Report<'_> {
             | Self::Diagnosis(_)
             | Self::Overview(_)
             | Self::Plan(_)
+            | Self::Fleet(_)
+            | Self::Chapters(_)
             | Self::Rules(_) => Err(self.unsupported(Format::Yaml)),
         }
     }
@@ -239,6 +320,8 @@ impl Report<'_> {
             | Self::Diagnosis(_)
             | Self::Overview(_)
             | Self::Plan(_)
+            | Self::Fleet(_)
+            | Self::Chapters(_)
             | Self::Rules(_) => Err(self.unsupported(format)),
         }
     }
@@ -259,6 +342,8 @@ impl Report<'_> {
             | Self::Diagnosis(_)
             | Self::Overview(_)
             | Self::Plan(_)
+            | Self::Fleet(_)
+            | Self::Chapters(_)
             | Self::Rules(_) => Err(self.unsupported(format)),
         }
     }
@@ -275,6 +360,8 @@ impl Report<'_> {
             Self::Plan(_) => "a plan",
             Self::Overview(_) => "a cluster at a glance",
             Self::Rules(_) => "the list of rules",
+            Self::Fleet(_) => "the summary of a fleet",
+            Self::Chapters(_) => "a whole report",
         };
         FormatError::Unsupported { report, format }
     }
@@ -296,6 +383,9 @@ pub fn write_failure(message: &str, help: Option<&str>, format: Format, out: &mu
         | Format::Gitlab
         | Format::Junit
         | Format::Shell
+        | Format::Html
+        | Format::Svg
+        | Format::Mermaid
         | Format::Checkstyle => Ok(()),
         Format::Json | Format::JsonLines => failure::write(message, help, out),
         Format::Nagios => {

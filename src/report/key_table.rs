@@ -17,7 +17,7 @@ pub fn key_table() -> String {
         (Place::Dynamic, "The dynamic configuration: /config in the DCS, and bootstrap.dcs"),
         (Place::Both, "In either; the node's own configuration takes precedence"),
     ] {
-        text.push_str(&format!("\n## {heading}\n\n| key | what it is | value | default | a change takes effect | releases | environment |\n"));
+        text.push_str(&format!("\n## {heading}\n\n| key | {} |\n", COLUMNS.join(" | ")));
         text.push_str("|---|---|---|---|---|---|---|\n");
         schema::keys().filter(|key| key.place == place).for_each(|key| text.push_str(&row(key)));
     }
@@ -25,7 +25,14 @@ pub fn key_table() -> String {
 }
 
 fn row(key: &Key) -> String {
-    let path = braced(key.path).replace(".[]", "[]");
+    format!("| `{}` | {} |\n", braced(key.path).replace(".[]", "[]"), cells(key).join(" | "))
+}
+
+/// The titles of [`cells`].
+pub const COLUMNS: [&str; 6] = ["what it is", "value", "default", "a change takes effect", "releases", "environment"];
+
+/// What is known of a key, in Markdown.
+pub fn cells(key: &Key) -> [String; 6] {
     let mut summary = key.summary.to_owned();
     match key.standing {
         Standing::Current => {}
@@ -45,12 +52,7 @@ fn row(key: &Key) -> String {
     };
     let default = if key.default.is_empty() { String::new() } else { format!("`{}`", key.default) };
     let variables: Vec<String> = key.variables().into_iter().map(|(name, _)| format!("`{name}`")).collect();
-    format!(
-        "| `{path}` | {summary} | {value} | {default} | {} | {} | {} |\n",
-        key.apply.text(),
-        key.releases_text(),
-        variables.join(" ")
-    )
+    [summary, value, default, key.apply.text().to_owned(), key.releases_text(), variables.join(" ")]
 }
 
 /// `a|b.c` as `{a,b}.c`, which a Markdown table can hold.

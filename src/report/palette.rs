@@ -10,7 +10,42 @@ pub struct Palette {
     color: bool,
 }
 
+/// What a text means to its reader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Tone {
+    /// Nothing special.
+    Plain,
+    /// A title.
+    Bold,
+    /// It matters less.
+    Faint,
+    /// It goes through.
+    Good,
+    /// It is refused, or broken.
+    Bad,
+    /// It is open.
+    Open,
+    /// A name or a command.
+    Code,
+    /// It is this severe.
+    Severity(Severity),
+}
+
 impl Palette {
+    /// A text in a tone.
+    pub fn tone(self, tone: Tone, text: &str) -> String {
+        match tone {
+            Tone::Plain => text.to_owned(),
+            Tone::Bold => self.bold(text),
+            Tone::Faint => self.faint(text),
+            Tone::Good => self.good(text),
+            Tone::Bad => self.bad(text),
+            Tone::Open => self.open(text),
+            Tone::Code => self.code(text),
+            Tone::Severity(severity) => self.severity(severity, text),
+        }
+    }
+
     /// A palette with colours, or without.
     pub fn new(color: bool) -> Self {
         Self { color }

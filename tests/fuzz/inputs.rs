@@ -5,7 +5,7 @@ use patrolint::model::disclosure::{self, Origin};
 use patrolint::model::message::Message;
 use patrolint::model::postgresql::hba;
 use patrolint::parse::hba::lines;
-use patrolint::parse::{environment, json, template, yaml};
+use patrolint::parse::{environment, fleet, json, template, yaml};
 use patrolint::plan::Goal;
 use patrolint::prediction::{self, Event, Question};
 use patrolint::{Analysis, Detail, File, Format, Look, Options, Report};
@@ -16,6 +16,7 @@ const HEAD: &str = "==> ";
 /// Reads a text with every parser, and hides its secrets.
 pub fn parse(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
+    let _ = fleet::cut("-", &mut &*bytes, &mut |_| Ok(()));
     environment::read(&text);
     template::plain(&text);
     for major in [10, 18] {
@@ -38,15 +39,18 @@ pub fn answer(bytes: &[u8]) {
     if let Ok(report) = Analysis::diagnose(files(&text), Options::default()) {
         write(&Report::Diagnosis(Box::new(report)));
     }
+    edit(&text);
     let Ok(analysis) = Analysis::of(files(&text), Options::default()) else { return };
     write(&Report::Findings(analysis.check()));
     write(&Report::Configuration(analysis.show()));
+    write(&Report::Overview(patrolint::overview::Report(analysis.overview())));
     let events = [Event::Shutdown, Event::Partition, Event::DcsOutage { seconds: Some(30) }];
     let events = events.map(|event| Question::Event { event, nodes: Vec::new() });
     let requests = [Question::crash(), Question::switchover_to("pg2"), Question::failover_to("pg2")];
     for question in requests.into_iter().chain(events) {
         if let Ok(prediction) = analysis.predict(&question) {
-            write(&Report::Prediction(Box::new(prediction::Report::new(prediction))));
+            let trace = analysis.trace(&question, bytes.len() as u64).ok();
+            write(&Report::Prediction(Box::new(prediction::Report { trace, ..prediction::Report::new(prediction) })));
         }
     }
     if let Ok(quorum) = analysis.quorum() {
@@ -62,6 +66,17 @@ pub fn answer(bytes: &[u8]) {
         && let Ok(change) = analysis.diff(&newer)
     {
         write(&Report::Change(Box::new(change)));
+    }
+}
+
+/// Opens the last file in an editor, with the cursor in some of its lines.
+fn edit(text: &str) {
+    let text = text.rsplit(" <==\n").next().unwrap_or(text);
+    let Ok(analysis) = Analysis::of([File::new("patroni.yml", text)], Options::default()) else { return };
+    let buffer = patrolint::editor::Buffer::new("patroni.yml", text, analysis);
+    let _ = (buffer.diagnostics(), buffer.fixes("", 0, usize::MAX));
+    for at in (1..4).map(|turn| (text.len() * turn % (text.lines().count() + 1), turn * turn * turn)) {
+        let _ = (buffer.hover(at), buffer.completions(at), buffer.pages(at));
     }
 }
 

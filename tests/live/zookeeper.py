@@ -26,6 +26,10 @@ KAZOO = TARGET / 'live' / 'kazoo'
 
 def setUpModule():
     full.build()
+    need_kazoo()
+
+
+def need_kazoo():
     if not (KAZOO / 'kazoo').exists():
         subprocess.run([sys.executable, '-m', 'pip', 'install', '-q', '--disable-pip-version-check', '--target', KAZOO, 'kazoo'],
                        check=True)

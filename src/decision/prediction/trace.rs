@@ -18,6 +18,10 @@ pub struct Trace {
     pub seed: u64,
     /// The names of the nodes by their numbers.
     pub nodes: Vec<String>,
+    /// The state of PostgreSQL on each before the event.
+    pub before: Vec<Postgres>,
+    /// Whether clients could write then.
+    pub was_writable: bool,
     /// What happens, from the event or the request on. A log line is not repeated while nothing changes.
     pub moments: Vec<Moment>,
     /// Whether nothing changes after the last one.
@@ -27,6 +31,8 @@ pub struct Trace {
 impl Trace {
     /// Lets it happen in a simulation of this seed.
     pub(crate) fn of(mut simulation: Simulation, question: &Question, seed: u64) -> Self {
+        let before = simulation.nodes().iter().map(|node| node.postgres).collect();
+        let was_writable = simulation.serves() && !simulation.config().standby_cluster;
         simulation.is_traced = true;
         stimuli(&simulation, question).iter().for_each(|stimulus| simulation.apply(stimulus));
         if let Question::Event { event: Event::DcsOutage { seconds: Some(seconds) }, .. } = question {
@@ -55,7 +61,7 @@ impl Trace {
             }
             true
         });
-        Self { seed, nodes, moments, comes_to_rest }
+        Self { seed, nodes, before, was_writable, moments, comes_to_rest }
     }
 }
 

@@ -135,6 +135,7 @@ pub struct LoggedAnswer {
 }
 
 /// An answer as it was logged.
+#[derive(Clone)]
 struct LastAnswer {
     time: Option<Stamp>,
     place: Place,
@@ -156,7 +157,7 @@ impl LoggedAnswer {
 }
 
 /// The lines that count.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Material {
     /// The names of the files.
     pub files: Vec<String>,

@@ -1,13 +1,13 @@
 //! Files in archives: zip, and tar, alone or compressed with gzip, bzip2, xz or zstd; single files so compressed; archives inside
 //! of archives. Nothing is unpacked to disk.
 
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, BufRead, ErrorKind, Read};
 
 use bzip2::read::MultiBzDecoder;
 use flate2::read::MultiGzDecoder;
 use lzma_rust2::XzReader;
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
-use ruzstd::decoding::{FrameDecoder, StreamingDecoder};
+use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 use tar::{Archive, Entry};
 use zip::ZipArchive;
 
@@ -19,13 +19,10 @@ const GZIP: [u8; 2] = [0x1f, 0x8b];
 const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 const XZ: [u8; 6] = [0xfd, b'7', b'z', b'X', b'Z', 0];
 const BZIP2: [u8; 3] = *b"BZh";
-const ZIP: [u8; 4] = *b"PK\x03\x04";
-
-/// Magic number and length of a frame of zstd that holds no content.
-const SKIPPABLE_HEADER_BYTES: usize = 8;
+pub(super) const ZIP: [u8; 4] = *b"PK\x03\x04";
 
 /// How much of an archive shows what it is, in bytes: the header of its first file.
-const HEADER_BYTES: u64 = 512;
+pub(super) const HEADER_BYTES: u64 = 512;
 
 /// How many archives may lie inside each other: a log within the archive of a node within that of a ticket.
 const MAX_NESTING: usize = 3;
@@ -76,17 +73,7 @@ impl Unpacking {
 
     /// Reads a tar archive or a single file, compressed or not; `None` if it is neither.
     fn stream(&mut self, name: &str, bytes: &[u8], files: &mut Vec<RawFile>) -> Option<io::Result<()>> {
-        let (unpacked, is_compressed): (Box<dyn Read + '_>, bool) = if bytes.starts_with(&GZIP) {
-            (Box::new(MultiGzDecoder::new(bytes)), true)
-        } else if bytes.starts_with(&ZSTD) {
-            (Box::new(ZstdFrames { rest: bytes, frame: None }), true)
-        } else if bytes.starts_with(&XZ) {
-            (Box::new(XzReader::new_mem_limit(bytes, true, MAX_XZ_KIB)), true)
-        } else if bytes.starts_with(&BZIP2) && bytes.get(3).is_some_and(u8::is_ascii_digit) {
-            (Box::new(MultiBzDecoder::new(bytes)), true)
-        } else {
-            (Box::new(bytes), false)
-        };
+        let (unpacked, is_compressed) = decompressed(bytes, bytes);
         let files_left = self.files_left;
         let mut unpacked = Bounded { source: unpacked, left: &mut self.bytes_left };
         let mut head = Vec::new();
@@ -137,7 +124,23 @@ fn named(archive: &str, path: &str) -> Option<RawFile> {
     (!is_hidden).then(|| RawFile { name: format!("{archive}/{path}"), ..RawFile::default() })
 }
 
-fn is_tar(bytes: &[u8]) -> bool {
+/// The content of a source that begins with `head`, and whether it is compressed.
+pub(super) fn decompressed<'r>(head: &[u8], source: impl BufRead + 'r) -> (Box<dyn Read + 'r>, bool) {
+    let source: Box<dyn BufRead + 'r> = Box::new(source);
+    if head.starts_with(&GZIP) {
+        (Box::new(MultiGzDecoder::new(source)), true)
+    } else if head.starts_with(&ZSTD) {
+        (Box::new(ZstdFrames { source, frame: None }), true)
+    } else if head.starts_with(&XZ) {
+        (Box::new(XzReader::new_mem_limit(source, true, MAX_XZ_KIB)), true)
+    } else if head.starts_with(&BZIP2) && head.get(3).is_some_and(u8::is_ascii_digit) {
+        (Box::new(MultiBzDecoder::new(source)), true)
+    } else {
+        (source, false)
+    }
+}
+
+pub(super) fn is_tar(bytes: &[u8]) -> bool {
     bytes.get(257..262) == Some(b"ustar")
 }
 
@@ -166,7 +169,7 @@ fn entries(name: &str, source: impl Read, maximum: usize, files: &mut Vec<RawFil
 }
 
 /// A file of an archive; `None` if it is hidden, or a directory.
-fn read_entry(name: &str, mut entry: Entry<'_, impl Read>) -> io::Result<Option<RawFile>> {
+pub(super) fn read_entry(name: &str, mut entry: Entry<'_, impl Read>) -> io::Result<Option<RawFile>> {
     let Some(mut file) = named(name, &String::from_utf8_lossy(&entry.path_bytes())) else { return Ok(None) };
     let kind = entry.header().entry_type();
     if kind.is_symlink() || kind.is_hard_link() {
@@ -209,28 +212,34 @@ fn exceeded(reason: String) -> io::Error {
 
 /// The content of all frames of a file compressed with zstd.
 struct ZstdFrames<'a> {
-    rest: &'a [u8],
-    frame: Option<StreamingDecoder<&'a [u8], FrameDecoder>>,
+    source: Box<dyn BufRead + 'a>,
+    frame: Option<FrameDecoder>,
 }
 
 impl Read for ZstdFrames<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         loop {
             if let Some(frame) = &mut self.frame {
+                while frame.can_collect() == 0 && !frame.is_finished() {
+                    frame
+                        .decode_blocks(&mut self.source, BlockDecodingStrategy::UptoBlocks(1))
+                        .map_err(io::Error::other)?;
+                }
                 let count = frame.read(buffer)?;
                 if 0 < count || buffer.is_empty() {
                     return Ok(count);
                 }
-                self.rest = self.frame.take().map_or(&[], StreamingDecoder::into_inner);
             }
-            if self.rest.is_empty() {
+            if self.source.fill_buf()?.is_empty() {
                 return Ok(0);
             }
-            match StreamingDecoder::new(self.rest) {
-                Ok(frame) => self.frame = Some(frame),
+            let mut frame = FrameDecoder::new();
+            match frame.init(&mut self.source) {
+                Ok(()) => self.frame = Some(frame),
                 Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame { length, .. })) => {
-                    let behind = self.rest.get(SKIPPABLE_HEADER_BYTES..).and_then(|rest| rest.get(length as usize..));
-                    self.rest = behind.ok_or(io::ErrorKind::UnexpectedEof)?;
+                    if io::copy(&mut (&mut self.source).take(length.into()), &mut io::sink())? < length.into() {
+                        return Err(ErrorKind::UnexpectedEof.into());
+                    }
                 }
                 Err(error) => return Err(io::Error::other(error)),
             }

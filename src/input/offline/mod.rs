@@ -2,6 +2,7 @@
 
 pub mod archive;
 mod exclusion;
+pub mod fleet;
 pub mod revision;
 
 use std::collections::{HashSet, VecDeque};
@@ -397,7 +398,7 @@ fn read_bounded(source: impl Read) -> io::Result<Option<Vec<u8>>> {
 }
 
 /// The message of the operating system, without the error number.
-fn reason(error: &io::Error) -> String {
+pub fn reason(error: &io::Error) -> String {
     let text = error.to_string();
     match text.rfind(" (os error ") {
         Some(end) => text[..end].to_owned(),

@@ -104,6 +104,11 @@ impl Parameter {
         Self::definitions(name).iter().find(|parameter| (parameter.first..=parameter.last).contains(&major))
     }
 
+    /// All parameters of a version.
+    pub fn all(version: PostgresVersion) -> impl Iterator<Item = &'static Self> {
+        PARAMETERS.iter().filter(move |parameter| (parameter.first..=parameter.last).contains(&known_major(version)))
+    }
+
     /// The parameter of a version whose name is most alike, if one is alike: at most two letters differ.
     pub fn nearest(name: &str, version: Option<PostgresVersion>) -> Option<&'static str> {
         let name = name.to_ascii_lowercase();

@@ -75,7 +75,7 @@ struct SummaryObject {
 }
 
 #[derive(Serialize)]
-struct FindingObject<'a> {
+pub(in crate::report) struct FindingObject<'a> {
     code: &'a str,
     slug: &'a str,
     severity: &'static str,
@@ -218,7 +218,7 @@ fn suppressed_object<'a>(report: &'a Report<'_>, suppressed: &'a Suppressed) -> 
     SuppressedObject { by, reason: &suppressed.reason, owner, until, finding }
 }
 
-fn finding_object<'a>(report: &'a Report<'_>, finding: &'a Finding) -> FindingObject<'a> {
+pub(in crate::report) fn finding_object<'a>(report: &'a Report<'_>, finding: &'a Finding) -> FindingObject<'a> {
     FindingObject {
         code: &finding.code,
         slug: &finding.slug,

@@ -10,6 +10,7 @@ use serde::Serialize;
 use crate::report::check::Report;
 use crate::report::check::list::{Entry, entries, file_name};
 use crate::report::check::text::grouped_by;
+use crate::report::document::markdown;
 use crate::report::terminal::counted;
 use crate::rules::finding::Severity;
 
@@ -64,7 +65,7 @@ fn write(report: &Report<'_>, (name, template): (&str, &str), out: &mut impl Wri
     let counts = counts.into_iter().filter(|(_, count)| 0 < *count);
     let counts: Vec<String> = counts.map(|(severity, count)| counted(count, severity.name())).collect();
     let mut environment = Environment::new();
-    environment.add_filter("markdown", markdown);
+    environment.add_filter("markdown", markdown::escaped);
     let text = environment.render_named_str(
         name,
         template,
@@ -75,12 +76,4 @@ fn write(report: &Report<'_>, (name, template): (&str, &str), out: &mut impl Wri
         },
     );
     writeln!(out, "{}", text.map_err(io::Error::other)?.trim_end())
-}
-
-/// The text with every character escaped that Markdown or HTML would take for its own.
-pub(crate) fn markdown(text: &str) -> String {
-    let is_special = |character: char| {
-        matches!(character, '\\' | '`' | '*' | '_' | '[' | ']' | '<' | '>' | '|' | '~' | '&' | '#' | '@')
-    };
-    text.chars().flat_map(|character| is_special(character).then_some('\\').into_iter().chain([character])).collect()
 }

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::Hash;
-use std::io::{self, Write};
 
 use crate::evidence::{ClusterSnapshot, Dcs, DcsKind, LocalConfiguration, ReadFrom, RestAnswer};
 use crate::input::source_map::SourceId;
@@ -10,8 +9,9 @@ use crate::parse::edit::Fix;
 use crate::parse::forms::content::ViewKind;
 use crate::report::check::Report;
 use crate::report::check::list::is_file;
-use crate::report::excerpt;
-use crate::report::terminal::{Detail, Look, counted, listed, printable};
+use crate::report::document::{Block, Cell, Document, Role};
+use crate::report::palette::Tone;
+use crate::report::terminal::{Detail, counted, listed};
 use crate::rules::facts::how_to_fetch;
 use crate::rules::finding::{Confidence, Finding, Label, Severity};
 use crate::rules::suppression::By;
@@ -21,26 +21,23 @@ const MAX_PLACES: usize = 10;
 /// So many facts, and so many names of one fact, are listed of those that are missing.
 const MAX_NAMES: usize = 5;
 
-/// Writes the report.
+/// The report for people.
 ///
 /// Findings with the same content for several nodes are shown once, with the other places named.
-///
-/// # Errors
-///
-/// The writer fails.
-pub fn write(report: &Report<'_>, look: Look, detail: Detail, out: &mut impl Write) -> io::Result<()> {
+pub fn document<'a>(report: &'a Report<'_>, detail: Detail) -> Document<'a> {
+    let mut out = Document::of_lines();
     let (latent, shown): (Vec<_>, Vec<_>) = report.findings.iter().partition(|finding| finding.latent_in.is_some());
     for group in grouped(shown) {
-        write_finding(report, look, detail, &group, out)?;
+        out.push(Block::Finding(group[0].severity, finding(report, detail, &group)));
     }
-    write_latent(look, detail, &latent, out)?;
+    write_latent(detail, &latent, &mut out);
     if detail == Detail::Full {
-        write_inputs(report, look, out)?;
+        write_inputs(report, &mut out);
     }
     if detail != Detail::Brief {
-        write_summary(report, look, detail, out)?;
+        write_summary(report, detail, &mut out);
     }
-    Ok(())
+    out
 }
 
 /// Findings that differ by nothing but their places, in order of first appearance.
@@ -90,21 +87,23 @@ impl<'a> Statement<'a> {
 }
 
 /// One line for each release that has known bugs of which nothing shows.
-fn write_latent(look: Look, detail: Detail, findings: &[&Finding], out: &mut impl Write) -> io::Result<()> {
+fn write_latent(detail: Detail, findings: &[&Finding], out: &mut Document<'_>) {
     let by_release = grouped_by(findings, |finding| (finding.latent_in.as_deref(), finding.code.as_str()));
     for (release, codes) in &by_release {
         let codes: BTreeSet<&str> = codes.iter().copied().collect();
-        let release = printable(release.unwrap_or_default());
-        let head = format!("{}: ", look.palette.severity(Severity::Note, Severity::Note.name()));
+        let release = release.unwrap_or_default();
+        let head = [Tone::Severity(Severity::Note).of(Severity::Note.name()), Cell::new(": ")];
         let bugs = counted(codes.len(), "known bug");
         let more = match detail {
             Detail::Full => format!("{} (patrolint explain CODE)", codes.into_iter().collect::<Vec<_>>().join(", ")),
             _ => "-v names them".to_owned(),
         };
-        let text = format!("{bugs} of Patroni {release} may take effect here; {}", look.palette.faint(&more));
-        write!(out, "{}", look.wrap(&head, "    ", &text))?;
+        let text = [Cell::new(format!("{bugs} of Patroni {release} may take effect here; ")), Tone::Faint.of(more)];
+        out.line(Role::Paragraph, 0, head, Some(4), text);
     }
-    if by_release.is_empty() { Ok(()) } else { writeln!(out) }
+    if !by_release.is_empty() {
+        out.gap();
+    }
 }
 
 /// Codes in parentheses; of many known bugs their number.
@@ -118,24 +117,24 @@ fn listed_codes(codes: &[&str]) -> String {
     format!("({})", listed.join(", "))
 }
 
-fn write_finding(
-    report: &Report<'_>,
-    look: Look,
-    detail: Detail,
-    group: &[&Finding],
-    out: &mut impl Write,
-) -> io::Result<()> {
-    let finding = group[0];
-    let kind = format!("{}[{}]", finding.severity.name(), finding.code);
-    let head = format!("{} {}: ", look.palette.severity(finding.severity, &kind), look.palette.bold(&finding.slug));
-    write!(out, "{}", look.wrap(&head, "    ", &printable(&finding.message)))?;
+fn finding<'a>(report: &'a Report<'_>, detail: Detail, group: &[&'a Finding]) -> Document<'a> {
+    let (finding, mut out) = (group[0], Document::of_lines());
+    out.titles = (2, 6);
+    let kind = Tone::Severity(finding.severity).of(format!("{}[{}]", finding.severity.name(), finding.code));
+    out.line(
+        Role::Heading,
+        0,
+        [kind, Cell::new(" "), Tone::Bold.of(&finding.slug), Cell::new(": ")],
+        Some(4),
+        &finding.message,
+    );
     let most = if detail == Detail::Full { usize::MAX } else { MAX_PLACES };
     let sources = by_source(&finding.labels);
     for (source, labels) in sources.iter().take(most) {
-        write!(out, "{}", excerpt::draw(look, report.snapshot.sources.get(*source), labels))?;
+        out.push(Block::Excerpt(report.snapshot.sources.get(*source), labels.clone()));
     }
     if let Some(more @ 1..) = sources.len().checked_sub(most) {
-        writeln!(out, "  and {} (--verbose shows them)", counted(more, "more file"))?;
+        out.paragraph(2, 2, format!("and {} (--verbose shows them)", counted(more, "more file")));
     }
     if 1 < group.len() {
         let others = &group[1..];
@@ -143,24 +142,25 @@ fn write_finding(
         if most < others.len() {
             places.push(format!("and {} more places (--verbose lists them)", others.len() - most));
         }
-        write!(out, "{}", look.wrap("  also: ", "        ", &printable(&places.join("\n"))))?;
+        out.field("also:", places.join("\n"));
     }
     for note in &finding.notes {
-        write!(out, "{}", look.wrap("  ", "  ", &printable(note)))?;
+        out.paragraph(2, 2, note);
     }
     if let Some(cause) = &finding.caused_by {
-        write!(out, "{}", look.wrap("  ", "  ", &format!("This follows from {}.", printable(&cause.code))))?;
+        out.paragraph(2, 2, format!("This follows from {}.", cause.code));
     }
     match finding.confidence {
         Confidence::High => {}
-        Confidence::Medium => writeln!(out, "  Likely, not certain.")?,
-        Confidence::Low => writeln!(out, "  This may be intended.")?,
+        Confidence::Medium => out.paragraph(2, 2, "Likely, not certain."),
+        Confidence::Low => out.paragraph(2, 2, "This may be intended."),
     }
     if let Some(help) = &finding.help {
-        write!(out, "{}", look.wrap(&format!("  {} ", look.palette.bold("help:")), "        ", &printable(help)))?;
+        out.field("help:", help);
     }
-    writeln!(out, "  {} patrolint explain {}", look.palette.bold("more:"), finding.code)?;
-    writeln!(out)
+    out.field("more:", format!("patrolint explain {}", finding.code));
+    out.gap();
+    out
 }
 
 /// The labels of each source, sources in order of first appearance.
@@ -176,7 +176,7 @@ fn place(report: &Report<'_>, finding: &Finding) -> Option<String> {
     Some(format!("{}:{}:{}", source.name, position.line, position.column))
 }
 
-fn write_inputs(report: &Report<'_>, look: Look, out: &mut impl Write) -> io::Result<()> {
+fn write_inputs(report: &Report<'_>, out: &mut Document<'_>) {
     let mut lines = Vec::new();
     for cluster in &report.snapshot.clusters {
         lines.push(format!("cluster {}: {}", cluster_name(cluster), cluster_contents(cluster)));
@@ -196,12 +196,12 @@ fn write_inputs(report: &Report<'_>, look: Look, out: &mut impl Write) -> io::Re
     let read = grouped_by(read, |file| (file.form.clone().into_owned(), file.name.as_str()));
     let read: Vec<String> = read.into_iter().map(|(form, names)| format!("{form}: {}", names.join(", "))).collect();
     lines.extend(read);
-    write_list(look, "Read:", &lines, out)?;
+    write_list("Read:", &lines, out);
     let problems = report.snapshot.problems.iter().map(|problem| format!("{}: {}", problem.name, problem.problem));
-    write_list(look, "Not understood:", &problems.collect::<Vec<_>>(), out)?;
+    write_list("Not understood:", &problems.collect::<Vec<_>>(), out);
     let skipped = grouped_by(&report.snapshot.skipped, |skipped| (skipped.reason.clone(), skipped.name.as_str()));
     let skipped = skipped.into_iter().map(|(reason, names)| format!("{reason}: {}", names.join(", ")));
-    write_list(look, "Not used:", &skipped.collect::<Vec<_>>(), out)?;
+    write_list("Not used:", &skipped.collect::<Vec<_>>(), out);
     let allowed = report.suppressed.iter().map(|suppressed| {
         let finding = &suppressed.finding;
         let place = place(report, finding).map_or_else(String::new, |place| format!("{place}: "));
@@ -215,19 +215,19 @@ fn write_inputs(report: &Report<'_>, look: Look, out: &mut impl Write) -> io::Re
         let details = if details.is_empty() { details } else { format!(" ({details})") };
         format!("{place}{} {}: {}{details}", finding.code, finding.slug, suppressed.reason)
     });
-    write_list(look, "Allowed:", &allowed.collect::<Vec<_>>(), out)
+    write_list("Allowed:", &allowed.collect::<Vec<_>>(), out)
 }
 
 /// A heading and its lines; nothing if there are none.
-fn write_list(look: Look, heading: &str, lines: &[String], out: &mut impl Write) -> io::Result<()> {
+fn write_list(heading: &str, lines: &[String], out: &mut Document<'_>) {
     if lines.is_empty() {
-        return Ok(());
+        return;
     }
-    writeln!(out, "{}", look.palette.bold(heading))?;
+    out.heading(0, heading);
     for line in lines {
-        write!(out, "{}", look.wrap("  ", "    ", &printable(line)))?;
+        out.paragraph(2, 4, line);
     }
-    writeln!(out)
+    out.gap()
 }
 
 /// `demo (/service/demo)`
@@ -267,19 +267,20 @@ fn cluster_contents(cluster: &ClusterSnapshot) -> String {
     parts.join(", ")
 }
 
-fn write_summary(report: &Report<'_>, look: Look, detail: Detail, out: &mut impl Write) -> io::Result<()> {
+fn write_summary(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {
     let found: Vec<_> = [Severity::Error, Severity::Warning, Severity::Note]
         .into_iter()
         .map(|severity| (severity, report.count_shown(severity)))
         .filter(|(_, count)| 0 < *count)
-        .map(|(severity, count)| look.palette.severity(severity, &counted(count, severity.name())))
+        .flat_map(|(severity, count)| [Cell::new(", "), Tone::Severity(severity).of(counted(count, severity.name()))])
+        .skip(1)
         .collect();
     if report.snapshot.has_nothing() {
         let files = counted(report.snapshot.skipped.len(), "file");
         let text = format!("Nothing was checked: {files}, with no Patroni configuration, DCS dump or REST answer.");
-        return write!(out, "{}", look.wrap("", "", &text));
+        return out.paragraph(0, 0, text);
     }
-    let found = if found.is_empty() { look.palette.bold("Nothing found") } else { found.join(", ") };
+    let found = if found.is_empty() { vec![Tone::Bold.of("Nothing found")] } else { found };
     let known = report.suppressed.iter().filter(|suppressed| suppressed.by == By::Baseline).count();
     let allowed = match (report.suppressed.len() - known, known) {
         (0, 0) => String::new(),
@@ -287,7 +288,7 @@ fn write_summary(report: &Report<'_>, look: Look, detail: Detail, out: &mut impl
         (0, known) => format!(" ({known} more known before)"),
         (allowed, known) => format!(" ({allowed} more allowed, {known} known before)"),
     };
-    let mut summary = format!("{found} in {}{allowed}; {} checked", inputs(report), counted(report.checked, "rule"));
+    let mut summary = format!(" in {}{allowed}; {} checked", inputs(report), counted(report.checked, "rule"));
     if 0 < report.not_applicable {
         summary.push_str(&format!(", {} not applicable", report.not_applicable));
     }
@@ -296,36 +297,36 @@ fn write_summary(report: &Report<'_>, look: Look, detail: Detail, out: &mut impl
     } else {
         summary.push_str(&format!(", {} could not be judged:", report.unknown.len()));
     }
-    write!(out, "{}", look.wrap("", "", &summary))?;
+    out.line(Role::Verdict, 0, "", Some(0), [found, vec![Cell::new(summary)]].concat());
     for (missing, codes) in grouped_by(&report.unknown, |rule| (listed(&folded(&rule.missing)), rule.code.as_str())) {
-        let codes = look.palette.faint(&listed_codes(&codes));
-        let line = format!("{} {codes}", printable(&missing));
-        write!(out, "{}", look.wrap("  ", "    ", &line))?;
+        let codes = Tone::Faint.of(listed_codes(&codes));
+        let line = [Cell::new(missing + " "), codes];
+        out.paragraph(2, 4, line);
     }
     let missing = report.unknown.iter().flat_map(|rule| &rule.missing);
     let commands: Vec<&str> =
         missing.filter_map(|missing| how_to_fetch(missing)).collect::<BTreeSet<_>>().into_iter().collect();
     if !commands.is_empty() {
-        write!(out, "{}", look.wrap("", "  ", &format!("To judge more, add the output of: {}", commands.join("; "))))?;
+        out.paragraph(0, 2, format!("To judge more, add the output of: {}", commands.join("; ")));
     }
     for assumed in report.snapshot.clusters.iter().flat_map(|cluster| &cluster.assumed) {
-        writeln!(out, "Assumed, as given: {}", printable(&assumed.to_string()))?;
+        out.paragraph(0, 0, format!("Assumed, as given: {assumed}"));
     }
-    write_fixable(report, look, out)?;
+    write_fixable(report, out);
     let problems: Vec<String> = report.snapshot.problems.iter().map(|problem| problem.name.clone()).collect();
     if !problems.is_empty() {
         let lead = "Not judged, for they cannot be read or understood: ";
-        write!(out, "{}", look.wrap("", "  ", &printable(&format!("{lead}{}.", listed(&folded(&problems))))))?;
+        out.paragraph(0, 2, format!("{lead}{}.", listed(&folded(&problems))));
     }
     match (report.snapshot.skipped.len(), detail) {
-        (0, _) | (_, Detail::Full) => Ok(()),
-        (1, _) => writeln!(out, "1 other file was not used; -v lists it."),
-        (count, _) => writeln!(out, "{count} other files were not used; -v lists them."),
+        (0, _) | (_, Detail::Full) => {}
+        (1, _) => out.paragraph(0, 0, "1 other file was not used; -v lists it."),
+        (count, _) => out.paragraph(0, 0, format!("{count} other files were not used; -v lists them.")),
     }
 }
 
 /// How many findings `--fix` removes; keys of the DCS and REST answers are no files.
-fn write_fixable(report: &Report<'_>, look: Look, out: &mut impl Write) -> io::Result<()> {
+fn write_fixable(report: &Report<'_>, out: &mut Document<'_>) {
     let is_in_file =
         |finding: &Finding| finding.span().is_some_and(|span| is_file(&report.snapshot.sources.get(span.source).name));
     let fixes: Vec<&Fix> = report
@@ -336,12 +337,12 @@ fn write_fixable(report: &Report<'_>, look: Look, out: &mut impl Write) -> io::R
         .collect();
     let safe = fixes.iter().filter(|fix| fix.is_safe).count();
     let text = match (safe, fixes.len() - safe) {
-        (0, 0) => return Ok(()),
+        (0, 0) => return,
         (safe, 0) => format!("{safe} can be fixed with --fix."),
         (0, more) => format!("{more} can be fixed with --fix --unsafe-fixes."),
         (safe, more) => format!("{safe} can be fixed with --fix, {more} more with --unsafe-fixes."),
     };
-    write!(out, "{}", look.wrap("", "", &text))
+    out.paragraph(0, 0, text)
 }
 
 /// `3 configuration files, 1 DCS snapshot and 2 REST answers`
@@ -424,6 +425,8 @@ mod tests {
     use crate::evidence::{LocalConfiguration, Skipped, Snapshot};
     use crate::input::source_map::SourceMap;
     use crate::parse::tree::Span;
+    use crate::report::document::text;
+    use crate::report::terminal::Look;
     use crate::rules::Judgement;
     use crate::rules::finding::{Cause, Outcome};
     use crate::rules::suppression::Suppressed;
@@ -518,7 +521,7 @@ mod tests {
         };
         let report = Report::new(&snapshot, judgements(&snapshot), vec![allowed]);
         let mut out = Vec::new();
-        write(&report, look, detail, &mut out).expect("writing to memory");
+        text::write(&document(&report, detail), look, &mut out).expect("writing to memory");
         String::from_utf8(out).expect("UTF-8")
     }
 
@@ -601,7 +604,7 @@ mod tests {
             Vec::new(),
         );
         let mut out = Vec::new();
-        write(&report, Look::new(false, None), Detail::Usual, &mut out).expect("writing to memory");
+        text::write(&document(&report, Detail::Usual), Look::new(false, None), &mut out).expect("writing to memory");
         assert_eq!(String::from_utf8_lossy(&out), "Nothing found in 2 configuration files; 1 rule checked.\n");
     }
 }

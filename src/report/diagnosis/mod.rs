@@ -10,7 +10,7 @@ use crate::evidence::assumed::Assumed;
 use crate::report::prediction::BugRule;
 
 /// What `patrolint diagnose` reports.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Report {
     /// The incidents, and what they were found in.
     pub diagnosis: Diagnosis,

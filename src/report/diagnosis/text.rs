@@ -1,17 +1,15 @@
 //! A diagnosis for people: what happened, why, what to do, what proves it.
 
 use std::collections::HashMap;
-use std::io::{self, Write};
 
 use crate::diagnosis::{Evidence, Incident, Outcome};
 use crate::evidence::log::sign::Sign;
 use crate::report::diagnosis::Report;
-use crate::report::terminal::{Detail, Look, counted, printable};
+use crate::report::document::{Cell, Document, Role};
+use crate::report::palette::Tone;
+use crate::report::terminal::{Detail, counted};
 use crate::report::words::diagnosis as words;
 use crate::report::words::prediction::affected;
-
-/// The width of files and pipes.
-const DEFAULT_WIDTH: usize = 110;
 
 /// So wide are the titles at the left.
 const TITLE_WIDTH: usize = 11;
@@ -23,16 +21,11 @@ const USUAL_PROOFS: usize = 5;
 const MAX_BEGINNING: usize = 100;
 const MAX_END: usize = 60;
 
-/// Writes a diagnosis as text.
-///
-/// # Errors
-///
-/// The writer fails.
-pub fn write(report: &Report, look: Look, detail: Detail, out: &mut impl Write) -> io::Result<()> {
+/// The diagnosis for people.
+pub fn document(report: &Report, detail: Detail) -> Document<'static> {
     let diagnosis = &report.diagnosis;
-    let look = Look { width: Some(look.width.unwrap_or(DEFAULT_WIDTH)), ..look };
-    report.assumed.iter().try_for_each(|fact| writeln!(out, "Assumed, as given: {}", printable(fact)))?;
-    let mut text = Text { report, look, detail, out };
+    let mut text = Text { report, detail, out: Document::default() };
+    report.assumed.iter().for_each(|fact| text.out.paragraph(0, 2, format!("Assumed, as given: {fact}")));
     let mut incidents = diagnosis.incidents.as_slice();
     let mut is_first = true;
     while let Some(incident) = incidents.first() {
@@ -43,34 +36,36 @@ pub fn write(report: &Report, look: Look, detail: Detail, out: &mut impl Write) 
         };
         let is_short = detail == Detail::Brief || text.is_short(incident);
         if !is_first && !is_short {
-            writeln!(text.out)?;
+            text.out.gap();
         }
-        text.incident(&incidents[..same])?;
+        text.incident(&incidents[..same]);
         let is_last = incidents.len() == same;
         incidents = &incidents[same..];
         if !is_short && !is_last && incidents.first().is_some_and(|next| text.is_short(next)) {
-            writeln!(text.out)?;
+            text.out.gap();
         }
         is_first = false;
     }
     if detail == Detail::Brief && !is_first {
-        return Ok(());
+        return text.out;
     }
     if !is_first {
-        writeln!(text.out)?;
+        text.out.gap();
     }
-    text.summary()?;
-    if report.has_timeline { text.timeline() } else { Ok(()) }
+    text.summary();
+    if report.has_timeline {
+        text.timeline();
+    }
+    text.out
 }
 
-struct Text<'a, W> {
+struct Text<'a> {
     report: &'a Report,
-    look: Look,
     detail: Detail,
-    out: &'a mut W,
+    out: Document<'static>,
 }
 
-impl<W: Write> Text<'_, W> {
+impl Text<'_> {
     /// Whether the headline of an incident holds all that matters: it was requested, and done.
     fn is_short(&self, incident: &Incident) -> bool {
         self.detail != Detail::Full
@@ -80,26 +75,26 @@ impl<W: Write> Text<'_, W> {
     }
 
     /// Writes the first of some equal incidents.
-    fn incident(&mut self, same: &[Incident]) -> io::Result<()> {
-        let [incident, others @ ..] = same else { return Ok(()) };
-        self.headline(incident, others)?;
+    fn incident(&mut self, same: &[Incident]) {
+        let [incident, others @ ..] = same else { return };
+        self.headline(incident, others);
         if self.detail == Detail::Brief || self.is_short(incident) {
-            return Ok(());
+            return;
         }
         let scope = self.report.diagnosis.scope.as_deref();
-        self.section("Cause", &words::causes(incident))?;
+        self.section("Cause", &words::causes(incident));
         if let Some((bug, rule)) = self.report.bug_of(incident) {
             let (code, slug, fixed_in, reference) = (&rule.code, &rule.slug, bug.fixed_in, &rule.reference);
             let text = format!("{code} {slug}: {}, fixed in {fixed_in} ({reference})", affected(bug));
-            self.section("Known bug", &[text])?;
+            self.section("Known bug", &[text]);
         }
-        self.section("What to do", &words::ways_out(incident, scope))?;
-        self.section("To prevent", &words::prevention(incident))?;
+        self.section("What to do", &words::ways_out(incident, scope));
+        self.section("To prevent", &words::prevention(incident));
         let mut checks: Vec<String> = incident.open.iter().map(|open| words::check(&open.check, scope)).collect();
         checks.dedup();
         let open: Vec<String> = incident.open.iter().map(words::possible).collect();
-        self.section("Open", &open)?;
-        self.section("To find out", &checks)?;
+        self.section("Open", &open);
+        self.section("To find out", &checks);
         let count = if self.detail == Detail::Full { incident.evidence.len() } else { USUAL_PROOFS };
         // What decides comes last.
         let shown = &incident.evidence[incident.evidence.len().saturating_sub(count)..];
@@ -108,13 +103,12 @@ impl<W: Write> Text<'_, W> {
     }
 
     /// `2026-11-23 02:59:11  REFUSED  switchover pg1 → pg2, by the leader: 503 "Switchover failed"`
-    fn headline(&mut self, incident: &Incident, others: &[Incident]) -> io::Result<()> {
-        let palette = self.look.palette;
+    fn headline(&mut self, incident: &Incident, others: &[Incident]) {
         let word = words::outcome(incident);
         let word = match incident.outcome {
-            Outcome::Accepted => palette.good(word),
-            Outcome::Refused | Outcome::Failed => palette.bad(word),
-            Outcome::Unknown => palette.open(word),
+            Outcome::Accepted => Tone::Good.of(word),
+            Outcome::Refused | Outcome::Failed => Tone::Bad.of(word),
+            Outcome::Unknown => Tone::Open.of(word),
         };
         let time = incident.time.map(|time| format!("{time}  ")).unwrap_or_default();
         let gate = incident.gate.map(|gate| format!(", {}", words::gate(gate))).unwrap_or_default();
@@ -127,7 +121,7 @@ impl<W: Write> Text<'_, W> {
         let lasted: Vec<String> = count.into_iter().chain(until).collect();
         let lasted = if lasted.is_empty() { String::new() } else { format!(" ({})", lasted.join(" ")) };
         let text = format!("{}{gate}{answer}{lasted}", words::subject(incident));
-        write!(self.out, "{}", self.look.wrap(&format!("{time}{word}  "), "  ", &printable(&text)))
+        self.out.line(Role::Verdict, 0, [Cell::new(time), word, Cell::new("  ")], Some(2), text);
     }
 
     /// `pg1.log:17: Member pg2 exceeds maximum replication lag`, with the node if the file is not named after it.
@@ -139,19 +133,18 @@ impl<W: Write> Text<'_, W> {
     }
 
     /// Writes texts behind a title, several as a list.
-    fn section(&mut self, title: &str, texts: &[String]) -> io::Result<()> {
+    fn section(&mut self, title: &str, texts: &[String]) {
         let mark = if 1 < texts.len() { "- " } else { "" };
-        let indent = " ".repeat(TITLE_WIDTH + 4 + mark.len());
+
         for (index, text) in texts.iter().enumerate() {
             let title = if index == 0 { title } else { "" };
-            let head = format!("  {}{}  {mark}", self.look.palette.bold(title), " ".repeat(TITLE_WIDTH - title.len()));
-            write!(self.out, "{}", self.look.wrap(&head, &indent, &printable(text)))?;
+            let head = [Tone::Bold.of(title), Cell::new(" ".repeat(TITLE_WIDTH + 2 - title.len()) + mark)];
+            self.out.line(Role::Field, 2, head, Some(TITLE_WIDTH + 4 + mark.len()), text);
         }
-        Ok(())
     }
 
     /// How much was found; errors only if nothing else explains them.
-    fn summary(&mut self) -> io::Result<()> {
+    fn summary(&mut self) {
         let diagnosis = &self.report.diagnosis;
         let material = &diagnosis.material;
         let leader = diagnosis.leader.as_ref().map(|leader| format!(" The last leader seen is {leader}."));
@@ -167,24 +160,24 @@ impl<W: Write> Text<'_, W> {
             dropped => format!(" {dropped} older lines were left out."),
         };
         let text = format!("{found}{}{dropped}", leader.unwrap_or_default());
-        write!(self.out, "{}", self.look.wrap("", "", &printable(&text)))?;
+        self.out.paragraph(0, 0, text);
         if self.detail != Detail::Full && self.report.has_failure() {
-            return Ok(());
+            return;
         }
         for error in &material.errors {
             let (file, line) = (&material.files[error.place.file], error.place.line);
             let text = format!("{file}:{line}: {} ({})", cut(&error.text), counted(error.count, "time"));
-            write!(self.out, "\n{}", self.look.wrap("logged: ", "  ", &printable(&text)))?;
-            write!(self.out, "{}", self.look.wrap("  ", "  ", error.meaning))?;
+            self.out.gap();
+            self.out.line(Role::Field, 0, "logged: ", Some(2), text);
+            self.out.line(Role::Field, 2, "", Some(2), error.meaning);
         }
-        Ok(())
     }
 
     /// Every line that counts, of all nodes, a day below its date.
-    fn timeline(&mut self) -> io::Result<()> {
+    fn timeline(&mut self) {
         let entries = &self.report.diagnosis.material.entries;
         let width = entries.iter().filter_map(|entry| entry.node.as_ref()).map(|node| node.chars().count()).max();
-        let width = width.unwrap_or(0);
+        let width = width.unwrap_or(0).min(MAX_END);
         let mut today = String::new();
         // A node that has nothing else to report repeats who leads.
         let mut quiet: HashMap<(Option<&str>, Sign), &str> = HashMap::new();
@@ -196,14 +189,13 @@ impl<W: Write> Text<'_, W> {
             let time = entry.time.map(|time| time.to_string()).unwrap_or_default();
             let (day, clock) = time.rsplit_once(' ').unwrap_or_default();
             if !day.is_empty() && day != today {
-                writeln!(self.out, "\n{}", self.look.palette.bold(day))?;
+                self.out.gap();
+                self.out.heading(0, day);
                 day.clone_into(&mut today);
             }
-            let head = format!("{clock:8}  {:width$}  ", printable(node.unwrap_or_default()));
-            let indent = " ".repeat(12 + width);
-            write!(self.out, "{}", self.look.wrap(&head, &indent, &printable(&cut(&entry.text))))?;
+            let head = format!("{clock:8}  {:width$}  ", node.unwrap_or_default());
+            self.out.line(Role::Field, 0, head, Some(12 + width), cut(&entry.text));
         }
-        Ok(())
     }
 }
 

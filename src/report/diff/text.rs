@@ -1,7 +1,5 @@
 //! What a configuration change does, for people: what it takes first, then every change, then what to do.
 
-use std::io::{self, Write};
-
 use unicode_width::UnicodeWidthStr;
 
 use crate::decision::change::cluster::Standing;
@@ -13,18 +11,14 @@ use crate::parse::python;
 use crate::parse::tree::Value;
 use crate::report::configuration::scalar::scalar;
 use crate::report::diff::{Report, Row, grouped, places};
-use crate::report::palette::Palette;
-use crate::report::table::{self, Cell};
-use crate::report::terminal::{Detail, Look, counted, printable};
+use crate::report::document::{Cell, Document, Role};
+use crate::report::palette::Tone;
+use crate::report::terminal::{Detail, counted, printable};
 use crate::report::words;
 use crate::report::words::change::{consequence, effect, event, meanwhile, not_followed, posture, reason, remark};
 use crate::report::words::quorum::{property, stuck, tolerated};
 use crate::rules::finding::{Finding, Severity};
 
-/// Width of the report without a terminal, in columns.
-const DEFAULT_WIDTH: usize = 110;
-/// Where the texts of a section begin, in columns.
-const SECTION_INDENT: usize = 18;
 /// A value is cut after so many characters.
 const MAXIMUM_VALUE: usize = 60;
 /// Settings with longer names do not line up.
@@ -34,54 +28,46 @@ const MAXIMUM_PLACES: usize = 4;
 /// Of a list, so many items that come or go are shown.
 const MAXIMUM_ITEMS: usize = 6;
 
-/// Writes the report as text.
-///
-/// # Errors
-///
-/// The writer fails.
-pub fn write(report: &Report<'_>, look: Look, detail: Detail, out: &mut impl Write) -> io::Result<()> {
-    let width = look.width.unwrap_or(DEFAULT_WIDTH).clamp(60, 140);
-    let look = Look { palette: look.palette, width: Some(width) };
-    let mut text = Text { report, rows: report.rows(), look, width, is_full: detail == Detail::Full, out };
-    text.headline()?;
+/// The report for people.
+pub fn document(report: &Report<'_>, detail: Detail) -> Document<'static> {
+    let mut text = Text { report, rows: report.rows(), is_full: detail == Detail::Full, out: Document::default() };
+    text.headline();
     if detail == Detail::Brief {
-        return Ok(());
+        return text.out;
     }
-    text.refusals()?;
-    text.changes()?;
-    text.transition()?;
-    text.findings()?;
-    text.steps()?;
-    text.remarks()
+    text.refusals();
+    text.changes();
+    text.transition();
+    text.findings();
+    text.out.steps("What to do", report.worded_steps());
+    text.remarks();
+    text.out
 }
 
-struct Text<'a, 'b, W> {
+struct Text<'a, 'b> {
     report: &'b Report<'a>,
     rows: Vec<Row<'b>>,
-    look: Look,
-    width: usize,
     /// Whether lists are printed to their end.
     is_full: bool,
-    out: &'b mut W,
+    out: Document<'static>,
 }
 
-impl<W: Write> Text<'_, '_, W> {
-    fn headline(&mut self) -> io::Result<()> {
-        let palette = self.look.palette;
+impl Text<'_, '_> {
+    fn headline(&mut self) {
         let refused: Vec<&str> = self.refused().map(|(name, ..)| name).collect();
         let (word, text) = match (refused.is_empty(), self.rows.len()) {
-            (false, _) => (palette.bad("REFUSED"), format!("Patroni does not accept it on {}", refused.join(", "))),
-            (true, 0) if self.report.is_uncompared() => (palette.open("NOT COMPARED"), "see the remarks".to_owned()),
-            (true, 0) => (palette.good("NOTHING CHANGES"), String::new()),
+            (false, _) => (Tone::Bad.of("REFUSED"), format!("Patroni does not accept it on {}", refused.join(", "))),
+            (true, 0) if self.report.is_uncompared() => (Tone::Open.of("NOT COMPARED"), "see the remarks".to_owned()),
+            (true, 0) => (Tone::Good.of("NOTHING CHANGES"), String::new()),
             (true, count) => {
                 let restarts =
                     |row: &Row<'_>| matches!(row.change.effect, Effect::RestartPatroni | Effect::RestartPostgresql(_));
                 let is_restarting = self.rows.iter().any(restarts);
                 let consequences = self.report.cluster.consequences();
                 let paint = match consequences.first().map(Consequence::is_loss) {
-                    Some(true) => Palette::bad,
-                    _ if is_restarting => Palette::open,
-                    _ => Palette::good,
+                    Some(true) => Tone::Bad,
+                    _ if is_restarting => Tone::Open,
+                    _ => Tone::Good,
                 };
                 // The table below shows what is gained beside the first one.
                 let is_shown = |(index, it): &(usize, &Consequence)| {
@@ -93,7 +79,7 @@ impl<W: Write> Text<'_, '_, W> {
                 let worded = |(_, it): (usize, &Consequence)| consequence(it);
                 let grave = grave.into_iter().map(worded).chain([self.summary()]);
                 let texts = grave.chain(slight.into_iter().map(worded));
-                (paint(palette, &counted(count, "change").to_uppercase()), texts.collect::<Vec<_>>().join("; "))
+                (paint.of(counted(count, "change").to_uppercase()), texts.collect::<Vec<_>>().join("; "))
             }
         };
         let findings = &self.report.findings;
@@ -109,16 +95,13 @@ impl<W: Write> Text<'_, '_, W> {
             count => more.push(format!("{count} findings disappear")),
         }
         let parts: Vec<String> = [text].into_iter().filter(|text| !text.is_empty()).chain(more).collect();
-        match parts.is_empty() {
-            true => writeln!(self.out, "{word}")?,
-            false => self.line(&format!("{word}  "), "  ", &parts.join("; "))?,
-        }
+        self.out.verdict(word, &parts.join("; "));
         let cluster = &self.report.cluster;
         let scope = cluster.scope.as_deref().filter(|scope| !scope.is_empty());
         let scope = scope.map(|scope| format!("Cluster {scope}: ")).unwrap_or_default();
         let leader = cluster.leader.as_ref().map(|leader| format!("leader {leader}, ")).unwrap_or_default();
         let [before, after] = &self.report.names;
-        self.line("  ", "    ", &format!("{scope}{leader}{}; {before} → {after}", self.versions()))
+        self.out.paragraph(2, 4, format!("{scope}{leader}{}; {before} → {after}", self.versions()))
     }
 
     /// `2 live, 1 with a restart of PostgreSQL on pg1, pg2`
@@ -176,7 +159,7 @@ impl<W: Write> Text<'_, '_, W> {
         })
     }
 
-    fn refusals(&mut self) -> io::Result<()> {
+    fn refusals(&mut self) {
         let mut reasons: Vec<(Vec<String>, String)> = Vec::new();
         for (name, why) in self.refused() {
             match reasons.iter_mut().find(|(_, known)| *known == why) {
@@ -185,12 +168,11 @@ impl<W: Write> Text<'_, '_, W> {
             }
         }
         for (names, why) in reasons {
-            self.line("  ", "    ", &format!("{}: {why}", names.join(", ")))?;
+            self.out.paragraph(2, 4, format!("{}: {why}", names.join(", ")));
         }
-        Ok(())
     }
 
-    fn changes(&mut self) -> io::Result<()> {
+    fn changes(&mut self) {
         let sources = &self.report.after.snapshot.sources;
         let all = self.report.cluster.nodes.iter().filter(|node| node.is_compared()).count();
         let head = |row: &Row<'_>| {
@@ -204,7 +186,7 @@ impl<W: Write> Text<'_, '_, W> {
             };
             (what, nodes)
         };
-        let mut groups: Vec<((String, String), Vec<String>)> = Vec::new();
+        let mut groups: Vec<((String, String), Vec<_>)> = Vec::new();
         let width = self.rows.iter().map(|row| row.change.path.join(".").width()).max().unwrap_or(0);
         for row in &self.rows {
             let name = printable(&row.change.path.join(".")).into_owned();
@@ -237,9 +219,7 @@ impl<W: Write> Text<'_, '_, W> {
                 text.push_str(if matches!(row.change.after, Some(Value::Sequence(_))) { "\n" } else { " " });
                 text.push_str(&format!("({})", notes.join("; ")));
             }
-            let first = format!("    {}{padding}  ", self.look.palette.code(&name));
-            let indent = " ".repeat(6 + width.min(MAXIMUM_NAME));
-            let line = self.look.wrap(&first, &indent, &printable(&text));
+            let line = ([Tone::Code.of(name), Cell::new(padding + "  ")], text);
             let head = head(row);
             match groups.iter_mut().find(|(known, _)| *known == head) {
                 Some((_, lines)) => lines.push(line),
@@ -247,65 +227,59 @@ impl<W: Write> Text<'_, '_, W> {
             }
         }
         for ((what, nodes), lines) in groups {
-            writeln!(self.out)?;
-            let first = format!("  {} ", self.look.palette.bold(&what));
-            self.line(&first, "    ", &format!("({nodes})"))?;
-            for line in lines {
-                write!(self.out, "{line}")?;
+            self.out.gap();
+            self.out.line(Role::Heading, 2, [Tone::Bold.of(what), Cell::new(" ")], Some(4), format!("({nodes})"));
+            for (name, text) in lines {
+                self.out.line(Role::Paragraph, 4, name, Some(6 + width.min(MAXIMUM_NAME)), text);
             }
         }
-        Ok(())
     }
 
-    fn transition(&mut self) -> io::Result<()> {
+    fn transition(&mut self) {
         let consequences = self.report.cluster.consequences();
         let details: Vec<String> = consequences.iter().filter(|it| it.is_detail()).map(consequence).collect();
         if let [first, others @ ..] = details.as_slice() {
             // Margins of commits and writes mean nothing in a standby cluster.
-            writeln!(self.out)?;
-            self.section("Demotion", first)?;
-            return others.iter().try_for_each(|text| self.section("", text));
+            self.out.gap();
+            self.out.field("Demotion", first);
+            return others.iter().for_each(|text| self.out.field("", text));
         }
         match self.report.transition() {
-            None => Ok(()),
+            None => {}
             Some(Err(missing)) => {
-                writeln!(self.out)?;
+                self.out.gap();
                 let text = format!(
                     "unknown whether commits and failover are weaker on the way: {}; pass a dump (etcdctl get --prefix /service/ -w json)",
                     not_followed(missing)
                 );
-                self.section("Replication", &text)
+                self.out.field("Replication", &text)
             }
             Some(Ok(transition)) => self.margins(transition),
         }
     }
 
-    fn margins(&mut self, transition: &Transition) -> io::Result<()> {
+    fn margins(&mut self, transition: &Transition) {
         let members = transition.members;
-        writeln!(self.out)?;
+        self.out.gap();
         let (before, after) = (posture(&transition.before), posture(&transition.after));
         match before == after {
-            true => self.section("Replication", &format!("{before}, as before"))?,
-            false => self.section("Replication", &format!("{before} → {after}"))?,
+            true => self.out.field("Replication", format!("{before}, as before")),
+            false => self.out.field("Replication", format!("{before} → {after}")),
         }
         if let (Some(before), Some(after)) = (transition.before.tolerance, transition.after.tolerance) {
             let row = |of: Property| {
                 let (before, after) = (before.of_property(of), after.of_property(of));
-                let paint = if after < before { Palette::bad } else { Palette::good };
-                [
-                    Cell::new(property(of)),
-                    Cell::new(tolerated(before, members)),
-                    Cell::painted(tolerated(after, members), paint),
-                ]
+                let paint = if after < before { Tone::Bad } else { Tone::Good };
+                [Cell::new(property(of)), Cell::new(tolerated(before, members)), paint.of(tolerated(after, members))]
             };
             let rows = Property::ALL.map(row);
             let titles = ["survive the loss of", "now", "in the end"];
-            table::write(titles, &rows, self.look.palette, self.width, self.out)?;
+            self.out.table(titles, rows);
         } else {
-            self.section("", "too many members: no set of losses was evaluated")?;
+            self.out.field("", "too many members: no set of losses was evaluated");
         }
         if let Some(why) = &transition.stuck {
-            self.alarm("On the way", "STUCK: ", &stuck(why))?;
+            self.out.field("On the way", [Tone::Bad.of("STUCK: "), Cell::new(stuck(why))]);
         }
         let shown: &[State] = if transition.states.len() < 2 { &[] } else { &transition.states };
         for (position, state) in shown.iter().enumerate() {
@@ -316,92 +290,57 @@ impl<W: Write> Text<'_, '_, W> {
             };
             let text = format!("{when}: {}{}", event(&state.event), meanwhile(state, members));
             match state.weaker.is_empty() {
-                true => self.section(title, &text)?,
-                false => self.alarm(title, "WEAKER ", &text)?,
+                true => self.out.field(title, &text),
+                false => self.out.field(title, [Tone::Bad.of("WEAKER "), Cell::new(text)]),
             }
         }
         if !shown.is_empty() {
             let text = format!("the leader's loop runs every {} s (loop_wait)", transition.loop_wait_seconds);
-            self.section("", &text)?;
+            self.out.field("", &text);
         }
-        Ok(())
     }
 
-    fn findings(&mut self) -> io::Result<()> {
+    fn findings(&mut self) {
         let findings = &self.report.findings;
         if findings.appeared.is_empty() && findings.vanished.is_empty() {
-            return Ok(());
+            return;
         }
-        writeln!(self.out)?;
+        self.out.gap();
         let (before, after) = (&self.report.before.sources, &self.report.after.snapshot.sources);
         for (sign, list, sources) in [("appears ", &findings.appeared, after), ("vanishes", &findings.vanished, before)]
         {
             for (finding, places) in grouped(list, sources) {
-                self.finding(sign, finding, &places)?;
+                self.finding(sign, finding, &places);
             }
         }
         match findings.remaining {
-            0 => Ok(()),
+            0 => {}
             count => {
                 let text = format!("{} as before (patrolint check shows them)", counted(count, "finding"));
-                self.line("  ", "    ", &text)
+                self.out.paragraph(2, 4, &text)
             }
         }
     }
 
-    fn finding(&mut self, sign: &str, finding: &Finding, places: &[String]) -> io::Result<()> {
-        let palette = self.look.palette;
+    fn finding(&mut self, sign: &str, finding: &Finding, places: &[String]) {
         let kind = format!("{}[{}]", finding.severity.name(), finding.code);
         let severity = if sign.starts_with('a') { finding.severity } else { Severity::Note };
-        let first = format!("  {sign}  {} {}: ", palette.severity(severity, &kind), finding.slug);
+        let first = [
+            Cell::new(format!("{sign}  ")),
+            Tone::Severity(severity).of(kind),
+            Cell::new(format!(" {}: ", finding.slug)),
+        ];
         let places = if places.is_empty() { String::new() } else { format!(" ({})", places.join(", ")) };
-        self.line(&first, "            ", &format!("{}{places}", finding.message))
+        self.out.line(Role::Paragraph, 2, first, Some(12), format!("{}{places}", finding.message))
     }
 
-    fn steps(&mut self) -> io::Result<()> {
-        let steps = self.report.worded_steps();
-        if steps.is_empty() {
-            return Ok(());
-        }
-        writeln!(self.out)?;
-        writeln!(self.out, "  {}", self.look.palette.bold("What to do"))?;
-        for (index, (what, command)) in steps.iter().enumerate() {
-            self.line(&format!("    {}  ", index + 1), "       ", what)?;
-            if let Some(command) = command {
-                writeln!(self.out, "       {}", self.look.palette.faint(printable(command).trim_end()))?;
-            }
-        }
-        Ok(())
-    }
-
-    fn remarks(&mut self) -> io::Result<()> {
+    fn remarks(&mut self) {
         let remarks = self.report.remarks();
         if remarks.is_empty() {
-            return Ok(());
+            return;
         }
-        writeln!(self.out)?;
-        for (position, remark) in remarks.iter().enumerate() {
-            self.section(if position == 0 { "Remarks" } else { "" }, remark)?;
-        }
-        Ok(())
-    }
-
-    /// A title at the left and a text at its right, broken into lines that fit.
-    fn section(&mut self, title: &str, text: &str) -> io::Result<()> {
-        self.alarm(title, "", text)
-    }
-
-    /// A section whose text begins with a word of alarm.
-    fn alarm(&mut self, title: &str, word: &str, text: &str) -> io::Result<()> {
-        let padding = " ".repeat(SECTION_INDENT.saturating_sub(title.len() + 2));
-        let palette = self.look.palette;
-        let word = if word.is_empty() { String::new() } else { palette.bad(word) };
-        let first = format!("  {}{padding}{word}", if title.is_empty() { String::new() } else { palette.bold(title) });
-        self.line(&first, &" ".repeat(SECTION_INDENT), text)
-    }
-
-    fn line(&mut self, first: &str, rest: &str, text: &str) -> io::Result<()> {
-        write!(self.out, "{}", self.look.wrap(first, rest, &printable(text)))
+        self.out.gap();
+        self.out.fields("Remarks", &remarks);
     }
 }
 

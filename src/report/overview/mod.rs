@@ -2,6 +2,7 @@
 
 pub mod json;
 pub mod text;
+mod topology;
 
 use crate::evidence::overview::{Known, Overview, Topic};
 

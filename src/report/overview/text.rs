@@ -1,59 +1,53 @@
 //! A cluster at a glance, on one screen; with every detail, each statement and where it stands.
 
 use std::collections::BTreeMap;
-use std::io::{self, Write};
 
 use crate::evidence::overview::{Known, Overview, Topic};
 use crate::model::time::format_time;
-use crate::report::overview::{Report, command, gaps, name};
-use crate::report::palette::Palette;
-use crate::report::table::{self, Cell};
-use crate::report::terminal::{Detail, Look, listed, printable};
-
-/// The width of files and pipes.
-const DEFAULT_WIDTH: usize = 110;
+use crate::report::document::{Block, Cell, Document, Role};
+use crate::report::overview::{Report, command, gaps, name, topology};
+use crate::report::palette::Tone;
+use crate::report::terminal::{Detail, listed};
 
 /// Stands for what no input shows.
 const GAP: &str = "?";
 
-/// Writes the clusters one after the other.
-///
-/// # Errors
-///
-/// The writer fails.
-pub fn write(report: &Report, look: Look, detail: Detail, out: &mut impl Write) -> io::Result<()> {
+/// The clusters one after the other.
+pub fn document(report: &Report, detail: Detail) -> Document<'static> {
+    let mut out = Document::of_lines();
+    out.titles = (2, 18);
     for (index, cluster) in report.0.iter().enumerate() {
         if 0 < index {
-            writeln!(out)?;
+            out.gap();
         }
-        write_cluster(cluster, look, detail, out)?;
+        write_cluster(cluster, detail, &mut out);
     }
-    Ok(())
+    out
 }
 
-fn write_cluster(cluster: &Overview, look: Look, detail: Detail, out: &mut impl Write) -> io::Result<()> {
-    let palette = look.palette;
+fn write_cluster(cluster: &Overview, detail: Detail, out: &mut Document<'_>) {
     let at = cluster.taken_at.map(|at| format!(", {}", format_time(at))).unwrap_or_default();
-    writeln!(out, "{}{at}", palette.bold(&format!("Cluster {}", printable(&cluster.scope))))?;
-    writeln!(out)?;
+    out.line(Role::Heading, 0, Tone::Bold.of(format!("Cluster {}", cluster.scope)), None, at);
+    out.push(Block::Picture(topology::picture(cluster)));
+    out.gap();
     let rows: Vec<[Cell; 8]> = cluster.members.iter().map(|(member, facts)| row(cluster, member, facts)).collect();
     let heading = ["member", "role", "state", "TL", "lag, bytes", "Patroni", "PostgreSQL", "tags"];
-    table::write(heading, &rows, palette, look.width.unwrap_or(DEFAULT_WIDTH), out)?;
-    writeln!(out)?;
+    out.table(heading, rows);
+    out.gap();
     for known in &cluster.facts {
         if known.topic == Topic::DcsServers && known.counts.is_none() {
             continue;
         }
-        let value = known.counts.as_ref().map_or_else(|| palette.open(GAP), |it| printable(&it.value).into_owned());
-        write!(out, "{}", look.wrap(&format!("  {:<18}", title(known.topic)), &" ".repeat(20), &value))?;
+        let value = known.counts.as_ref().map_or_else(|| Tone::Open.of(GAP), |it| Cell::new(&it.value));
+        out.field(title(known.topic), value);
     }
     for doubt in &cluster.doubts {
-        write!(out, "{}", look.wrap(&format!("  {:<18}", "Incomplete"), &" ".repeat(20), &printable(doubt)))?;
+        out.field("Incomplete", doubt);
     }
     if detail != Detail::Brief {
-        write_gaps(cluster, look, out)?;
+        write_gaps(cluster, out);
     }
-    if detail == Detail::Full { write_statements(cluster, look, out) } else { write_contradictions(cluster, look, out) }
+    if detail == Detail::Full { write_statements(cluster, out) } else { write_contradictions(cluster, out) }
 }
 
 fn row(cluster: &Overview, member: &str, facts: &[Known]) -> [Cell; 8] {
@@ -64,7 +58,7 @@ fn row(cluster: &Overview, member: &str, facts: &[Known]) -> [Cell; 8] {
             Some(counts) if topic == Topic::Tags && counts.value == "none" => Cell::new(""),
             Some(counts) => Cell::new(&counts.value),
             None if topic == Topic::Lag && is_leader => Cell::new("–"),
-            None => Cell::painted(GAP, Palette::open),
+            None => Tone::Open.of(GAP),
         }
     };
     [
@@ -80,7 +74,7 @@ fn row(cluster: &Overview, member: &str, facts: &[Known]) -> [Cell; 8] {
 }
 
 /// Each command with what it shows.
-fn write_gaps(cluster: &Overview, look: Look, out: &mut impl Write) -> io::Result<()> {
+fn write_gaps(cluster: &Overview, out: &mut Document<'_>) {
     let mut by_command: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (member, topic) in gaps(cluster) {
         let topics = by_command.entry(command(cluster, member, topic)).or_default();
@@ -90,13 +84,12 @@ fn write_gaps(cluster: &Overview, look: Look, out: &mut impl Write) -> io::Resul
         }
     }
     if !by_command.is_empty() {
-        writeln!(out)?;
+        out.gap();
     }
     for (command, topics) in by_command {
-        let text = format!("{}: run {}", listed(&topics), look.palette.code(&printable(&command)));
-        write!(out, "{}", look.wrap(&format!("  {:<18}", "Not in the input"), &" ".repeat(20), &text))?;
+        let text = [Cell::new(format!("{}: run ", listed(&topics))), Tone::Code.of(command)];
+        out.field("Not in the input", text);
     }
-    Ok(())
 }
 
 /// All facts, with the name of the member that each is about.
@@ -110,27 +103,26 @@ fn subject(member: &str, topic: Topic) -> String {
 }
 
 /// The statements that differ from the one that counts.
-fn write_contradictions(cluster: &Overview, look: Look, out: &mut impl Write) -> io::Result<()> {
+fn write_contradictions(cluster: &Overview, out: &mut Document<'_>) {
     // The role of a key is that of a process, and "running" is a state of PostgreSQL, not of its replication.
     let is_other = |known: &Known| !matches!(known.topic, Topic::Role | Topic::State) && known.is_contradicted();
     let contradicted: Vec<_> = all(cluster).filter(|(_, known)| is_other(known)).collect();
     if !contradicted.is_empty() {
-        writeln!(out)?;
+        out.gap();
     }
     for (member, known) in contradicted {
         let text = format!("{}: {}", subject(member, known.topic), voices(known));
-        write!(out, "{}", look.wrap(&format!("  {:<18}", "Contradiction"), &" ".repeat(20), &printable(&text)))?;
+        out.field("Contradiction", text);
     }
-    Ok(())
 }
 
-fn write_statements(cluster: &Overview, look: Look, out: &mut impl Write) -> io::Result<()> {
-    writeln!(out, "\n{}", look.palette.bold("Statements: the one that counts, then the others"))?;
+fn write_statements(cluster: &Overview, out: &mut Document<'_>) {
+    out.gap();
+    out.heading(0, "Statements: the one that counts, then the others");
     for (member, known) in all(cluster).filter(|(_, known)| known.counts.is_some()) {
-        let title = format!("  {:<24}", printable(&subject(member, known.topic)));
-        write!(out, "{}", look.wrap(&title, &" ".repeat(26), &printable(&voices(known))))?;
+        let title = format!("{:<23} ", subject(member, known.topic));
+        out.line(Role::Field, 2, title, Some(26), voices(known));
     }
-    Ok(())
 }
 
 fn voices(known: &Known) -> String {

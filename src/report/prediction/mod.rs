@@ -3,6 +3,7 @@
 pub mod json;
 pub mod releases;
 pub mod text;
+mod trace;
 
 use crate::decision::prediction::trace::Trace;
 use crate::decision::prediction::{KnownBug, Prediction};
@@ -43,8 +44,8 @@ impl Report {
 impl BugRule {
     /// The rule on this bug.
     pub fn on(bug: &KnownBug) -> Option<Self> {
-        let registry = Registry::builtin();
-        let rule = registry.on_fix(bug.fix.pull_request?)?;
+        static REGISTRY: std::sync::LazyLock<Registry> = std::sync::LazyLock::new(Registry::builtin);
+        let rule = REGISTRY.on_fix(bug.fix.pull_request?)?;
         let (code, slug, title) = (rule.code().to_owned(), rule.slug().to_owned(), rule.title().to_owned());
         Some(Self { code, slug, title, reference: reference(rule) })
     }

@@ -9,7 +9,8 @@ use crate::decision::prediction::Question;
 use crate::decision::prediction::releases::{ReleaseChange, ReleaseGroup, across_releases};
 use crate::evidence::ClusterSnapshot;
 use crate::evidence::node::Given;
-use crate::report::terminal::{Look, printable};
+use crate::report::document::{Cell, Document, Role};
+use crate::report::palette::Tone;
 use crate::report::words::prediction::{outcome, ranges};
 
 /// Version of the JSON form; it grows when a field changes its meaning or goes.
@@ -39,42 +40,34 @@ impl Report {
     }
 }
 
-/// Writes one row per group of releases that answer alike, then what changed between them.
-///
-/// # Errors
-///
-/// The writer fails.
-pub fn write_text(report: &Report, look: Look, out: &mut impl Write) -> io::Result<()> {
-    let Report { scope, groups, changes } = report;
-    let palette = look.palette;
-    let heading = format!("Cluster {}, as if every node and patronictl were of one release", printable(scope));
-    writeln!(out, "{}\n", palette.bold(&heading))?;
+/// One row per group of releases that answer alike, then what changed between them.
+pub fn document(Report { scope, groups, changes }: &Report) -> Document<'static> {
+    let mut out = Document::of_lines();
+    out.heading(0, &format!("Cluster {scope}, as if every node and patronictl were of one release"));
+    out.gap();
     let width = groups.iter().map(|group| outcome(&group.outcome).width()).max().unwrap_or(0);
     for group in groups {
-        let outcome = outcome(&group.outcome);
-        let outcome = printable(&outcome);
-        let painted = if group.evaluation.accepted { palette.good(&outcome) } else { palette.bad(&outcome) };
-        let lead = format!("  {painted}{}   ", " ".repeat(width - outcome.width()));
-        write!(out, "{}", look.wrap(&lead, &" ".repeat(width + 5), &ranges(&group.releases)))?;
+        let (outcome, tone) = (outcome(&group.outcome), if group.evaluation.accepted { Tone::Good } else { Tone::Bad });
+        let lead = [tone.of(&outcome), Cell::new(" ".repeat(width + 3 - outcome.width()))];
+        out.line(Role::Verdict, 2, lead, Some(width + 5), ranges(&group.releases));
     }
-    if changes.is_empty() {
-        return Ok(());
+    if !changes.is_empty() {
+        out.gap();
+        out.heading(2, "The changes behind the different answers");
     }
-    writeln!(out, "\n  {}", palette.bold("The changes behind the different answers"))?;
     for change in changes {
-        let lead = format!("  {} → {}: ", change.before, change.after);
-        let indent = " ".repeat(6);
+        let lead = format!("{} → {}: ", change.before, change.after);
         if change.behaviours.is_empty() {
-            writeln!(out, "{lead}how the data is read")?;
+            out.line(Role::Field, 2, &lead, Some(6), "how the data is read");
         }
         for (index, row) in change.behaviours.iter().enumerate() {
             let pull = row.pull_request.map(|number| format!(" (PR {number})")).unwrap_or_default();
             let lead = if index == 0 { lead.clone() } else { " ".repeat(lead.width()) };
             let gained = if row.holds_in(change.after) { "" } else { "no longer: " };
-            write!(out, "{}", look.wrap(&lead, &indent, &format!("{}{pull}: {gained}{}", row.name, row.summary)))?;
+            out.line(Role::Field, 2, lead, Some(6), format!("{}{pull}: {gained}{}", row.name, row.summary));
         }
     }
-    Ok(())
+    out
 }
 
 /// Writes the same as one JSON object.
@@ -84,7 +77,7 @@ pub fn write_text(report: &Report, look: Look, out: &mut impl Write) -> io::Resu
 /// The writer fails.
 pub fn write_json(report: &Report, out: &mut impl Write) -> io::Result<()> {
     let Report { scope, groups, changes } = report;
-    let document = Document {
+    let document = ReleasesDocument {
         schema_version: SCHEMA_VERSION,
         cluster: scope,
         groups: groups.iter().map(group).collect(),
@@ -95,7 +88,7 @@ pub fn write_json(report: &Report, out: &mut impl Write) -> io::Result<()> {
 }
 
 #[derive(Serialize)]
-struct Document<'a> {
+struct ReleasesDocument<'a> {
     schema_version: u32,
     cluster: &'a str,
     groups: Vec<GroupDocument<'a>>,

@@ -1,4 +1,5 @@
 //! The quorums as text and JSON.
 
 pub mod json;
+mod picture;
 pub mod text;

@@ -1,7 +1,5 @@
 //! The quorums for people: what may be lost first, then who counts and why, then what to do.
 
-use std::io::{self, Write};
-
 use crate::decision::ailment::Ailment;
 use crate::decision::losses::{Behind, Commits, Limit};
 use crate::decision::quorum::margins::{Alike, Margins, Outcome, Property, Writes, collapse};
@@ -12,18 +10,15 @@ use crate::decision::quorum::situation::Mode;
 use crate::decision::quorum::{QuorumReport, Tolerance, contest::Nodes};
 use crate::evidence::overview::Lag;
 use crate::evidence::world::ConfigKey;
-use crate::report::palette::Palette;
-use crate::report::table::{self, Cell};
-use crate::report::terminal::{Detail, Look, counted, listed, printable};
+use crate::report::document::{Block, Cell, Document};
+use crate::report::palette::Tone;
+use crate::report::quorum::picture;
+use crate::report::terminal::{Detail, counted, listed};
 use crate::report::words::prediction::{
     ailment, assumption, how_to_state, how_to_tell, missing, otherwise, outcomes, seen,
 };
 use crate::report::words::{cluster, losses, quorum as words, simulation};
 
-/// Width of the report without a terminal, in columns.
-const DEFAULT_WIDTH: usize = 110;
-/// Where the texts of a section begin, in columns.
-const SECTION_INDENT: usize = 18;
 /// At most so many kinds of losses are shown, unless every detail is asked for.
 const MAXIMUM_ROWS: usize = 14;
 /// More names than this are counted where they are not what it is about, and members that are alike share a row.
@@ -31,53 +26,48 @@ const MAXIMUM_LISTED: usize = 8;
 /// Of members that are alike, so many are named.
 const MAXIMUM_NAMES: usize = 4;
 
-/// Writes the report as text.
-///
-/// # Errors
-///
-/// The writer fails.
-pub fn write(report: &QuorumReport<'_>, look: Look, detail: Detail, out: &mut impl Write) -> io::Result<()> {
-    let width = look.width.unwrap_or(DEFAULT_WIDTH).clamp(60, 140);
-    let look = Look { palette: look.palette, width: Some(width) };
+/// The report for people.
+pub fn document(report: &QuorumReport<'_>, detail: Detail) -> Document<'static> {
     let maximum_rows = if detail == Detail::Full { usize::MAX } else { MAXIMUM_ROWS };
-    let mut text = Text { report, look, width, maximum_rows, out };
-    text.headline()?;
+    let mut text = Text { report, maximum_rows, out: Document::default() };
+    text.headline();
     if detail == Detail::Brief {
-        return Ok(());
+        return text.out;
     }
-    text.missing()?;
-    text.tolerances()?;
-    text.losses()?;
-    text.members()?;
-    text.details()?;
-    text.advice()?;
-    text.evidence()
+    text.missing();
+    text.tolerances();
+    text.losses();
+    text.members();
+    text.details();
+    text.advice();
+    text.evidence();
+    text.out
 }
 
-struct Text<'a, 'b, W> {
+struct Text<'a, 'b> {
     report: &'b QuorumReport<'a>,
-    look: Look,
-    width: usize,
     /// At most so many kinds of losses are shown.
     maximum_rows: usize,
-    out: &'b mut W,
+    out: Document<'static>,
 }
 
-impl<'a, W: Write> Text<'a, '_, W> {
-    fn headline(&mut self) -> io::Result<()> {
+impl<'a> Text<'a, '_> {
+    fn headline(&mut self) {
         let situation = &self.report.situation;
-        let palette = self.look.palette;
         let (word, text) = match (&self.report.margins, self.report.tolerance(), &self.report.failsafe) {
             (Some(margins), Some(tolerance), _) => self.verdict(margins, tolerance),
-            (_, _, Some(failsafe)) => (palette.open("FAILSAFE"), words::not_tried(Some(failsafe))),
+            (_, _, Some(failsafe)) => (Tone::Open.of("FAILSAFE"), words::not_tried(Some(failsafe))),
             _ => {
                 let text = words::not_tried(None);
-                (palette.open("NOT TRIED"), format!("no set of losses evaluated: {text}; the current quorum is below"))
+                (Tone::Open.of("NOT TRIED"), format!("no set of losses evaluated: {text}; the current quorum is below"))
             }
         };
         let (word, text) = match self.report.missing.as_slice() {
             [] => (word, text),
-            _ => (palette.open("DEPENDS"), format!("the input lacks a required fact; by the others: {word} {text}")),
+            _ => (
+                Tone::Open.of("DEPENDS"),
+                format!("the input lacks a required fact; by the others: {} {text}", word.text()),
+            ),
         };
         let leader = match situation.leader {
             Some(leader) => format!("leader {leader}"),
@@ -93,20 +83,19 @@ impl<'a, W: Write> Text<'a, '_, W> {
             }
         };
         let version = situation.version;
-        self.line(&format!("{word}  "), "  ", &text)?;
-        self.line(
-            "  ",
-            "  ",
-            &format!("Cluster {}: {leader}, {mode}, Patroni {version}", cluster(&situation.world.scope)),
-        )?;
+        self.out.verdict(word, &text);
+        self.out.paragraph(
+            2,
+            2,
+            format!("Cluster {}: {leader}, {mode}, Patroni {version}", cluster(&situation.world.scope)),
+        );
         match self.report.required {
-            Some(required) => self.line("  ", "  ", &sentence(&words::requirement(self.report, required))),
-            None => Ok(()),
+            Some(required) => self.out.paragraph(2, 2, sentence(&words::requirement(self.report, required))),
+            None => {}
         }
     }
 
-    fn verdict(&self, margins: &Margins<'_>, tolerance: Tolerance) -> (String, String) {
-        let palette = self.look.palette;
+    fn verdict(&self, margins: &Margins<'_>, tolerance: Tolerance) -> (Cell, String) {
         let situation = &self.report.situation;
         let commits = match (tolerance.commits, situation.mode) {
             _ if situation.config.standby_cluster => "",
@@ -120,29 +109,29 @@ impl<'a, W: Write> Text<'a, '_, W> {
         if let Some((leader, what)) = self.report.ailment {
             let text = ailment(leader, what);
             return match (what, margins.outcome(0).winners) {
-                (Ailment::Dead { .. }, 0) => (palette.bad("LEADER LOST"), format!("{text}, and none can then")),
+                (Ailment::Dead { .. }, 0) => (Tone::Bad.of("LEADER LOST"), format!("{text}, and none can then")),
                 (Ailment::Dead { .. }, _) => {
-                    (palette.bad("LEADER LOST"), format!("{text}; then {} can{commits}", winners_text(margins, 0)))
+                    (Tone::Bad.of("LEADER LOST"), format!("{text}; then {} can{commits}", winners_text(margins, 0)))
                 }
-                (Ailment::PostgresDown { .. }, _) => (palette.bad("WRITES STOP"), text),
-                (Ailment::Stalled { .. }, _) => (palette.open("LEADER STALLS"), text),
+                (Ailment::PostgresDown { .. }, _) => (Tone::Bad.of("WRITES STOP"), text),
+                (Ailment::Stalled { .. }, _) => (Tone::Open.of("LEADER STALLS"), text),
             };
         }
         if margins.outcome(0).writes == Writes::Stop && situation.leader.is_some() {
-            return (palette.bad("WRITES STOP"), format!("commits wait for a missing standby{commits}"));
+            return (Tone::Bad.of("WRITES STOP"), format!("commits wait for a missing standby{commits}"));
         }
         if situation.config.paused {
             return (
-                palette.bad("PAUSED"),
+                Tone::Bad.of("PAUSED"),
                 format!("there is no automatic failover until the cluster is resumed{commits}"),
             );
         }
         let Some(failover) = tolerance.failover else {
-            return (palette.bad("NO LEADER"), "and no member can take the leader key now".to_owned());
+            return (Tone::Bad.of("NO LEADER"), "and no member can take the leader key now".to_owned());
         };
         if situation.leader.is_none() {
             let winners = winners_text(margins, 0);
-            return (palette.open("NO LEADER"), format!("{winners} can take the leader key now{commits}"));
+            return (Tone::Open.of("NO LEADER"), format!("{winners} can take the leader key now{commits}"));
         }
         let survived = failover.min(tolerance.writes.unwrap_or(0));
         match survived {
@@ -155,36 +144,35 @@ impl<'a, W: Write> Text<'a, '_, W> {
                 let names: Vec<String> =
                     smallest.iter().flat_map(|set| margins.names_of(*set)).map(str::to_owned).collect();
                 let loss = if names.is_empty() { "any member".to_owned() } else { names.join(" or ") };
-                (palette.bad("NO MARGIN"), format!("does not survive the loss of {loss}{commits}"))
+                (Tone::Bad.of("NO MARGIN"), format!("does not survive the loss of {loss}{commits}"))
             }
             count => {
                 let any = if count == 1 { "any 1 member".to_owned() } else { format!("any {count} members at once") };
-                (palette.good("SURVIVES"), format!("the loss of {any}{commits}"))
+                (Tone::Good.of("SURVIVES"), format!("the loss of {any}{commits}"))
             }
         }
     }
 
-    fn missing(&mut self) -> io::Result<()> {
+    fn missing(&mut self) {
         for dependency in &self.report.missing {
-            writeln!(self.out)?;
-            self.section("Missing", &missing(&dependency.missing))?;
+            self.out.gap();
+            self.out.field("Missing", missing(&dependency.missing));
             for (value, outcome) in outcomes(dependency) {
-                self.section("", &format!("{} → in an election: {outcome}", few(&value)))?;
+                self.out.field("", format!("{} → in an election: {outcome}", few(&value)));
             }
-            self.section("", &format!("To find out: {}", how_to_tell(&dependency.missing)))?;
+            self.out.field("", format!("To find out: {}", how_to_tell(&dependency.missing)));
             if let Some(options) = how_to_state(&dependency.missing) {
-                self.section("", &format!("To state it: {options}"))?;
+                self.out.field("", format!("To state it: {options}"));
             }
         }
         if !self.report.missing.is_empty() {
-            writeln!(self.out)?;
-            self.line("  ", "  ", "With the facts in the input, without the missing ones:")?;
+            self.out.gap();
+            self.out.paragraph(2, 2, "With the facts in the input, without the missing ones:");
         }
-        Ok(())
     }
 
-    fn tolerances(&mut self) -> io::Result<()> {
-        let (Some(margins), Some(tolerance)) = (&self.report.margins, self.report.tolerance()) else { return Ok(()) };
+    fn tolerances(&mut self) {
+        let (Some(margins), Some(tolerance)) = (&self.report.margins, self.report.tolerance()) else { return };
         let members = margins.names().len();
         let row = |property: Property| {
             let tolerated = tolerance.of_property(property);
@@ -197,35 +185,29 @@ impl<'a, W: Write> Text<'a, '_, W> {
                 more => format!("{}; and {} more", broken[..4].join("; "), more - 4),
             };
             let paint = match tolerated {
-                None | Some(0) => Palette::bad,
-                _ => Palette::good,
+                None | Some(0) => Tone::Bad,
+                _ => Tone::Good,
             };
             let mut text = words::tolerated(tolerated, members);
             if let Some(steady) = steady.filter(|steady| *steady != tolerated) {
                 text.push_str(&format!(", then {}", words::tolerated(steady, members)));
             }
-            [Cell::new(words::property(property)), Cell::painted(text, paint), Cell::new(shown)]
+            [Cell::new(words::property(property)), paint.of(text), Cell::new(shown)]
         };
         let rows: Vec<[Cell; 3]> = match self.report.situation.config.standby_cluster {
             true => vec![row(Property::Failover)],
             false => Property::ALL.map(row).to_vec(),
         };
-        writeln!(self.out)?;
-        table::write(
-            ["", "survive the loss of", "broken by the loss of"],
-            &rows,
-            self.look.palette,
-            self.width,
-            self.out,
-        )?;
+        self.out.gap();
+        self.out.table(["", "survive the loss of", "broken by the loss of"], rows);
         match words::with_hosts_up(margins) {
-            Some(text) => self.line("  ", "  ", &text),
-            None => Ok(()),
+            Some(text) => self.out.paragraph(2, 2, &text),
+            None => {}
         }
     }
 
-    fn losses(&mut self) -> io::Result<()> {
-        let Some(margins) = &self.report.margins else { return Ok(()) };
+    fn losses(&mut self) {
+        let Some(margins) = &self.report.margins else { return };
         let mut sets: Vec<Nodes> = (0..margins.names().len()).map(|index| 1 << index).collect();
         if self.report.situation.leader == self.report.situation.world.dead_leader() {
             sets.retain(|set| *set != margins.leader());
@@ -286,21 +268,20 @@ impl<'a, W: Write> Text<'a, '_, W> {
         });
         let rows: Vec<[Cell; 4]> = rows.into_iter().chain(sites).collect();
         if rows.is_empty() {
-            return Ok(());
+            return;
         }
-        writeln!(self.out)?;
+        self.out.gap();
         let titles = ["lost at once", "failover", "commits", "writes"];
         if elsewhere {
             let rows: Vec<[Cell; 2]> = rows.into_iter().map(|[name, failover, ..]| [name, failover]).collect();
-            table::write([titles[0], titles[1]], &rows, self.look.palette, self.width, self.out)?;
+            self.out.table([titles[0], titles[1]], rows);
         } else {
-            table::write(titles, &rows, self.look.palette, self.width, self.out)?;
+            self.out.table(titles, rows);
         }
         if self.maximum_rows < groups.len() {
             let more = groups.len() - self.maximum_rows;
-            self.line("  ", "  ", &format!("… and {more} more kinds of losses (-v prints them)"))?;
+            self.out.paragraph(2, 2, format!("… and {more} more kinds of losses (-v prints them)"));
         }
-        Ok(())
     }
 
     fn commits(&self, margins: &Margins<'_>, lost: Nodes) -> Cell {
@@ -312,19 +293,19 @@ impl<'a, W: Write> Text<'a, '_, W> {
         if outcome.may_lack_commit == 0 {
             return match Commits::promised(situation, &self.report.commits, &margins.names_of(outcome.winners)) {
                 Commits::Kept => Cell::new(if outcome.winners == 0 { "kept" } else { "safe" }),
-                _ => Cell::painted("safe unless the quorum has shrunk", Palette::open),
+                _ => Tone::Open.of("safe unless the quorum has shrunk"),
             };
         }
         let names = margins.names_of(outcome.may_lack_commit);
         let behind = names.iter().map(|name| Behind::of(situation, name).bytes);
         let bytes =
             behind.max().filter(|bytes| *bytes != 0).map(|bytes| format!(" (now {bytes} bytes)")).unwrap_or_default();
-        Cell::painted(format!("MAY BE LOST{bytes}"), Palette::open)
+        Tone::Open.of(format!("MAY BE LOST{bytes}"))
     }
 
     fn writes(&self, outcome: &Outcome) -> Cell {
         match outcome.writes {
-            Writes::Stop => Cell::painted("STOP until one returns", Palette::bad),
+            Writes::Stop => Tone::Bad.of("STOP until one returns"),
             writes => Cell::new(self.writes_text(writes)),
         }
     }
@@ -340,7 +321,7 @@ impl<'a, W: Write> Text<'a, '_, W> {
         }
     }
 
-    fn members(&mut self) -> io::Result<()> {
+    fn members(&mut self) {
         let report = self.report;
         let situation = &report.situation;
         let names = report.commits.names.len();
@@ -365,7 +346,8 @@ impl<'a, W: Write> Text<'a, '_, W> {
             let lag = seat.lag_bytes.map_or_else(|| "–".to_owned(), |lag| Lag::of(lag, rounding).to_string());
             let paint = |counts: bool, text: String| match counts {
                 true => Cell::new(text),
-                false => Cell::painted(text, if seat.role == Role::Leader { Palette::faint } else { Palette::open }),
+                false if seat.role == Role::Leader => Tone::Faint.of(text),
+                false => Tone::Open.of(text),
             };
             let is_plain = situation.mode == Mode::Asynchronous;
             [
@@ -377,36 +359,37 @@ impl<'a, W: Write> Text<'a, '_, W> {
             ]
         };
         let rows: Vec<[Cell; 5]> = grouped(&seats).iter().map(row).collect();
-        writeln!(self.out)?;
+        self.out.gap();
         let heading = ["member", "role", commit.as_str(), election.as_str(), "lag, bytes"];
-        table::write(heading, &rows, self.look.palette, self.width, self.out)?;
+        self.out.table(heading, rows);
+        self.out.push(Block::Picture(picture::votes(report, [commit, election], &seats)));
+        picture::margins(report).into_iter().for_each(|picture| self.out.push(Block::Picture(picture)));
         for seat in &seats {
             let servers = situation.world.dcs_servers.on_host_of(seat.name);
             if !servers.is_empty() {
-                self.line("  ", "    ", &format!("{}: its host runs {}, too", seat.name, servers.join(", ")))?;
+                self.out.paragraph(2, 4, format!("{}: its host runs {}, too", seat.name, servers.join(", ")));
             }
         }
-        Ok(())
     }
 
-    fn details(&mut self) -> io::Result<()> {
-        writeln!(self.out)?;
-        self.request()?;
-        self.hurts_most()?;
+    fn details(&mut self) {
+        self.out.gap();
+        self.request();
+        self.hurts_most();
         if let Some(succession) = &self.report.succession {
-            self.section("Over time", &simulation::succession(succession))?;
+            self.out.field("Over time", simulation::succession(succession));
         }
-        self.overlap()?;
-        self.sources()?;
-        self.outlook()?;
-        self.blocked()?;
+        self.overlap();
+        self.sources();
+        self.outlook();
+        self.blocked();
         self.dcs()
     }
 
     /// A pending request changes the race.
-    fn request(&mut self) -> io::Result<()> {
+    fn request(&mut self) {
         let Some(request) = self.report.situation.cluster.failover.as_ref().filter(|it| it.is_requested()) else {
-            return Ok(());
+            return;
         };
         let text = match request.candidate() {
             Some(candidate) => {
@@ -414,13 +397,13 @@ impl<'a, W: Write> Text<'a, '_, W> {
             }
             None => "a request is pending in /failover: the race is that of a switchover".to_owned(),
         };
-        self.section("Request", &format!("{text} ({})", self.report.situation.key("failover")))
+        self.out.field("Request", format!("{text} ({})", self.report.situation.key("failover")))
     }
 
-    fn hurts_most(&mut self) -> io::Result<()> {
-        let Some(margins) = &self.report.margins else { return Ok(()) };
+    fn hurts_most(&mut self) {
+        let Some(margins) = &self.report.margins else { return };
         if margins.names().len() < 2 {
-            return Ok(());
+            return;
         }
         let groups = margins.worst_alone();
         let mut shown = vec![&groups[0]];
@@ -453,32 +436,31 @@ impl<'a, W: Write> Text<'a, '_, W> {
                 });
             }
             let title = if position == 0 { "Worst loss" } else { "Other members" };
-            self.section(title, &text)?;
+            self.out.field(title, &text);
         }
-        Ok(())
     }
 
-    fn overlap(&mut self) -> io::Result<()> {
+    fn overlap(&mut self) {
         match &self.report.overlap {
-            Overlap::NotAsked(why) => self.section("Overlap", &format!("none to keep: {}", words::lawless(*why))),
-            Overlap::Holds(why) => self.section("Overlap", &format!("holds: {}", words::law(why))),
+            Overlap::NotAsked(why) => self.out.field("Overlap", format!("none to keep: {}", words::lawless(*why))),
+            Overlap::Holds(why) => self.out.field("Overlap", format!("holds: {}", words::law(why))),
             Overlap::Broken { acknowledging, electing } => {
                 let acknowledging = match acknowledging.as_slice() {
                     [] => "only the leader acknowledges commits".to_owned(),
                     names => format!("{} alone can acknowledge a commit", listed(names)),
                 };
                 let text = format!("{acknowledging}, and {} alone can elect a leader", listed(electing));
-                self.alarm("Overlap", "BROKEN: ", &text)
+                self.out.field("Overlap", [Tone::Bad.of("BROKEN: "), Cell::new(text)])
             }
         }
     }
 
     /// Where the numbers come from.
-    fn sources(&mut self) -> io::Result<()> {
+    fn sources(&mut self) {
         let report = self.report;
         let situation = &report.situation;
         for contradiction in &report.commits.contradictions {
-            self.section("Disagreement", &words::contradiction(contradiction))?;
+            self.out.field("Disagreement", words::contradiction(contradiction));
         }
         if situation.mode == Mode::Asynchronous {
             let source = situation.key("config");
@@ -487,18 +469,18 @@ impl<'a, W: Write> Text<'a, '_, W> {
                 (_, true) => format!("synchronous_mode is off ({source})"),
                 (_, false) => format!("there is no key {source}: the defaults apply"),
             };
-            self.section("Commit", &why)?;
+            self.out.field("Commit", &why);
             if !situation.config.standby_cluster {
                 let text =
                     format!("what a new leader has not received: {}", losses::limit(Limit::of(situation.config)));
-                self.section("Can be lost", &text)?;
+                self.out.field("Can be lost", &text);
             }
-            return Ok(());
+            return;
         }
         let sync = situation.key("sync");
         if !situation.is_active {
             let text = format!("synchronous mode is requested but not active: {sync} names no leader");
-            return self.section("Commit", &text);
+            return self.out.field("Commit", &text);
         }
         let voters: Vec<&str> = situation.cluster.sync.voters().collect();
         let setting = || words::standby_names(&report.commits, situation.mode);
@@ -512,14 +494,12 @@ impl<'a, W: Write> Text<'a, '_, W> {
                 let text = format!(
                     "synchronous_standby_names {setting}: voters {voters}, less the quorum of {quorum} ({sync})"
                 );
-                self.section("Commit", &text)?;
-                self.section("Election", &format!("quorum {quorum} of the voters {voters} ({sync})"))
+                self.out.field("Commit", &text);
+                self.out.field("Election", format!("quorum {quorum} of the voters {voters} ({sync})"))
             }
             None => {
-                self.section(
-                    "Commit",
-                    &format!("synchronous_standby_names {setting}: sync_standby {voters} ({sync})"),
-                )?;
+                self.out
+                    .field("Commit", format!("synchronous_standby_names {setting}: sync_standby {voters} ({sync})"));
                 let leader = situation.cluster.sync.leader().unwrap_or_default();
                 let text = match situation.cluster.sync.voters().next() {
                     Some(_) if situation.cluster.sync.names_its_leader() => {
@@ -532,37 +512,37 @@ impl<'a, W: Write> Text<'a, '_, W> {
                         )
                     }
                 };
-                self.section("Election", &text)
+                self.out.field("Election", &text)
             }
         }
     }
 
-    fn outlook(&mut self) -> io::Result<()> {
+    fn outlook(&mut self) {
         let outlook = &self.report.outlook;
-        let Some(now) = &outlook.now else { return Ok(()) };
+        let Some(now) = &outlook.now else { return };
         let by_quorum = self.report.situation.mode == Mode::Quorum;
         if let Some(stuck) = &outlook.stuck {
-            self.alarm("Steady state", "STUCK: ", &words::stuck(stuck))?;
+            self.out.field("Steady state", [Tone::Bad.of("STUCK: "), Cell::new(words::stuck(stuck))]);
         } else if outlook.writes.is_empty() && self.report.situation.cluster.sync.names_its_leader() {
-            return self.alarm("Steady state", "WRONG: ", words::KEEPS_OWN_STANDBY);
+            return self.out.field("Steady state", [Tone::Bad.of("WRONG: "), Cell::new(words::KEEPS_OWN_STANDBY)]);
         } else if outlook.writes.is_empty() {
-            return self.section("Steady state", "reached: the leader has nothing to change");
+            return self.out.field("Steady state", "reached: the leader has nothing to change");
         }
-        self.section("Now", &pair_text(now, by_quorum))?;
+        self.out.field("Now", pair_text(now, by_quorum));
         for write in &outlook.writes {
             let weaker = write.weaker.map(|it| format!(" (weaker: {})", words::weaker(it))).unwrap_or_default();
-            self.section("", &format!("loop {}: {}{weaker}", write.in_loop, words::written(&write.what)))?;
+            self.out.field("", format!("loop {}: {}{weaker}", write.in_loop, words::written(&write.what)));
         }
         match outlook.steady() {
-            Some(steady) => self.section("Steady state", &pair_text(steady, by_quorum)),
-            None => Ok(()),
+            Some(steady) => self.out.field("Steady state", pair_text(steady, by_quorum)),
+            None => {}
         }
     }
 
-    fn blocked(&mut self) -> io::Result<()> {
+    fn blocked(&mut self) {
         let situation = &self.report.situation;
         if situation.config.standby_cluster {
-            return Ok(());
+            return;
         }
         let (loop_wait, ttl) = (situation.config.loop_wait_seconds, situation.config.ttl_seconds);
         let mut texts = Vec::new();
@@ -590,12 +570,11 @@ impl<'a, W: Write> Text<'a, '_, W> {
             ttl + loop_wait
         ));
         for (position, text) in texts.iter().enumerate() {
-            self.section(if position == 0 { "Writes wait" } else { "" }, text)?;
+            self.out.field(if position == 0 { "Writes wait" } else { "" }, text);
         }
-        Ok(())
     }
 
-    fn dcs(&mut self) -> io::Result<()> {
+    fn dcs(&mut self) {
         let situation = &self.report.situation;
         let failsafe = match (situation.config.failsafe_mode, &situation.cluster.failsafe) {
             (false, _) => {
@@ -615,61 +594,30 @@ impl<'a, W: Write> Text<'a, '_, W> {
                     .to_owned()
             }
         };
-        self.section("DCS", &format!("{}; {failsafe}", words::dcs_servers(&situation.world.dcs_servers)))
+        self.out.field("DCS", format!("{}; {failsafe}", words::dcs_servers(&situation.world.dcs_servers)))
     }
 
-    fn advice(&mut self) -> io::Result<()> {
-        let advice = self.report.advice();
-        if advice.is_empty() {
-            return Ok(());
-        }
-        writeln!(self.out)?;
-        writeln!(self.out, "  {}", self.look.palette.bold("What to do"))?;
-        for (index, advice) in advice.iter().enumerate() {
-            let (what, command) =
-                words::advice(advice, &self.report.situation.world.scope, self.report.situation.world.nodes.len());
-            self.line(&format!("    {}  ", index + 1), "       ", &what)?;
-            if let Some(command) = command {
-                writeln!(self.out, "       {}", self.look.palette.faint(&printable(&command)))?;
-            }
-        }
-        Ok(())
+    fn advice(&mut self) {
+        let (advice, world) = (self.report.advice(), self.report.situation.world);
+        self.out
+            .steps("What to do", advice.iter().map(|advice| words::advice(advice, &world.scope, world.nodes.len())));
     }
 
-    fn evidence(&mut self) -> io::Result<()> {
-        writeln!(self.out)?;
+    fn evidence(&mut self) {
+        self.out.gap();
         let report = self.report;
         let seen = seen(&report.seen).join("; ");
         if report.assumptions.is_empty() && report.supposed.is_empty() && report.missing.is_empty() {
-            return self.line("  ", "    ", &format!("Seen: {seen}. Nothing had to be assumed."));
+            return self.out.paragraph(2, 4, format!("Seen: {seen}. Nothing had to be assumed."));
         }
-        self.line("  ", "    ", &format!("Seen: {seen}."))?;
+        self.out.paragraph(2, 4, format!("Seen: {seen}."));
         for assumption in &report.assumptions {
             let otherwise = otherwise(assumption).map(|text| format!("; {text}")).unwrap_or_default();
-            self.line("  ", "    ", &format!("Assumed: {}{otherwise}.", self::assumption(assumption)))?;
+            self.out.paragraph(2, 4, format!("Assumed: {}{otherwise}.", self::assumption(assumption)));
         }
         for supposition in &report.supposed {
-            self.line("  ", "    ", &format!("Assumed: {}.", words::supposition(supposition, report)))?;
+            self.out.paragraph(2, 4, format!("Assumed: {}.", words::supposition(supposition, report)));
         }
-        Ok(())
-    }
-
-    /// A title at the left and a text at its right, broken into lines that fit.
-    fn section(&mut self, title: &str, text: &str) -> io::Result<()> {
-        let padding = " ".repeat(SECTION_INDENT.saturating_sub(title.len() + 2));
-        let first = format!("  {}{padding}", self.look.palette.bold(title));
-        self.line(&first, &" ".repeat(SECTION_INDENT), text)
-    }
-
-    /// A section whose text begins with a word of alarm.
-    fn alarm(&mut self, title: &str, word: &str, text: &str) -> io::Result<()> {
-        let padding = " ".repeat(SECTION_INDENT.saturating_sub(title.len() + 2));
-        let first = format!("  {}{padding}{}", self.look.palette.bold(title), self.look.palette.bad(word));
-        self.line(&first, &" ".repeat(SECTION_INDENT), text)
-    }
-
-    fn line(&mut self, first: &str, rest: &str, text: &str) -> io::Result<()> {
-        write!(self.out, "{}", self.look.wrap(first, rest, &printable(text)))
     }
 }
 
@@ -684,7 +632,7 @@ fn failover(margins: &Margins<'_>, lost: Nodes, alike: usize) -> Cell {
             Some((votes, needed)) => format!("NO: {votes} of {}", counted_i128(needed, "vote")),
             None => "NO".to_owned(),
         };
-        return Cell::painted(why, Palette::bad);
+        return Tone::Bad.of(why);
     }
     Cell::new(match (alike, outcome.winners.count_ones()) {
         (1, _) => format!("yes: {}", winners_text(margins, lost)),

@@ -1,0 +1,210 @@
+//! One question to many clusters: a few at a time on all processors, and the answers in the order of the input.
+
+use std::io::{self, Write};
+
+use clap::Args;
+use indicatif::{ProgressBar, ProgressStyle};
+use rayon::prelude::*;
+
+use crate::analysis::Analysis;
+use crate::cli::input_options::InputOptions;
+use crate::cli::output_options::OutputOptions;
+use crate::cli::{Exit, Failure};
+use crate::evidence::Snapshot;
+use crate::input::offline::fleet::{self, Piece};
+use crate::input::{RawFile, offline};
+use crate::parse::fleet::cut;
+use crate::report::fleet::Summary;
+use crate::report::fleet::line::{Line, Subject};
+use crate::report::format::Report;
+use crate::report::terminal::Detail;
+use crate::rules::finding::Severity;
+
+/// For each processor so many pieces, or bytes, are read before they are judged.
+const BATCH: (usize, usize) = (128, 2 << 20);
+
+/// So many failures are printed; the lines have all.
+const MAX_FAILURES: usize = 10;
+
+/// Options of the commands that answer for many clusters.
+#[derive(Clone, Copy, Debug, Args)]
+#[command(next_help_heading = "Fleet")]
+pub struct FleetOptions {
+    /// Judge each cluster by itself, and print a ranked summary; with --format jsonl a line for each
+    ///
+    /// A PATH is then a dump of any size, a directory or an archive with an entry for each cluster, or JSON Lines.
+    #[arg(long, conflicts_with_all = ["scope", "group"])]
+    fleet: bool,
+
+    /// Judge only every Nth entry of the fleet, from number I on, which counts from 0; implies --fleet
+    #[arg(long, value_name = "I/N", value_parser = shard, conflicts_with_all = ["scope", "group"])]
+    shard: Option<(u64, u64)>,
+}
+
+fn shard(text: &str) -> Result<(u64, u64), &'static str> {
+    let numbers = text.split_once('/').and_then(|(index, count)| index.parse().ok().zip(count.parse().ok()));
+    numbers.filter(|(index, count)| index < count).ok_or("write it like 0/4, 1/4, 2/4 or 3/4")
+}
+
+/// What a command does with one cluster.
+pub struct Job<'a> {
+    /// Where the clusters are.
+    pub input: &'a InputOptions,
+    /// Gets one ready for questions.
+    pub analysis: &'a (dyn Fn(Snapshot) -> Analysis + Sync),
+    /// Answers the question.
+    pub answer: &'a (dyn Fn(&Analysis) -> Result<Report<'_>, Failure> + Sync),
+    /// From which severity on a finding fails.
+    pub fail_on: Option<Severity>,
+}
+
+impl FleetOptions {
+    /// Whether the input is taken for a fleet.
+    pub fn is_given(self) -> bool {
+        self.fleet || self.shard.is_some()
+    }
+
+    /// Answers for every cluster; the exit code is the worst of theirs.
+    ///
+    /// # Errors
+    ///
+    /// There is no input, or the report cannot be written. What cannot be read gets a line of its own instead.
+    pub fn run(self, job: &Job<'_>, output: &OutputOptions, detail: Detail) -> Result<Exit, Failure> {
+        let live = job.input.live_files()?;
+        if live.is_none() && job.input.configuration.is_given() {
+            return Err(Failure::new("the configuration of one node does not apply to a fleet")
+                .with_help("add --online --all-scopes"));
+        }
+        output.stream(detail, |lines| {
+            let style = ProgressStyle::with_template("{human_pos} clusters judged in {elapsed}")
+                .expect("the template is sound");
+            let progress = ProgressBar::no_length().with_style(style);
+            let mut run = Run { job, shard: self.shard.unwrap_or((0, 1)), lines, progress, state: State::default() };
+            fleet::grouped("", live.into_iter().flatten().map(Ok), &mut |piece| run.take("", piece))?;
+            job.input.paths.iter().try_for_each(|path| run.read(path))?;
+            if run.state.count == 0 {
+                run.fail("the fleet", "it contains no cluster".to_owned())?;
+            }
+            run.judge()?;
+            run.progress.finish_and_clear();
+            let exit =
+                [Exit::Failed, Exit::Findings, Exit::Unjudged].into_iter().find(|it| run.state.exits[*it as usize]);
+            Ok((Report::Fleet(run.state.summary), exit.unwrap_or(Exit::Clean)))
+        })
+    }
+}
+
+struct Run<'a, 'w> {
+    job: &'a Job<'a>,
+    shard: (u64, u64),
+    lines: Option<&'w mut dyn Write>,
+    progress: ProgressBar,
+    state: State,
+}
+
+#[derive(Default)]
+struct State {
+    /// The pieces so far, of all shards.
+    count: u64,
+    /// Number, name and files of those that wait; without files the name is a path.
+    batch: Vec<(u64, String, Option<Vec<RawFile>>)>,
+    batch_bytes: usize,
+    summary: Summary,
+    /// Which exit codes occurred.
+    exits: [bool; 4],
+    failures: usize,
+    is_unwritable: bool,
+}
+
+/// What came of a cluster.
+type Outcome = (Line, Exit, Option<Failure>);
+
+impl Run<'_, '_> {
+    fn read(&mut self, path: &str) -> io::Result<()> {
+        match fleet::read(path, &mut |piece| self.take(path, piece)) {
+            Err(error) if !self.state.is_unwritable => self.fail(path, offline::reason(&error)),
+            result => result,
+        }
+    }
+
+    fn fail(&mut self, name: &str, reason: String) -> io::Result<()> {
+        let unread = Some(crate::input::Unread::Failed(reason));
+        self.take(
+            name,
+            Piece::Files(
+                name.to_owned(),
+                vec![RawFile { name: name.to_owned(), named: true, unread, bytes: Vec::new() }],
+            ),
+        )
+    }
+
+    fn take(&mut self, path: &str, piece: Piece<'_>) -> io::Result<()> {
+        let (name, files) = match piece {
+            Piece::Text(text) => return cut(path, text, &mut |piece| self.take(path, piece)),
+            Piece::Path(name) => (name, None),
+            Piece::Files(name, files) => (name, Some(files)),
+        };
+        let (state, threads) = (&mut self.state, rayon::current_num_threads());
+        state.count += 1;
+        if (state.count - 1) % self.shard.1 == self.shard.0 {
+            state.batch_bytes += files.iter().flatten().map(|file| file.bytes.len()).sum::<usize>();
+            state.batch.push((state.count, name, files));
+        }
+        if state.batch.len() < threads * BATCH.0 && state.batch_bytes < threads * BATCH.1 {
+            Ok(())
+        } else {
+            self.judge()
+        }
+    }
+
+    fn judge(&mut self) -> io::Result<()> {
+        let (job, state, is_written) = (self.job, &mut self.state, self.lines.is_some());
+        state.batch_bytes = 0;
+        let batch = std::mem::take(&mut state.batch).into_par_iter().with_max_len(4);
+        let judge = |(number, name, files): (u64, String, _)| {
+            job.judge(Subject { number, input: &name, snapshot: &Snapshot::default(), is_written }, files)
+        };
+        let mut written = Vec::new();
+        for (mut line, exit, failure) in batch.map(judge).collect::<Vec<_>>().into_iter().flatten() {
+            written.append(&mut line.json);
+            state.summary.add(line);
+            state.exits[exit as usize] = true;
+            state.failures += usize::from(failure.is_some());
+            failure
+                .iter()
+                .filter(|_| state.failures <= MAX_FAILURES)
+                .for_each(|it| self.progress.suspend(|| it.print()));
+        }
+        self.progress.set_position(state.summary.count() as u64);
+        let write = |lines: &mut &mut dyn Write| self.progress.suspend(|| lines.write_all(&written));
+        self.lines.as_mut().map_or(Ok(()), write).inspect_err(|_| state.is_unwritable = true)
+    }
+}
+
+impl Job<'_> {
+    /// Judges each cluster in a piece.
+    fn judge(&self, subject: Subject<'_>, files: Option<Vec<RawFile>>) -> Vec<Outcome> {
+        let failed =
+            |subject: Subject<'_>, failure: Failure| (subject.failed(failure.to_string()), failure.exit, Some(failure));
+        let named = |failure: Failure| Failure { message: format!("{}: {failure}", subject.input), ..failure };
+        let snapshot = match self.input.of_fleet(subject.input, files) {
+            Ok(snapshot) => snapshot,
+            Err(failure) => return vec![failed(subject, failure)],
+        };
+        let facts = self.input.facts();
+        let judge = |snapshot| {
+            let analysis = (self.analysis)(snapshot).assuming(&facts).map_err(|error| named(error.into()))?;
+            let subject = Subject { snapshot: analysis.snapshot(), ..subject };
+            let problem = subject.snapshot.problems.first().cloned().map(Failure::from);
+            Ok(match (self.answer)(&analysis) {
+                Ok(report) => (
+                    report.line(subject)?,
+                    Exit::of(&report, self.fail_on).of_input(&subject.snapshot.problems),
+                    problem,
+                ),
+                Err(failure) => failed(subject, problem.unwrap_or_else(|| named(failure))),
+            })
+        };
+        snapshot.into_clusters().map(|it| judge(it).unwrap_or_else(|failure| failed(subject, failure))).collect()
+    }
+}

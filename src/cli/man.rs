@@ -1,0 +1,44 @@
+//! `patrolint man`
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use clap::{Args, Command, CommandFactory};
+use clap_mangen::Man;
+
+use crate::cli::output_options::{print, replace};
+use crate::cli::{CommandLine, Exit, Failure};
+
+#[derive(Debug, Args)]
+pub struct Arguments {
+    /// Write a page for each command into this directory; default: print the main page
+    #[arg(value_name = "DIR")]
+    folder: Option<PathBuf>,
+}
+
+/// Writes the pages.
+pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
+    let mut command = CommandLine::command().disable_help_subcommand(true);
+    command.build();
+    match &arguments.folder {
+        None => print(&page(&command).1)?,
+        Some(folder) => write(&command, folder)
+            .map_err(|error| Failure::new(format!("cannot write to {}: {error}", folder.display())))?,
+    }
+    Ok(Exit::Clean)
+}
+
+fn write(command: &Command, folder: &Path) -> io::Result<()> {
+    let (name, text) = page(command);
+    std::fs::create_dir_all(folder)?;
+    replace(&folder.join(name).to_string_lossy(), &text)?;
+    command.get_subcommands().try_for_each(|below| write(below, folder))
+}
+
+/// Its file name and its text.
+fn page(command: &Command) -> (String, Vec<u8>) {
+    let (page, mut text) =
+        (Man::new(command.clone()).source(concat!("patrolint ", env!("CARGO_PKG_VERSION"))), Vec::new());
+    page.render(&mut text).expect("memory can be written");
+    (page.get_filename(), text)
+}

@@ -1,0 +1,44 @@
+//! `patrolint report`
+
+use clap::Args;
+
+use crate::analysis::Analysis;
+use crate::cli::check::CheckedOptions;
+use crate::cli::output_options::{DetailOptions, OutputOptions};
+use crate::cli::{Exit, Failure};
+use crate::diagnosis::Reader;
+use crate::survey::Survey;
+
+#[derive(Debug, Args)]
+#[command(after_help = AFTER_HELP)]
+pub struct Arguments {
+    #[command(flatten)]
+    checked: CheckedOptions,
+
+    #[command(flatten)]
+    pub output: OutputOptions,
+
+    #[command(flatten)]
+    detail: DetailOptions,
+}
+
+const AFTER_HELP: &str = "\
+Exit codes:
+  0  the report is written, whatever it contains
+  2  wrong usage, or an input that cannot be read or parsed
+
+Examples:
+  patrolint report --format html -o report.html capture.tar.gz
+  patrolint report --format markdown ticket.txt";
+
+/// Answers every question that needs no argument.
+pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
+    let (input, judge) = (&arguments.checked.input, arguments.checked.judge(None)?);
+    let files = input.files()?;
+    let diagnosis =
+        Analysis::diagnose_with(Reader::default(), files.clone(), input.choice.options(judge.given), &input.facts());
+    let analysis = input.snapshot_of(files, None).map(|(snapshot, _)| judge.analysis(snapshot));
+    let survey = Survey::new(analysis, diagnosis.ok())?;
+    let exit = survey.analysis.as_ref().map_or(Exit::Clean, |it| Exit::Clean.of_input(&it.snapshot().problems));
+    arguments.output.deliver(&arguments.output.answer(&survey.report(), arguments.detail.detail(), exit)?)
+}

@@ -1,0 +1,103 @@
+//! A document as one page without scripts and without a reference to anything else.
+
+use std::io::{self, Write};
+
+use crate::report::document::svg::{self, class, escaped};
+use crate::report::document::{Block, Cell, Document, Line, Role, Term, excerpt};
+use crate::report::palette::Tone;
+use crate::report::terminal::Look;
+use crate::rules::finding::Severity;
+
+/// So many columns of an excerpt fit on paper.
+const EXCERPT_WIDTH: usize = 100;
+
+/// Writes a document below a title.
+///
+/// # Errors
+///
+/// The writer fails.
+pub fn write(title: &str, document: &Document<'_>, out: &mut dyn Write) -> io::Result<()> {
+    write!(
+        out,
+        include_str!("page.html"),
+        title = title,
+        style = [svg::STYLE, include_str!("page.css")].concat(),
+        body = blocks(document, 2),
+        version = env!("CARGO_PKG_VERSION"),
+    )
+}
+
+/// `level` is that of its headings.
+fn blocks(document: &Document<'_>, level: u8) -> String {
+    document.blocks.iter().fold(filter(document), |html, it| html + &block(it, level))
+}
+
+fn block(it: &Block<'_>, level: u8) -> String {
+    match it {
+        Block::Gap => String::new(),
+        Block::Line(it) => line(it, level),
+        Block::Table(heading, rows) => table(heading, rows),
+        Block::Sum(title, terms) => block(&Term::table(title, terms), level),
+        Block::Excerpt(source, labels) => {
+            let drawn = excerpt::draw(Look::new(false, Some(EXCERPT_WIDTH)), source, labels);
+            format!("<pre tabindex=\"0\">{}</pre>\n", escaped(drawn.trim_end()))
+        }
+        Block::Picture(picture) => format!("<figure>{}</figure>\n", svg::image(&[picture], "")),
+        Block::Finding(severity, finding) => {
+            format!("<article class=\"{}\">\n{}</article>\n", severity.name(), blocks(finding, level))
+        }
+        Block::Chapter(title, chapter) => format!("<section>\n<h2>{title}</h2>\n{}</section>\n", blocks(chapter, 3)),
+    }
+}
+
+/// A box for each severity that occurs; the style sheet does the rest.
+fn filter(document: &Document<'_>) -> String {
+    let boxes = [Severity::Error, Severity::Warning, Severity::Note].map(|severity| {
+        let name = severity.name();
+        match document.blocks.iter().any(|block| matches!(block, Block::Finding(its, _) if *its == severity)) {
+            true => format!("<label><input type=\"checkbox\" name=\"{name}\" checked> {name}s</label>"),
+            false => String::new(),
+        }
+    });
+    match boxes.concat().as_str() {
+        "" => String::new(),
+        boxes => format!("<fieldset><legend>Show</legend>{boxes}</fieldset>\n"),
+    }
+}
+
+fn line(line: &Line, level: u8) -> String {
+    let (lead, body) = (line.lead.written(cell), line.body.written(cell));
+    let title = escaped(line.lead.plain().trim().trim_end_matches([':', '-', ' ']));
+    match line.role {
+        Role::Verdict => format!("<p class=\"verdict\">{lead}{body}</p>\n"),
+        Role::Heading => format!("<h{level}>{lead}{body}</h{level}>\n"),
+        Role::Paragraph => format!("<p>{lead}{body}</p>\n"),
+        Role::Field => format!("<p class=\"field\"><b>{title}</b> <span>{body}</span></p>\n"),
+        Role::Command => {
+            format!("<p class=\"field\"><b>{title}</b> <code>{}</code></p>\n", escaped(&line.body.plain()))
+        }
+    }
+}
+
+/// Each cell has the title of its column, which a narrow screen shows beside it.
+fn table(heading: &[Cell], rows: &[Vec<Cell>]) -> String {
+    let title = |title: &Cell| match title.text.as_str() {
+        "" => "<td></td>".to_owned(),
+        text => format!("<th scope=\"col\">{}</th>", escaped(text)),
+    };
+    let row = |cells: &Vec<Cell>| {
+        let data = |(title, it): (&Cell, _)| format!("<td data-title=\"{}\">{}</td>", escaped(&title.text), cell(it));
+        format!("<tr>{}</tr>\n", heading.iter().zip(cells).map(data).collect::<String>())
+    };
+    let (heading, rows): (String, String) = (heading.iter().map(title).collect(), rows.iter().map(row).collect());
+    format!("<table>\n<thead><tr>{heading}</tr></thead>\n<tbody>\n{rows}</tbody>\n</table>\n")
+}
+
+fn cell(cell: &Cell) -> String {
+    let text = escaped(&cell.text).replace('\n', "<br>");
+    match cell.tone {
+        Tone::Plain => text,
+        Tone::Code => format!("<code>{text}</code>"),
+        tone => format!("<span class=\"{}\">{text}</span>", class(tone)),
+    }
+}

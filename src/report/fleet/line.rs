@@ -1,0 +1,194 @@
+//! One cluster of a fleet; `schemas/fleet-line.schema.json` describes its JSON.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use serde::Serialize;
+
+use crate::decision::prediction::Verdict;
+use crate::decision::quorum::QuorumReport;
+use crate::evidence::Snapshot;
+use crate::report::check::json::{FindingObject, finding_object};
+use crate::report::monitoring::{self, State};
+use crate::report::palette::Tone;
+use crate::report::{check, prediction, quorum};
+use crate::rules::finding::Severity;
+
+/// Version of the form; it grows when a field changes its meaning or goes.
+pub const SCHEMA_VERSION: u32 = 1;
+
+/// How bad something is, the worst first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Harm {
+    /// An error, a refusal, or no margin where one is required.
+    Error,
+    /// An input cannot be read, or lacks what the answer requires.
+    Unknown,
+    /// It works, with a risk.
+    Warning,
+    /// Information.
+    Note,
+    /// Nothing.
+    None,
+}
+
+/// What clusters can have in common. It holds nothing of an input, so that there are few.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Topic {
+    pub harm: Harm,
+    /// Of a rule; may be empty.
+    pub code: String,
+    pub text: String,
+}
+
+/// What is kept of the report on one cluster.
+pub struct Line {
+    /// With its line break; empty unless it was wanted.
+    pub json: Vec<u8>,
+    pub(super) name: String,
+    pub(super) harm: Harm,
+    pub(super) topics: BTreeSet<Topic>,
+}
+
+/// What a line is about.
+#[derive(Clone, Copy)]
+pub struct Subject<'a> {
+    /// The number of the piece of the fleet, from 1.
+    pub number: u64,
+    /// Its name.
+    pub input: &'a str,
+    /// What it states of one cluster.
+    pub snapshot: &'a Snapshot,
+    /// Whether JSON is wanted.
+    pub is_written: bool,
+}
+
+#[derive(Default, Serialize)]
+struct Written<'a> {
+    schema_version: u32,
+    number: u64,
+    input: &'a str,
+    namespace: Option<&'a str>,
+    cluster: Option<&'a str>,
+    group: Option<u32>,
+    harm: &'static str,
+    problems: Vec<String>,
+    findings: Vec<FindingObject<'a>>,
+    unjudged: Vec<&'a str>,
+    report: Option<serde_json::Value>,
+}
+
+impl Subject<'_> {
+    /// The line of `check`.
+    pub fn checked(self, report: &check::Report<'_>) -> Line {
+        let found = report.findings.iter().map(|finding| match finding.severity {
+            _ if finding.latent_in.is_some() => Harm::Note.on("", "known bugs of the release may take effect"),
+            Severity::Error => Harm::Error.on(&finding.code, &finding.slug),
+            Severity::Warning => Harm::Warning.on(&finding.code, &finding.slug),
+            Severity::Note => Harm::Note.on(&finding.code, &finding.slug),
+        });
+        let harm = if report.is_unjudged() { Harm::Unknown } else { Harm::None };
+        let open =
+            (!report.unknown.is_empty()).then(|| harm.on("", "rules could not be judged: the input lacks facts"));
+        self.line(found.chain(open), || Written {
+            findings: report.findings.iter().map(|finding| finding_object(report, finding)).collect(),
+            unjudged: report.unknown.iter().map(|rule| rule.code.as_str()).collect(),
+            ..Written::default()
+        })
+    }
+
+    /// The line of `predict`.
+    pub fn predicted(self, report: &prediction::Report) -> Line {
+        let prediction = &report.prediction;
+        let good = if prediction.question.is_request() { "accepted" } else { "a member leads" };
+        let topic = match (prediction.verdict, &report.bug, prediction.evaluation.gate) {
+            (Verdict::Depends, ..) => Harm::Unknown.on("", LACKING),
+            (Verdict::Refused, Some(bug), _) => Harm::Error.on(&bug.code, &bug.slug),
+            (Verdict::Refused, _, Some(gate)) if prediction.question.is_request() => {
+                Harm::Error.on("", &format!("refused at the gate {}", gate.name()))
+            }
+            (Verdict::Refused, ..) => Harm::Error.on("", "no member leads"),
+            _ if prediction.losses.as_ref().is_some_and(|losses| losses.commits.are_exposed()) => {
+                Harm::Warning.on("", &format!("{good}; acknowledged commits can be lost"))
+            }
+            (Verdict::Accepted, ..) => Harm::None.on("", good),
+        };
+        self.line([topic], || embedded(|out| prediction::json::write(report, out)))
+    }
+
+    /// The line of `quorum`.
+    pub fn counted(self, report: &QuorumReport<'_>) -> Line {
+        let service = monitoring::quorum::service(report);
+        let text = match (report.ailment, &report.failsafe) {
+            _ if !report.missing.is_empty() => LACKING,
+            (Some(_), _) => "the leader is lost, stopped or hung",
+            (None, Some(_)) => "the leader runs in failsafe mode",
+            (None, None) => &service.summary,
+        };
+        let harm = match service.state {
+            State::Critical => Harm::Error,
+            State::Unknown => Harm::Unknown,
+            State::Warning => Harm::Warning,
+            State::Ok => Harm::None,
+        };
+        self.line([harm.on("", text)], || embedded(|out| quorum::json::write(report, out)))
+    }
+
+    /// The line where there is no answer, for this reason.
+    pub fn failed(self, reason: String) -> Line {
+        self.line([Harm::Unknown.on("", UNREAD)], || Written { problems: vec![reason], ..Written::default() })
+    }
+
+    fn line<'a>(&'a self, topics: impl IntoIterator<Item = Topic>, written: impl FnOnce() -> Written<'a>) -> Line {
+        let Self { number, input, snapshot, is_written } = *self;
+        let unread = snapshot.problems.first().map(|_| Harm::Unknown.on("", UNREAD));
+        let topics: BTreeSet<Topic> = topics.into_iter().chain(unread).collect();
+        let (harm, cluster) = (topics.first().map_or(Harm::None, |worst| worst.harm), snapshot.clusters.first());
+        let mut json = Vec::new();
+        if is_written {
+            let mut written = Written {
+                schema_version: SCHEMA_VERSION,
+                number,
+                input,
+                namespace: cluster.map(|cluster| cluster.namespace.as_str()),
+                cluster: cluster.map(|cluster| cluster.name()),
+                group: cluster.and_then(|cluster| cluster.group),
+                harm: harm.name(),
+                ..written()
+            };
+            written.problems.extend(snapshot.problems.iter().map(ToString::to_string));
+            written.problems.dedup();
+            serde_json::to_writer(&mut json, &written).expect("its keys are texts, and memory can be written");
+            json.push(b'\n');
+        }
+        let entry = input.trim_end_matches('/').rsplit('/').next().unwrap_or(input);
+        let scope = cluster.map(|cluster| cluster.name()).filter(|scope| !entry.contains(scope));
+        Line { json, name: scope.map_or_else(|| entry.to_owned(), |scope| format!("{scope} in {entry}")), harm, topics }
+    }
+}
+
+const LACKING: &str = "the input lacks a required fact";
+const UNREAD: &str = "an input cannot be read or used";
+
+fn embedded<'a>(write: impl FnOnce(&mut Vec<u8>) -> io::Result<()>) -> Written<'a> {
+    let mut json = Vec::new();
+    Written { report: write(&mut json).ok().and_then(|()| serde_json::from_slice(&json).ok()), ..Written::default() }
+}
+
+impl Harm {
+    fn on(self, code: &str, text: &str) -> Topic {
+        Topic { harm: self, code: code.to_owned(), text: text.to_owned() }
+    }
+
+    pub(super) fn name(self) -> &'static str {
+        ["error", "unknown", "warning", "note", "none"][self as usize]
+    }
+
+    pub(super) fn phrase(self) -> &'static str {
+        ["with errors", "undetermined", "with warnings", "with notes", "with nothing found"][self as usize]
+    }
+
+    pub(super) fn tone(self) -> Tone {
+        [Tone::Bad, Tone::Open, Tone::Open, Tone::Severity(Severity::Note), Tone::Good][self as usize]
+    }
+}

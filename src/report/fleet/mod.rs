@@ -1,0 +1,88 @@
+//! Many clusters: a line for each, and a summary whose size does not depend on their number.
+
+pub mod line;
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+
+use serde_json::json;
+
+use crate::report::document::{Cell, Document};
+use crate::report::fleet::line::{Harm, Line, SCHEMA_VERSION, Topic};
+use crate::report::palette::Tone;
+use crate::report::terminal::{Detail, counted};
+
+/// So many clusters are named for each topic.
+const EXAMPLES: usize = 3;
+
+/// What was found in how many clusters of a fleet.
+#[derive(Clone, Debug, Default)]
+pub struct Summary {
+    /// The number of clusters by the worst in each.
+    clusters: BTreeMap<Harm, usize>,
+    topics: BTreeMap<Topic, (usize, Vec<String>)>,
+}
+
+impl Summary {
+    /// Counts a cluster.
+    pub(crate) fn add(&mut self, line: Line) {
+        *self.clusters.entry(line.harm).or_default() += 1;
+        for topic in line.topics {
+            let (count, examples) = self.topics.entry(topic).or_default();
+            *count += 1;
+            examples.extend((*count <= EXAMPLES).then(|| line.name.clone()));
+        }
+    }
+
+    /// How many clusters there are.
+    pub fn count(&self) -> usize {
+        self.clusters.values().sum()
+    }
+
+    /// The worst first, and of those the most common.
+    fn ranked(&self) -> Vec<(&Topic, usize, &[String])> {
+        let mut ranked: Vec<_> =
+            self.topics.iter().map(|(topic, (count, names))| (topic, *count, names.as_slice())).collect();
+        ranked.sort_by_key(|(topic, count, _)| (topic.harm, Reverse(*count)));
+        ranked
+    }
+
+    pub(super) fn document(&self, detail: Detail) -> Document<'static> {
+        let mut out = Document::default();
+        let tone = self.clusters.keys().next().map_or(Tone::Open, |worst| worst.tone());
+        let counts: Vec<String> =
+            self.clusters.iter().map(|(harm, count)| format!("{count} {}", harm.phrase())).collect();
+        out.verdict(tone.of(counted(self.count(), "cluster").to_uppercase()), &counts.join(", "));
+        if detail == Detail::Brief || self.topics.is_empty() {
+            return out;
+        }
+        let rows = self.ranked().into_iter().map(|(Topic { harm, code, text }, count, examples)| {
+            let shown = if detail == Detail::Full { examples } else { &examples[..1] };
+            let what = Cell::new(format!("{code} {text}").trim());
+            [harm.tone().of(harm.name()), Cell::new(format!("{count:>8}")), what, Cell::new(shown.join(", "))]
+        });
+        out.gap();
+        out.table(["harm", "clusters", "what", "for example"], rows);
+        out.gap();
+        out.paragraph(
+            2,
+            2,
+            "--format jsonl prints a line for each cluster; for the details of one, name its entry or its --scope without --fleet.",
+        );
+        out
+    }
+
+    pub(super) fn write_json(&self, out: &mut impl Write) -> io::Result<()> {
+        let by_harm: BTreeMap<_, _> = self.clusters.iter().map(|(harm, count)| (harm.name(), count)).collect();
+        let topics = self.ranked().into_iter().map(|(Topic { harm, code, text }, count, examples)| {
+            json!({"harm": harm.name(), "code": Some(code).filter(|it| !it.is_empty()), "text": text, "clusters": count, "examples": examples})
+        });
+        let topics: Vec<_> = topics.collect();
+        writeln!(
+            out,
+            "{:#}",
+            json!({"schema_version": SCHEMA_VERSION, "clusters": self.count(), "by_harm": by_harm, "topics": topics})
+        )
+    }
+}

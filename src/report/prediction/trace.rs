@@ -1,0 +1,48 @@
+//! A simulated course for people.
+
+use crate::decision::prediction::trace::Trace;
+use crate::decision::simulation::chance::SECOND;
+use crate::decision::simulation::journal::{Happening, Postgres};
+use crate::input::source_map::one_line;
+use crate::report::document::picture::{Picture, Shape};
+use crate::report::document::{Block, Cell, Document};
+use crate::report::palette::Tone;
+use crate::report::words::simulation;
+
+/// Adds a picture, and all that happens.
+pub fn add(trace: &Trace, out: &mut Document<'_>) {
+    out.gap();
+    out.heading(2, &format!("One possible course (seed {})", trace.seed));
+    out.push(Block::Picture(picture(trace)));
+    let rows = trace.moments.iter().map(|moment| {
+        let (node, tone) = moment.node.map_or(("", Tone::Bold), |node| (&trace.nodes[node], Tone::Plain));
+        let text = simulation::happening(&moment.what, &trace.nodes).1;
+        [Cell::new(format!("{:>7.1}", moment.at as f64 / 1000.0)), Cell::new(node), tone.of(one_line(&text))]
+    });
+    out.table(["seconds", "node", "what happens"], rows);
+    let end = if trace.comes_to_rest { "Then nothing changes" } else { "It does not come to rest" };
+    out.paragraph(2, 4, format!("{end}. Assumed: {}.", simulation::durations()));
+}
+
+fn picture(trace: &Trace) -> Picture {
+    let postgres = |state| match state {
+        Postgres::Primary => Tone::Good.of("primary"),
+        Postgres::Standby => Cell::new("standby"),
+        Postgres::Stopping => Tone::Open.of("stops"),
+        Postgres::Empty | Postgres::Stopped | Postgres::Crashed => Tone::Bad.of("down"),
+    };
+    let writes = |can| if can { Tone::Good.of("write") } else { Tone::Bad.of("cannot write") };
+    let nodes =
+        trace.nodes.iter().zip(&trace.before).map(|(name, state)| (Cell::new(name), vec![(0, postgres(*state))]));
+    let (mut lanes, mut clients): (Vec<_>, _) = (nodes.collect(), vec![(0, writes(trace.was_writable))]);
+    for moment in &trace.moments {
+        match (&moment.what, moment.node) {
+            (Happening::Postgres(state), Some(node)) => lanes[node].1.push((moment.at, postgres(*state))),
+            (Happening::Writes(can), _) => clients.push((moment.at, writes(*can))),
+            _ => {}
+        }
+    }
+    lanes.push((Cell::new("clients"), clients));
+    let end = trace.moments.last().map_or(0, |last| last.at) * 5 / 4 + SECOND;
+    Picture { title: format!("PostgreSQL in the simulation, seed {}", trace.seed), shape: Shape::Lanes(lanes, end) }
+}

@@ -1,0 +1,70 @@
+//! All answers on one input in one report.
+
+use crate::analysis::{Analysis, AnalysisError, File, Options};
+use crate::decision::api::{Kind, Request};
+use crate::decision::prediction::{Question, Via};
+use crate::report::format::{Chapter, Report};
+use crate::report::{diagnosis, overview, prediction};
+
+/// What `patrolint report` shows: the cluster, its incidents, its findings, a switchover, a crash of the leader, and its margins.
+///
+/// ```
+/// use patrolint::{Detail, File, Format, Look, Options, Survey};
+///
+/// let files = File::read(&["fixtures/captured/sync-415-3n".to_owned()])?;
+/// let mut page = Vec::new();
+/// Survey::of(files, Options::default())?.report().write(Format::Html, Look::new(false, None), Detail::Usual, &mut page)?;
+/// assert!(page.starts_with(b"<!DOCTYPE html>"));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Debug)]
+pub struct Survey {
+    pub(crate) analysis: Option<Analysis>,
+    pub(crate) diagnosis: Option<diagnosis::Report>,
+}
+
+impl Survey {
+    /// Reads the files, also those in archives.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Analysis::of`], unless the files show an incident.
+    pub fn of(files: Vec<File>, options: Options) -> Result<Self, AnalysisError> {
+        let diagnosis = Analysis::diagnose(files.clone(), options.clone());
+        let files = files.into_iter().flat_map(|File(file)| crate::input::offline::unpacked(file)).map(File);
+        Self::new(Analysis::of(files, options), diagnosis.ok())
+    }
+
+    pub(crate) fn new<E>(analysis: Result<Analysis, E>, mut diagnosis: Option<diagnosis::Report>) -> Result<Self, E> {
+        diagnosis.take_if(|it| it.diagnosis.incidents.is_empty());
+        diagnosis.iter_mut().for_each(|it| it.has_timeline = true);
+        let analysis = if diagnosis.is_some() { analysis.ok() } else { Some(analysis?) };
+        Ok(Self { analysis, diagnosis })
+    }
+
+    /// A chapter for each question; one that has no answer names the reason.
+    pub fn report(&self) -> Report<'_> {
+        let chapter = |name, title, report: Result<_, AnalysisError>| Chapter {
+            name,
+            title,
+            report: report.map_err(|it| it.to_string()),
+        };
+        let incidents =
+            self.diagnosis.clone().map(|it| chapter("diagnose", "Incidents", Ok(Report::Diagnosis(Box::new(it)))));
+        let Some(analysis) = &self.analysis else { return Report::Chapters(incidents.into_iter().collect()) };
+        let mut chapters = vec![chapter("check", "Findings", Ok(Report::Findings(analysis.check())))];
+        let clusters: Vec<_> = analysis.overview().into_iter().filter(|cluster| !cluster.members.is_empty()).collect();
+        if !clusters.is_empty() {
+            let predicted =
+                |question| Ok(Report::Prediction(Box::new(prediction::Report::new(analysis.predict(&question)?))));
+            let switchover = Question::Change { kind: Kind::Switchover, request: Request::default(), via: Via::Ctl };
+            chapters.insert(0, chapter("cluster", "State", Ok(Report::Overview(overview::Report(clusters)))));
+            chapters.extend([
+                chapter("switchover", "A switchover without a candidate", predicted(switchover)),
+                chapter("crash", "If the leader fails", predicted(Question::crash())),
+                chapter("quorum", "Votes and margins", analysis.quorum().map(|it| Report::Quorum(Box::new(it)))),
+            ]);
+        }
+        Report::Chapters(chapters.into_iter().chain(incidents).collect())
+    }
+}
