@@ -22,7 +22,7 @@ CAPTURES = sorted(it.parents[1] for it in ROOT.glob('fixtures/captured/*/dcs/etc
 
 def write_dump(file, count):
     dumps = [json.loads((capture / 'dcs/etcdctl-get.json').read_text()) for capture in CAPTURES]
-    items = [{**item, 'key': base64.b64encode(base64.b64decode(item['key']).replace(b'/demo/', b'/c%06d/' % number)).decode()}
+    items = [{**item, 'key': base64.b64encode(b'/service/c%06d/' % number + base64.b64decode(item['key']).split(b'/', 3)[3]).decode()}
              for number, dump in zip(range(count), itertools.cycle(dumps)) for item in dump['kvs']]
     file.write_text(json.dumps({**dumps[0], 'kvs': items, 'count': len(items)}, separators=(',', ':')))
     return file

@@ -1,6 +1,26 @@
 //! See what Patroni would do, before Patroni does it.
 //!
 //! [`Analysis`] is the way in: files of a cluster in, answers out. The program adds arguments, output and exit codes.
+//!
+//! ```no_run
+#![doc = include_str!("../examples/readiness.rs")]
+//! ```
+//!
+//! | question | method | the answer's types |
+//! |---|---|---|
+//! | What is wrong? | [`Analysis::check`] | [`findings`] |
+//! | What would Patroni do? | [`Analysis::predict`], [`Analysis::trace`] | [`prediction`] |
+//! | Which losses are survived? | [`Analysis::quorum`] | [`quorum`] |
+//! | In which order is a maintenance safe? | [`Analysis::plan`] | [`plan`] |
+//! | What does a change do? | [`Analysis::diff`] | [`change`] |
+//! | What went wrong? | [`Analysis::diagnose`] | [`diagnoses`] |
+//! | What is in effect? | [`Analysis::show`], [`Analysis::overview`] | [`configuration`], [`overview`] |
+//!
+//! [`Report`] writes any answer in a [`Format`], and [`Survey`] puts several into one report. A fact that the files lack is a part of the answer,
+//! and no error. Secrets are masked in every answer, also in its `Debug`.
+//!
+//! Use `default-features = false`: the features belong to the program. The library then needs no C compiler, reads files only in [`File::read`],
+//! and builds for WebAssembly.
 
 #![cfg_attr(not(feature = "cli"), allow(dead_code, reason = "the program needs more than the library"))]
 

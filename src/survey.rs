@@ -60,11 +60,11 @@ impl Survey {
             let switchover = Question::Change { kind: Kind::Switchover, request: Request::default(), via: Via::Ctl };
             chapters.insert(0, chapter("cluster", "State", Ok(Report::Overview(overview::Report(clusters)))));
             chapters.extend([
-                chapter("switchover", "A switchover without a candidate", predicted(switchover)),
-                chapter("crash", "If the leader fails", predicted(Question::crash())),
-                chapter("quorum", "Votes and margins", analysis.quorum().map(|it| Report::Quorum(Box::new(it)))),
+                chapter("switchover", "Switchover", predicted(switchover)),
+                chapter("crash", "Failover", predicted(Question::crash())),
+                chapter("quorum", "Margins", analysis.quorum().map(|it| Report::Quorum(Box::new(it)))),
             ]);
         }
-        Report::Chapters(chapters.into_iter().chain(incidents).collect())
+        Report::Chapters(incidents.into_iter().chain(chapters).collect())
     }
 }

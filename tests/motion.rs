@@ -108,3 +108,23 @@ fn a_cascading_standby_gets_no_farther_than_its_upstream() {
     assert_eq!(winners(1), ["pg2", "pg3"]);
     assert_eq!(winners(2), ["pg2"]);
 }
+
+#[test]
+fn a_cascading_standby_need_not_be_in_the_list_of_the_leader() {
+    let member = |name: &str, role: &str, tags: &str| {
+        format!(
+            r#"/service/a/members/{name}
+{{"api_url":"http://{name}:8008/patroni","state":"running","role":"{role}","version":"2.1.7","timeline":1,"xlog_location":9,"tags":{{{tags}}}}}
+"#
+        )
+    };
+    let dump = "/service/a/config\n{}\n/service/a/leader\npg1\n".to_owned()
+        + &member("pg1", "master", "")
+        + &member("pg2", "replica", "")
+        + &member("pg3", "replica", r#""replicatefrom":"pg2""#).replace(":9,", ":8,");
+    let answer = json!({"state": "running", "role": "master", "timeline": 1, "xlog": {"location": 9}, "patroni": {"version": "2.1.7", "scope": "a"},
+        "replication": [{"application_name": "pg2", "state": "streaming", "sync_state": "async"}]});
+    let files = [patrolint::File::new("dump.txt", dump), patrolint::File::new("pg1.json", answer.to_string())];
+    let prediction = patrolint::Analysis::of(files, Default::default()).and_then(|it| it.predict(&Question::crash()));
+    assert_eq!(prediction.expect("a cluster").evaluation.winners, ["pg2", "pg3"]);
+}

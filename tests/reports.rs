@@ -32,7 +32,7 @@ fn a_page_and_markdown_have_every_word_of_the_text() {
 #[test]
 fn a_name_is_never_markup() {
     let dump = std::fs::read_to_string(format!("{CAPTURE}/dcs/etcdctl-get.simple.txt")).expect("a dump");
-    let path = file(&folder("report-names"), "dump.txt", dump.replace("pg2", "<img>]|x"));
+    let path = file(&folder("report-names"), "dump.txt", dump.replace("pg2", "<img>]| x"));
     for command in ["show cluster", "quorum", "predict crash --trace"] {
         for format in ["html", "markdown", "svg", "mermaid"] {
             let text = printed(command, format, &path);
@@ -54,12 +54,9 @@ fn pictures_show_cascades_votes_and_a_course() {
 fn a_report_holds_the_answers_of_the_other_commands() {
     let json = |command| serde_json::from_str::<serde_json::Value>(&printed(command, "json", CAPTURE)).expect("JSON");
     let report = json("report");
-    for (field, command) in [
-        ("cluster", "show cluster"),
-        ("check", "check"),
-        ("crash", "predict crash"),
-        ("quorum", "quorum"),
-    ] {
+    for (field, command) in
+        [("cluster", "show cluster"), ("check", "check"), ("crash", "predict crash"), ("quorum", "quorum")]
+    {
         assert_eq!(report[field], json(command), "{field}");
     }
 }

@@ -5,10 +5,13 @@ const element = id => document.getElementById(id);
 const packed = new Blob([Uint8Array.from(atob(element('module').textContent), letter => letter.charCodeAt(0))]);
 const compiled = new Response(packed.stream().pipeThrough(new DecompressionStream('gzip'))).arrayBuffer().then(WebAssembly.compile);
 
+// A dependency declares imports that nothing here uses.
+const nothing = new Proxy({}, { get: () => new Proxy({}, { get: (_, name) => () => { throw new Error(`${name} is not available`); } }) });
+
 // Each report has an instance of its own, whose memory ends with it.
 async function report(files) {
   if (MAX_BYTES < files.reduce((sum, file) => sum + file.size, 0)) throw new Error('more than 64 MiB require the program');
-  const library = (await WebAssembly.instantiate(await compiled)).exports;
+  const library = (await WebAssembly.instantiate(await compiled, nothing)).exports;
   for (const file of files) {
     const content = await file.arrayBuffer().catch(() => { throw new Error(`cannot read ${file.name}; pack a folder as zip or tar`); });
     for (const bytes of [new TextEncoder().encode(file.name), new Uint8Array(content)]) {

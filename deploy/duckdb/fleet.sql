@@ -18,7 +18,7 @@ FROM read_ndjson('crash.jsonl', columns = {number: 'BIGINT', input: 'TEXT', clus
 CREATE VIEW reach AS
 SELECT severity, code, slug, count(DISTINCT (number, cluster)) AS clusters
 FROM findings WHERE latent_in IS NULL
-GROUP BY ALL ORDER BY list_position(['error', 'warning', 'note'], severity), clusters DESC, code;
+GROUP BY severity, code, slug ORDER BY list_position(['error', 'warning', 'note'], severity), clusters DESC, code;
 
 -- Where does nobody take over, and what was found there?
 CREATE VIEW without_failover AS

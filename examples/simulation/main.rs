@@ -8,7 +8,7 @@
 //! cargo run --release --example simulation -- allows FILE                 whether a recorded live run is a possible course
 //! ```
 //!
-//! The exit code is 1 if a search finds two holders of the leader key or quorums without overlap, or a run is no possible course.
+//! The exit code is 1 if a search finds two holders of the leader key, quorums without overlap or a loss of unknown cause, or a run is no possible course.
 //! `docs/patroni-findings.md` describes what else a search prints.
 
 mod recorded;

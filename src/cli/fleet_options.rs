@@ -144,6 +144,9 @@ impl Run<'_, '_> {
             Piece::Path(name) => (name, None),
             Piece::Files(name, files) => (name, Some(files)),
         };
+        if name != path && name.rsplit('/').next().is_some_and(|entry| entry.starts_with("README")) {
+            return Ok(());
+        }
         let (state, threads) = (&mut self.state, rayon::current_num_threads());
         state.count += 1;
         if (state.count - 1) % self.shard.1 == self.shard.0 {

@@ -22,7 +22,7 @@ pub fn with_hint(mut error: Error, mut root: Command, arguments: &[OsString]) ->
             let places = places(&root, &|command| command.get_name() == asked);
             match (places.as_slice(), error.get(ContextKind::SuggestedSubcommand)) {
                 // patronictl's `list` is spelt like `lsp`.
-([], Some(_)) if asked != "list" => None,
+                ([], Some(_)) if asked != "list" => None,
                 ([], _) => Some(format!("use one of {}", names(reached(&root, arguments)).join(", "))),
                 (places, _) => Some(format!("use {}", places.join(" or "))),
             }

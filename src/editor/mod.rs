@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::analysis::Analysis;
 use crate::editor::cursor::Cursor;
 use crate::editor::vocabulary::Place;
-use crate::model::config::schema::Document;
+use crate::model::config::schema::{self, Document};
 use crate::parse::tree::Span;
 use crate::report::configuration;
 use crate::report::terminal::Look;
@@ -162,13 +162,17 @@ impl Buffer {
     }
 
     fn place<'c>(&self, cursor: &'c Cursor<'c>) -> Place<'c> {
-        let snapshot = self.analysis.snapshot();
         if self.name.rsplit('/').next().is_some_and(|name| name.starts_with("pg_hba")) {
             return Place::Access;
         }
-        let is_dynamic =
-            snapshot.configurations.is_empty() && !(snapshot.clusters.is_empty() && snapshot.drafts.is_empty());
-        Place::of(&cursor.path, if is_dynamic { Document::Dynamic } else { Document::Local })
+        // The keys at the top decide, for a text that is being typed does not parse.
+        let keys =
+            || self.lines.0.iter().filter_map(|line| line.strip_prefix("  \"").unwrap_or(line).split_once([':', '"']));
+        let count = |document| keys().filter(|(key, _)| schema::find(document, &[key]).is_some()).count();
+        Place::of(
+            &cursor.path,
+            if count(Document::Local) < count(Document::Dynamic) { Document::Dynamic } else { Document::Local },
+        )
     }
 
     /// As `show config --key` prints it.

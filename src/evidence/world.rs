@@ -209,9 +209,14 @@ impl World {
                 }
                 if node.streaming.is_none() {
                     // The leader does not list a member that replicates from another one.
-let cascades = node.local.tags.replicatefrom.as_deref().is_some_and(|it| it != name && snapshot.leader() != Some(it));
-let listed = leading.as_ref().and_then(|leading| streams_from(leading, name));
-node.streaming = listed.filter(|is_listed| *is_listed || !cascades);
+                    let cascades = node
+                        .local
+                        .tags
+                        .replicatefrom
+                        .as_deref()
+                        .is_some_and(|it| it != name && snapshot.leader() != Some(it));
+                    let listed = leading.as_ref().and_then(|leading| streams_from(leading, name));
+                    node.streaming = listed.filter(|is_listed| *is_listed || !cascades);
                 }
                 node.stalled_seconds = snapshot.stalled_seconds(name, &timing).filter(|_| snapshot.is_read_at_once);
                 // With a leader key the primary is back at the DCS, or lost: nobody follows it any more.

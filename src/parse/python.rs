@@ -315,9 +315,9 @@ fn to_digit(character: char, base: u32) -> Option<u32> {
         0x16B50, 0x1E140, 0x1E2F0, 0x1E950, 0x1FBF0,
     ];
     let code = u32::from(character);
-    let in_script = ZEROS.iter().map(|zero| code.wrapping_sub(*zero)).find(|digit| *digit < 10);
+    let in_script = || ZEROS.iter().map(|zero| code.wrapping_sub(*zero)).find(|digit| *digit < 10);
     let mathematical = || code.checked_sub(0x1D7CE).filter(|offset| *offset < 50).map(|offset| offset % 10);
-    let digit = if character.is_ascii() { character.to_digit(base) } else { in_script.or_else(mathematical) };
+    let digit = if character.is_ascii() { character.to_digit(base) } else { in_script().or_else(mathematical) };
     digit.filter(|digit| *digit < base)
 }
 

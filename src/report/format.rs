@@ -11,7 +11,7 @@ use thiserror::Error;
 
 use crate::decision::quorum::QuorumReport;
 use crate::report::catalogue::{self, CatalogueEntry};
-use crate::report::document::{Block, Document, html, markdown, mermaid, svg, text};
+use crate::report::document::{Document, html, markdown, mermaid, svg, text};
 use crate::report::fleet::line::{Line, Subject};
 use crate::report::monitoring::{self, Service, State, write_nagios, write_prometheus};
 use crate::report::terminal::{Detail, Look};
@@ -235,17 +235,16 @@ impl Report<'_> {
             Self::Overview(report) => ("State", overview::text::document(report, detail)),
             Self::Fleet(summary) => ("Fleet", summary.document(detail)),
             Self::Chapters(chapters) => {
-                let mut all = Document::default();
+                let mut all = Vec::new();
                 for Chapter { title, report, .. } in chapters {
                     let mut chapter = Document::default();
                     match report {
                         Ok(report) => chapter = report.document(format, detail)?.1,
                         Err(why) => chapter.paragraph(0, 0, format!("No answer: {why}.")),
                     }
-                    chapter.gap();
-                    all.push(Block::Chapter(title, chapter));
+                    all.push((*title, chapter));
                 }
-                ("Patroni report", all)
+                ("Patroni report", Document::of_chapters(all))
             }
             Self::Configuration(_) | Self::Rules(_) => return Err(self.unsupported(format)),
         })

@@ -14,7 +14,7 @@ use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree;
 use crate::rules::functions::addresses;
-use crate::rules::page::Text;
+use crate::rules::page::{Affects, Text};
 use crate::rules::secret_value::{scalar, shown_scalar};
 
 /// The language of rule pages: Jinja with strict undefined values, and
@@ -162,9 +162,21 @@ impl Kept {
 pub struct Compiled {
     expressions: RefCell<Vec<(usize, Expression<'static, 'static>)>>,
     templates: RefCell<Vec<(usize, Template<'static, 'static>)>>,
+    /// The releases that the page was compared with, each with whether it is affected.
+    releases: RefCell<Vec<(PatroniVersion, bool)>>,
 }
 
 impl Compiled {
+    /// Whether the page's `affects` includes a release.
+    pub fn includes(&self, affects: &Affects, release: PatroniVersion) -> bool {
+        let mut releases = self.releases.borrow_mut();
+        releases.iter().find(|(known, _)| *known == release).map(|(_, includes)| *includes).unwrap_or_else(|| {
+            let includes = affects.includes(release);
+            releases.extend(release.is_known().then_some((release, includes)));
+            includes
+        })
+    }
+
     /// Whether a condition holds.
     ///
     /// # Errors

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fmt;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use minijinja::Value;
 
@@ -46,6 +46,8 @@ pub struct Scene<'a> {
     is_first: bool,
     /// Whether it is a dynamic configuration or a file of PostgreSQL by itself, to which nothing else belongs.
     pub is_draft: bool,
+    /// The clusters of the input by their system identifier, and by whether they are standby clusters.
+    relatives: Arc<OnceLock<Relatives<'a>>>,
     /// That file of PostgreSQL.
     access_file: Option<AccessFile>,
     base: Record,
@@ -68,6 +70,8 @@ pub struct Scene<'a> {
     /// What decisions start from; collected at first use.
     world: OnceLock<World>,
 }
+
+type Relatives<'a> = HashMap<(&'a str, bool), Vec<(&'a ClusterSnapshot, &'a Tree)>>;
 
 /// The names under which expressions see a dynamic configuration.
 type DynamicValues = [(&'static str, Value); 4];
@@ -155,7 +159,11 @@ pub struct Subject<'a> {
 impl<'a> Scene<'a> {
     /// Puts the input together.
     pub fn all(snapshot: &'a Snapshot, given: Given) -> Vec<Self> {
-        let scene = |cluster, configurations| Self::new(snapshot, cluster, configurations, given);
+        let relatives = Arc::default();
+        let scene = |cluster, configurations| Self {
+            relatives: Arc::clone(&relatives),
+            ..Self::new(snapshot, cluster, configurations, given)
+        };
         let mut by_name: HashMap<ClusterName<'_>, Vec<&LocalConfiguration>> = HashMap::new();
         for configuration in &snapshot.configurations {
             by_name.entry(cluster_name(configuration)).or_default().push(configuration);
@@ -236,6 +244,7 @@ impl<'a> Scene<'a> {
             given,
             is_first: false,
             is_draft: false,
+            relatives: Arc::default(),
             access_file: None,
             base: Record::default(),
             members: BTreeMap::new(),
@@ -271,6 +280,24 @@ impl<'a> Scene<'a> {
     /// The cluster as Patroni loads it.
     pub fn model(&self) -> Option<&Cluster> {
         self.loaded.as_ref().and_then(|loaded| loaded.as_ref().ok())
+    }
+
+    /// The standby clusters, or the primary clusters, that have this one's system identifier; each with its dynamic configuration.
+    pub fn relatives(&self, are_standbys: bool) -> &[(&'a ClusterSnapshot, &'a Tree)] {
+        let all = self.relatives.get_or_init(|| {
+            let mut all = Relatives::new();
+            for (cluster, dcs) in self.snapshot.clusters.iter().filter_map(|it| Some((it, it.dcs.as_ref()?))) {
+                let config = dcs.keys.get("config").and_then(|key| key.json.as_ref());
+                let Some((identifier, config)) = dcs.keys.get("initialize").zip(config) else { continue };
+                let is_standby = config.get("standby_cluster").is_some_and(|node| python::truthy(&node.value));
+                all.entry((&identifier.value.0, is_standby)).or_default().push((cluster, config));
+            }
+            all
+        });
+        self.key_text("initialize")
+            .filter(|it| !it.is_empty())
+            .and_then(|it| all.get(&(it, are_standbys)))
+            .map_or(&[], Vec::as_slice)
     }
 
     /// The name in `/leader`.
@@ -642,7 +669,7 @@ impl<'a> Subject<'a> {
         }
         match needs.contains(&Need::Dcs).then(|| self.lacks(Need::Dcs)).flatten() {
             Some(missing) => vec![missing],
-            None => needs.iter().filter_map(|need| self.lacks(*need)).collect(),
+            None => needs.iter().filter(|need| **need != Need::Dcs).filter_map(|need| self.lacks(*need)).collect(),
         }
     }
 

@@ -51,7 +51,7 @@ use crate::rules::settings::Settings;
 const MAX_FINDINGS: usize = 100;
 
 /// Code, slug and outcome of a rule.
-pub type Judgement = (String, String, Outcome);
+pub type Judgement = (page::Text, page::Text, Outcome);
 
 /// Judges the input by every rule, in order of their codes.
 ///
@@ -82,8 +82,8 @@ pub fn check_and_count(
     link_causes(snapshot, &mut judged);
     let mut judgements = Vec::with_capacity(judged.len());
     for judged in judged {
-        let (code, slug) = (judged.rule.code(), judged.rule.slug());
-        judgements.extend(judged.outcomes().into_iter().map(|outcome| (code.to_owned(), slug.to_owned(), outcome)));
+        let rule = judged.rule;
+        judgements.extend(judged.outcomes().map(|outcome| (rule.code.clone(), rule.slug.clone(), outcome)));
     }
     let suppressed = suppression::apply(registry, snapshot, settings, &mut judgements);
     if settings.has_severities() {
@@ -109,24 +109,20 @@ struct Judged<'a> {
     rule: &'a Rule,
     /// Each with the number of the scene that it is about.
     findings: Vec<(usize, Finding)>,
-    missing: BTreeSet<String>,
+    /// Sorted, each once.
+    missing: Vec<String>,
     /// Whether it was judged anywhere.
     is_checked: bool,
 }
 
 impl Judged<'_> {
-    fn outcomes(self) -> Vec<Outcome> {
-        let mut outcomes = Vec::new();
-        if !self.findings.is_empty() || self.is_checked && self.missing.is_empty() {
-            outcomes.push(Outcome::Checked(self.findings.into_iter().map(|(_, finding)| finding).collect()));
-        }
-        if !self.missing.is_empty() {
-            outcomes.push(Outcome::Unknown { missing: self.missing.into_iter().collect() });
-        }
-        if outcomes.is_empty() {
-            outcomes.push(Outcome::NotApplicable);
-        }
-        outcomes
+    fn outcomes(self) -> impl Iterator<Item = Outcome> + use<> {
+        let first = match (self.findings.is_empty(), self.missing.is_empty(), self.is_checked) {
+            (true, false, _) => None,
+            (true, true, false) => Some(Outcome::NotApplicable),
+            _ => Some(Outcome::Checked(self.findings.into_iter().map(|(_, finding)| finding).collect())),
+        };
+        first.into_iter().chain((!self.missing.is_empty()).then_some(Outcome::Unknown { missing: self.missing }))
     }
 }
 
@@ -144,20 +140,21 @@ fn judge_all<'a, 's>(registry: &'a Registry, scenes: &'s [Scene<'s>]) -> Vec<Jud
 }
 
 fn judge<'a>(rule: &'a Rule, scenes: &[Subjects<'_>]) -> Judged<'a> {
-    let mut judged = Judged { rule, findings: Vec::new(), missing: BTreeSet::new(), is_checked: false };
+    let mut judged = Judged { rule, findings: Vec::new(), missing: Vec::new(), is_checked: false };
     let is_about_others = |subjects: &Subjects<'_>| {
         subjects.scene.cluster.is_none() && (rule.is_about_clusters || subjects.lack(&rule.keys))
+            || subjects.scene.configurations.is_empty() && rule.page().each[..] == [Each::Configurations]
     };
     if scenes.iter().all(is_about_others) {
         return judged;
     }
     let compiled = rule.compiled.take();
     for (number, subjects) in scenes.iter().enumerate() {
-        let mut missing = BTreeSet::new();
+        let mut missing = Vec::new();
         let speaks = speaks_about(rule, subjects.scene, &mut missing);
         for subject in subjects.of(&rule.page().each).filter(|_| speaks) {
             if let Some(name) = unreadable(rule, subject) {
-                missing.insert(format!("{name} cannot be loaded"));
+                missing.push(format!("{name} cannot be loaded"));
                 continue;
             }
             match judge_one(&compiled, rule, subject) {
@@ -175,6 +172,8 @@ fn judge<'a>(rule: &'a Rule, scenes: &[Subjects<'_>]) -> Judged<'a> {
         }
     }
     rule.compiled.give_back(compiled);
+    judged.missing.sort_unstable();
+    judged.missing.dedup();
     judged.findings.sort_by(|(_, one), (_, two)| (one.span(), &one.message).cmp(&(two.span(), &two.message)));
     // Several nodes may share a file.
     judged.findings.dedup_by(|(_, one), (_, two)| one.labels == two.labels && one.message == two.message);
@@ -190,7 +189,7 @@ fn unreadable<'a>(rule: &Rule, subject: &Subject<'a>) -> Option<&'a str> {
 }
 
 /// Whether the rule's domain is there at all.
-fn speaks_about(rule: &Rule, scene: &Scene<'_>, missing: &mut BTreeSet<String>) -> bool {
+fn speaks_about(rule: &Rule, scene: &Scene<'_>, missing: &mut Vec<String>) -> bool {
     let each = &rule.page().each;
     let without_state = scene.cluster.filter(|_| each.contains(&Each::Members) && !scene.settles_state());
     missing.extend(without_state.map(|cluster| match &cluster.dcs {
@@ -225,7 +224,7 @@ fn judge_one(compiled: &Compiled, rule: &Rule, subject: &Subject<'_>) -> Result<
         return Err(lacking);
     }
     if let Some(affects) = &page.affects {
-        let affected = affected(subject, affects)?;
+        let affected = affected(compiled, subject, affects)?;
         if affected.is_empty() {
             return Ok(Some(Vec::new()));
         }
@@ -299,7 +298,7 @@ fn lacking(error: &minijinja::Error, expression: &str, values: &Value) -> Vec<St
 }
 
 /// The members whose release is among the affected ones.
-fn affected(subject: &Subject<'_>, affects: &Affects) -> Result<Vec<String>, Vec<String>> {
+fn affected(compiled: &Compiled, subject: &Subject<'_>, affects: &Affects) -> Result<Vec<String>, Vec<String>> {
     let scene = subject.scene;
     if scene.cluster.is_none() {
         let version = scene.patroni.ok_or_else(|| vec!["the Patroni version is not known".to_owned()])?;
@@ -311,7 +310,7 @@ fn affected(subject: &Subject<'_>, affects: &Affects) -> Result<Vec<String>, Vec
         let names = alike.iter().map(|(name, _)| *name);
         match alike[0].1 {
             None => unknown.extend(names.map(|name| format!("no Patroni version of {name}"))),
-            Some(release) if affects.includes(release) => affected.extend(names.map(str::to_owned)),
+            Some(release) if compiled.includes(affects, release) => affected.extend(names.map(str::to_owned)),
             Some(_) => {}
         }
     }

@@ -19,8 +19,8 @@ pub struct Registry {
 /// A rule with its page.
 #[derive(Debug)]
 pub struct Rule {
-    code: Text,
-    slug: Text,
+    pub(super) code: Text,
+    pub(super) slug: Text,
     /// Whether it needs the state of a cluster; where none is, the page is never unpacked.
     pub(super) is_about_clusters: bool,
     /// See [`Page::keys`]; where none is set, the page is never unpacked.

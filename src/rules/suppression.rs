@@ -77,7 +77,7 @@ pub fn apply(
     let mut suppressed = Vec::new();
     if !settings.ignores_allowances() {
         let unjudged = judgements.iter().filter(|(_, _, outcome)| matches!(outcome, Outcome::Unknown { .. }));
-        let unjudged: BTreeSet<String> = unjudged.map(|(code, _, _)| code.clone()).collect();
+        let unjudged: BTreeSet<String> = unjudged.map(|(code, _, _)| code.to_string()).collect();
         let mut complaints = by_comments(snapshot, judgements, &mut suppressed);
         complaints.extend(by_settings(snapshot, settings, judgements, &mut suppressed));
         for complaint in complaints {
@@ -238,12 +238,15 @@ fn add(judgements: &mut Vec<Judgement>, found: Finding) {
     match judgements.iter_mut().find(|(judged, _, _)| *judged == found.code) {
         Some((_, _, Outcome::Checked(findings))) => findings.push(found),
         Some((_, _, outcome)) => *outcome = Outcome::Checked(vec![found]),
-        None => judgements.push((found.code.clone(), found.slug.clone(), Outcome::Checked(vec![found]))),
+        None => judgements.push((found.code.clone().into(), found.slug.clone().into(), Outcome::Checked(vec![found]))),
     }
 }
 
 fn collect(id: SourceId, source: &Source, allowances: &mut Vec<Allowance>) {
     const MARK: &str = "patrolint: allow[";
+    if !source.text.contains(MARK) {
+        return;
+    }
     let mut offset = 0;
     let lines: Vec<&str> = source.text.split_inclusive('\n').collect();
     for (index, line) in lines.iter().enumerate() {

@@ -245,6 +245,8 @@ class KubernetesTest(unittest.TestCase):
     def test_all_scopes(self):
         namespace = self.load(use_endpoints=True)
         outcome = patrolint('check', '--all-scopes', '--format', 'json', *self.way(namespace))
+        fleet = patrolint('predict', 'crash', '--all-scopes', '--format', 'json', *self.way(namespace))
+        self.assertEqual(fleet.json['clusters'], len(outcome.json['inputs']['clusters']))
         self.assertIn(outcome.code, (0, 1), outcome.text)
         self.assert_fails('no cluster other .*\n.*it contains demo', *self.way(namespace), '--scope', 'other')
 

@@ -198,6 +198,8 @@ def outage(seconds):
     def happen(lab, _):
         for words in ('stop-dcs', f'wait {seconds * 1000}', 'start-dcs'):
             perform(lab, words)
+        # A leader that has given up may begin its demotion only now.
+        time.sleep(LOOP_WAIT_SECONDS)
         return wait_for(lab.leader, 'a leader', ELECTION_SECONDS)
     return happen
 

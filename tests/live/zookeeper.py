@@ -114,9 +114,13 @@ class ZooKeeper:
             client.create(key, value.encode(), makepath=True, ephemeral=is_ephemeral, **options)
 
     def walk(self, path='/'):
-        data, stat = self.clients[0].get(path)
+        from kazoo.exceptions import NoNodeError
+        try:
+            (data, stat), children = self.clients[0].get(path), self.clients[0].get_children(path)
+        except NoNodeError:
+            return
         yield path, data, stat
-        for child in self.clients[0].get_children(path):
+        for child in children:
             yield from self.walk(f'{path.rstrip("/")}/{child}')
 
     def keys(self, prefix):

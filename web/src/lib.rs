@@ -1,4 +1,4 @@
-//! `patrolint report` for WebAssembly. The module imports nothing, so it can reach nothing.
+//! `patrolint report` for WebAssembly. The module calls no function of its host.
 //!
 //! The caller fills a [`buffer`] with the name and one with the content of each file, calls [`report`], and reads [`length`] bytes at [`answer`].
 

@@ -143,6 +143,7 @@ impl Simulation {
         node.key_until = reading.cluster.member(&name).map(|_| until);
         if world.leader() == Some(&name) {
             self.store.leader = Some((me, until));
+            self.nodes[me].process.leads_until = until;
             self.feed_watchdog(me);
         }
     }

@@ -21,6 +21,11 @@ use crate::model::config::global::GlobalConfig;
 use crate::model::version::PatroniVersion;
 use crate::parse::yaml;
 
+/// Before this release a leader whose lease in etcd has expired writes the leader key without a look at it.
+///
+/// Source: patroni/dcs/etcd3.py, `Etcd3._update_leader`; PR 2693.
+const COMPARES_THE_KEY: PatroniVersion = PatroniVersion::new(3, 0, 3);
+
 /// Something that is done to a cluster.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Stimulus {
@@ -152,9 +157,19 @@ impl Simulation {
             }
             Touch::Stall => node.faults.receiver_hangs = true,
             Touch::Thaw => {
+                // It may have hung between the reading and the renewal of its key.
+                let overwrites = node.faults.patroni_hangs
+                    && node.postgres == Postgres::Primary
+                    && node.release < COMPARES_THE_KEY
+                    && (1..self.now).contains(&node.process.leads_until)
+                    && self.chance.between(0, 9) == 0;
                 node.faults =
                     Faults { patroni_hangs: false, postgres_hangs: false, receiver_hangs: false, ..node.faults };
                 (node.lag_bytes, node.upkeep.pauses_replay) = (0, false);
+                if overwrites && self.leader() != Some(me) && self.reaches_dcs(me) {
+                    self.set_leader(Some(me));
+                    self.update_lock(me);
+                }
             }
             Touch::Isolate => node.faults.is_isolated = true,
             Touch::LoseDcs => node.faults.lacks_dcs = true,

@@ -223,7 +223,7 @@ impl Read for ZstdFrames<'_> {
                 while frame.can_collect() == 0 && !frame.is_finished() {
                     frame
                         .decode_blocks(&mut self.source, BlockDecodingStrategy::UptoBlocks(1))
-                        .map_err(io::Error::other)?;
+                        .map_err(|_| io::Error::other("a block of zstd is cut off or invalid"))?;
                 }
                 let count = frame.read(buffer)?;
                 if 0 < count || buffer.is_empty() {

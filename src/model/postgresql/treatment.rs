@@ -104,9 +104,10 @@ pub fn treatment(name: &str, value: &Value, postgres: PostgresVersion, patroni: 
         return Treatment::Unchecked;
     }
     let edition = Edition::of(patroni);
-    let is_recovery = is_recovery_parameter(name, patroni);
+    let mut rules = rules(name, patroni);
+    let is_recovery = rules.clone().any(|rule| rule.is_recovery);
     let number = if edition.sees_minor && !is_recovery { postgres.number() } else { postgres.major_number() };
-    let rule = rules(name, patroni).find(|rule| rule.since <= number && (rule.until == 0 || number < rule.until));
+    let rule = rules.find(|rule| rule.since <= number && (rule.until == 0 || number < rule.until));
     // Servers before 12 do not describe the recovery parameters; then all that Patroni lists count as described.
     let is_described = || match is_recovery && number < 120_000 {
         true => true,
@@ -125,12 +126,12 @@ pub fn treatment(name: &str, value: &Value, postgres: PostgresVersion, patroni: 
 }
 
 /// The rules for a name in the edition that a release has.
-fn rules(name: &str, patroni: PatroniVersion) -> impl Iterator<Item = &'static Rule> {
+fn rules(name: &str, patroni: PatroniVersion) -> impl Iterator<Item = &'static Rule> + Clone {
     let edition = Edition::of(patroni).number;
     let name = name.to_ascii_lowercase();
     let start = RULES.partition_point(|rule| rule.name < name.as_str());
-    let of_name = RULES[start..].iter().take_while(move |rule| rule.name == name);
-    of_name.filter(move |rule| rule.editions & (1 << edition) != 0)
+    let count = RULES[start..].iter().take_while(|rule| rule.name == name).count();
+    RULES[start..start + count].iter().filter(move |rule| rule.editions & (1 << edition) != 0)
 }
 
 #[cfg(test)]

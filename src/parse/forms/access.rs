@@ -40,6 +40,12 @@ pub(super) fn is_ident(file: FileName<'_>, text: &str) -> Option<bool> {
 
 fn begins_with_rule(text: &str) -> bool {
     let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
-    let words: Vec<&str> = lines.next().unwrap_or_default().split_whitespace().collect();
+    let words: Vec<&str> = lines
+        .next()
+        .filter(|line| line.starts_with(['l', 'h']))
+        .unwrap_or_default()
+        .split_whitespace()
+        .take(4)
+        .collect();
     matches!(words.as_slice(), ["local" | "host" | "hostssl" | "hostnossl", _, _, _, ..])
 }

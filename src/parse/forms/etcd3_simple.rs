@@ -20,7 +20,11 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
 ///
 /// A line that looks like a key ends the value before it. `None` if no key is one of Patroni's.
 fn read_simple(text: &str) -> Option<Result<KeyDump, Malformed>> {
-    let is_key = |line: &str| line.starts_with('/') && !line.contains(|character: char| " \t\"{}".contains(character));
+    let is_key = |line: &str| {
+        // The name of a member may contain blanks.
+        let path = line.split("/members/").next().unwrap_or(line);
+        line.starts_with('/') && !path.contains(' ') && !line.contains(['\t', '"', '{', '}'])
+    };
     let mut lines = text.lines().skip_while(|line| line.is_empty()).peekable();
     lines.next_if(|line| !is_key(line)).is_none().then_some(())?;
     let mut items: Vec<(&str, Option<String>)> = Vec::new();

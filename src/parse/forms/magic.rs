@@ -25,7 +25,7 @@ pub fn magic(bytes: &[u8]) -> Option<&'static str> {
     if bytes.get(257..262) == Some(b"ustar") {
         return Some("a tar archive");
     }
-    bytes.iter().take(8192).any(|byte| *byte == 0).then_some(BINARY)
+    bytes[..bytes.len().min(8192)].contains(&0).then_some(BINARY)
 }
 
 #[cfg(test)]

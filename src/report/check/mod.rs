@@ -8,8 +8,6 @@ pub mod markup;
 pub mod sarif;
 pub mod text;
 
-use std::collections::BTreeSet;
-
 use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
 use crate::input::source_map::Position;
@@ -89,9 +87,11 @@ impl<'a> Report<'a> {
             if judgements.peek().is_some_and(|(next, ..)| *next == code) {
                 continue;
             }
-            let standing = std::mem::take(&mut standing);
+            let mut standing = std::mem::take(&mut standing);
             if standing.unknown {
-                report.unknown.push(UnknownRule { code, slug, missing: standing.missing.into_iter().collect() });
+                standing.missing.sort_unstable();
+                standing.missing.dedup();
+                report.unknown.push(UnknownRule { code: code.into(), slug: slug.into(), missing: standing.missing });
             } else if standing.checked {
                 report.checked += 1;
             } else {
@@ -134,7 +134,7 @@ impl<'a> Report<'a> {
 struct Standing {
     checked: bool,
     unknown: bool,
-    missing: BTreeSet<String>,
+    missing: Vec<String>,
 }
 
 #[cfg(test)]
@@ -143,7 +143,7 @@ mod tests {
 
     #[test]
     fn counts_each_rule_once() {
-        let outcome = |code: &str, outcome| (code.to_owned(), "slug".to_owned(), outcome);
+        let outcome = |code: &'static str, outcome| (code.into(), "slug".into(), outcome);
         let unknown = |fact: &str| Outcome::Unknown { missing: vec![fact.to_owned()] };
         let snapshot = Snapshot::default();
         let report = Report::new(

@@ -496,7 +496,7 @@ mod tests {
             confidence: Confidence::Low,
             ..finding(Severity::Note, "PTL410", "cluster-paused", "automatic failover is off: the cluster is paused")
         };
-        let outcome = |code: &str, outcome| (code.to_owned(), "slug".to_owned(), outcome);
+        let outcome = |code: &str, outcome| (code.to_owned().into(), "slug".to_owned().into(), outcome);
         let unknown = |fact: &str| Outcome::Unknown { missing: vec![fact.to_owned()] };
         vec![
             outcome("PTL107", Outcome::Checked(vec![misplaced("pg1"), misplaced("pg2")])),
@@ -600,7 +600,7 @@ mod tests {
         let snapshot = Snapshot { skipped: Vec::new(), ..snapshot() };
         let report = Report::new(
             &snapshot,
-            vec![("PTL1".to_owned(), "one".to_owned(), Outcome::Checked(Vec::new()))],
+            vec![("PTL1".to_owned().into(), "one".to_owned().into(), Outcome::Checked(Vec::new()))],
             Vec::new(),
         );
         let mut out = Vec::new();

@@ -189,6 +189,30 @@ impl<'a> Document<'a> {
         ));
     }
 
+    /// The last answer of each chapter, and then the chapters.
+    pub fn of_chapters(chapters: Vec<(&'static str, Self)>) -> Self {
+        let mut all = Self::default();
+        for (title, chapter) in chapters.iter().filter(|_| 1 < chapters.len()) {
+            let answer = chapter.blocks.iter().rev().find_map(|block| match block {
+                Block::Line(Line { role: Role::Verdict, lead, body, .. }) => Some([&lead.0[..], &body.0].concat()),
+                _ => None,
+            });
+            if let Some(mut answer) = answer {
+                // What a colon announces is in the chapter.
+                answer
+                    .last_mut()
+                    .into_iter()
+                    .for_each(|last| last.text.truncate(last.text.trim_end_matches(':').len()));
+                all.field(title, answer);
+            }
+        }
+        for (title, chapter) in chapters {
+            all.blocks.extend(all.blocks.last().map(|_| Block::Gap));
+            all.push(Block::Chapter(title, chapter));
+        }
+        all
+    }
+
     /// Its own pictures.
     pub fn pictures(&self) -> Vec<&Picture> {
         self.blocks

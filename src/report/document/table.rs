@@ -26,8 +26,8 @@ pub fn write(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let rows = || std::iter::once(heading).chain(rows.iter().map(Vec::as_slice));
-    let natural =
-        (0..heading.len()).map(|column| rows().map(|row| row[column].text.width()).max().unwrap_or(0).min(width.max(NARROWEST)));
+    let natural = (0..heading.len())
+        .map(|column| rows().map(|row| row[column].text.width()).max().unwrap_or(0).min(width.max(NARROWEST)));
     let widths = fitted(natural.collect(), width.saturating_sub(2 + GAP * (heading.len() - 1)));
     for row in rows() {
         let cells: Vec<Vec<String>> = row.iter().zip(&widths).map(|(cell, width)| broken(&cell.text, *width)).collect();

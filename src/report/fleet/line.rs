@@ -119,11 +119,21 @@ impl Subject<'_> {
     /// The line of `quorum`.
     pub fn counted(self, report: &QuorumReport<'_>) -> Line {
         let service = monitoring::quorum::service(report);
+        let margins = report.tolerance().map(|tolerance| {
+            let is_exposed = !report.situation.config.standby_cluster
+                && tolerance.commits < Some(report.situation.world.nodes.len());
+            let commits = if is_exposed { "; commits can be lost" } else { "" };
+            match tolerance.failover.min(tolerance.writes) {
+                None => "failover or writes do not work now".to_owned(),
+                Some(0) => format!("no margin{commits}"),
+                Some(count) => format!("survives the loss of any {count}{commits}"),
+            }
+        });
         let text = match (report.ailment, &report.failsafe) {
             _ if !report.missing.is_empty() => LACKING,
             (Some(_), _) => "the leader is lost, stopped or hung",
             (None, Some(_)) => "the leader runs in failsafe mode",
-            (None, None) => &service.summary,
+            (None, None) => margins.as_ref().unwrap_or(&service.summary),
         };
         let harm = match service.state {
             State::Critical => Harm::Error,

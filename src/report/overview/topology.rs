@@ -32,7 +32,8 @@ fn tile(cluster: &Overview, name: &str) -> Tile {
         "running" | "streaming" => Tone::Plain,
         _ => Tone::Open,
     };
-    let lag = of(Topic::Lag).map(|lag| format!("lag {lag} bytes"));
+    let lag =
+        of(Topic::Lag).map(|lag| format!("lag {lag}{}", if lag.ends_with(char::is_numeric) { " bytes" } else { "" }));
     let facts: Vec<&str> = [of(Topic::Role), Some(state), lag.as_deref()].into_iter().flatten().collect();
     [Cell::new(name), tone.of(facts.join(", "))]
 }

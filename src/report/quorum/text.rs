@@ -89,9 +89,8 @@ impl<'a> Text<'a, '_> {
             2,
             format!("Cluster {}: {leader}, {mode}, Patroni {version}", cluster(&situation.world.scope)),
         );
-        match self.report.required {
-            Some(required) => self.out.paragraph(2, 2, sentence(&words::requirement(self.report, required))),
-            None => {}
+        if let Some(required) = self.report.required {
+            self.out.paragraph(2, 2, sentence(&words::requirement(self.report, required)))
         }
     }
 
@@ -200,9 +199,8 @@ impl<'a> Text<'a, '_> {
         };
         self.out.gap();
         self.out.table(["", "survive the loss of", "broken by the loss of"], rows);
-        match words::with_hosts_up(margins) {
-            Some(text) => self.out.paragraph(2, 2, &text),
-            None => {}
+        if let Some(text) = words::with_hosts_up(margins) {
+            self.out.paragraph(2, 2, &text)
         }
     }
 
@@ -533,9 +531,8 @@ impl<'a> Text<'a, '_> {
             let weaker = write.weaker.map(|it| format!(" (weaker: {})", words::weaker(it))).unwrap_or_default();
             self.out.field("", format!("loop {}: {}{weaker}", write.in_loop, words::written(&write.what)));
         }
-        match outlook.steady() {
-            Some(steady) => self.out.field("Steady state", pair_text(steady, by_quorum)),
-            None => {}
+        if let Some(steady) = outlook.steady() {
+            self.out.field("Steady state", pair_text(steady, by_quorum))
         }
     }
 

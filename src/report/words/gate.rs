@@ -206,7 +206,10 @@ fn leader(decision: &LeaderDecision<'_>) -> String {
         LeaderOutcome::Demotes => {
             let healthy = healthy(&decision.steps);
             match votes {
-                Some((votes, quorum)) => format!("{votes} votes, /sync requires {quorum} (healthy: {healthy})"),
+                Some((votes, quorum)) => format!(
+                    "{votes} vote{}, /sync requires {quorum} (healthy: {healthy})",
+                    if votes == 1 { "" } else { "s" }
+                ),
                 None => format!("healthy: {healthy}"),
             }
         }

@@ -54,7 +54,7 @@ pub fn exposure(why: Exposure) -> &'static str {
         Exposure::Asynchronous => "no commit waited for the new primary",
         Exposure::Forced => "a forced promotion does not require the last commits",
         Exposure::Unsupervised => "a second primary accepts writes, and its Patroni does not demote it",
-        Exposure::Switchover => "the candidate of a switchover takes a free leader key without a comparison",
+        Exposure::Switchover => "the winner of a switchover need not have received the last WAL",
         Exposure::StaleDecision => "the new leader hung between the race and its promotion",
         Exposure::ShrunkQuorum => "the quorum shrank to voters that were behind",
         Exposure::OldTimeline => "the new primary won with WAL of an older timeline",

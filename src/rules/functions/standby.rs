@@ -23,16 +23,11 @@ const LIMITS: [(&str, i128); 5] = [
 /// Source: patroni/postgresql/sync.py, `_ReplicaList.__init__`, 2.0.0 to 4.1.5.
 pub fn standby_clusters_of_same_names(subject: &Subject<'_>) -> Found {
     let scene = subject.scene;
-    let Some(identifier) = scene.key_text("initialize") else { return Ok(Vec::new()) };
     let own: Vec<String> = scene.member_names().iter().map(|name| name.to_lowercase()).collect();
-    let hits = scene.snapshot.clusters.iter().filter_map(|other| {
-        let dcs = other.dcs.as_ref()?;
-        let config = dcs.keys.get("config")?.json.as_ref()?;
-        let follows =
-            python::truthy(&config.get("standby_cluster")?.value) && dcs.keys.get("initialize")?.value.0 == identifier;
+    let hits = scene.relatives(true).iter().filter_map(|&(other, config)| {
         let shared: Vec<String> =
             members(other).filter(|name| own.contains(&name.to_lowercase())).map(str::to_owned).collect();
-        if !follows || shared.is_empty() || scene.cluster.is_some_and(|cluster| std::ptr::eq(cluster, other)) {
+        if shared.is_empty() || scene.cluster.is_some_and(|cluster| std::ptr::eq(cluster, other)) {
             return None;
         }
         let span = place::within(scene, config, &["standby_cluster"]);
@@ -45,14 +40,7 @@ pub fn standby_clusters_of_same_names(subject: &Subject<'_>) -> Found {
 /// The cluster of the input that this standby cluster replicates from: a primary cluster with the same system identifier.
 pub fn source_cluster(subject: &Subject<'_>) -> Found {
     let scene = subject.scene;
-    let Some(identifier) = scene.key_text("initialize").filter(|text| !text.is_empty()) else { return Ok(Vec::new()) };
-    let mut sources = scene.snapshot.clusters.iter().filter_map(|other| {
-        let keys = &other.dcs.as_ref()?.keys;
-        let config =
-            keys.get("initialize").filter(|key| key.value.0 == identifier).and(keys.get("config"))?.json.as_ref()?;
-        config.get("standby_cluster").is_none_or(|node| !python::truthy(&node.value)).then_some((other, config))
-    });
-    let Some((source, config)) = sources.next().filter(|_| sources.next().is_none()) else { return Ok(Vec::new()) };
+    let [(source, config)] = *scene.relatives(false) else { return Ok(Vec::new()) };
     let hit = Hit::default().with("source", source.name()).with("source_dynamic", value(config));
     let mut lower = Vec::new();
     for (name, default) in LIMITS {

@@ -186,13 +186,14 @@ fn judge_parameters(
             continue;
         }
         // Patroni writes the trigger file under the name of the version, before and since 12.
-        let known_name = |version: PostgresVersion| match name.to_ascii_lowercase().as_str() {
-            "trigger_file" | "promote_trigger_file" if version.major() < 12 => "trigger_file".to_owned(),
-            "trigger_file" | "promote_trigger_file" => "promote_trigger_file".to_owned(),
-            _ => name.to_owned(),
+        let is_trigger = ["trigger_file", "promote_trigger_file"].iter().any(|it| it.eq_ignore_ascii_case(name));
+        let known_name = |version: PostgresVersion| match is_trigger {
+            true if version.major() < 12 => "trigger_file",
+            true => "promote_trigger_file",
+            false => name,
         };
         let treat = |version: &PostgresVersion| {
-            (*version, treatment(&known_name(*version), &entry.value.value, *version, patroni))
+            (*version, treatment(known_name(*version), &entry.value.value, *version, patroni))
         };
         let treated: Vec<_> = versions.iter().map(treat).collect();
         let kind = |treatment: &Treatment| std::mem::discriminant(treatment);
