@@ -105,6 +105,16 @@ fn a_member_that_is_ahead_on_an_old_timeline_lacks_commits() {
 }
 
 #[test]
+fn a_frozen_leader_of_an_old_release_can_overwrite_the_key() {
+    let snapshot = healthy(3, r#"{"synchronous_mode":true}"#, SYNC);
+    let freeze = Question::Event { event: patrolint::prediction::Event::Freeze, nodes: Vec::new() };
+    for (release, commits) in [("3.0.2", Commits::Overwritten("pg01".to_owned())), ("3.0.3", Commits::Kept)] {
+        let given = Given { patroni: release.parse().ok(), ..Given::default() };
+        assert_eq!(predict(&snapshot, &freeze, given).losses.map(|it| it.commits), Some(commits));
+    }
+}
+
+#[test]
 fn a_crash_costs_what_quorum_names() {
     let mut compared = 0;
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/captured");

@@ -3,6 +3,12 @@
 use crate::evidence::dcs_servers::{DcsServers, PlacedServer};
 use crate::model::cluster::Cluster;
 use crate::model::config::global::GlobalConfig;
+use crate::model::version::PatroniVersion;
+
+/// Before this release a leader whose lease in etcd has expired writes the leader key without a look at it.
+///
+/// Source: patroni/dcs/etcd3.py, `Etcd3._update_leader`; PR 2693.
+pub const COMPARES_THE_KEY: PatroniVersion = PatroniVersion::new(3, 0, 3);
 
 /// Whether a majority of the servers is left once the hosts of all members in `is_lost` are gone; without one nobody gets or
 /// keeps the leader key. A host that a member outside `is_lost` shares is not gone. Servers that may be only some do not count.

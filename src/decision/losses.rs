@@ -51,6 +51,8 @@ pub enum Commits {
         /// For so long, seconds; `None`: until it is stopped.
         seconds: Option<i128>,
     },
+    /// Yes: this leader can go on later, and overwrite the key of the new one.
+    Overwritten(String),
     /// Nobody takes over, and as long as that is so, none is lost.
     Vacant,
 }
@@ -68,7 +70,7 @@ impl Commits {
         match self {
             Self::Elsewhere | Self::Kept | Self::KeptUnlessShrunk(_) | Self::Vacant => false,
             Self::KeptByShutdown { not_awaited, .. } => !not_awaited.is_empty(),
-            Self::AtRisk { .. } | Self::Discarded { .. } => true,
+            Self::AtRisk { .. } | Self::Discarded { .. } | Self::Overwritten(_) => true,
         }
     }
 }

@@ -171,7 +171,14 @@ def lose_postgres(lab, names):
 def freeze(lab, names):
     """Patroni and every process of PostgreSQL."""
     with meanwhile(lab, 'freeze', names['leader']):
-        return next_leader(lab, names['leader'])
+        successor = next_leader(lab, names['leader'])
+    time.sleep(LOOP_WAIT_SECONDS)
+    if lab.leader() == names['leader'] and (mode := json.loads(lab.keys()['config']).get('synchronous_mode')):
+        # PTB172: it has overwritten the leader key, and leaves the successor's /sync as it is for ever.
+        lab.set(synchronous_mode=False)
+        time.sleep(3 * LOOP_WAIT_SECONDS)
+        lab.set(synchronous_mode=mode)
+    return successor
 
 
 def freeze_patroni(lab, names):

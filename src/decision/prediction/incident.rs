@@ -185,6 +185,12 @@ pub(super) fn cost(world: &World, event: Event, nodes: &[String], evaluation: &E
             let losses = loss()?;
             Some(Losses { writes: losses.writes.unrouted(leader), ..losses })
         }
+        (Event::Freeze, Some(leader)) if evaluation.accepted && world.leader_version() < dcs_loss::COMPARES_THE_KEY => {
+            let losses = loss()?;
+            let commits =
+                if losses.commits.are_exposed() { losses.commits } else { Commits::Overwritten(leader.to_owned()) };
+            Some(Losses { commits, ..losses })
+        }
         // It runs on, and clients may still reach it.
         (Event::Partition, Some(_)) if config.paused => kept(Gap::None),
         (Event::Partition, Some(leader)) => {

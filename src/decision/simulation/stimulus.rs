@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use crate::decision::api::{ApiOutcome, Kind, Request, do_post_failover};
 use crate::decision::ctl::{CtlOutcome, do_failover_or_switchover};
-use crate::decision::dcs_loss::has_majority;
+use crate::decision::dcs_loss::{COMPARES_THE_KEY, has_majority};
 use crate::decision::simulation::Simulation;
 use crate::decision::simulation::chance::Lasting;
 use crate::decision::simulation::journal::{Exposure, Happening, Postgres};
@@ -20,11 +20,6 @@ use crate::model::cluster::Tags;
 use crate::model::config::global::GlobalConfig;
 use crate::model::version::PatroniVersion;
 use crate::parse::yaml;
-
-/// Before this release a leader whose lease in etcd has expired writes the leader key without a look at it.
-///
-/// Source: patroni/dcs/etcd3.py, `Etcd3._update_leader`; PR 2693.
-const COMPARES_THE_KEY: PatroniVersion = PatroniVersion::new(3, 0, 3);
 
 /// Something that is done to a cluster.
 #[derive(Clone, Debug, PartialEq)]
@@ -157,7 +152,7 @@ impl Simulation {
             }
             Touch::Stall => node.faults.receiver_hangs = true,
             Touch::Thaw => {
-                // It may have hung between the reading and the renewal of its key.
+                // It may act on what it read before it hung.
                 let overwrites = node.faults.patroni_hangs
                     && node.postgres == Postgres::Primary
                     && node.release < COMPARES_THE_KEY

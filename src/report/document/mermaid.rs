@@ -43,7 +43,7 @@ fn gantt(title: &str, lanes: &[(Cell, Vec<(i64, Cell)>)], end: i64) -> String {
         for (from, to, state) in periods(states, end) {
             let tag = match state.tone {
                 Tone::Good => "active",
-                Tone::Bad | Tone::Open => "crit",
+                Tone::Bad | Tone::Open => "crit, active",
                 _ => "done",
             };
             text += &format!("    {} :{tag}, {from}, {}ms\n", label(&state.text), to - from);

@@ -245,7 +245,7 @@ fn losses(losses: &Losses) -> LossesDocument<'_> {
         Commits::Elsewhere => ("elsewhere", [].as_slice()),
         Commits::Kept | Commits::Vacant => ("kept", [].as_slice()),
         Commits::KeptUnlessShrunk(members) => ("kept_unless_shrunk", members.as_slice()),
-        Commits::Discarded { .. } => ("at_risk", [].as_slice()),
+        Commits::Discarded { .. } | Commits::Overwritten(_) => ("at_risk", [].as_slice()),
         Commits::KeptByShutdown { members, .. } => ("kept_by_shutdown", members.as_slice()),
         Commits::AtRisk { members, .. } => ("at_risk", members.as_slice()),
     };

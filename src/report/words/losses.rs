@@ -13,6 +13,10 @@ pub fn commits(commits: &Commits) -> String {
              change of the quorum.",
             listed(&members.iter().map(member).collect::<Vec<_>>())
         ),
+        Commits::Overwritten(leader) => format!(
+            "Acknowledged commits can be lost: with etcd's API v3, {leader} can overwrite the key of the new leader when it continues \
+             (PTB172). Turn its host off first."
+        ),
         Commits::Vacant => "No commit is lost while no member takes over.".to_owned(),
         Commits::Discarded { leader, seconds: Some(seconds) } => format!(
             "Acknowledged commits can be lost: {leader} accepts writes for up to {seconds} s (loop_wait + retry_timeout) after it is cut \
