@@ -14,6 +14,8 @@ Summary: %{own_summary}
 License: MIT OR Apache-2.0
 Group: Applications/Databases
 URL: %{repository}
+# The program is static.
+AutoReqProv: no
 
 %description
 %{own_description}
