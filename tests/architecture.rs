@@ -46,7 +46,7 @@ const JUDGING: [&str; 8] = [
     "src/rules/functions/yaml/scalars.rs",
     "src/rules/functions/yaml/structure.rs",
     "src/rules/functions/schema/values.rs",
-    "src/rules/expression.rs",
+    "src/rules/expression/language.rs",
     "src/rules/secret_value.rs",
 ];
 

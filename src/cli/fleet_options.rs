@@ -1,6 +1,7 @@
 //! One question to many clusters: a few at a time on all processors, and the answers in the order of the input.
 
 use std::io::{self, Write};
+use std::sync::mpsc::{Receiver, channel};
 
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
@@ -76,26 +77,31 @@ impl FleetOptions {
                 .with_help("add --online --all-scopes"));
         }
         output.stream(detail, |lines| {
-            let style = ProgressStyle::with_template("{human_pos} clusters judged in {elapsed}")
-                .expect("the template is sound");
-            let progress = ProgressBar::no_length().with_style(style);
-            let mut run = Run { job, shard: self.shard.unwrap_or((0, 1)), lines, progress, state: State::default() };
-            fleet::grouped("", live.into_iter().flatten().map(Ok), &mut |piece| run.take("", piece))?;
-            job.input.paths.iter().try_for_each(|path| run.read(path))?;
-            if run.state.count == 0 {
-                run.fail("the fleet", "it contains no cluster".to_owned())?;
-            }
-            run.judge()?;
-            run.progress.finish_and_clear();
-            let exit =
-                [Exit::Failed, Exit::Findings, Exit::Unjudged].into_iter().find(|it| run.state.exits[*it as usize]);
-            Ok((Report::Fleet(run.state.summary), exit.unwrap_or(Exit::Clean)))
+            rayon::in_place_scope(|scope| {
+                let style = ProgressStyle::with_template("{human_pos} clusters judged in {elapsed}")
+                    .expect("the template is sound");
+                let progress = ProgressBar::no_length().with_style(style);
+                let mut run =
+                    Run { job, scope, shard: self.shard.unwrap_or((0, 1)), lines, progress, state: State::default() };
+                fleet::grouped("", live.into_iter().flatten().map(Ok), &mut |piece| run.take("", piece))?;
+                job.input.paths.iter().try_for_each(|path| run.read(path))?;
+                if run.state.count == 0 {
+                    run.fail("the fleet", "it contains no cluster".to_owned())?;
+                }
+                run.judge()?;
+                run.deliver(None)?;
+                run.progress.finish_and_clear();
+                let exit =
+                    [Exit::Failed, Exit::Findings, Exit::Unjudged].into_iter().find(|it| run.state.exits[*it as usize]);
+                Ok((Report::Fleet(run.state.summary), exit.unwrap_or(Exit::Clean)))
+            })
         })
     }
 }
 
-struct Run<'a, 'w> {
+struct Run<'a, 's, 'w> {
     job: &'a Job<'a>,
+    scope: &'s rayon::Scope<'a>,
     shard: (u64, u64),
     lines: Option<&'w mut dyn Write>,
     progress: ProgressBar,
@@ -109,6 +115,8 @@ struct State {
     /// Number, name and files of those that wait; without files the name is a path.
     batch: Vec<(u64, String, Option<Vec<RawFile>>)>,
     batch_bytes: usize,
+    /// What will come of the batch before, which is judged while this one is read.
+    running: Option<Receiver<Vec<Vec<Outcome>>>>,
     summary: Summary,
     /// Which exit codes occurred.
     exits: [bool; 4],
@@ -119,7 +127,7 @@ struct State {
 /// What came of a cluster.
 type Outcome = (Line, Exit, Option<Failure>);
 
-impl Run<'_, '_> {
+impl Run<'_, '_, '_> {
     fn read(&mut self, path: &str) -> io::Result<()> {
         match fleet::read(path, &mut |piece| self.take(path, piece)) {
             Err(error) if !self.state.is_unwritable => self.fail(path, offline::reason(&error)),
@@ -164,11 +172,19 @@ impl Run<'_, '_> {
         let (job, state, is_written) = (self.job, &mut self.state, self.lines.is_some());
         state.batch_bytes = 0;
         let batch = std::mem::take(&mut state.batch).into_par_iter().with_max_len(4);
-        let judge = |(number, name, files): (u64, String, _)| {
+        let judge = move |(number, name, files): (u64, String, _)| {
             job.judge(Subject { number, input: &name, snapshot: &Snapshot::default(), is_written }, files)
         };
-        let mut written = Vec::new();
-        for (mut line, exit, failure) in batch.map(judge).collect::<Vec<_>>().into_iter().flatten() {
+        let (sender, receiver) = channel();
+        self.scope.spawn(move |_| _ = sender.send(batch.map(judge).collect()));
+        self.deliver(Some(receiver))
+    }
+
+    /// Waits for the running batch, and writes and counts its answers; `next` takes its place.
+    fn deliver(&mut self, next: Option<Receiver<Vec<Vec<Outcome>>>>) -> io::Result<()> {
+        let (state, mut written) = (&mut self.state, Vec::new());
+        let done = std::mem::replace(&mut state.running, next).and_then(|running| running.recv().ok());
+        for (mut line, exit, failure) in done.into_iter().flatten().flatten() {
             written.append(&mut line.json);
             state.summary.add(line);
             state.exits[exit as usize] = true;

@@ -3,6 +3,7 @@
 mod reachability;
 mod reading;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -181,7 +182,8 @@ impl World {
         let newest = Behaviours::of(PatroniVersion::newest());
         let deciding = snapshot.deciding_release(given).unwrap_or_else(PatroniVersion::newest);
         let (config_key, config) = config_in(keys.remove("config"));
-        let timing = GlobalConfig::read(config.as_deref(), newest);
+        let stored = config.clone();
+        let timing = LazyCell::new(|| GlobalConfig::read(stored.as_deref(), newest));
         let nodes: BTreeMap<String, WorldNode> = snapshot
             .member_names()
             .into_iter()
@@ -218,7 +220,8 @@ impl World {
                     let listed = leading.as_ref().and_then(|leading| streams_from(leading, name));
                     node.streaming = listed.filter(|is_listed| *is_listed || !cascades);
                 }
-                node.stalled_seconds = snapshot.stalled_seconds(name, &timing).filter(|_| snapshot.is_read_at_once);
+                node.stalled_seconds =
+                    snapshot.is_read_at_once.then(|| snapshot.stalled_seconds(name, &timing)).flatten();
                 // With a leader key the primary is back at the DCS, or lost: nobody follows it any more.
                 node.local.in_failsafe &= snapshot.leader().is_none();
                 (name.to_owned(), node)

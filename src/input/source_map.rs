@@ -45,7 +45,8 @@ const BLOCK_BYTES: usize = 4096;
 /// A name on one line: line breaks, other control characters and those that turn the writing, which names of files and members
 /// may contain, become marks.
 pub fn one_line(name: &str) -> Cow<'_, str> {
-    match name.contains(is_steering) {
+    let is_printable = name.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
+    match !is_printable && name.contains(is_steering) {
         true => Cow::Owned(name.replace(is_steering, "\u{fffd}")),
         false => Cow::Borrowed(name),
     }
@@ -120,7 +121,7 @@ impl SourceMap {
         let has_lines = written.trim_end().contains('\n');
         Arc::make_mut(&mut self.sources).push(Source {
             name,
-            text: "".into(),
+            text: Arc::default(),
             written,
             line_starts,
             lines_above,

@@ -292,7 +292,7 @@ impl AtSign {
     fn follows(&mut self, text: &str, from: usize) -> bool {
         if !(self.searched.start..=self.searched.end).contains(&from) {
             let rest = text.get(from..).unwrap_or_default();
-            self.searched = from..from + rest.find(['@', '\n']).unwrap_or(rest.len());
+            self.searched = from..from + memchr::memchr2(b'@', b'\n', rest.as_bytes()).unwrap_or(rest.len());
         }
         text.get(self.searched.end..).is_some_and(|rest| rest.starts_with('@'))
     }
@@ -330,11 +330,11 @@ impl Walk<'_> {
 
     fn see_entries(&mut self, mapping: &mut Mapping, place: Place) {
         for (index, entry) in mapping.entries.iter_mut().enumerate() {
-            let name = entry.key.as_str().unwrap_or_default().to_owned();
+            let name = if let Value::String(name) = &entry.key.value { name.clone() } else { Text::default() };
             let is_scalar = !matches!(entry.value.value, Value::Sequence(_) | Value::Mapping(_));
             // In braces, what follows a comma inside of a password is a key without a colon.
-            let behind = self.text.get(entry.key.span.end..).unwrap_or(":").trim_start();
-            let is_key = behind.starts_with(':') || !self.has_loose_keys || content_anywhere(&name).is_some();
+            let behind = || self.text.get(entry.key.span.end..).unwrap_or(":").trim_start();
+            let is_key = !self.has_loose_keys || behind().starts_with(':') || content_anywhere(&name).is_some();
             // `/failsafe` and `/status` have names of members as keys, which may hold any character.
             let is_of_member = !self.has_loose_keys
                 && matches!(place, Place::Holds(Content::Name))

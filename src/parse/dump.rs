@@ -151,7 +151,7 @@ impl KeyDump {
                 return Err(Malformed::new("it contains too many values: pass fewer clusters at a time"));
             }
         }
-        let path = format!("/{}", one_line(path.trim_start_matches('/')));
+        let path = ["/", &one_line(path.trim_start_matches('/'))].concat();
         match self.keys.get(&path) {
             Some(earlier) if earlier.value != key.value => {
                 Err(Malformed::new(format!("it contains {path} twice, with different values")))
@@ -266,7 +266,7 @@ pub(super) fn unsigned(node: Option<&Node>) -> Option<u64> {
 }
 
 /// The bytes of a base64 string; `what` names it in the error.
-pub(super) fn base64(node: &Node, what: &str) -> Result<Vec<u8>, Malformed> {
+pub(super) fn base64(node: &Node, what: impl std::fmt::Display) -> Result<Vec<u8>, Malformed> {
     let text = node.as_str().ok_or_else(|| Malformed::at(node, format!("{what} is not a string")))?;
     STANDARD.decode(text).map_err(|_| Malformed::at(node, format!("{what} is not base64")))
 }

@@ -2,7 +2,7 @@
 
 use crate::input::source_map::SourceId;
 use crate::parse::python;
-use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Value};
+use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Text, Value, plain_length};
 
 /// Why `json.loads` refuses a text.
 #[derive(Clone, Debug, PartialEq)]
@@ -73,7 +73,7 @@ impl Reader<'_> {
         let value = match self.peek() {
             Some(b'"') => {
                 style = Style::Quoted;
-                Value::String(self.string()?.into())
+                Value::String(self.string()?)
             }
             Some(b'{') => self.object(depth)?,
             Some(b'[') => self.list(depth)?,
@@ -109,7 +109,7 @@ impl Reader<'_> {
             if self.peek() != Some(b'"') {
                 return Err(self.error("expected a key in double quotes"));
             }
-            let key = Value::String(self.string()?.into());
+            let key = Value::String(self.string()?);
             let key = Node { value: key, span: Span::new(self.source, start, self.at), style: Style::Quoted };
             self.skip_blanks();
             if !self.eat(b':') {
@@ -187,20 +187,21 @@ impl Reader<'_> {
         })
     }
 
-    fn string(&mut self) -> Result<String, JsonError> {
+    fn string(&mut self) -> Result<Text, JsonError> {
         let open = self.at;
         self.at += 1;
         let mut text = String::new();
         loop {
             let start = self.at;
-            while self.peek().is_some_and(|byte| !matches!(byte, b'"' | b'\\' | 0..=0x1f)) {
-                self.at += 1;
+            self.at += plain_length(&self.text.as_bytes()[start..]);
+            if text.is_empty() && self.eat(b'"') {
+                return Ok(self.text[start..self.at - 1].into());
             }
             text.push_str(&self.text[start..self.at]);
             match self.peek() {
                 Some(b'"') => {
                     self.at += 1;
-                    return Ok(text);
+                    return Ok(text.into());
                 }
                 Some(b'\\') => text.push(self.escape()?),
                 Some(_) => return Err(self.error("a control character in a string; JSON requires an escape")),

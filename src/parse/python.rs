@@ -280,6 +280,9 @@ fn conversion_table(base_unit: &str) -> Option<Vec<(&'static str, f64)>> {
 
 /// `int(text, base)`, with Python's spaces, sign, prefix of the base and underscores between digits.
 pub(super) fn int_text(text: &str, base: u32) -> Option<i128> {
+    if let (..20, Ok(usual)) = (text.len(), i64::from_str_radix(text, base)) {
+        return Some(usual.into());
+    }
     let text = strip_number(text);
     let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
     let without_prefix = match base {

@@ -5,6 +5,8 @@ use std::collections::hash_map::Entry as Slot;
 use std::fmt;
 use std::ops::Deref;
 
+use smol_str::SmolStr;
+
 use crate::input::source_map::SourceId;
 
 /// The most that the tree of one text with many documents or keys may take, in bytes.
@@ -26,17 +28,41 @@ pub fn size_of_sign(byte: u8) -> usize {
 
 /// About how much memory the tree of a JSON text takes, in bytes.
 pub fn size_of_json(text: &str) -> usize {
-    let (mut size, mut in_string, mut is_escaped) = (0, false, false);
-    for byte in text.bytes() {
-        if in_string {
-            in_string = is_escaped || byte != b'"';
-            is_escaped = !is_escaped && byte == b'\\';
-        } else {
-            in_string = byte == b'"';
-            size += size_of_sign(byte);
-        }
+    let (mut size, mut at) = (0, 0);
+    while let Some(byte) = text.as_bytes().get(at) {
+        size += size_of_sign(*byte);
+        at = if *byte == b'"' { string_end(text.as_bytes(), at).unwrap_or(text.len()) } else { at + 1 };
     }
     size
+}
+
+/// The offset behind the JSON string whose quote is at `open`; `None`: it is never closed.
+pub(super) fn string_end(text: &[u8], open: usize) -> Option<usize> {
+    let mut at = open + 1;
+    loop {
+        at += plain_length(text.get(at..)?);
+        match text.get(at)? {
+            b'"' => return Some(at + 1),
+            b'\\' => at += 2,
+            _ => at += 1,
+        }
+    }
+}
+
+/// How many bytes of a JSON string come before a quote, a backslash or a control character. Dumps are mostly strings: eight at a time.
+#[inline]
+pub(super) fn plain_length(text: &[u8]) -> usize {
+    const EACH: u64 = u64::MAX / 255;
+    let below = |word: u64, limit: u8| word.wrapping_sub(EACH * u64::from(limit)) & !word & (EACH << 7);
+    let equal = |word: u64, byte: u8| below(word ^ (EACH * u64::from(byte)), 1);
+    let (words, rest) = text.as_chunks();
+    for (index, word) in words.iter().map(|word| u64::from_le_bytes(*word)).enumerate() {
+        let found = below(word, b' ') | equal(word, b'"') | equal(word, b'\\');
+        if found != 0 {
+            return 8 * index + found.trailing_zeros() as usize / 8;
+        }
+    }
+    8 * words.len() + rest.iter().take_while(|byte| !matches!(byte, b'"' | b'\\' | 0..=0x1f)).count()
 }
 
 /// A byte range `start..end` of one source's text.
@@ -137,32 +163,50 @@ pub struct Entry {
 /// A string, of which some parts may be hidden.
 ///
 /// People see [`Text::as_str`]. Whatever judges the string uses [`Text::expose`], as equality does.
-#[derive(Clone, Default)]
-pub struct Text {
-    shown: String,
-    /// The string as it is, where it differs.
-    written: Option<Box<str>>,
+#[derive(Clone)]
+pub struct Text(Forms);
+
+/// Most strings are short and harmless, and need no memory of their own.
+#[derive(Clone)]
+enum Forms {
+    Plain(SmolStr),
+    /// As people see it, and as it is.
+    Masked(Box<[SmolStr; 2]>),
 }
 
 impl Text {
     /// A string that people see in another form.
     pub fn masked(written: String, shown: String) -> Self {
-        Self { written: (written != shown).then(|| written.into()), shown }
+        if written == shown { shown.into() } else { Self(Forms::Masked(Box::new([shown.into(), written.into()]))) }
     }
 
     /// The string as people see it.
+    #[inline]
     pub fn as_str(&self) -> &str {
-        &self.shown
+        match &self.0 {
+            Forms::Plain(text) => text,
+            Forms::Masked(forms) => &forms[0],
+        }
     }
 
     /// The string as it is, to be judged; it must not reach any output.
+    #[inline]
     pub fn expose(&self) -> &str {
-        self.written.as_deref().unwrap_or(&self.shown)
+        match &self.0 {
+            Forms::Plain(text) => text,
+            Forms::Masked(forms) => &forms[1],
+        }
     }
 
     /// Whether a part of it is hidden.
     pub fn is_masked(&self) -> bool {
-        self.written.is_some()
+        matches!(self.0, Forms::Masked(_))
+    }
+}
+
+impl Default for Text {
+    fn default() -> Self {
+        "".into()
     }
 }
 
@@ -170,19 +214,19 @@ impl Deref for Text {
     type Target = str;
 
     fn deref(&self) -> &str {
-        &self.shown
+        self.as_str()
     }
 }
 
 impl From<String> for Text {
     fn from(text: String) -> Self {
-        Self { shown: text, written: None }
+        text.as_str().into()
     }
 }
 
 impl From<&str> for Text {
     fn from(text: &str) -> Self {
-        text.to_owned().into()
+        Self(Forms::Plain(text.into()))
     }
 }
 
@@ -219,7 +263,7 @@ impl PartialEq<str> for Text {
 
 impl fmt::Debug for Text {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.shown.fmt(formatter)
+        self.as_str().fmt(formatter)
     }
 }
 

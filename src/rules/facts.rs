@@ -1,7 +1,8 @@
 //! What rules look at: the input put together cluster by cluster, for Rust functions and for Jinja expressions.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 
 use minijinja::Value;
@@ -24,7 +25,7 @@ use crate::parse::python;
 use crate::parse::tree::{self, Mapping, Node as Tree, Span};
 use crate::rules::fault::WrongValue;
 use crate::rules::page::{Each, Need};
-use crate::rules::record::Record;
+use crate::rules::record::{FEW, Record};
 use crate::rules::secret_value;
 use crate::rules::spot::Spot;
 
@@ -47,10 +48,11 @@ pub struct Scene<'a> {
     /// Whether it is a dynamic configuration or a file of PostgreSQL by itself, to which nothing else belongs.
     pub is_draft: bool,
     /// The clusters of the input by their system identifier, and by whether they are standby clusters.
-    relatives: Arc<OnceLock<Relatives<'a>>>,
+    relatives: Arc<Relatives<'a>>,
     /// That file of PostgreSQL.
     access_file: Option<AccessFile>,
-    base: Record,
+    /// What expressions see in every subject.
+    base: Value,
     members: BTreeMap<String, Value>,
     /// The configuration files in the same order, as expressions see them.
     files: Vec<Value>,
@@ -77,7 +79,7 @@ type Relatives<'a> = HashMap<(&'a str, bool), Vec<(&'a ClusterSnapshot, &'a Tree
 type DynamicValues = [(&'static str, Value); 4];
 
 /// Scope, if a file contains one, namespace, and the file that starts the whole cluster.
-type ClusterName<'a> = (Option<&'a str>, String, Option<SourceId>);
+type ClusterName<'a> = (Option<&'a str>, &'a str, Option<SourceId>);
 
 /// The dynamic configuration of a cluster, or the text that it would start with.
 #[derive(Clone, Copy, Debug)]
@@ -112,24 +114,20 @@ impl<'a> Subjects<'a> {
             && self.configurations.iter().all(|it| is_loaded(it) && !keys.iter().any(|key| it.has(key.as_ref())))
     }
 
-    /// What a rule is evaluated on. With configurations and dynamic configurations, a `bootstrap.dcs` is part of the
+    /// The subjects of one of `all` kinds that a rule selects. With configurations and dynamic configurations, a `bootstrap.dcs` is part of the
     /// former.
-    pub fn of<'b>(&'b self, each: &'b [Each]) -> impl Iterator<Item = &'b Subject<'a>> {
-        let both = each.contains(&Each::Configurations);
-        each.iter().flat_map(move |each| {
-            let subjects = match each {
-                Each::Cluster => &self.cluster[..],
-                Each::Input if self.scene.is_first => &self.cluster,
-                Each::Input => &[],
-                Each::Members => &self.members,
-                Each::Configurations => &self.configurations,
-                // What the files would start a cluster with.
-                Each::Dynamics if self.stored.is_none() && !both => &self.configurations,
-                Each::Dynamics => self.stored.as_slice(),
-                Each::AccessFiles => self.access_file.as_slice(),
-            };
-            subjects.iter().filter(move |subject| *each != Each::Dynamics || subject.dynamic.is_some())
-        })
+    pub fn of(&self, kind: Each, all: &[Each]) -> &[Subject<'a>] {
+        match kind {
+            Each::Cluster => &self.cluster,
+            Each::Input if self.scene.is_first => &self.cluster,
+            Each::Input => &[],
+            Each::Members => &self.members,
+            Each::Configurations => &self.configurations,
+            // What the files would start a cluster with.
+            Each::Dynamics if self.stored.is_none() && !all.contains(&Each::Configurations) => &self.configurations,
+            Each::Dynamics => self.stored.as_slice(),
+            Each::AccessFiles => self.access_file.as_slice(),
+        }
     }
 }
 
@@ -150,37 +148,57 @@ pub struct Subject<'a> {
     /// The names that expressions can use, a map.
     pub values: Value,
     release: OnceLock<Option<PatroniVersion>>,
+    /// A bit for each [`Need`] that a rule has found to be met.
+    met: AtomicU32,
     /// Its keys with their rows of the schema; filled in by the first rule that reads them.
     pub spots: OnceLock<Vec<Spot<'a>>>,
     /// What the schema does not allow; filled in by the first rule that reads it.
     pub wrong_values: OnceLock<Vec<WrongValue<'a>>>,
 }
 
-impl<'a> Scene<'a> {
+/// What belongs to a scene. A scene takes many times the memory of its input, so each is made when it is judged.
+#[derive(Clone)]
+pub struct Outline<'a> {
+    snapshot: &'a Snapshot,
+    cluster: Option<&'a ClusterSnapshot>,
+    configurations: Vec<&'a LocalConfiguration>,
+    given: Given,
+    is_first: bool,
+    is_draft: bool,
+    relatives: Arc<Relatives<'a>>,
+    access_file: Option<AccessFile>,
+}
+
+impl<'a> Outline<'a> {
     /// Puts the input together.
     pub fn all(snapshot: &'a Snapshot, given: Given) -> Vec<Self> {
-        let relatives = Arc::default();
+        let relatives = Arc::new(relatives(snapshot));
         let scene = |cluster, configurations| Self {
+            snapshot,
+            cluster,
+            configurations,
+            given,
+            is_first: false,
+            is_draft: false,
             relatives: Arc::clone(&relatives),
-            ..Self::new(snapshot, cluster, configurations, given)
+            access_file: None,
         };
-        let mut by_name: HashMap<ClusterName<'_>, Vec<&LocalConfiguration>> = HashMap::new();
+        let mut by_name: BTreeMap<ClusterName<'_>, Vec<&LocalConfiguration>> = BTreeMap::new();
         for configuration in &snapshot.configurations {
             by_name.entry(cluster_name(configuration)).or_default().push(configuration);
         }
         let mut scenes = Vec::new();
-        let mut taken: HashSet<ClusterName<'_>> = HashSet::new();
+        let mut taken: BTreeSet<ClusterName<'_>> = BTreeSet::new();
         for cluster in &snapshot.clusters {
-            let is_same = |(scope, namespace, _): &ClusterName<'_>| {
-                *scope == Some(cluster.scope.as_str()) && *namespace == cluster.namespace
-            };
+            let name = |started| (Some(cluster.scope.as_str()), cluster.namespace.as_str(), started);
             let is_known = cluster.dcs.is_some() || !cluster.rest.is_empty() || !cluster.sightings.is_empty();
             // Of several files that start a cluster of this name, none is known to have started this one.
-            let started: BTreeSet<_> = by_name.keys().filter(|name| is_same(name)).filter_map(|name| name.2).collect();
+            let started: BTreeSet<_> =
+                by_name.range(name(None)..=name(Some(SourceId(u32::MAX)))).filter_map(|(name, _)| name.2).collect();
             let only = started.first().copied().filter(|_| is_known && started.len() == 1);
             let mut configurations = Vec::new();
             for started in [None].into_iter().chain(only.map(Some)) {
-                let name = (Some(cluster.scope.as_str()), cluster.namespace.clone(), started);
+                let name = name(started);
                 configurations.extend(by_name.get(&name).cloned().unwrap_or_default());
                 taken.insert(name);
             }
@@ -205,31 +223,27 @@ impl<'a> Scene<'a> {
         scenes.extend(snapshot.drafts.iter().map(|draft| Self { is_draft: true, ..scene(Some(draft), Vec::new()) }));
         if !snapshot.access_files.is_empty() {
             // Of the server that they belong to no more is known than what all others have in common.
-            let mut versions = scenes.iter().filter_map(Self::postgres);
+            let mut versions = scenes.iter().filter_map(|it| postgres(it.cluster, &it.configurations, given));
             let first = versions.next().filter(|first| versions.all(|other| other.major() == first.major()));
             let given = Given { postgres: given.postgres.or(first), ..given };
-            let of_file = |file: &AccessFile| Self {
-                is_draft: true,
-                access_file: Some(*file),
-                ..Self::new(snapshot, None, Vec::new(), given)
-            };
+            let of_file =
+                |file: &AccessFile| Self { is_draft: true, access_file: Some(*file), given, ..scene(None, Vec::new()) };
             scenes.extend(snapshot.access_files.iter().map(of_file));
         }
         if scenes.is_empty() && !snapshot.containers.is_empty() {
-            scenes.push(Self { is_draft: true, ..Self::new(snapshot, None, Vec::new(), given) });
+            scenes.push(Self { is_draft: true, ..scene(None, Vec::new()) });
         }
         if let Some(first) = scenes.first_mut() {
             first.is_first = true;
         }
         scenes
     }
+}
 
-    fn new(
-        snapshot: &'a Snapshot,
-        cluster: Option<&'a ClusterSnapshot>,
-        configurations: Vec<&'a LocalConfiguration>,
-        given: Given,
-    ) -> Self {
+impl<'a> Scene<'a> {
+    /// Gathers the facts that most rules read.
+    pub fn of(outline: Outline<'a>) -> Self {
+        let Outline { snapshot, cluster, configurations, given, is_first, is_draft, relatives, access_file } = outline;
         let effective = configurations.iter().map(|file| (std::ptr::from_ref(*file).addr(), OnceLock::new())).collect();
         let keys = cluster.and_then(|cluster| cluster.dcs.as_ref()).map(|dcs| dcs.keys.keys());
         let names = keys.into_iter().flatten().filter_map(|key| key.strip_prefix("members/"));
@@ -242,11 +256,11 @@ impl<'a> Scene<'a> {
             loaded: None,
             patroni: None,
             given,
-            is_first: false,
-            is_draft: false,
-            relatives: Arc::default(),
-            access_file: None,
-            base: Record::default(),
+            is_first,
+            is_draft,
+            relatives,
+            access_file,
+            base: Value::UNDEFINED,
             members: BTreeMap::new(),
             files: Vec::new(),
             effective,
@@ -268,7 +282,8 @@ impl<'a> Scene<'a> {
         scene.files =
             scene.configurations.iter().map(|configuration| scene.configuration_value(configuration)).collect();
         scene.dynamic = scene.dynamic().map(|dynamic| scene.dynamic_values(dynamic));
-        scene.base = scene.base_values();
+        scene.base =
+            Record::value(scene.base_values().into_iter().chain(scene.dynamic.iter().flat_map(|(it, _)| it.clone())));
         scene
     }
 
@@ -284,19 +299,9 @@ impl<'a> Scene<'a> {
 
     /// The standby clusters, or the primary clusters, that have this one's system identifier; each with its dynamic configuration.
     pub fn relatives(&self, are_standbys: bool) -> &[(&'a ClusterSnapshot, &'a Tree)] {
-        let all = self.relatives.get_or_init(|| {
-            let mut all = Relatives::new();
-            for (cluster, dcs) in self.snapshot.clusters.iter().filter_map(|it| Some((it, it.dcs.as_ref()?))) {
-                let config = dcs.keys.get("config").and_then(|key| key.json.as_ref());
-                let Some((identifier, config)) = dcs.keys.get("initialize").zip(config) else { continue };
-                let is_standby = config.get("standby_cluster").is_some_and(|node| python::truthy(&node.value));
-                all.entry((&identifier.value.0, is_standby)).or_default().push((cluster, config));
-            }
-            all
-        });
         self.key_text("initialize")
             .filter(|it| !it.is_empty())
-            .and_then(|it| all.get(&(it, are_standbys)))
+            .and_then(|it| self.relatives.get(&(it, are_standbys)))
             .map_or(&[], Vec::as_slice)
     }
 
@@ -368,11 +373,8 @@ impl<'a> Scene<'a> {
         Node::of(self.cluster, node, file, self.given).postgres.value()
     }
 
-    /// The version of PostgreSQL in the cluster: the leader's, else that of any other node.
     fn postgres(&self) -> Option<PostgresVersion> {
-        let answering = || self.cluster?.postgres();
-        let by_path = || self.configurations.iter().find_map(|file| self.node_postgres(None, Some(file)));
-        *self.postgres.get_or_init(|| self.given.postgres.or_else(answering).or_else(by_path))
+        *self.postgres.get_or_init(|| postgres(self.cluster, &self.configurations, self.given))
     }
 
     /// The configuration that the daemon of one of the scene's nodes uses, or why Patroni does not start with it; `None` if the
@@ -428,18 +430,13 @@ impl<'a> Scene<'a> {
         configuration: Option<(&'a LocalConfiguration, &Value)>,
         dynamic: Option<Dynamic<'a>>,
     ) -> Subject<'a> {
-        let mut values = self.base.clone();
-        let mut global = None;
-        values.extend(member.and_then(|name| self.members.get(name)).map(|member| ("member", member.clone())));
-        values.extend(configuration.map(|(_, value)| ("configuration", value.clone())));
-        if let Some(dynamic) = dynamic {
-            let stored = self.dynamic.clone().filter(|_| dynamic.origin == STORED);
-            let (written, effective) = stored.unwrap_or_else(|| self.dynamic_values(dynamic));
-            values.extend(written);
-            global = Some(effective);
-        }
+        let own = dynamic.filter(|dynamic| dynamic.origin != STORED).map(|dynamic| self.dynamic_values(dynamic));
+        let global = own.as_ref().or(self.dynamic.as_ref()).map(|(_, global)| global.clone());
+        let of_member = member.and_then(|name| self.members.get(name)).map(|member| ("member", member.clone()));
+        let of_file = configuration.map(|(_, value)| ("configuration", value.clone()));
+        let values = own.into_iter().flat_map(|(values, _)| values).chain(of_member).chain(of_file);
         let configuration = configuration.map(|(file, _)| file);
-        let (values, release) = (Value::from_object(values), OnceLock::new());
+        let (values, release) = (Record::within(&self.base, values), OnceLock::new());
         let (access_file, wrong_values) = (self.access_file, OnceLock::new());
         Subject {
             scene: self,
@@ -450,6 +447,7 @@ impl<'a> Scene<'a> {
             global,
             values,
             release,
+            met: AtomicU32::new(0),
             spots: OnceLock::new(),
             wrong_values,
         }
@@ -466,9 +464,9 @@ impl<'a> Scene<'a> {
         (values, global)
     }
 
-    fn base_values(&self) -> Record {
-        let mut base = Record::default();
-        let mut put = |name: &str, value: Value| base.extend([(name, value)]);
+    fn base_values(&self) -> Vec<(&'static str, Value)> {
+        let mut base = Vec::with_capacity(FEW / 2);
+        let mut put = |name, value: Value| base.push((name, value));
         if let Some(version) = self.patroni {
             put("patroni", version.to_string().into());
         }
@@ -512,7 +510,8 @@ impl<'a> Scene<'a> {
         }
         if let Some(model) = self.model() {
             let sync = &model.sync;
-            let has_key = |name: &&str| self.members.keys().any(|member| member.to_lowercase() == name.to_lowercase());
+            let folded: BTreeSet<String> = self.members.keys().map(|member| member.to_lowercase()).collect();
+            let has_key = |name: &&str| folded.contains(&name.to_lowercase());
             let (known, unknown): (Vec<&str>, Vec<&str>) = sync.voters().partition(has_key);
             if dcs.settles("sync") {
                 let standbys = Record::value([
@@ -573,11 +572,13 @@ impl<'a> Scene<'a> {
         let optime = (0 < model.last_lsn).then_some(model.last_lsn);
         let dcs = self.cluster.and_then(|cluster| cluster.dcs.as_ref());
         let members = model.members.iter().map(|member| {
-            let mut pairs: Vec<(&str, Value)> = vec![
+            let key = ["members/", &member.name].concat();
+            let mut pairs: Vec<(&str, Value)> = Vec::with_capacity(MEMBER.len());
+            pairs.extend([
                 ("name", member.name.clone().into()),
                 ("is_leader", (self.leader() == Some(member.name.as_str())).into()),
-                ("key", self.key_json(&format!("members/{}", member.name)).map_or(Value::from(()), value)),
-            ];
+                ("key", self.key_json(&key).map_or(Value::from(()), value)),
+            ]);
             let mut put = |name: &'static str, value: Option<Value>| {
                 if let Some(value) = value {
                     pairs.push((name, value));
@@ -596,7 +597,7 @@ impl<'a> Scene<'a> {
             put("in_sync", Some(model.sync.matches(&member.name).into()));
             put("timeline", member.timeline.map(Value::from));
             put("lsn", member.lsn.map(Value::from));
-            let is_exact = dcs.is_some_and(|dcs| dcs.stated.contains(&format!("members/{}", member.name)));
+            let is_exact = dcs.is_some_and(|dcs| dcs.stated.contains(&key));
             let rounding = dcs.filter(|_| !is_exact).map_or(0, |dcs| dcs.lag_rounding_bytes);
             put("lag_bytes", optime.zip(member.lsn).map(|(optime, lsn)| (optime - lsn - rounding).max(0).into()));
             put("has_api_url", Some(member.api_url.is_some().into()));
@@ -662,14 +663,25 @@ impl<'a> Subject<'a> {
     }
 
     /// Which of the evidence is missing for a rule that is evaluated on `each`, in words.
+    #[inline]
     pub fn missing(&self, needs: &[Need], each: &[Each]) -> Vec<String> {
+        let met = self.met.load(Relaxed);
+        if needs.iter().all(|need| met >> *need as u8 & 1 == 1) { Vec::new() } else { self.unmet(needs, each) }
+    }
+
+    fn unmet(&self, needs: &[Need], each: &[Each]) -> Vec<String> {
+        let lacks = |need: Need| {
+            let lacking = (self.met.load(Relaxed) >> need as u8 & 1 == 0).then(|| self.lacks(need))?;
+            self.met.fetch_or(u32::from(lacking.is_none()) << need as u8, Relaxed);
+            lacking
+        };
         if each.contains(&Each::Input) && needs.contains(&Need::Configurations) {
             let is_there = !self.scene.snapshot.configurations.is_empty();
             return if is_there { Vec::new() } else { vec!["no configuration file".to_owned()] };
         }
-        match needs.contains(&Need::Dcs).then(|| self.lacks(Need::Dcs)).flatten() {
+        match needs.contains(&Need::Dcs).then(|| lacks(Need::Dcs)).flatten() {
             Some(missing) => vec![missing],
-            None => needs.iter().filter(|need| **need != Need::Dcs).filter_map(|need| self.lacks(*need)).collect(),
+            None => needs.iter().filter(|need| **need != Need::Dcs).filter_map(|need| lacks(*need)).collect(),
         }
     }
 
@@ -694,9 +706,10 @@ impl<'a> Subject<'a> {
                 Some(Ok(_)) => None,
             },
             Need::Dynamic => missing(self.dynamic.is_some(), format_args!("no dynamic configuration of {scope}")),
-            Need::Pause => {
-                missing(scene.base.get("is_paused").is_some(), format_args!("no dynamic configuration of {scope}"))
-            }
+            Need::Pause => missing(
+                scene.base.get_attr("is_paused").is_ok_and(|it| !it.is_undefined()),
+                format_args!("no dynamic configuration of {scope}"),
+            ),
             Need::Leader => settled("leader"),
             Need::AllMembers => {
                 missing(scene.settles("members/"), format_args!("no complete list of the members of {scope}"))
@@ -732,6 +745,23 @@ impl<'a> Subject<'a> {
     }
 }
 
+/// The version of PostgreSQL in a cluster: the leader's, else that of any other node.
+fn postgres(cluster: Option<&ClusterSnapshot>, files: &[&LocalConfiguration], given: Given) -> Option<PostgresVersion> {
+    let by_path = || files.iter().find_map(|file| Node::of(cluster, None, Some(file), given).postgres.value());
+    given.postgres.or_else(|| cluster?.postgres()).or_else(by_path)
+}
+
+fn relatives(snapshot: &Snapshot) -> Relatives<'_> {
+    let mut all = Relatives::new();
+    for (cluster, dcs) in snapshot.clusters.iter().filter_map(|it| Some((it, it.dcs.as_ref()?))) {
+        let config = dcs.keys.get("config").and_then(|key| key.json.as_ref());
+        let Some((identifier, config)) = dcs.keys.get("initialize").zip(config) else { continue };
+        let is_standby = config.get("standby_cluster").is_some_and(|node| python::truthy(&node.value));
+        all.entry((&identifier.value.0, is_standby)).or_default().push((cluster, config));
+    }
+    all
+}
+
 /// The command that fetches what [`Subject::missing`] names.
 pub fn how_to_fetch(missing: &str) -> Option<&'static str> {
     const COMMANDS: [(&[&str], &str); 4] = [
@@ -758,7 +788,7 @@ pub fn bootstrap(configuration: &LocalConfiguration) -> Option<Dynamic<'_>> {
 /// `namespace` without slashes at the ends.
 fn cluster_name(configuration: &LocalConfiguration) -> ClusterName<'_> {
     let namespace = configuration.document.as_ref().and_then(|document| document.get("namespace"));
-    let namespace = namespace.and_then(Tree::as_str).map_or("service", |text| text.trim_matches('/')).to_owned();
+    let namespace = namespace.and_then(Tree::as_str).map_or("service", |text| text.trim_matches('/'));
     (configuration.scope.as_deref(), namespace, configuration.cluster)
 }
 
@@ -865,8 +895,13 @@ pub fn value(node: &Tree) -> Value {
         tree::Value::Timestamp(text) => Value::from(text.as_str()),
         tree::Value::Binary(bytes) => Value::from(format!("{} bytes", bytes.len())),
         tree::Value::Sequence(items) => items.iter().map(value).collect(),
+        tree::Value::Mapping(mapping)
+            if mapping.entries.len() <= FEW && mapping.entries.iter().all(|it| it.key.as_str().is_some()) =>
+        {
+            Record::value(mapping.effective().filter_map(|entry| Some((entry.key.as_str()?, value(&entry.value)))))
+        }
         tree::Value::Mapping(mapping) => {
-            Record::value(mapping.effective().map(|entry| (value(&entry.key), value(&entry.value))))
+            Value::from_pairs(mapping.effective().map(|entry| (value(&entry.key), value(&entry.value))))
         }
         tree::Value::Secret(secret) => secret_value::conceal(secret),
     }

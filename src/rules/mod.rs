@@ -31,7 +31,7 @@ pub mod symptoms;
 use std::collections::{BTreeSet, HashMap};
 
 use minijinja::{ErrorKind, Value};
-use rayon::iter::{IndexedParallelIterator, IntoParallelRefIterator, ParallelIterator};
+use rayon::prelude::*;
 
 use crate::evidence::node::Given;
 use crate::evidence::{MANY, Snapshot};
@@ -39,7 +39,7 @@ use crate::input::source_map::SourceId;
 use crate::parse::edit::Fix;
 use crate::parse::tree::Span;
 use crate::rules::expression::Compiled;
-use crate::rules::facts::{Scene, Subject, Subjects};
+use crate::rules::facts::{Outline, Scene, Subject, Subjects};
 use crate::rules::finding::{Cause, Finding, Label, Outcome, Severity};
 use crate::rules::functions::Hit;
 use crate::rules::page::{Affects, Each};
@@ -67,8 +67,7 @@ pub fn check_and_count(
     given: Given,
     settings: &Settings,
 ) -> (Vec<Judgement>, Vec<suppression::Suppressed>) {
-    let scenes = Scene::all(snapshot, given);
-    let mut judged = judge_all(registry, &scenes);
+    let mut judged = judge_all(registry, Outline::all(snapshot, given));
     // A text that another program fills in is unknown.
     let is_known = |label: &Label| {
         let source = snapshot.sources.get(label.span.source);
@@ -78,13 +77,16 @@ pub fn check_and_count(
     let condition = |label: &Label| snapshot.sources.get(label.span.source).condition(label.span.start);
     let are_together = |labels: &[Label]| labels.windows(2).all(|pair| condition(&pair[0]) == condition(&pair[1]));
     let holds = |finding: &Finding| finding.labels.iter().all(is_known) && are_together(&finding.labels);
-    judged.iter_mut().for_each(|judged| judged.findings.retain(|(_, finding)| holds(finding)));
-    link_causes(snapshot, &mut judged);
-    let mut judgements = Vec::with_capacity(judged.len());
-    for judged in judged {
-        let rule = judged.rule;
-        judgements.extend(judged.outcomes().map(|outcome| (rule.code.clone(), rule.slug.clone(), outcome)));
+    let mut found: Vec<&mut Judged<'_>> = judged.iter_mut().filter(|judged| !judged.findings.is_empty()).collect();
+    for Judged { findings, .. } in &mut found {
+        findings.retain(|(_, finding)| holds(finding));
+        findings.sort_by(|(_, one), (_, two)| (one.span(), &one.message).cmp(&(two.span(), &two.message)));
+        // Several nodes may share a file.
+        findings.dedup_by(|(_, one), (_, two)| one.labels == two.labels && one.message == two.message);
     }
+    link_causes(snapshot, &mut found);
+    let mut judgements = Vec::with_capacity(judged.len());
+    judged.into_iter().for_each(|judged| judged.add_to(&mut judgements));
     let suppressed = suppression::apply(registry, snapshot, settings, &mut judgements);
     if settings.has_severities() {
         weigh(registry, snapshot, settings, &mut judgements);
@@ -109,75 +111,93 @@ struct Judged<'a> {
     rule: &'a Rule,
     /// Each with the number of the scene that it is about.
     findings: Vec<(usize, Finding)>,
-    /// Sorted, each once.
     missing: Vec<String>,
     /// Whether it was judged anywhere.
     is_checked: bool,
 }
 
 impl Judged<'_> {
-    fn outcomes(self) -> impl Iterator<Item = Outcome> + use<> {
-        let first = match (self.findings.is_empty(), self.missing.is_empty(), self.is_checked) {
-            (true, false, _) => None,
-            (true, true, false) => Some(Outcome::NotApplicable),
-            _ => Some(Outcome::Checked(self.findings.into_iter().map(|(_, finding)| finding).collect())),
-        };
-        first.into_iter().chain((!self.missing.is_empty()).then_some(Outcome::Unknown { missing: self.missing }))
+    fn add_to(self, judgements: &mut Vec<Judgement>) {
+        let Self { rule, findings, mut missing, is_checked } = self;
+        let mut add = |outcome| judgements.push((rule.code.clone(), rule.slug.clone(), outcome));
+        if !findings.is_empty() {
+            add(Outcome::Checked(findings.into_iter().map(|(_, finding)| finding).collect()));
+        } else if missing.is_empty() {
+            add(if is_checked { Outcome::Checked(Vec::new()) } else { Outcome::NotApplicable });
+        }
+        if !missing.is_empty() {
+            missing.sort_unstable();
+            missing.dedup();
+            add(Outcome::Unknown { missing });
+        }
     }
 }
 
-/// Judges by every rule, in order of their codes; hundreds of files and clusters on all processors.
-fn judge_all<'a, 's>(registry: &'a Registry, scenes: &'s [Scene<'s>]) -> Vec<Judged<'a>> {
-    let size: usize = scenes.iter().map(|scene| 1 + scene.configurations.len()).sum();
-    if size < MANY {
-        let subjects: Vec<Subjects<'_>> = scenes.iter().map(Scene::subjects).collect();
-        return registry.rules().iter().map(|rule| judge(rule, &subjects)).collect();
-    }
-    // Or the first rule that reads them assembles them all, while the others wait.
-    scenes.par_iter().for_each(|scene| scene.configurations.par_iter().for_each(|file| _ = scene.effective(file)));
-    let subjects: Vec<Subjects<'_>> = scenes.par_iter().map(Scene::subjects).collect();
-    registry.rules().par_iter().with_max_len(1).map(|rule| judge(rule, &subjects)).collect()
-}
-
-fn judge<'a>(rule: &'a Rule, scenes: &[Subjects<'_>]) -> Judged<'a> {
-    let mut judged = Judged { rule, findings: Vec::new(), missing: Vec::new(), is_checked: false };
-    let is_about_others = |subjects: &Subjects<'_>| {
-        subjects.scene.cluster.is_none() && (rule.is_about_clusters || subjects.lack(&rule.keys))
-            || subjects.scene.configurations.is_empty() && rule.page().each[..] == [Each::Configurations]
+/// Judges by every rule, in order of their codes; hundreds of clusters on all processors.
+fn judge_all<'a>(registry: &'a Registry, outlines: Vec<Outline<'_>>) -> Vec<Judged<'a>> {
+    let blank = |rule| Judged { rule, findings: Vec::new(), missing: Vec::new(), is_checked: false };
+    let blanks = || registry.rules().iter().map(blank).collect();
+    let join = |mut all: Vec<Judged<'a>>, later: Vec<Judged<'a>>| {
+        for (judged, later) in all.iter_mut().zip(later) {
+            judged.findings.extend(later.findings);
+            judged.missing.extend(later.missing);
+            judged.is_checked |= later.is_checked;
+        }
+        all
     };
-    if scenes.iter().all(is_about_others) {
-        return judged;
+    match outlines.len() < MANY {
+        true => outlines.into_iter().enumerate().fold(blanks(), judge_scene),
+        false => outlines.into_par_iter().enumerate().fold(blanks, judge_scene).reduce(blanks, join),
     }
-    let compiled = rule.compiled.take();
-    for (number, subjects) in scenes.iter().enumerate() {
-        let mut missing = Vec::new();
-        let speaks = speaks_about(rule, subjects.scene, &mut missing);
-        for subject in subjects.of(&rule.page().each).filter(|_| speaks) {
+}
+
+/// Adds what comes of every rule on one scene; hundreds of files on all processors.
+fn judge_scene<'a>(mut all: Vec<Judged<'a>>, (number, outline): (usize, Outline<'_>)) -> Vec<Judged<'a>> {
+    let scene = Scene::of(outline);
+    let subjects = scene.subjects();
+    if scene.configurations.len() < MANY {
+        all.iter_mut().for_each(|judged| judge(judged, number, &subjects));
+    } else {
+        // Or the first rule that reads them assembles them all, while the others wait.
+        scene.configurations.par_iter().for_each(|file| _ = scene.effective(file));
+        all.par_iter_mut().with_max_len(1).for_each(|judged| judge(judged, number, &subjects));
+    }
+    all
+}
+
+fn judge(judged: &mut Judged<'_>, number: usize, subjects: &Subjects<'_>) {
+    let (rule, scene) = (judged.rule, subjects.scene);
+    if scene.cluster.is_none() && (rule.is_about_clusters || subjects.lack(&rule.keys)) {
+        return;
+    }
+    let mut lacks = |fact: String| {
+        // A dynamic configuration by itself lacks all the rest, which other inputs may show.
+        if !scene.is_draft && judged.missing.last() != Some(&fact) {
+            judged.missing.push(fact);
+        }
+    };
+    let each = &rule.page().each;
+    for kind in each.iter() {
+        if let Some(cluster) = scene.cluster.filter(|_| *kind == Each::Members && !scene.settles_state()) {
+            let what = if cluster.dcs.is_none() { "DCS snapshot" } else { "leader and member keys" };
+            lacks(format!("no {what} of {}", cluster.name()));
+        }
+        for subject in subjects.of(*kind, each).iter().filter(|it| *kind != Each::Dynamics || it.dynamic.is_some()) {
             if let Some(name) = unreadable(rule, subject) {
-                missing.push(format!("{name} cannot be loaded"));
+                lacks(format!("{name} cannot be loaded"));
                 continue;
             }
-            match judge_one(&compiled, rule, subject) {
+            match judge_one(rule, subject) {
                 Ok(None) => {}
+                Ok(Some(found)) if found.is_empty() => judged.is_checked = true,
                 Ok(Some(found)) => {
                     judged.is_checked = true;
                     judged.findings.extend(found.into_iter().map(|finding| (number, finding)));
                 }
-                Err(lacking) => missing.extend(lacking),
+                Err(missing) => missing.into_iter().for_each(&mut lacks),
             }
         }
-        // A dynamic configuration by itself lacks all the rest, which other inputs may show.
-        if !missing.is_empty() && !subjects.scene.is_draft {
-            judged.missing.extend(missing);
-        }
     }
-    rule.compiled.give_back(compiled);
-    judged.missing.sort_unstable();
-    judged.missing.dedup();
-    judged.findings.sort_by(|(_, one), (_, two)| (one.span(), &one.message).cmp(&(two.span(), &two.message)));
-    // Several nodes may share a file.
-    judged.findings.dedup_by(|(_, one), (_, two)| one.labels == two.labels && one.message == two.message);
-    judged
 }
 
 /// The name of the subject's file, if that cannot be loaded; nothing in it can be judged but the reason for that.
@@ -188,41 +208,27 @@ fn unreadable<'a>(rule: &Rule, subject: &Subject<'a>) -> Option<&'a str> {
     (!is_about_that).then(|| subject.scene.snapshot.sources.get(source).name.as_str())
 }
 
-/// Whether the rule's domain is there at all.
-fn speaks_about(rule: &Rule, scene: &Scene<'_>, missing: &mut Vec<String>) -> bool {
-    let each = &rule.page().each;
-    let without_state = scene.cluster.filter(|_| each.contains(&Each::Members) && !scene.settles_state());
-    missing.extend(without_state.map(|cluster| match &cluster.dcs {
-        None => format!("no DCS snapshot of {}", cluster.name()),
-        Some(_) => format!("no leader and member keys of {}", cluster.name()),
-    }));
-    !rule.is_about_clusters || scene.cluster.is_some()
-}
-
 /// The findings of one evaluation; `None`: not applicable.
 ///
 /// # Errors
 ///
 /// The facts that are missing.
-fn judge_one(compiled: &Compiled, rule: &Rule, subject: &Subject<'_>) -> Result<Option<Vec<Finding>>, Vec<String>> {
-    let page = rule.page();
+fn judge_one(rule: &Rule, subject: &Subject<'_>) -> Result<Option<Vec<Finding>>, Vec<String>> {
+    let (page, compiled) = (rule.page(), &rule.compiled);
     if !page.keys.is_empty() && !page.keys.iter().any(|key| subject.has(key)) {
         return Ok(None);
     }
-    let lacking = subject.missing(&page.needs, &page.each);
     let values = &subject.values;
-    let applies = match page.applies.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values)) {
-        Ok(applies) => applies,
-        Err(unreadable) if lacking.is_empty() => return Err(unreadable),
-        Err(_) => true,
-    };
-    let fires = |values: &Value| page.when.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
-    if !applies {
+    let applies = page.applies.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
+    if matches!(applies, Ok(false)) {
         return Ok(None);
     }
-    if !lacking.is_empty() {
-        return Err(lacking);
+    let missing = subject.missing(&page.needs, &page.each);
+    if !missing.is_empty() {
+        return Err(missing);
     }
+    applies?;
+    let fires = |values: &Value| page.when.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
     if let Some(affects) = &page.affects {
         let affected = affected(compiled, subject, affects)?;
         if affected.is_empty() {
@@ -232,7 +238,7 @@ fn judge_one(compiled: &Compiled, rule: &Rule, subject: &Subject<'_>) -> Result<
         let members: Value = affected.iter().map(|name| subject.scene.member_value(name)).collect();
         let values = Record::within(values, [("affected", members)]);
         let found = fires(&values)?.then(|| {
-            let found = finding(compiled, rule, Some(subject), &values, labels);
+            let found = finding(rule, Some(subject), &values, labels);
             let is_latent = page.latent && found.severity == Severity::Note;
             Finding { latent_in: is_latent.then(|| releases(subject, &affected)), ..found }
         });
@@ -241,7 +247,8 @@ fn judge_one(compiled: &Compiled, rule: &Rule, subject: &Subject<'_>) -> Result<
     let hits = match (rule.function(), &page.items) {
         (Some(function), _) => function(subject)?,
         (None, Some(items)) => each_item(compiled, items, values)?,
-        (None, None) => vec![Hit::default()],
+        (None, None) if fires(values)? => return Ok(Some(vec![finding(rule, Some(subject), values, Vec::new())])),
+        (None, None) => return Ok(Some(Vec::new())),
     };
     let (mut findings, mut more): (Vec<Finding>, usize) = (Vec::new(), 0);
     for Hit { labels, values: own, fix } in hits {
@@ -257,7 +264,7 @@ fn judge_one(compiled: &Compiled, rule: &Rule, subject: &Subject<'_>) -> Result<
             false => {}
             true if MAX_FINDINGS <= findings.len() => more += 1,
             true => {
-                let found = finding(compiled, rule, Some(subject), &values, labels);
+                let found = finding(rule, Some(subject), &values, labels);
                 findings.push(Finding { fix: fix.or(found.fix), ..found });
             }
         }
@@ -282,7 +289,7 @@ fn each_item(compiled: &Compiled, items: &page::Text, values: &Value) -> Result<
 ///
 /// What is missing: the condition reads a fact that is not there.
 fn holds(compiled: &Compiled, condition: &page::Text, values: &Value) -> Result<bool, Vec<String>> {
-    compiled.holds(condition, values).map_err(|error| lacking(&error, condition, values))
+    compiled.value(condition, values).map(|value| value.is_true()).map_err(|error| lacking(&error, condition, values))
 }
 
 /// What an expression lacks that cannot be evaluated.
@@ -330,14 +337,8 @@ fn version_label(subject: &Subject<'_>, member: &str) -> Option<Label> {
 }
 
 /// Writes a finding as the rule's page words it.
-pub(crate) fn finding(
-    compiled: &Compiled,
-    rule: &Rule,
-    subject: Option<&Subject<'_>>,
-    values: &Value,
-    mut labels: Vec<Label>,
-) -> Finding {
-    let page = rule.page();
+pub(crate) fn finding(rule: &Rule, subject: Option<&Subject<'_>>, values: &Value, mut labels: Vec<Label>) -> Finding {
+    let (page, compiled) = (rule.page(), &rule.compiled);
     let write = |text: &page::Text| match text.contains('{') {
         true => compiled.text(text, values).ok().map(|text| text.trim().to_owned()),
         false => Some(text.to_string()),
@@ -387,17 +388,16 @@ pub(crate) fn finding(
 
 /// Links findings that follow from others to those, within one cluster. What a rule finds in a configuration explains only
 /// what is found on the same lines.
-fn link_causes(snapshot: &Snapshot, judged: &mut [Judged<'_>]) {
+fn link_causes(snapshot: &Snapshot, judged: &mut [&mut Judged<'_>]) {
     let lines = |finding: &Finding| -> BTreeSet<(SourceId, usize)> {
         let line = |label: &Label| snapshot.sources.get(label.span.source).line_of(label.span.start);
         finding.labels.iter().map(|label| (label.span.source, line(label))).collect()
     };
-    let found = || judged.iter().filter(|judged| !judged.findings.is_empty());
     let causes: BTreeSet<&str> =
-        found().flat_map(|judged| judged.rule.page().follows.iter().map(AsRef::as_ref)).collect();
+        judged.iter().flat_map(|judged| judged.rule.page().follows.iter().map(AsRef::as_ref)).collect();
     let mut by_scene: HashMap<(&str, usize), Option<Span>> = HashMap::new();
     let mut by_line: HashMap<(&str, SourceId, usize), Option<Span>> = HashMap::new();
-    for Judged { rule, findings, .. } in found().filter(|judged| causes.contains(judged.rule.code())) {
+    for Judged { rule, findings, .. } in judged.iter().filter(|judged| causes.contains(judged.rule.code())) {
         for (scene, finding) in findings {
             match rule.page().each.iter().all(Each::is_local) {
                 true => lines(finding).into_iter().for_each(|(source, line)| {
@@ -409,7 +409,7 @@ fn link_causes(snapshot: &Snapshot, judged: &mut [Judged<'_>]) {
             }
         }
     }
-    for Judged { rule, findings, .. } in judged.iter_mut().filter(|judged| !judged.findings.is_empty()) {
+    for Judged { rule, findings, .. } in judged.iter_mut().filter(|judged| !judged.rule.page().follows.is_empty()) {
         for (scene, finding) in findings {
             let own = lines(finding);
             let cause = |code: &page::Text| {

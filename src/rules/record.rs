@@ -4,65 +4,76 @@ use std::sync::Arc;
 
 use minijinja::Value;
 use minijinja::value::{Enumerator, Object};
+use smol_str::SmolStr;
 
 /// With more names than this a tree is faster.
-const FEW: usize = 48;
+pub(super) const FEW: usize = 48;
+
+/// A name with its [`mark`].
+#[derive(Clone, Debug)]
+pub(super) struct Name(u8, SmolStr);
+
+impl From<&str> for Name {
+    fn from(name: &str) -> Self {
+        Self(mark(name), name.into())
+    }
+}
 
 /// A mapping from distinct names to values.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Record {
-    /// Each name with its [`mark`].
-    fields: Vec<(usize, Value, Value)>,
+    fields: Vec<(Name, Value)>,
+    /// A bit for the mark of each name: most conditions are about a name that is not there.
+    marks: u64,
     /// Where other names are looked up.
-    outer: Option<Value>,
+    outer: Option<Arc<Self>>,
 }
 
 impl Record {
-    /// Any mapping as a value.
-    pub(super) fn value<K: Into<Value>>(pairs: impl IntoIterator<Item = (K, Value)>) -> Value {
-        let mut record = Self::default();
-        record.extend(pairs);
-        match record.fields.len() <= FEW && record.fields.iter().all(|(_, name, _)| name.as_str().is_some()) {
-            true => Value::from_object(record),
-            false => Value::from_pairs(record.fields.into_iter().map(|(_, name, value)| (name, value))),
+    /// The mapping as a value.
+    pub(super) fn value<'n>(pairs: impl IntoIterator<Item = (&'n str, Value)>) -> Value {
+        Self::within(&Value::UNDEFINED, pairs)
+    }
+
+    /// The names of `outer`, which is a record, and some more.
+    pub(super) fn within<'n>(outer: &Value, pairs: impl IntoIterator<Item = (&'n str, Value)>) -> Value {
+        let pairs = pairs.into_iter();
+        let (mut fields, mut marks) = (Vec::with_capacity(pairs.size_hint().1.unwrap_or_default()), 0);
+        for (name, value) in pairs {
+            marks |= 1 << mark(name);
+            fields.push((name.into(), value));
         }
+        Value::from_object(Self { fields, marks, outer: outer.downcast_object() })
     }
 
-    /// The names of `outer` and some more.
-    pub(super) fn within(outer: &Value, pairs: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
-        let mut record = Self { outer: Some(outer.clone()), ..Self::default() };
-        record.extend(pairs);
-        Value::from_object(record)
+    pub(super) fn find(&self, Name(mark, name): &Name) -> Option<&Value> {
+        self.get(*mark, name)
     }
 
-    pub(super) fn get(&self, name: &str) -> Option<Value> {
-        let sought = mark(name);
-        let own = self.fields.iter().rev().find(|(mark, known, _)| *mark == sought && known.as_str() == Some(name));
-        own.map(|(.., value)| value.clone()).or_else(|| self.outer.as_ref()?.as_object()?.get_value_by_str(name))
-    }
-}
-
-impl<K: Into<Value>> Extend<(K, Value)> for Record {
-    fn extend<T: IntoIterator<Item = (K, Value)>>(&mut self, pairs: T) {
-        let pairs = pairs.into_iter().map(|(name, value)| (name.into(), value));
-        self.fields.extend(pairs.map(|(name, value)| (name.as_str().map_or(0, mark), name, value)));
+    fn get(&self, mark: u8, name: &str) -> Option<&Value> {
+        if self.marks >> mark & 1 == 1
+            && let Some((_, value)) = self.fields.iter().rev().find(|(it, _)| it.0 == mark && it.1 == name)
+        {
+            return Some(value);
+        }
+        self.outer.as_ref()?.get(mark, name)
     }
 }
 
 impl Object for Record {
     fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
-        self.get(key.as_str()?)
+        self.get_value_by_str(key.as_str()?)
     }
 
     fn get_value_by_str(self: &Arc<Self>, key: &str) -> Option<Value> {
-        self.get(key)
+        self.get(mark(key), key).cloned()
     }
 
     /// Sorted, as those of a tree are.
     fn enumerate(self: &Arc<Self>) -> Enumerator {
-        let mut names: Vec<Value> = self.fields.iter().map(|(_, name, _)| name.clone()).collect();
-        names.sort();
-        Enumerator::Values(names)
+        let mut names: Vec<&str> = self.fields.iter().map(|(name, _)| name.1.as_str()).collect();
+        names.sort_unstable();
+        Enumerator::Values(names.into_iter().map(Value::from).collect())
     }
 
     fn enumerator_len(self: &Arc<Self>) -> Option<usize> {
@@ -70,7 +81,7 @@ impl Object for Record {
     }
 }
 
-/// A number in which most names differ.
-fn mark(name: &str) -> usize {
-    name.len() << 8 | name.bytes().next().map_or(0, usize::from)
+/// A number below 64 in which most names differ.
+fn mark(name: &str) -> u8 {
+    (name.len() as u8).wrapping_mul(13).wrapping_add(name.bytes().next().unwrap_or_default()) % 64
 }

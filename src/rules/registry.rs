@@ -2,7 +2,7 @@
 
 use std::sync::OnceLock;
 
-use crate::rules::expression::Kept;
+use crate::rules::expression::Compiled;
 use crate::rules::functions::{self, Function};
 use crate::rules::page::packed::{Entry, Packed};
 use crate::rules::page::{Page, PageError, Text};
@@ -28,7 +28,7 @@ pub struct Rule {
     /// Where the page of a built-in rule begins in [`BUILT_IN`].
     packed_at: usize,
     /// Its expressions and templates.
-    pub(super) compiled: Kept,
+    pub(super) compiled: Compiled,
     /// Boxed: most runs unpack a third of the pages, and memory costs time when it is first touched.
     page: OnceLock<Box<(Page, Option<Function>)>>,
 }
@@ -42,7 +42,15 @@ impl Registry {
         let rule = |Entry { code, slug, is_about_clusters, keys, page_bytes }: Entry| {
             let packed_at = next;
             next += page_bytes;
-            Rule { code, slug, is_about_clusters, keys, packed_at, compiled: Kept::default(), page: OnceLock::new() }
+            Rule {
+                code,
+                slug,
+                is_about_clusters,
+                keys,
+                packed_at,
+                compiled: Compiled::default(),
+                page: OnceLock::new(),
+            }
         };
         Self { rules: entries.into_iter().map(rule).collect() }
     }
@@ -123,7 +131,7 @@ impl Rule {
             is_about_clusters,
             keys,
             packed_at: 0,
-            compiled: Kept::default(),
+            compiled: Compiled::default(),
             page: OnceLock::from(Box::new((page, function))),
         })
     }

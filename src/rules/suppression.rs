@@ -13,7 +13,6 @@ use crate::input::source_map::{Source, SourceId};
 use crate::parse::secrets::prose;
 use crate::parse::tree::Span;
 use crate::rules::baseline::{Baseline, Known, place};
-use crate::rules::expression::Compiled;
 use crate::rules::finding::{Finding, Label, Outcome};
 use crate::rules::fingerprint::{Fingerprints, file_name};
 use crate::rules::registry::Registry;
@@ -76,10 +75,12 @@ pub fn apply(
 ) -> Vec<Suppressed> {
     let mut suppressed = Vec::new();
     if !settings.ignores_allowances() {
-        let unjudged = judgements.iter().filter(|(_, _, outcome)| matches!(outcome, Outcome::Unknown { .. }));
-        let unjudged: BTreeSet<String> = unjudged.map(|(code, _, _)| code.to_string()).collect();
         let mut complaints = by_comments(snapshot, judgements, &mut suppressed);
         complaints.extend(by_settings(snapshot, settings, judgements, &mut suppressed));
+        let is_unjudged =
+            |(.., outcome): &&Judgement| !complaints.is_empty() && matches!(outcome, Outcome::Unknown { .. });
+        let unjudged: BTreeSet<String> =
+            judgements.iter().filter(is_unjudged).map(|(code, ..)| code.to_string()).collect();
         for complaint in complaints {
             complaint.report(registry, judgements, &unjudged);
         }
@@ -109,6 +110,9 @@ fn by_comments(snapshot: &Snapshot, judgements: &mut [Judgement], suppressed: &m
     for file in snapshot.configurations.iter().filter_map(LocalConfiguration::files).flatten() {
         collect(file.source, snapshot.sources.get(file.source), &mut allowances);
     }
+    if allowances.is_empty() {
+        return Vec::new();
+    }
     let mut by_line: HashMap<(SourceId, usize), Vec<usize>> = HashMap::new();
     for (index, allowance) in allowances.iter().enumerate().filter(|(_, allowance)| !allowance.reason.is_empty()) {
         by_line.entry((allowance.span.source, allowance.line)).or_default().push(index);
@@ -136,6 +140,9 @@ fn by_settings(
     judgements: &mut [Judgement],
     suppressed: &mut Vec<Suppressed>,
 ) -> Vec<Complaint> {
+    if settings.allowances.is_empty() {
+        return Vec::new();
+    }
     let is_valid = |allowance: &settings::Allowance| !allowance.reason.is_empty() && !settings.is_expired(allowance);
     let valid: Vec<&settings::Allowance> = settings.allowances.iter().filter(|allowance| is_valid(allowance)).collect();
     let mut used = vec![false; valid.len()];
@@ -195,7 +202,7 @@ fn by_baseline(
     let gone = known.values().filter(|known| read.contains(known.file.as_str()) && is_judged(&known.code)).count();
     if let (1.., Some(rule)) = (gone, registry.find(OUTDATED_BASELINE)) {
         let values = Value::from_pairs([("count", Value::from(gone)), ("name", name.as_str().into())]);
-        add(judgements, finding(&Compiled::default(), rule, None, &values, Vec::new()));
+        add(judgements, finding(rule, None, &values, Vec::new()));
     }
 }
 
@@ -229,7 +236,7 @@ impl Complaint {
             ("until", self.until.into()),
         ]);
         let label = Label { span: self.span, text: String::new() };
-        add(judgements, finding(&Compiled::default(), rule, None, &values, vec![label]));
+        add(judgements, finding(rule, None, &values, vec![label]));
     }
 }
 

@@ -100,28 +100,34 @@ pub fn is_recovery_parameter(name: &str, patroni: PatroniVersion) -> bool {
 /// Source: patroni/postgresql/validator.py, `transform_postgresql_parameter_value` and
 /// `transform_recovery_parameter_value`, 2.0.0 to 4.1.5.
 pub fn treatment(name: &str, value: &Value, postgres: PostgresVersion, patroni: PatroniVersion) -> Treatment {
-    if name.contains('.') {
-        return Treatment::Unchecked;
-    }
-    let edition = Edition::of(patroni);
-    let mut rules = rules(name, patroni);
+    treatments(name, value, patroni)(postgres)
+}
+
+/// The same for one version of PostgreSQL after another.
+pub fn treatments(name: &str, value: &Value, patroni: PatroniVersion) -> impl FnMut(PostgresVersion) -> Treatment {
+    let (edition, rules, is_custom) = (Edition::of(patroni), rules(name, patroni), name.contains('.'));
     let is_recovery = rules.clone().any(|rule| rule.is_recovery);
-    let number = if edition.sees_minor && !is_recovery { postgres.number() } else { postgres.major_number() };
-    let rule = rules.find(|rule| rule.since <= number && (rule.until == 0 || number < rule.until));
-    // Servers before 12 do not describe the recovery parameters; then all that Patroni lists count as described.
-    let is_described = || match is_recovery && number < 120_000 {
-        true => true,
-        false => Parameter::find(name, postgres).is_some_and(|parameter| parameter.is_described),
-    };
-    match rule {
-        Some(_) if edition.names == Names::ServerAlone && !is_described() => Treatment::Unexpected,
-        Some(rule) => match rule.kind.fit(value) {
-            Fit::Fits => Treatment::Passed,
-            Fit::Outside(limit) => Treatment::Adjusted(limit),
-            Fit::Unreadable => Treatment::Invalid(rule.kind),
-        },
-        None if edition.names == Names::RulesAlone || !is_described() => Treatment::Unexpected,
-        None => Treatment::Unchecked,
+    let mut last = None;
+    move |postgres| {
+        let number = if edition.sees_minor && !is_recovery { postgres.number() } else { postgres.major_number() };
+        let rule = rules.clone().find(|rule| rule.since <= number && (rule.until == 0 || number < rule.until));
+        // Servers before 12 do not describe the recovery parameters; then all that Patroni lists count as described.
+        let is_described = || match is_recovery && number < 120_000 {
+            true => true,
+            false => Parameter::find(name, postgres).is_some_and(|parameter| parameter.is_described),
+        };
+        last.take_if(|(known, _)| rule.is_some_and(|rule| !std::ptr::eq(rule, *known)));
+        match rule {
+            _ if is_custom => Treatment::Unchecked,
+            Some(_) if edition.names == Names::ServerAlone && !is_described() => Treatment::Unexpected,
+            Some(rule) => match last.get_or_insert_with(|| (rule, rule.kind.fit(value))).1 {
+                Fit::Fits => Treatment::Passed,
+                Fit::Outside(limit) => Treatment::Adjusted(limit),
+                Fit::Unreadable => Treatment::Invalid(rule.kind),
+            },
+            None if edition.names == Names::RulesAlone || !is_described() => Treatment::Unexpected,
+            None => Treatment::Unchecked,
+        }
     }
 }
 

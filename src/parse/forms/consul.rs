@@ -44,7 +44,7 @@ fn add(dump: &mut KeyDump, item: &Node) -> Result<(), Malformed> {
     let path = path.as_str().ok_or_else(|| Malformed::at(path, "a key is not a string"))?;
     let value = match field(item, "value", "Value") {
         None | Some(Node { value: Value::Null, .. }) => StoredValue::Text(String::new()),
-        Some(value) => StoredValue::from_bytes(base64(value, &format!("the value of {path}"))?),
+        Some(value) => StoredValue::from_bytes(base64(value, format_args!("the value of {path}"))?),
     };
     let mut key = DumpedKey::new(value);
     key.revision = unsigned(item.get("ModifyIndex"));

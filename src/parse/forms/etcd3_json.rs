@@ -67,11 +67,11 @@ fn range_answer(dump: &mut KeyDump, document: &Node) -> Result<(), Malformed> {
 
 /// Adds an item of `kvs` as etcd writes it.
 fn add(dump: &mut KeyDump, item: &Node, index: usize) -> Result<(), Malformed> {
-    let what = |part: &str| format!("the {part} of item {} of kvs", index + 1);
-    let key = item.get("key").ok_or_else(|| Malformed::at(item, format!("{} is missing", what("key"))))?;
-    let Ok(path) = String::from_utf8(base64(key, &what("key"))?) else { return Ok(()) };
+    let what = format_args!("the key of item {} of kvs", index + 1);
+    let key = item.get("key").ok_or_else(|| Malformed::at(item, format!("{what} is missing")))?;
+    let Ok(path) = String::from_utf8(base64(key, what)?) else { return Ok(()) };
     let value = match item.get("value") {
-        Some(value) => StoredValue::from_bytes(base64(value, &format!("the value of {path}"))?),
+        Some(value) => StoredValue::from_bytes(base64(value, format_args!("the value of {path}"))?),
         None => StoredValue::Text(String::new()),
     };
     insert(dump, &path, item, value)

@@ -5,7 +5,7 @@ use std::ops::Range;
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{NOWHERE, position};
 use crate::parse::json;
-use crate::parse::tree::{MAX_TREE_BYTES, Node, size_of_sign};
+use crate::parse::tree::{MAX_TREE_BYTES, Node, size_of_sign, string_end};
 
 /// Parses the JSON documents of a text, which stand one after another; messages that etcdctl puts between them are left
 /// out. Spans point into the whole text.
@@ -35,13 +35,10 @@ fn pieces(text: &str) -> Result<(Vec<Range<usize>>, bool), Problem> {
     let mut pieces = Vec::new();
     let mut start = None;
     let (mut depth, mut tree_bytes) = (0_usize, 0_usize);
-    let (mut in_string, mut is_escaped) = (false, false);
-    for (at, byte) in text.bytes().enumerate() {
-        if in_string {
-            in_string = is_escaped || byte != b'"';
-            is_escaped = !is_escaped && byte == b'\\';
-            continue;
-        }
+    let (mut in_string, mut next) = (false, 0);
+    while let Some(&byte) = text.as_bytes().get(next) {
+        let at = next;
+        next += 1;
         if byte.is_ascii_whitespace() {
             if depth == 0
                 && let Some(start) = start.take()
@@ -60,7 +57,7 @@ fn pieces(text: &str) -> Result<(Vec<Range<usize>>, bool), Problem> {
                     start = None;
                 }
             }
-            b'"' => in_string = true,
+            b'"' => (in_string, next) = string_end(text.as_bytes(), at).map_or((true, text.len()), |end| (false, end)),
             _ => {}
         }
         tree_bytes += size_of_sign(byte);

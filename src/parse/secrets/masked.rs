@@ -20,6 +20,16 @@ pub struct Kept {
 /// The text with asterisks in place of everything but its visible parts, its punctuation and patrolint's own comments, so that
 /// every place in it stays what it is.
 pub fn masked(text: &str, kept: &Kept) -> Shown {
+    // Most of what Patroni writes has only the signs of JSON between its visible parts.
+    let is_signs = |gap| {
+        text.as_bytes().get(gap).is_some_and(|gap: &[u8]| {
+            gap.iter().all(|byte| matches!(byte, b'{' | b'}' | b'[' | b']' | b':' | b',' | b' '))
+        })
+    };
+    let end = kept.visible.iter().try_fold(0, |at, part| is_signs(at..part.start).then_some(part.end));
+    if kept.hidden.is_empty() && end.is_some_and(|end| is_signs(end..text.len())) {
+        return Shown::masked(text.to_owned());
+    }
     let mut bytes = structure(text, kept, Reader::Person).into_bytes();
     for range in whole(text, &kept.hidden) {
         bytes[range].iter_mut().filter(|byte| !matches!(byte, b'\n' | b'\r')).for_each(|byte| *byte = b'*');

@@ -47,6 +47,7 @@ pub fn hidden(content: Content, text: &str) -> Vec<Range<usize>> {
         Content::Hidden => all(),
         Content::Word if is_word(text) => Vec::new(),
         Content::Word => all(),
+        Content::Name if prose::is_one_word(text) => return Vec::new(),
         Content::Name if has_credentials(text) => address::hidden(text, address::Path::Shown),
         Content::Name => prose::ranges(text),
         Content::Path if is_path_list(text) => Vec::new(),

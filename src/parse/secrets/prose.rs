@@ -100,6 +100,21 @@ pub fn is_secret_key(key: &str) -> bool {
         ["servertokens", "passwordencryption", "commandsupportsreload", "pgpass", "bypass", "secretname"];
     const PATHS: [&str; 3] = ["file", "path", "dir"];
     const WORD: &str = "password";
+    // Every key of every input comes here, and few have all the letters of any of these words.
+    const NEEDED: [u32; 8] = [
+        letters("pas"),
+        letters("pw"),
+        letters("secret"),
+        letters("token"),
+        letters("credential"),
+        letters("key"),
+        letters("auth"),
+        letters("encrypt"),
+    ];
+    let absent = !letters(key);
+    if NEEDED.iter().all(|needed| needed & absent != 0) && 2 < (const { letters(WORD) } & absent).count_ones() {
+        return false;
+    }
     let mut name = key.to_ascii_lowercase();
     name.retain(char::is_alphanumeric);
     let ends_with = |ends: &[&str]| ends.iter().any(|end| name.ends_with(end));
@@ -108,13 +123,22 @@ pub fn is_secret_key(key: &str) -> bool {
     let strange = || name.bytes().filter(|letter| !WORD.as_bytes().contains(letter)).count();
     let is_slip =
         || name.len().abs_diff(WORD.len()) <= 2 && strange() <= 2 && strsim::damerau_levenshtein(&name, WORD) <= 2;
-    // Every key of every input comes here, and `contains` is slow on short texts.
+    // `contains` is slow on short texts.
     let has = |part: &[u8]| name.as_bytes().windows(part.len()).any(|it| it[..4] == part[..4] && it == part);
     let names_secret = PARTS.iter().any(|part| has(part.as_bytes()))
         || ends_with(&ENDS)
         || WHOLE.contains(&name.as_str())
         || is_slip();
     names_secret && !ends_with(&HARMLESS) && !ends_with(&PATHS)
+}
+
+/// A bit for each letter of a text, in either case; other bytes set some bit, too.
+const fn letters(text: &str) -> u32 {
+    let (mut bits, mut rest) = (0, text.as_bytes());
+    while let [first, others @ ..] = rest {
+        (bits, rest) = (bits | 1 << (*first % 32), others);
+    }
+    bits
 }
 
 fn pattern(pattern: &str) -> Regex {
@@ -172,6 +196,11 @@ pub fn ranges(text: &str) -> Vec<Range<usize>> {
     }
     ranges.retain(|range| !range.is_empty());
     ranges
+}
+
+/// Whether a text has neither sign nor blank, one of which precedes every secret that [`ranges`] finds.
+pub(super) fn is_one_word(text: &str) -> bool {
+    !text.bytes().any(|byte| matches!(byte, 0..=b' ' | b':' | b'=' | 0x80..))
 }
 
 /// What stands in a URL before its last `@`: passwords contain every character but blanks.

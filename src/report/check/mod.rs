@@ -56,7 +56,7 @@ pub fn judged<'a>(snapshot: &'a Snapshot, registry: &'a Registry, given: Given, 
 }
 
 impl<'a> Report<'a> {
-    /// Gathers judgements; a rule may have several.
+    /// Gathers judgements, which are in order of their codes; a rule may have several.
     ///
     /// A rule that could not be judged on one input counts as unknown, even when it was judged on another.
     pub(super) fn new(snapshot: &'a Snapshot, mut judgements: Vec<Judgement>, suppressed: Vec<Suppressed>) -> Self {
@@ -70,29 +70,21 @@ impl<'a> Report<'a> {
             not_applicable: 0,
             suppressed,
         };
-        judgements.sort_by(|(one, ..), (two, ..)| one.cmp(two));
-        let (mut judgements, mut standing) = (judgements.into_iter().peekable(), Standing::default());
-        while let Some((code, slug, outcome)) = judgements.next() {
-            match outcome {
-                Outcome::Checked(found) => {
-                    standing.checked = true;
-                    findings.extend(found);
-                }
-                Outcome::NotApplicable => {}
-                Outcome::Unknown { missing } => {
-                    standing.unknown = true;
-                    standing.missing.extend(missing);
+        for of_rule in judgements.chunk_by_mut(|(one, ..), (two, ..)| one == two) {
+            let (mut is_checked, mut unknown) = (false, None::<Vec<String>>);
+            for (.., outcome) in &mut *of_rule {
+                is_checked |= matches!(outcome, Outcome::Checked(_));
+                match outcome {
+                    Outcome::Checked(found) if !found.is_empty() => findings.extend(std::mem::take(found)),
+                    Outcome::Unknown { missing } => unknown.get_or_insert_default().append(missing),
+                    _ => {}
                 }
             }
-            if judgements.peek().is_some_and(|(next, ..)| *next == code) {
-                continue;
-            }
-            let mut standing = std::mem::take(&mut standing);
-            if standing.unknown {
-                standing.missing.sort_unstable();
-                standing.missing.dedup();
-                report.unknown.push(UnknownRule { code: code.into(), slug: slug.into(), missing: standing.missing });
-            } else if standing.checked {
+            if let (Some(mut missing), [(code, slug, _), ..]) = (unknown, of_rule) {
+                missing.sort_unstable();
+                missing.dedup();
+                report.unknown.push(UnknownRule { code: code.to_string(), slug: slug.to_string(), missing });
+            } else if is_checked {
                 report.checked += 1;
             } else {
                 report.not_applicable += 1;
@@ -127,14 +119,6 @@ impl<'a> Report<'a> {
     pub fn is_unjudged(&self) -> bool {
         self.checked == 0 && self.findings.is_empty() && !self.unknown.is_empty()
     }
-}
-
-/// What came of a rule on all inputs together.
-#[derive(Default)]
-struct Standing {
-    checked: bool,
-    unknown: bool,
-    missing: Vec<String>,
 }
 
 #[cfg(test)]

@@ -129,7 +129,7 @@ impl Merger {
     /// The defaults of the settings that the dynamic configuration can change.
     ///
     /// Source: patroni/config.py, `Config.__DEFAULT_CONFIG`, 2.0.0 to 4.1.5.
-    fn defaults(&self) -> Section {
+    fn own_defaults(&self) -> Section {
         let has = |behaviour| self.behaviours.has(behaviour);
         let mut config = Section::default();
         let mut put = |name: &str, value: Value| {
@@ -157,6 +157,13 @@ impl Merger {
             watchdog.set("mode", Setting::default_value(Value::String("automatic".into())));
             config.set("watchdog", section(watchdog));
         }
+        config
+    }
+
+    /// The same with `standby_cluster` and `postgresql`.
+    fn defaults(&self) -> Section {
+        let has = |behaviour| self.behaviours.has(behaviour);
+        let mut config = self.own_defaults();
         let mut standby_cluster = Section::default();
         for name in STANDBY_CLUSTER {
             standby_cluster.set(name, Setting::default_value(Value::String(String::new().into())));
@@ -191,11 +198,15 @@ impl Merger {
     ///
     /// Patroni raises an exception, logs it, and goes on as if there were no dynamic configuration.
     pub fn dynamic(&mut self, dynamic: &Section) -> Result<Section, Raised> {
+        self.dynamic_over(self.defaults(), dynamic)
+    }
+
+    /// The same for the sections that `config` has; the others are only checked.
+    fn dynamic_over(&mut self, mut config: Section, dynamic: &Section) -> Result<Section, Raised> {
         let mut dynamic = dynamic.clone();
         if self.behaviours.has(Behaviour::TimingIsAdjusted) && !dynamic.is_empty() {
             self.adjust_timeouts(&mut dynamic)?;
         }
-        let mut config = self.defaults();
         let [start, stop] = timeouts(self.behaviours);
         let renamed = [("master_start_timeout", start), ("master_stop_timeout", stop)];
         let merges_all = !self.behaviours.has(Behaviour::LimitsAreReadLeniently);
@@ -245,7 +256,9 @@ impl Merger {
     fn dynamic_postgresql(&mut self, given: &Setting, config: &mut Section) -> Result<(), Raised> {
         let Some(given) = section_or_empty(given)? else { return Ok(()) };
         let postgresql = config.get_mut("postgresql").and_then(Setting::section_mut);
-        let postgresql = postgresql.expect("the defaults have this section");
+        let Some(postgresql) = postgresql else {
+            return given.get("parameters").map_or(Ok(()), |given| self.parameters(given, false).map(drop));
+        };
         let more = self.behaviours.has(Behaviour::ProxyAddressIsLocal);
         for (key, value) in given.iter() {
             let name = python::str(key);
@@ -325,13 +338,13 @@ impl Merger {
         let loop_wait = at_least(self, "loop_wait", 10, 1)?;
         let retry_timeout = at_least(self, "retry_timeout", 10, 3)?;
         let ttl = at_least(self, "ttl", 30, 20)?;
-        let rule = format!("loop_wait + 2 × retry_timeout has to fit into ttl, which is {ttl}");
+        let rule = || format!("loop_wait + 2 × retry_timeout has to fit into ttl, which is {ttl}");
         let twice = retry_timeout.saturating_mul(2);
         if ttl <= twice {
-            self.adjust(dynamic, "loop_wait", 1, rule.clone());
-            self.adjust(dynamic, "retry_timeout", (ttl - 1).div_euclid(2), rule);
+            self.adjust(dynamic, "loop_wait", 1, rule());
+            self.adjust(dynamic, "retry_timeout", (ttl - 1).div_euclid(2), rule());
         } else if ttl < twice.saturating_add(loop_wait) {
-            self.adjust(dynamic, "loop_wait", ttl - twice, rule);
+            self.adjust(dynamic, "loop_wait", ttl - twice, rule());
         }
         Ok(())
     }
@@ -603,12 +616,11 @@ fn set_auth(name: &str, setting: &mut Setting) -> Result<(), Raised> {
     Ok(())
 }
 
-/// The settings that the value of `/config` decides, over their defaults; the defaults alone where Patroni rejects it.
+/// The settings outside of sections that `/config` decides, over their defaults; the defaults alone where Patroni rejects it.
 ///
 /// Source: patroni/config.py, `Config.set_dynamic_configuration`, 2.0.0 to 4.1.5.
 pub fn dynamic_settings(dynamic: Option<&Mapping>, behaviours: Behaviours) -> Section {
     let mut merger = Merger::of(behaviours);
     let dynamic = dynamic.map(|mapping| Section::read(mapping, &Layer::Dynamic)).unwrap_or_default();
-    let merged = merger.dynamic(&dynamic).or_else(|_| merger.dynamic(&Section::default()));
-    merged.expect("the defaults are in order")
+    merger.dynamic_over(merger.own_defaults(), &dynamic).unwrap_or_else(|_| merger.own_defaults())
 }

@@ -119,7 +119,7 @@ pub fn replacing(document: Document, path: &[&str]) -> impl Iterator<Item = &'st
         // Alternatives stand in the last part of a pattern alone. Every key of a file comes through here.
         let is_elsewhere = match path {
             [section, name] => !pattern.starts_with(section) || pattern.len() <= section.len() + name.len(),
-            [_] => document == Document::Local,
+            [name] => document == Document::Local || !pattern.contains(name),
             _ => true,
         };
         if is_elsewhere {

@@ -5,7 +5,7 @@ pub mod capacity;
 use crate::model::config::effective::Controlled;
 use crate::model::config::schema::{self, Document};
 use crate::model::postgresql::parameter::{Fit, KNOWN_MAJORS, Kind, Parameter};
-use crate::model::postgresql::treatment::{Treatment, is_recovery_parameter, treatment};
+use crate::model::postgresql::treatment::{Treatment, is_recovery_parameter, treatment, treatments};
 use crate::model::postgresql::version::PostgresVersion;
 use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Value};
@@ -110,6 +110,9 @@ fn wrong_value(entry: &Entry, name: &str, version: PostgresVersion, treatment: T
 /// Source: patroni/postgresql/config.py, `ConfigWriter.write_param`, 2.0.0 to 4.1.5.
 pub fn collections_as_values(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
+    if !entries(subject).any(|it| matches!(it.value.value, Value::Sequence(_) | Value::Mapping(_))) {
+        return Ok(hits);
+    }
     judge_parameters(subject, |entry, name, treated| {
         let (kind, meant) = match &entry.value.value {
             Value::Sequence(items) => ("a list", items.iter().map(shown).collect::<Vec<_>>().join(",")),
@@ -187,13 +190,12 @@ fn judge_parameters(
         }
         // Patroni writes the trigger file under the name of the version, before and since 12.
         let is_trigger = ["trigger_file", "promote_trigger_file"].iter().any(|it| it.eq_ignore_ascii_case(name));
-        let known_name = |version: PostgresVersion| match is_trigger {
-            true if version.major() < 12 => "trigger_file",
-            true => "promote_trigger_file",
-            false => name,
-        };
-        let treat = |version: &PostgresVersion| {
-            (*version, treatment(known_name(*version), &entry.value.value, *version, patroni))
+        let known_name =
+            |version: PostgresVersion| if version.major() < 12 { "trigger_file" } else { "promote_trigger_file" };
+        let mut usual = treatments(name, &entry.value.value, patroni);
+        let treat = |version: &PostgresVersion| match is_trigger {
+            true => (*version, treatment(known_name(*version), &entry.value.value, *version, patroni)),
+            false => (*version, usual(*version)),
         };
         let treated: Vec<_> = versions.iter().map(treat).collect();
         let kind = |treatment: &Treatment| std::mem::discriminant(treatment);

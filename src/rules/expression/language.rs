@@ -1,11 +1,10 @@
-//! The Jinja expressions and templates of rule pages.
+//! Jinja with the tests and filters that rule pages use.
 
-use std::cell::RefCell;
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use minijinja::value::ValueKind;
-use minijinja::{Environment, Error, ErrorKind, Expression, Template, UndefinedBehavior, Value};
+use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior, Value};
 use regex_lite::Regex;
 
 use crate::model::cluster::slot_name_from_member_name;
@@ -14,7 +13,6 @@ use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree;
 use crate::rules::functions::addresses;
-use crate::rules::page::{Affects, Text};
 use crate::rules::secret_value::{scalar, shown_scalar};
 
 /// The language of rule pages: Jinja with strict undefined values, and
@@ -38,17 +36,7 @@ fn language() -> Environment<'static> {
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_debug(false);
     environment.set_fuel(Some(MAX_STEPS));
-    environment.add_test("version", |version: &Value, condition: &str| {
-        let undefined = || Error::new(ErrorKind::UndefinedError, "no release");
-        let version = version.as_str().ok_or_else(undefined)?;
-        let version = version.parse::<PatroniVersion>().map_err(|error| invalid(error.to_string()))?;
-        for alternative in condition.split('|') {
-            if version.fulfils(alternative).map_err(invalid)? {
-                return Ok(true);
-            }
-        }
-        Ok::<bool, Error>(false)
-    });
+    environment.add_test("version", is_version);
     environment.add_test("boolean_like", |value: &Value| python::parse_bool(&scalar(value)).is_some());
     environment.add_test("truthy", Value::is_true);
     environment.add_test("matching", |value: &Value, pattern: &str| Ok(pattern_of(pattern)?.is_match(&text_of(value))));
@@ -56,14 +44,7 @@ fn language() -> Environment<'static> {
         let text = text_of(value);
         Ok(texts.try_iter()?.any(|known| known.as_str().map_or_else(|| text_of(&known) == text, |known| known == text)))
     });
-    environment.add_filter("get", |value: &Value, path: &str| {
-        let step = |value: Value, part: &str| match value.kind() {
-            ValueKind::Seq => value.get_item_by_index(part.parse().ok()?).ok(),
-            _ => value.as_object()?.get_value_by_str(part),
-        };
-        let found = path.split(['.']).try_fold(value.clone(), step);
-        found.filter(|value| !value.is_undefined()).unwrap_or(Value::from(()))
-    });
+    environment.add_filter("get", at_path);
     environment.add_filter("parse_bool", |value: &Value| python::parse_bool(&shown_scalar(value)));
     environment
         .add_filter("parse_int", |value: &Value, unit: Option<&str>| python::parse_int(&shown_scalar(value), unit));
@@ -91,6 +72,26 @@ fn language() -> Environment<'static> {
         Ok(joined(&items, separator.unwrap_or_default()))
     });
     environment
+}
+
+pub(super) fn is_version(version: &Value, condition: &str) -> Result<bool, Error> {
+    let version = version.as_str().ok_or_else(|| Error::new(ErrorKind::UndefinedError, "no release"))?;
+    let version = version.parse::<PatroniVersion>().map_err(|error| invalid(error.to_string()))?;
+    for alternative in condition.split('|') {
+        if version.fulfils(alternative).map_err(invalid)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+pub(super) fn at_path(value: &Value, path: &str) -> Value {
+    let step = |value: Value, part: &str| match value.kind() {
+        ValueKind::Seq => value.get_item_by_index(part.parse().ok()?).ok(),
+        _ => value.as_object()?.get_value_by_str(part),
+    };
+    let found = path.split(['.']).try_fold(value.clone(), step);
+    found.filter(|value| !value.is_undefined()).unwrap_or(Value::from(()))
 }
 
 /// So many steps an expression or a template may take.
@@ -133,112 +134,6 @@ pub fn joined(items: &[impl AsRef<str>], separator: &str) -> String {
     let named = if more < 2 { items } else { &items[..MAX_ITEMS] };
     let named = named.iter().map(AsRef::as_ref).collect::<Vec<_>>().join(separator);
     if more < 2 { named } else { format!("{named} and {more} more") }
-}
-
-/// What is compiled of a page, between the inputs that it judges.
-///
-/// A compiled text takes some ten thousand bytes, and memory costs time when it is first touched. Most runs judge one input: then nothing
-/// is kept, and the next rule uses the same memory.
-#[derive(Debug, Default)]
-pub struct Kept(Mutex<Option<Vec<Compiled>>>);
-
-impl Kept {
-    /// What one thread judges with.
-    pub fn take(&self) -> Compiled {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).as_mut().and_then(Vec::pop).unwrap_or_default()
-    }
-
-    /// Keeps it, unless this was the first input.
-    pub fn give_back(&self, compiled: Compiled) {
-        match &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner) {
-            Some(kept) => kept.push(compiled),
-            first => *first = Some(Vec::new()),
-        }
-    }
-}
-
-/// The expressions and templates of one page by the address of their text, each compiled at its first use.
-#[derive(Debug, Default)]
-pub struct Compiled {
-    expressions: RefCell<Vec<(usize, Expression<'static, 'static>)>>,
-    templates: RefCell<Vec<(usize, Template<'static, 'static>)>>,
-    /// The releases that the page was compared with, each with whether it is affected.
-    releases: RefCell<Vec<(PatroniVersion, bool)>>,
-}
-
-impl Compiled {
-    /// Whether the page's `affects` includes a release.
-    pub fn includes(&self, affects: &Affects, release: PatroniVersion) -> bool {
-        let mut releases = self.releases.borrow_mut();
-        releases.iter().find(|(known, _)| *known == release).map(|(_, includes)| *includes).unwrap_or_else(|| {
-            let includes = affects.includes(release);
-            releases.extend(release.is_known().then_some((release, includes)));
-            includes
-        })
-    }
-
-    /// Whether a condition holds.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`Self::value`].
-    pub fn holds(&self, condition: &Text, values: &Value) -> Result<bool, Error> {
-        Ok(self.value(condition, values)?.is_true())
-    }
-
-    /// The value of an expression.
-    ///
-    /// # Errors
-    ///
-    /// It reads a value that is not there or is of another type, takes too many steps, or is not written in the language of
-    /// rule pages.
-    pub fn value(&self, expression: &Text, values: &Value) -> Result<Value, Error> {
-        let compile = || match expression {
-            Text::Borrowed(built_in) => environment().compile_expression(built_in),
-            Text::Owned(own) => environment().compile_expression_owned(own.clone()),
-        };
-        let value = compiled(&mut self.expressions.borrow_mut(), expression, compile)?.eval(values)?;
-        if value.is_undefined() {
-            return Err(Error::new(ErrorKind::UndefinedError, "the condition is undefined"));
-        }
-        Ok(value)
-    }
-
-    /// The text that a template makes.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`Self::value`].
-    pub fn text(&self, template: &Text, values: &Value) -> Result<String, Error> {
-        let Text::Borrowed(template) = template else { return environment().render_str(template, values) };
-        let compile = || environment().template_from_str(template);
-        compiled(&mut self.templates.borrow_mut(), template, compile)?.render(values)
-    }
-}
-
-fn compiled<'k, T>(
-    known: &'k mut Vec<(usize, T)>,
-    text: &str,
-    compile: impl FnOnce() -> Result<T, Error>,
-) -> Result<&'k T, Error> {
-    let text = text.as_ptr().addr();
-    let index = known.iter().position(|(known, _)| *known == text).unwrap_or(known.len());
-    if index == known.len() {
-        known.push((text, compile()?));
-    }
-    Ok(&known[index].1)
-}
-
-/// The names that a condition reads and that are not there: `member.tags`.
-pub fn absent(condition: &str, values: &Value) -> Vec<String> {
-    let Ok(expression) = environment().compile_expression(condition) else { return Vec::new() };
-    let is_absent = |name: &String| {
-        let fact = name.split('.').try_fold(values.clone(), |fact, part| fact.get_attr(part));
-        fact.is_ok_and(|fact| fact.is_undefined())
-    };
-    let mut absent: Vec<String> = expression.undeclared_variables(true).into_iter().filter(is_absent).collect();
-    absent.sort();
-    absent
 }
 
 /// Bytes as people read them, with the exact number when it was rounded: `22.0 MiB (23068672 bytes)`.

@@ -1,0 +1,272 @@
+//! The plain cases of an expression without Jinja's machine, which takes longer to start than most conditions take to decide.
+//!
+//! Jinja defines the language. A shortcut gives Jinja's value or none, and then Jinja evaluates the expression: so it is with every error,
+//! and with whatever is not listed here. Builds with debug assertions, such as those of tests and fuzzing, compare the two every time.
+
+use std::borrow::Cow;
+
+use minijinja::Value;
+use minijinja::machinery::ast::{BinOpKind, CallArg, Expr, UnaryOpKind};
+use minijinja::machinery::parse_expr;
+use minijinja::value::ValueKind;
+
+use crate::parse::python;
+use crate::rules::expression::language::{at_path, is_version};
+use crate::rules::record::{Name, Record};
+use crate::rules::secret_value::shown_scalar;
+
+/// Longer lists are left to Jinja, which counts its steps.
+const MAX_ITEMS: usize = 64;
+
+static UNDEFINED: Value = Value::UNDEFINED;
+
+/// An operator, a test or a filter; its second operand is none if it has only one.
+type Operation = fn(&Value, &Value) -> Option<Value>;
+
+/// An expression as far as it is plain.
+#[derive(Debug)]
+pub(super) enum Shortcut {
+    /// Left to Jinja, if the evaluation gets here.
+    Other,
+    Constant(Value),
+    /// `member.key.tags`
+    Fact(Vec<Name>),
+    Not(Box<Self>),
+    /// `or`, which ends at a true operand; or `and`, which ends at a false one.
+    Until(bool, Box<[Self; 2]>),
+    If(Box<[Self; 3]>),
+    Apply(Operation, Box<[Self; 2]>),
+    /// `select`, `reject` and `map`, also by an attribute.
+    Each {
+        attribute: Vec<Name>,
+        operation: Operation,
+        /// The outcome for which an item is kept; `None`: the outcome takes its place.
+        keeps: Option<bool>,
+        operands: Box<[Self; 2]>,
+    },
+}
+
+impl Shortcut {
+    pub(super) fn of(expression: &str) -> Self {
+        parse_expr(expression).map_or(Self::Other, |tree| Self::of_tree(&tree))
+    }
+
+    /// The value, if the case is plain and the value is defined.
+    pub(super) fn value<'v>(&'v self, facts: &'v Value) -> Option<Cow<'v, Value>> {
+        self.operand(facts).filter(|value| !value.is_undefined())
+    }
+
+    fn operand<'v>(&'v self, facts: &'v Value) -> Option<Cow<'v, Value>> {
+        match self {
+            Self::Other => None,
+            Self::Constant(value) => Some(Cow::Borrowed(value)),
+            Self::Fact(path) => below(facts, path).map(Cow::Borrowed),
+            Self::Not(operand) => Some(Cow::Owned((!operand.value(facts)?.is_true()).into())),
+            Self::Until(end, operands) => {
+                let first = operands[0].value(facts)?;
+                if first.is_true() == *end { Some(first) } else { operands[1].value(facts) }
+            }
+            Self::If(parts) => parts[if parts[0].value(facts)?.is_true() { 1 } else { 2 }].value(facts),
+            Self::Apply(operation, operands) => {
+                operation(&*operands[0].operand(facts)?, &*operands[1].value(facts)?).map(Cow::Owned)
+            }
+            Self::Each { attribute, operation, keeps, operands } => {
+                let (list, argument) = (operands[0].value(facts)?, operands[1].value(facts)?);
+                let mut kept = Vec::new();
+                for item in items(&list)? {
+                    let outcome = operation(below(item, attribute)?, &argument)?;
+                    match keeps {
+                        None => kept.push(outcome),
+                        Some(keeps) if outcome.is_true() == *keeps => kept.push(item.clone()),
+                        Some(_) => {}
+                    }
+                }
+                Some(Cow::Owned(Value::from_object(kept)))
+            }
+        }
+    }
+
+    fn of_tree(tree: &Expr<'_>) -> Self {
+        Self::plain(tree).unwrap_or(Self::Other)
+    }
+
+    fn plain(tree: &Expr<'_>) -> Option<Self> {
+        let pair = |one, two| Box::new([one, two].map(Self::of_tree));
+        Some(match tree {
+            Expr::Const(_) | Expr::List(_) => Self::Constant(tree.as_const()?),
+            // These are Jinja's own functions.
+            Expr::Var(it) if ["range", "dict", "debug", "namespace"].contains(&it.id) => return None,
+            Expr::Var(it) => Self::Fact(vec![Name::from(it.id)]),
+            Expr::GetAttr(it) => {
+                let Self::Fact(mut path) = Self::plain(&it.expr)? else { return None };
+                path.push(Name::from(it.name));
+                Self::Fact(path)
+            }
+            Expr::GetItem(it) => {
+                Self::Apply(|map, key| map.as_object()?.get_value(key), pair(&it.expr, &it.subscript_expr))
+            }
+            Expr::UnaryOp(it) if matches!(it.op, UnaryOpKind::Not) => Self::Not(Box::new(Self::of_tree(&it.expr))),
+            Expr::BinOp(it) => match it.op {
+                BinOpKind::ScAnd => Self::Until(false, pair(&it.left, &it.right)),
+                BinOpKind::ScOr => Self::Until(true, pair(&it.left, &it.right)),
+                _ => Self::Apply(operator(&it.op)?, pair(&it.left, &it.right)),
+            },
+            Expr::IfExpr(it) => {
+                Self::If(Box::new([&it.test_expr, &it.true_expr, it.false_expr.as_ref()?].map(Self::of_tree)))
+            }
+            Expr::Test(it) => Self::Apply(test(it.name, it.args.len())?, Self::operands(&it.expr, &it.args)?),
+            Expr::Filter(it) => match filter(it.name, it.args.len()) {
+                Some(filter) => Self::Apply(filter, Self::operands(it.expr.as_ref()?, &it.args)?),
+                None => Self::each(it.name, it.expr.as_ref()?, &it.args)?,
+            },
+            _ => return None,
+        })
+    }
+
+    fn each(name: &str, list: &Expr<'_>, arguments: &[CallArg<'_>]) -> Option<Self> {
+        let (attribute, arguments) = match (name, arguments) {
+            ("selectattr" | "rejectattr", [CallArg::Pos(path), rest @ ..]) => (attribute(path)?, rest),
+            ("map", [CallArg::Kwarg("attribute", path)]) => (attribute(path)?, &[][..]),
+            ("select" | "reject", _) | ("map", [_, ..]) => (Vec::new(), arguments),
+            _ => return None,
+        };
+        let keeps = (name != "map").then(|| name.starts_with("select"));
+        let find = if keeps.is_some() { test } else { filter };
+        let (operation, arguments): (Operation, _) = match arguments {
+            [CallArg::Pos(name), rest @ ..] => (find(name.as_const()?.as_str()?, rest.len())?, rest),
+            [] => (|it, _| Some(it.clone()), arguments),
+            _ => return None,
+        };
+        Some(Self::Each { attribute, operation, keeps, operands: Self::operands(list, arguments)? })
+    }
+
+    fn operands(first: &Expr<'_>, arguments: &[CallArg<'_>]) -> Option<Box<[Self; 2]>> {
+        let second = match arguments {
+            [] => Self::Constant(().into()),
+            [CallArg::Pos(argument)] => Self::of_tree(argument),
+            _ => return None,
+        };
+        Some(Box::new([Self::of_tree(first), second]))
+    }
+}
+
+fn operator(kind: &BinOpKind) -> Option<Operation> {
+    Some(match kind {
+        BinOpKind::Eq => |one, two| Some((defined(one)? == two).into()),
+        BinOpKind::Ne => |one, two| Some((defined(one)? != two).into()),
+        BinOpKind::Lt => |one, two| Some((integer(one)? < integer(two)?).into()),
+        BinOpKind::Lte => |one, two| Some((integer(one)? <= integer(two)?).into()),
+        BinOpKind::Gt => |one, two| Some((integer(one)? > integer(two)?).into()),
+        BinOpKind::Gte => |one, two| Some((integer(one)? >= integer(two)?).into()),
+        BinOpKind::Add => |one, two| Some(integer(one)?.checked_add(integer(two)?)?.into()),
+        BinOpKind::Sub => |one, two| Some(integer(one)?.checked_sub(integer(two)?)?.into()),
+        BinOpKind::Mul => |one, two| Some(integer(one)?.checked_mul(integer(two)?)?.into()),
+        BinOpKind::In => |one, all| match all.as_str() {
+            Some(text) => Some(text.contains(one.as_str()?).into()),
+            None => Some(items(all)?.contains(defined(one)?).into()),
+        },
+        _ => return None,
+    })
+}
+
+fn test(name: &str, arguments: usize) -> Option<Operation> {
+    Some(match (name, arguments) {
+        ("defined", 0) => |it, _| Some((!it.is_undefined()).into()),
+        ("undefined", 0) => |it, _| Some(it.is_undefined().into()),
+        ("none", 0) => |it, _| Some(it.is_none().into()),
+        ("mapping", 0) => |it, _| Some((it.kind() == ValueKind::Map).into()),
+        ("string", 0) => |it, _| Some((it.kind() == ValueKind::String).into()),
+        ("number", 0) => |it, _| Some(it.is_number().into()),
+        ("integer", 0) => |it, _| Some(it.is_integer().into()),
+        ("truthy", 0) => |it, _| Some(it.is_true().into()),
+        ("eq", 1) => operator(&BinOpKind::Eq)?,
+        ("version", 1) => |it, condition| Some(is_version(it, condition.as_str()?).ok()?.into()),
+        _ => return None,
+    })
+}
+
+fn filter(name: &str, arguments: usize) -> Option<Operation> {
+    Some(match (name, arguments) {
+        ("get", 1) => |it, path| Some(at_path(it, path.as_str()?)),
+        ("default", 1) => |it, default| Some(defined(it).unwrap_or(default).clone()),
+        ("length", 0) => |it, _| Some(it.len()?.into()),
+        ("list", 0) => |it, _| items(it).map(|_| it.clone()),
+        ("string", 0) => |it, _| Some(if it.as_str().is_some() { it.clone() } else { defined(it)?.to_string().into() }),
+        ("lower", 0) => |it, _| Some(it.as_str()?.to_lowercase().into()),
+        ("parse_bool", 0) => |it, _| Some(python::parse_bool(&shown_scalar(it)).into()),
+        ("parse_int", 0) => |it, _| Some(python::parse_int(&shown_scalar(it), None).into()),
+        ("parse_int", 1) => |it, unit| Some(python::parse_int(&shown_scalar(it), Some(unit.as_str()?)).into()),
+        _ => return None,
+    })
+}
+
+/// The names of `'key.tags'`; a number among them would be an index.
+fn attribute(path: &Expr<'_>) -> Option<Vec<Name>> {
+    path.as_const()?.as_str()?.split('.').map(|name| name.parse::<usize>().is_err().then(|| name.into())).collect()
+}
+
+fn below<'v>(mut value: &'v Value, path: &[Name]) -> Option<&'v Value> {
+    for name in path {
+        value = value.downcast_object_ref::<Record>()?.find(name).unwrap_or(&UNDEFINED);
+    }
+    Some(value)
+}
+
+fn defined(value: &Value) -> Option<&Value> {
+    Some(value).filter(|value| !value.is_undefined())
+}
+
+fn integer(value: &Value) -> Option<i64> {
+    value.is_integer().then(|| value.as_i64())?
+}
+
+fn items(list: &Value) -> Option<&[Value]> {
+    list.downcast_object_ref::<Vec<Value>>().map(Vec::as_slice).filter(|items| items.len() <= MAX_ITEMS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::parse::tree;
+    use crate::rules::expression::language::environment;
+    use crate::rules::secret_value::conceal;
+
+    const EXPRESSIONS: &str = "a; a.x; a.x.y; a[b]; not a; a and b; a or b; b if a else 7; a == b; a != b; a < b; a <= b; a > b; a >= b; \
+        a + b; a - b; a * b; a in b; a not in [1, none]; a is defined; a.x is undefined; a is none; a is mapping; a is string; a is number; \
+        a is integer; a is truthy; a is eq(b); a is version(b); a | get(b); a | default(b); a | length; a | list; a | string; a | lower; \
+        a | parse_bool; a | parse_int; a | parse_int(b); a | select; a | reject('none'); a | select('eq', b); a | selectattr('x'); \
+        a | rejectattr('x.y', 'defined'); a | map(attribute='x'); a | map('lower'); a | map('get', b); b in a | map(attribute='y')";
+
+    #[test]
+    fn a_shortcut_gives_the_value_that_jinja_gives() {
+        let mut values = vec![Value::UNDEFINED, ().into(), true.into(), false.into(), 1.0.into(), f64::NAN.into()];
+        values.extend([0, 1, -1, i64::MAX.into(), i128::MIN].map(Value::from));
+        values.extend(["", "x", "Ä", "s", "1min", "4.0.5"].map(Value::from));
+        values.push(conceal(&tree::Secret::new(tree::Value::Int(1))));
+        values.push(Record::value([("y", Value::from(1))]));
+        values.extend(values.clone().into_iter().map(|value| Record::value([("x", value)])));
+        values.extend(values.clone().into_iter().map(|value| Value::from_iter([value])));
+        for expression in EXPRESSIONS.split("; ") {
+            let (shortcut, mut is_taken) = (Shortcut::of(expression), false);
+            let compiled = environment().compile_expression(expression).expect(expression);
+            for (a, b) in values.iter().flat_map(|a| values.iter().map(move |b| (a, b))) {
+                let facts = Record::value([("a", a.clone()), ("b", b.clone())]);
+                let Some(value) = shortcut.value(&facts) else { continue };
+                assert_eq!(
+                    format!("Ok({value:?})"),
+                    format!("{:?}", compiled.eval(&facts)),
+                    "{expression} on {facts:?}"
+                );
+                is_taken = true;
+            }
+            assert!(is_taken, "{expression}");
+        }
+    }
+
+    #[test]
+    fn a_function_of_jinja_is_no_missing_fact() {
+        for (name, _) in environment().globals() {
+            assert!(matches!(Shortcut::of(name), Shortcut::Other), "{name}");
+        }
+    }
+}
