@@ -273,6 +273,17 @@ impl Analysis {
         check::judged(&self.snapshot, self.registry(), self.given, &self.settings)
     }
 
+    /// The same for several, by the rules of the first one, in less time than one after another.
+    #[cfg(feature = "cli")]
+    pub(crate) fn check_each(all: &[Self]) -> Vec<check::Report<'_>> {
+        use crate::rules::{Input, check_each};
+        let Some(registry) = all.first().map(Self::registry) else { return Vec::new() };
+        let inputs: Vec<_> =
+            all.iter().map(|it| Input { snapshot: &it.snapshot, given: it.given, settings: &it.settings }).collect();
+        let verdicts = check_each(registry, &inputs);
+        all.iter().zip(verdicts).map(|(it, verdict)| check::Report::of(&it.snapshot, registry, verdict)).collect()
+    }
+
     /// Predicts what Patroni would do.
     ///
     /// ```

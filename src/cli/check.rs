@@ -224,7 +224,7 @@ fn fleet(arguments: &Arguments) -> Result<Exit, Failure> {
     let job = Job {
         input: &input,
         analysis: &|snapshot| judge.analysis(snapshot),
-        answer: &|analysis| Ok(Report::Findings(analysis.check())),
+        answers: &|all| Analysis::check_each(all).into_iter().map(|it| Ok(Report::Findings(it))).collect(),
         fail_on: arguments.fail_on.threshold(&judge.found.settings),
     };
     arguments.fleet.run(&job, &arguments.output, arguments.detail.detail())

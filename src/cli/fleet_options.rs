@@ -19,10 +19,14 @@ use crate::report::fleet::Summary;
 use crate::report::fleet::line::{Line, Subject};
 use crate::report::format::Report;
 use crate::report::terminal::Detail;
+use crate::rules::TOGETHER;
 use crate::rules::finding::Severity;
 
 /// For each processor so many pieces, or bytes, are read before they are judged.
 const BATCH: (usize, usize) = (128, 2 << 20);
+
+/// Clusters wait to be judged together until their texts have so many bytes.
+const TOGETHER_BYTES: usize = 128 << 10;
 
 /// So many failures are printed; the lines have all.
 const MAX_FAILURES: usize = 10;
@@ -47,14 +51,16 @@ fn shard(text: &str) -> Result<(u64, u64), &'static str> {
     numbers.filter(|(index, count)| index < count).ok_or("write it like 0/4, 1/4, 2/4 or 3/4")
 }
 
-/// What a command does with one cluster.
+type Answers<'a> = Vec<Result<Report<'a>, Failure>>;
+
+/// What a command does with clusters.
 pub struct Job<'a> {
     /// Where the clusters are.
     pub input: &'a InputOptions,
     /// Gets one ready for questions.
     pub analysis: &'a (dyn Fn(Snapshot) -> Analysis + Sync),
-    /// Answers the question.
-    pub answer: &'a (dyn Fn(&Analysis) -> Result<Report<'_>, Failure> + Sync),
+    /// Answers the question for each of a few.
+    pub answers: &'a (dyn Fn(&[Analysis]) -> Answers<'_> + Sync),
     /// From which severity on a finding fails.
     pub fail_on: Option<Severity>,
 }
@@ -112,8 +118,8 @@ struct Run<'a, 's, 'w> {
 struct State {
     /// The pieces so far, of all shards.
     count: u64,
-    /// Number, name and files of those that wait; without files the name is a path.
-    batch: Vec<(u64, String, Option<Vec<RawFile>>)>,
+    /// Those that wait.
+    batch: Vec<Entry>,
     batch_bytes: usize,
     /// What will come of the batch before, which is judged while this one is read.
     running: Option<Receiver<Vec<Vec<Outcome>>>>,
@@ -123,6 +129,9 @@ struct State {
     failures: usize,
     is_unwritable: bool,
 }
+
+/// Number, name and files of a piece; without files the name is a path.
+type Entry = (u64, String, Option<Vec<RawFile>>);
 
 /// What came of a cluster.
 type Outcome = (Line, Exit, Option<Failure>);
@@ -171,10 +180,8 @@ impl Run<'_, '_, '_> {
     fn judge(&mut self) -> io::Result<()> {
         let (job, state, is_written) = (self.job, &mut self.state, self.lines.is_some());
         state.batch_bytes = 0;
-        let batch = std::mem::take(&mut state.batch).into_par_iter().with_max_len(4);
-        let judge = move |(number, name, files): (u64, String, _)| {
-            job.judge(Subject { number, input: &name, snapshot: &Snapshot::default(), is_written }, files)
-        };
+        let batch = std::mem::take(&mut state.batch).into_par_iter().chunks(TOGETHER).with_max_len(1);
+        let judge = move |entries| job.judge(entries, is_written);
         let (sender, receiver) = channel();
         self.scope.spawn(move |_| _ = sender.send(batch.map(judge).collect()));
         self.deliver(Some(receiver))
@@ -201,29 +208,50 @@ impl Run<'_, '_, '_> {
 }
 
 impl Job<'_> {
-    /// Judges each cluster in a piece.
-    fn judge(&self, subject: Subject<'_>, files: Option<Vec<RawFile>>) -> Vec<Outcome> {
-        let failed =
-            |subject: Subject<'_>, failure: Failure| (subject.failed(failure.to_string()), failure.exit, Some(failure));
-        let named = |failure: Failure| Failure { message: format!("{}: {failure}", subject.input), ..failure };
-        let snapshot = match self.input.of_fleet(subject.input, files) {
-            Ok(snapshot) => snapshot,
-            Err(failure) => return vec![failed(subject, failure)],
-        };
-        let facts = self.input.facts();
-        let judge = |snapshot| {
-            let analysis = (self.analysis)(snapshot).assuming(&facts).map_err(|error| named(error.into()))?;
-            let subject = Subject { snapshot: analysis.snapshot(), ..subject };
-            let problem = subject.snapshot.problems.first().cloned().map(Failure::from);
-            Ok(match (self.answer)(&analysis) {
-                Ok(report) => (
-                    report.line(subject)?,
-                    Exit::of(&report, self.fail_on).of_input(&subject.snapshot.problems),
-                    problem,
-                ),
-                Err(failure) => failed(subject, problem.unwrap_or_else(|| named(failure))),
-            })
-        };
-        snapshot.into_clusters().map(|it| judge(it).unwrap_or_else(|failure| failed(subject, failure))).collect()
+    /// Judges each cluster in some pieces.
+    fn judge(&self, mut entries: Vec<Entry>, is_written: bool) -> Vec<Outcome> {
+        let (facts, nothing) = (self.input.facts(), Snapshot::default());
+        let (mut outcomes, mut waiting, mut bytes) = (Vec::new(), Vec::new(), 0);
+        for (number, name, files) in &mut entries {
+            let subject = Subject { number: *number, input: name, snapshot: &nothing, is_written };
+            let snapshot = self.input.of_fleet(name, files.take());
+            bytes += snapshot.iter().flat_map(|it| it.sources.iter()).map(|(_, it)| it.text.len()).sum::<usize>();
+            let (clusters, unread) =
+                snapshot.map_or_else(|it| (None, Some(Err(it))), |it| (Some(it.into_clusters()), None));
+            let ready = |it| (self.analysis)(it).assuming(&facts).map_err(|error| named(subject, error.into()));
+            for analysis in clusters.into_iter().flatten().map(ready).chain(unread) {
+                let failure = analysis.map(|analysis| waiting.push((subject, analysis))).err();
+                if failure.is_some() || waiting.len() == TOGETHER || TOGETHER_BYTES < bytes {
+                    outcomes.extend(self.answer(std::mem::take(&mut waiting)));
+                    bytes = 0;
+                }
+                outcomes.extend(failure.map(|failure| failed(subject, failure)));
+            }
+        }
+        outcomes.extend(self.answer(waiting));
+        outcomes
     }
+
+    fn answer(&self, clusters: Vec<(Subject<'_>, Analysis)>) -> Vec<Outcome> {
+        let (subjects, analyses): (Vec<_>, Vec<_>) = clusters.into_iter().unzip();
+        let subjects =
+            subjects.into_iter().zip(&analyses).map(|(it, analysis)| Subject { snapshot: analysis.snapshot(), ..it });
+        let outcomes = subjects.zip((self.answers)(&analyses)).map(|(subject, answer)| {
+            let problems = &subject.snapshot.problems;
+            let problem = problems.first().cloned().map(Failure::from);
+            match answer.and_then(|report| Ok((report.line(subject)?, Exit::of(&report, self.fail_on)))) {
+                Ok((line, exit)) => (line, exit.of_input(problems), problem),
+                Err(failure) => failed(subject, problem.unwrap_or_else(|| named(subject, failure))),
+            }
+        });
+        outcomes.collect()
+    }
+}
+
+fn failed(subject: Subject<'_>, failure: Failure) -> Outcome {
+    (subject.failed(failure.to_string()), failure.exit, Some(failure))
+}
+
+fn named(subject: Subject<'_>, failure: Failure) -> Failure {
+    Failure { message: format!("{}: {failure}", subject.input), ..failure }
 }

@@ -336,7 +336,7 @@ fn answer(question: Question, common: &CommonOptions, input: &InputOptions) -> R
     let job = Job {
         input,
         analysis: &|snapshot| Analysis::on(snapshot, given),
-        answer: &|analysis| Ok(Report::Prediction(predicted(&question, common, analysis)?)),
+        answers: &|all| all.iter().map(|it| Ok(Report::Prediction(predicted(&question, common, it)?))).collect(),
         fail_on: None,
     };
     common.fleet.run(&job, &common.output, common.detail.detail())

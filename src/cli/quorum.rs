@@ -78,7 +78,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         let job = Job {
             input,
             analysis: &|snapshot| Analysis::on(snapshot, given),
-            answer: &|it| report(arguments, it),
+            answers: &|all| all.iter().map(|it| report(arguments, it)).collect(),
             fail_on: None,
         };
         return arguments.fleet.run(&job, &arguments.output, arguments.detail.detail());

@@ -254,7 +254,11 @@ impl<'a> Slots<'_, 'a> {
     /// The members with their tags.
     fn members(&self) -> Result<Vec<Node<'a>>, LoopFailure<'a>> {
         let members = self.view.cluster.members.iter();
-        members.map(|member| Ok(Node { name: &member.name, tags: tags_of(&member.name, &member.tags)? })).collect()
+        let mut nodes = Vec::with_capacity(members.len());
+        for member in members {
+            nodes.push(Node { name: &member.name, tags: tags_of(&member.name, &member.tags)? });
+        }
+        Ok(nodes)
     }
 
     /// Some releases make a slot's name of every `replicatefrom`.

@@ -206,7 +206,9 @@ impl Assembly {
         if file.name.ends_with(".yml") || file.name.ends_with(".yaml") {
             self.yaml_files.entry(directory(&file.name).to_owned()).or_default().insert(file.name.clone());
         }
-        if let Some(text) = environment::text_of_variables(&file.bytes).filter(|_| !file.named) {
+        if !file.named
+            && let Some(text) = environment::text_of_variables(&file.bytes)
+        {
             self.files.variables.insert(file.name.clone(), text.to_owned());
         }
         if let Ok(text) = std::str::from_utf8(&file.bytes)
@@ -428,7 +430,7 @@ impl Assembly {
                 parts_of.entry(id).or_default().push(part);
             }
         }
-        let (mut unused, mut used_files) = (Vec::new(), Vec::new());
+        let (mut unused, mut used_files) = (Vec::new(), BTreeSet::new());
         for (id, parts) in parts_of {
             let Some(chosen) = Chosen::of(parts) else { continue };
             let contradictions = chosen.contradictions.iter().map(|contradiction| contradiction.problem(&id));
@@ -475,7 +477,7 @@ impl Assembly {
         let mut keys = BTreeMap::new();
         let mut tree_bytes = 0;
         for (name, key) in part.keys {
-            let path = format!("{base}/{name}");
+            let path = [&base, "/", &name].concat();
             let value = match key.value {
                 // A member's name, as in the path of its own key.
                 StoredValue::Text(value) if name == "leader" => one_line(&value).into_owned(),
@@ -495,7 +497,7 @@ impl Assembly {
                 continue;
             }
             tree_bytes += size;
-            let (source, json) = self.snapshot.read_json(format!("dcs:{path}"), &value, origin_of(&name));
+            let (source, json) = self.snapshot.read_json(["dcs:", &path].concat(), &value, origin_of(&name));
             let stat = self.stats.get(directory(&part.file)).and_then(|stats| stats.get(&path));
             let revision = key.revision.or_else(|| stat.and_then(|stat| stat.revision));
             let lease = key.lease.or_else(|| stat.and_then(|stat| stat.session.clone()));
@@ -968,23 +970,27 @@ impl Part {
 /// Separates the keys of a dump by cluster. Keys below a cluster that Patroni does not use stay with it.
 fn split(file: &str, dump: KeyDump, scopes: &BTreeSet<String>) -> BTreeMap<ClusterId, Part> {
     let is_scope = |scope: &str| scopes.contains(scope);
-    let mut ids: HashMap<String, ClusterId> = HashMap::new();
-    for path in dump.keys.keys() {
-        if let Some(found) = KeyPath::parse(path, is_scope) {
-            let id = (found.namespace.to_owned(), found.scope.to_owned(), found.group);
-            ids.insert(path[..path.len() - found.key.len() - 1].to_owned(), id);
+    let mut ids: BTreeMap<String, ClusterId> = BTreeMap::new();
+    for (path, found) in dump.keys.keys().filter_map(|path| Some((path, KeyPath::parse(path, is_scope)?))) {
+        let base = &path[..path.len() - found.key.len() - 1];
+        if !ids.contains_key(base) {
+            ids.insert(base.to_owned(), (found.namespace.to_owned(), found.scope.to_owned(), found.group));
         }
     }
-    let directories: HashSet<String> = dump.keys.keys().flat_map(|path| above(path)).map(str::to_owned).collect();
-    let mut parts: BTreeMap<ClusterId, Part> = BTreeMap::new();
+    let is_empty = |key: &DumpedKey| matches!(&key.value, StoredValue::Text(text) if text.is_empty());
+    let has_below =
+        |start: String| dump.keys.range(start.clone()..).next().is_some_and(|(path, _)| path.starts_with(&start));
+    let directories = dump.keys.iter().filter(|(path, key)| is_empty(key) && has_below(format!("{path}/")));
+    let directories: HashSet<String> = directories.map(|(path, _)| path.clone()).collect();
+    let mut parts: BTreeMap<&ClusterId, Part> = BTreeMap::new();
     for (path, key) in dump.keys {
-        let Some(base) = above(&path).find(|above| ids.contains_key(*above)) else { continue };
+        let Some((base, id)) = above(&path).find_map(|above| ids.get_key_value(above)) else { continue };
         let name = &path[base.len() + 1..];
         let is_directory = name == "members" || name == "optime" || directories.contains(&path);
-        if is_directory && key.value == StoredValue::Text(String::new()) {
+        if is_directory && is_empty(&key) {
             continue;
         }
-        let part = parts.entry(ids[base].clone()).or_insert_with(|| Part {
+        let part = parts.entry(id).or_insert_with(|| Part {
             file: file.to_owned(),
             kind: dump.kind,
             form: dump.form,
@@ -995,7 +1001,7 @@ fn split(file: &str, dump: KeyDump, scopes: &BTreeSet<String>) -> BTreeMap<Clust
         });
         part.keys.insert(name.to_owned(), key);
     }
-    parts
+    parts.into_iter().map(|(id, part)| (id.clone(), part)).collect()
 }
 
 /// The dumps of one cluster.

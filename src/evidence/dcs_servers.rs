@@ -115,6 +115,9 @@ impl DcsServers {
     ///
     /// The DCS' own list of servers counts, unless the members' configurations name more.
     pub fn of(cluster: &ClusterSnapshot) -> Self {
+        if cluster.configured.is_empty() && cluster.dcs.iter().all(|dcs| dcs.servers.is_empty()) {
+            return Self { is_listed: true, ..Self::state_of(cluster) };
+        }
         let members = MemberHosts::of(cluster);
         let listed = cluster.dcs.iter().flat_map(|dcs| &dcs.servers);
         let listed = members.place(listed.map(|server| (None, server.endpoint.as_str())));

@@ -97,7 +97,10 @@ fn etcd_json(name: &str, text: &mut dyn BufRead, visit: Visit<'_>) -> io::Result
             }
             all += 1;
             let written = written.strip_prefix(b",").unwrap_or(written);
-            let path = serde_json::from_slice::<Item<'_>>(written).ok().and_then(|item| STANDARD.decode(item.key).ok());
+            // As etcdctl writes it, or else in any way; whoever reads the cluster's file parses the rest.
+            let usual = written.strip_prefix(br#"{"key":""#).filter(|rest| rest.ends_with(b"}"));
+            let usual = usual.and_then(|rest| STANDARD.decode(rest.split(|byte| *byte == b'"').next()?).ok());
+            let path = usual.or_else(|| STANDARD.decode(serde_json::from_slice::<Item<'_>>(written).ok()?.key).ok());
             let path =
                 path.ok_or_else(|| io::Error::other(format!("it is cut off or damaged at item {all} of kvs")))?;
             if let Some(cluster) = cluster(&String::from_utf8_lossy(&path)) {

@@ -48,8 +48,8 @@ const RENDERERS: [&str; 9] =
 /// their folders.
 pub fn rendered(text: &str) -> impl Iterator<Item = &str> {
     let is_named = |text: &&str| text.contains(".yml") || text.contains(".yaml");
-    let has_module = is_named(&text) && text.contains("template:");
     let text = Some(text).filter(is_named).unwrap_or_default();
+    let has_module = text.contains("template:");
     let mut is_continued = false;
     let lines = text.lines().map(move |line| {
         let is_rendered = is_continued || RENDERERS.iter().any(|program| line.contains(program));

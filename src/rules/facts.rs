@@ -41,6 +41,8 @@ pub struct Scene<'a> {
     pub loaded: Option<Result<Cluster, Raised>>,
     /// The release that decides for the cluster: the one given, else the leader's, else the newest that a member reports.
     pub patroni: Option<PatroniVersion>,
+    /// The same, if every member and the leader are known to run it.
+    pub only_release: Option<PatroniVersion>,
     /// The versions that every node counts as, if they were given.
     pub given: Given,
     /// Whether this is the first cluster of the input, at which rules on all of it are judged.
@@ -242,8 +244,9 @@ impl<'a> Outline<'a> {
 
 impl<'a> Scene<'a> {
     /// Gathers the facts that most rules read.
-    pub fn of(outline: Outline<'a>) -> Self {
-        let Outline { snapshot, cluster, configurations, given, is_first, is_draft, relatives, access_file } = outline;
+    pub fn of(outline: &Outline<'a>) -> Self {
+        let Outline { snapshot, cluster, configurations, given, is_first, is_draft, relatives, access_file } =
+            outline.clone();
         let effective = configurations.iter().map(|file| (std::ptr::from_ref(*file).addr(), OnceLock::new())).collect();
         let keys = cluster.and_then(|cluster| cluster.dcs.as_ref()).map(|dcs| dcs.keys.keys());
         let names = keys.into_iter().flatten().filter_map(|key| key.strip_prefix("members/"));
@@ -255,6 +258,7 @@ impl<'a> Scene<'a> {
             configurations,
             loaded: None,
             patroni: None,
+            only_release: None,
             given,
             is_first,
             is_draft,
@@ -278,6 +282,9 @@ impl<'a> Scene<'a> {
         if let Some(dcs) = cluster.and_then(|cluster| cluster.dcs.as_ref()) {
             scene.loaded = Some(Cluster::load(&dcs.keys, Behaviours::of(scene.version())));
         }
+        let releases =
+            scene.releases.iter().map(|(_, it)| *it).chain(scene.leader().map(|it| scene.member_version(it)));
+        scene.only_release = scene.patroni.filter(|only| releases.into_iter().all(|it| it == Some(*only)));
         scene.members = scene.member_values();
         scene.files =
             scene.configurations.iter().map(|configuration| scene.configuration_value(configuration)).collect();

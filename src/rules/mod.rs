@@ -28,7 +28,7 @@ pub mod spot;
 pub mod suppression;
 pub mod symptoms;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use minijinja::{ErrorKind, Value};
 use rayon::prelude::*;
@@ -67,7 +67,76 @@ pub fn check_and_count(
     given: Given,
     settings: &Settings,
 ) -> (Vec<Judgement>, Vec<suppression::Suppressed>) {
-    let mut judged = judge_all(registry, Outline::all(snapshot, given));
+    let Verdict { mut judgements, suppressed, is_passed } =
+        check_each(registry, &[Input { snapshot, given, settings }]).remove(0);
+    let known: BTreeSet<page::Text> = judgements.iter().map(|(code, ..)| code.clone()).collect();
+    for (rule, is_passed) in registry.rules().iter().zip(is_passed).filter(|(rule, _)| !known.contains(rule.code())) {
+        let outcome = if is_passed { Outcome::Checked(Vec::new()) } else { Outcome::NotApplicable };
+        judgements.push((rule.code.clone(), rule.slug.clone(), outcome));
+    }
+    judgements.sort_by(|(one, ..), (two, ..)| one.cmp(two));
+    (judgements, suppressed)
+}
+
+/// What is judged by itself.
+#[derive(Clone, Copy)]
+pub struct Input<'a> {
+    /// What the files state.
+    pub snapshot: &'a Snapshot,
+    /// Facts that outrank them.
+    pub given: Given,
+    /// What the user decided about rules and findings.
+    pub settings: &'a Settings,
+}
+
+/// What came of all rules on one input.
+pub struct Verdict {
+    /// Of the rules that found or lack something; those of one rule stand together.
+    pub judgements: Vec<Judgement>,
+    /// The findings that are allowed.
+    pub suppressed: Vec<suppression::Suppressed>,
+    /// For each rule of the registry, whether it applies and has no judgement.
+    pub is_passed: Vec<bool>,
+}
+
+/// So many clusters meet a rule before the next rule is taken: the code of all rules does not fit into a processor's cache.
+pub const TOGETHER: usize = 16;
+
+/// A verdict for each input; hundreds of clusters are judged on all processors.
+pub fn check_each(registry: &Registry, inputs: &[Input<'_>]) -> Vec<Verdict> {
+    let outlines: Vec<_> = inputs.iter().map(|input| Outline::all(input.snapshot, input.given)).collect();
+    let all: Vec<&Outline<'_>> = outlines.iter().flatten().collect();
+    let judge = |some| judge_together(registry.rules(), some);
+    let tallies: Vec<Tally> = match all.len() < MANY {
+        true => all.chunks(TOGETHER).flat_map(judge).collect(),
+        false => all.par_chunks(TOGETHER).flat_map_iter(judge).collect(),
+    };
+    let mut tallies = tallies.into_iter();
+    inputs
+        .iter()
+        .zip(&outlines)
+        .map(|(input, own)| verdict(registry, *input, tallies.by_ref().take(own.len())))
+        .collect()
+}
+
+fn verdict(
+    registry: &Registry,
+    Input { snapshot, settings, .. }: Input<'_>,
+    scenes: impl Iterator<Item = Tally>,
+) -> Verdict {
+    let rules = registry.rules();
+    let (mut is_passed, mut judged) = (vec![false; rules.len()], BTreeMap::new());
+    let blank = |index: &usize| Judged { rule: &rules[*index], findings: Vec::new(), missing: Vec::new() };
+    for (number, tally) in scenes.enumerate() {
+        tally.checked.into_iter().for_each(|rule| is_passed[rule as usize] = true);
+        for (rule, finding) in tally.findings {
+            judged.entry(rule).or_insert_with_key(blank).findings.push((number, finding));
+        }
+        for (rule, fact) in tally.missing {
+            judged.entry(rule).or_insert_with_key(blank).missing.push(fact);
+        }
+    }
+    judged.keys().for_each(|rule| is_passed[*rule] = false);
     // A text that another program fills in is unknown.
     let is_known = |label: &Label| {
         let source = snapshot.sources.get(label.span.source);
@@ -77,7 +146,7 @@ pub fn check_and_count(
     let condition = |label: &Label| snapshot.sources.get(label.span.source).condition(label.span.start);
     let are_together = |labels: &[Label]| labels.windows(2).all(|pair| condition(&pair[0]) == condition(&pair[1]));
     let holds = |finding: &Finding| finding.labels.iter().all(is_known) && are_together(&finding.labels);
-    let mut found: Vec<&mut Judged<'_>> = judged.iter_mut().filter(|judged| !judged.findings.is_empty()).collect();
+    let mut found: Vec<&mut Judged<'_>> = judged.values_mut().filter(|judged| !judged.findings.is_empty()).collect();
     for Judged { findings, .. } in &mut found {
         findings.retain(|(_, finding)| holds(finding));
         findings.sort_by(|(_, one), (_, two)| (one.span(), &one.message).cmp(&(two.span(), &two.message)));
@@ -86,12 +155,16 @@ pub fn check_and_count(
     }
     link_causes(snapshot, &mut found);
     let mut judgements = Vec::with_capacity(judged.len());
-    judged.into_iter().for_each(|judged| judged.add_to(&mut judgements));
+    judged.into_values().for_each(|judged| judged.add_to(&mut judgements));
+    let count = judgements.len();
     let suppressed = suppression::apply(registry, snapshot, settings, &mut judgements);
+    for (added, ..) in &judgements[count..] {
+        is_passed[rules.partition_point(|rule| rule.code < *added)] = false;
+    }
     if settings.has_severities() {
         weigh(registry, snapshot, settings, &mut judgements);
     }
-    (judgements, suppressed)
+    Verdict { judgements, suppressed, is_passed }
 }
 
 /// Gives findings the severities that the user wants, and drops those that are off.
@@ -112,18 +185,14 @@ struct Judged<'a> {
     /// Each with the number of the scene that it is about.
     findings: Vec<(usize, Finding)>,
     missing: Vec<String>,
-    /// Whether it was judged anywhere.
-    is_checked: bool,
 }
 
 impl Judged<'_> {
     fn add_to(self, judgements: &mut Vec<Judgement>) {
-        let Self { rule, findings, mut missing, is_checked } = self;
+        let Self { rule, findings, mut missing } = self;
         let mut add = |outcome| judgements.push((rule.code.clone(), rule.slug.clone(), outcome));
-        if !findings.is_empty() {
+        if !findings.is_empty() || missing.is_empty() {
             add(Outcome::Checked(findings.into_iter().map(|(_, finding)| finding).collect()));
-        } else if missing.is_empty() {
-            add(if is_checked { Outcome::Checked(Vec::new()) } else { Outcome::NotApplicable });
         }
         if !missing.is_empty() {
             missing.sort_unstable();
@@ -133,47 +202,47 @@ impl Judged<'_> {
     }
 }
 
-/// Judges by every rule, in order of their codes; hundreds of clusters on all processors.
-fn judge_all<'a>(registry: &'a Registry, outlines: Vec<Outline<'_>>) -> Vec<Judged<'a>> {
-    let blank = |rule| Judged { rule, findings: Vec::new(), missing: Vec::new(), is_checked: false };
-    let blanks = || registry.rules().iter().map(blank).collect();
-    let join = |mut all: Vec<Judged<'a>>, later: Vec<Judged<'a>>| {
-        for (judged, later) in all.iter_mut().zip(later) {
-            judged.findings.extend(later.findings);
-            judged.missing.extend(later.missing);
-            judged.is_checked |= later.is_checked;
-        }
-        all
+/// What came of rules on one scene; the numbers are their places in the registry.
+#[derive(Default)]
+struct Tally {
+    checked: Vec<u32>,
+    findings: Vec<(usize, Finding)>,
+    missing: Vec<(usize, String)>,
+}
+
+/// A tally for each scene; hundreds of files are judged on all processors.
+fn judge_together(rules: &[Rule], outlines: &[&Outline<'_>]) -> Vec<Tally> {
+    let scenes: Vec<Scene<'_>> = outlines.iter().map(|outline| Scene::of(outline)).collect();
+    let subjects: Vec<Subjects<'_>> = scenes.iter().map(Scene::subjects).collect();
+    let blanks = || scenes.iter().map(|_| Tally::default()).collect();
+    let add = |mut tallies: Vec<Tally>, rule| {
+        tallies.iter_mut().zip(&subjects).for_each(|(tally, subjects)| judge(rule, subjects, tally));
+        tallies
     };
-    match outlines.len() < MANY {
-        true => outlines.into_iter().enumerate().fold(blanks(), judge_scene),
-        false => outlines.into_par_iter().enumerate().fold(blanks, judge_scene).reduce(blanks, join),
+    if scenes.iter().all(|scene| scene.configurations.len() < MANY) {
+        return rules.iter().enumerate().fold(blanks(), add);
     }
+    // Or the first rule that reads them assembles them all, while the others wait.
+    scenes.iter().for_each(|scene| scene.configurations.par_iter().for_each(|file| _ = scene.effective(file)));
+    rules.par_iter().enumerate().with_max_len(1).fold(blanks, add).reduce(blanks, |mut tallies, later| {
+        for (tally, later) in tallies.iter_mut().zip(later) {
+            tally.checked.extend(later.checked);
+            tally.findings.extend(later.findings);
+            tally.missing.extend(later.missing);
+        }
+        tallies
+    })
 }
 
-/// Adds what comes of every rule on one scene; hundreds of files on all processors.
-fn judge_scene<'a>(mut all: Vec<Judged<'a>>, (number, outline): (usize, Outline<'_>)) -> Vec<Judged<'a>> {
-    let scene = Scene::of(outline);
-    let subjects = scene.subjects();
-    if scene.configurations.len() < MANY {
-        all.iter_mut().for_each(|judged| judge(judged, number, &subjects));
-    } else {
-        // Or the first rule that reads them assembles them all, while the others wait.
-        scene.configurations.par_iter().for_each(|file| _ = scene.effective(file));
-        all.par_iter_mut().with_max_len(1).for_each(|judged| judge(judged, number, &subjects));
-    }
-    all
-}
-
-fn judge(judged: &mut Judged<'_>, number: usize, subjects: &Subjects<'_>) {
-    let (rule, scene) = (judged.rule, subjects.scene);
+fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tally) {
+    let (scene, mut is_checked) = (subjects.scene, false);
     if scene.cluster.is_none() && (rule.is_about_clusters || subjects.lack(&rule.keys)) {
         return;
     }
     let mut lacks = |fact: String| {
         // A dynamic configuration by itself lacks all the rest, which other inputs may show.
-        if !scene.is_draft && judged.missing.last() != Some(&fact) {
-            judged.missing.push(fact);
+        if !scene.is_draft && tally.missing.last().is_none_or(|last| (last.0, &last.1) != (index, &fact)) {
+            tally.missing.push((index, fact));
         }
     };
     let each = &rule.page().each;
@@ -189,14 +258,17 @@ fn judge(judged: &mut Judged<'_>, number: usize, subjects: &Subjects<'_>) {
             }
             match judge_one(rule, subject) {
                 Ok(None) => {}
-                Ok(Some(found)) if found.is_empty() => judged.is_checked = true,
+                Ok(Some(found)) if found.is_empty() => is_checked = true,
                 Ok(Some(found)) => {
-                    judged.is_checked = true;
-                    judged.findings.extend(found.into_iter().map(|finding| (number, finding)));
+                    is_checked = true;
+                    tally.findings.extend(found.into_iter().map(|finding| (index, finding)));
                 }
                 Err(missing) => missing.into_iter().for_each(&mut lacks),
             }
         }
+    }
+    if is_checked {
+        tally.checked.push(index as u32);
     }
 }
 
@@ -234,10 +306,10 @@ fn judge_one(rule: &Rule, subject: &Subject<'_>) -> Result<Option<Vec<Finding>>,
         if affected.is_empty() {
             return Ok(Some(Vec::new()));
         }
-        let labels = affected.iter().filter_map(|name| version_label(subject, name)).collect();
         let members: Value = affected.iter().map(|name| subject.scene.member_value(name)).collect();
         let values = Record::within(values, [("affected", members)]);
         let found = fires(&values)?.then(|| {
+            let labels = affected.iter().filter_map(|name| version_label(subject, name)).collect();
             let found = finding(rule, Some(subject), &values, labels);
             let is_latent = page.latent && found.severity == Severity::Note;
             Finding { latent_in: is_latent.then(|| releases(subject, &affected)), ..found }
@@ -289,7 +361,7 @@ fn each_item(compiled: &Compiled, items: &page::Text, values: &Value) -> Result<
 ///
 /// What is missing: the condition reads a fact that is not there.
 fn holds(compiled: &Compiled, condition: &page::Text, values: &Value) -> Result<bool, Vec<String>> {
-    compiled.value(condition, values).map(|value| value.is_true()).map_err(|error| lacking(&error, condition, values))
+    compiled.holds(condition, values).map_err(|error| lacking(&error, condition, values))
 }
 
 /// What an expression lacks that cannot be evaluated.
@@ -310,6 +382,9 @@ fn affected(compiled: &Compiled, subject: &Subject<'_>, affects: &Affects) -> Re
     if scene.cluster.is_none() {
         let version = scene.patroni.ok_or_else(|| vec!["the Patroni version is not known".to_owned()])?;
         return Ok(if affects.includes(version) { vec![format!("Patroni {version}")] } else { Vec::new() });
+    }
+    if scene.only_release.is_some_and(|release| !compiled.includes(affects, release)) {
+        return Ok(Vec::new());
     }
     let leader = affects.leader_only.then(|| scene.leader().map(|name| (name, scene.member_version(name))));
     let (mut affected, mut unknown) = (Vec::new(), Vec::new());

@@ -102,30 +102,31 @@ fn place_in_key(scene: &Scene<'_>, name: &str, path: &[&str], wants_key: bool) -
 
 /// The place of a node: of a collection below a key, that key, so that what is underlined fits on a line.
 fn walk(scene: &Scene<'_>, root: &Node, path: &[&str], wants_key: bool) -> (Span, bool) {
-    let mut place = head(scene, root);
+    let mut place = None;
     let mut node = root;
+    let or_root = |place: Option<Span>| place.unwrap_or_else(|| head(scene, root));
     for (index, part) in path.iter().enumerate() {
         let is_last = index + 1 == path.len();
         match &node.value {
             Value::Mapping(mapping) => match mapping.entry(part) {
                 Some(entry) => {
                     let shows_key = is_last && wants_key || is_long(scene, &entry.value) || is_empty(&entry.value);
-                    place = if shows_key { entry.key.span } else { entry.value.span };
+                    place = Some(if shows_key { entry.key.span } else { entry.value.span });
                     node = &entry.value;
                 }
-                None => return (place, false),
+                None => return (or_root(place), false),
             },
             Value::Sequence(items) => match part.parse::<usize>().ok().and_then(|index| items.get(index)) {
                 Some(item) => {
-                    place = head(scene, item);
+                    place = Some(head(scene, item));
                     node = item;
                 }
-                None => return (place, false),
+                None => return (or_root(place), false),
             },
-            _ => return (place, false),
+            _ => return (or_root(place), false),
         }
     }
-    (place, true)
+    (or_root(place), true)
 }
 
 /// A part of an entry's value, by its beginning: of a collection or of nothing at all the key.
@@ -152,10 +153,11 @@ pub fn head(scene: &Scene<'_>, node: &Node) -> Span {
 
 /// Whether a node would underline too much: a mapping, or a list over several lines.
 fn is_long(scene: &Scene<'_>, node: &Node) -> bool {
-    let text = scene.snapshot.sources.get(node.span.source).slice(node.span.start, node.span.end);
     match node.value {
         Value::Mapping(_) => true,
-        Value::Sequence(_) => text.contains('\n'),
+        Value::Sequence(_) => {
+            scene.snapshot.sources.get(node.span.source).slice(node.span.start, node.span.end).contains('\n')
+        }
         _ => false,
     }
 }

@@ -9,6 +9,8 @@ use smol_str::SmolStr;
 /// With more names than this a tree is faster.
 pub(super) const FEW: usize = 48;
 
+const MARKS: usize = 64;
+
 /// A name with its [`mark`].
 #[derive(Clone, Debug)]
 pub(super) struct Name(u8, SmolStr);
@@ -19,12 +21,12 @@ impl From<&str> for Name {
     }
 }
 
-/// A mapping from distinct names to values.
-#[derive(Clone, Debug, Default)]
+/// A mapping from at most [`FEW`] distinct names to values.
+#[derive(Clone, Debug)]
 pub(super) struct Record {
     fields: Vec<(Name, Value)>,
-    /// A bit for the mark of each name: most conditions are about a name that is not there.
-    marks: u64,
+    /// For each mark, where the fields that have it end.
+    ends: [u8; MARKS],
     /// Where other names are looked up.
     outer: Option<Arc<Self>>,
 }
@@ -38,25 +40,29 @@ impl Record {
     /// The names of `outer`, which is a record, and some more.
     pub(super) fn within<'n>(outer: &Value, pairs: impl IntoIterator<Item = (&'n str, Value)>) -> Value {
         let pairs = pairs.into_iter();
-        let (mut fields, mut marks) = (Vec::with_capacity(pairs.size_hint().1.unwrap_or_default()), 0);
+        let (mut fields, mut ends) = (Vec::with_capacity(pairs.size_hint().1.unwrap_or_default()), [0; MARKS]);
         for (name, value) in pairs {
-            marks |= 1 << mark(name);
             fields.push((name.into(), value));
+            ends[usize::from(mark(name)) % MARKS] = u8::try_from(fields.len()).expect("a record has few names");
         }
-        Value::from_object(Self { fields, marks, outer: outer.downcast_object() })
+        Value::from_object(Self { fields, ends, outer: outer.downcast_object() })
     }
 
+    #[inline]
     pub(super) fn find(&self, Name(mark, name): &Name) -> Option<&Value> {
-        self.get(*mark, name)
+        self.get(*mark, |it| it == name)
     }
 
-    fn get(&self, mark: u8, name: &str) -> Option<&Value> {
-        if self.marks >> mark & 1 == 1
-            && let Some((_, value)) = self.fields.iter().rev().find(|(it, _)| it.0 == mark && it.1 == name)
-        {
-            return Some(value);
+    #[inline]
+    fn get(&self, mark: u8, is_sought: impl Fn(&SmolStr) -> bool) -> Option<&Value> {
+        let mut record = self;
+        loop {
+            let fields = &record.fields[..record.ends[usize::from(mark) % MARKS].into()];
+            match fields.iter().rev().find(|(it, _)| it.0 == mark && is_sought(&it.1)) {
+                Some((_, value)) => return Some(value),
+                None => record = record.outer.as_deref()?,
+            }
         }
-        self.outer.as_ref()?.get(mark, name)
     }
 }
 
@@ -66,7 +72,7 @@ impl Object for Record {
     }
 
     fn get_value_by_str(self: &Arc<Self>, key: &str) -> Option<Value> {
-        self.get(mark(key), key).cloned()
+        self.get(mark(key), |it| it == key).cloned()
     }
 
     /// Sorted, as those of a tree are.
@@ -81,7 +87,7 @@ impl Object for Record {
     }
 }
 
-/// A number below 64 in which most names differ.
+/// A number in which most names differ.
 fn mark(name: &str) -> u8 {
-    (name.len() as u8).wrapping_mul(13).wrapping_add(name.bytes().next().unwrap_or_default()) % 64
+    (name.len() as u8).wrapping_mul(13).wrapping_add(name.bytes().next().unwrap_or_default())
 }

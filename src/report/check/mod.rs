@@ -17,7 +17,7 @@ use crate::rules::order::order;
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::settings::Settings;
 use crate::rules::suppression::Suppressed;
-use crate::rules::{Judgement, check_and_count};
+use crate::rules::{Input, Judgement, Verdict, check_each};
 
 /// What a `check` brought, in the order in which it is printed.
 #[derive(Clone, Debug)]
@@ -51,12 +51,18 @@ pub struct UnknownRule {
 
 /// Judges the input by every rule.
 pub fn judged<'a>(snapshot: &'a Snapshot, registry: &'a Registry, given: Given, settings: &Settings) -> Report<'a> {
-    let (judgements, suppressed) = check_and_count(registry, snapshot, given, settings);
-    Report { rules: registry.rules(), ..Report::new(snapshot, judgements, suppressed) }
+    Report::of(snapshot, registry, check_each(registry, &[Input { snapshot, given, settings }]).remove(0))
 }
 
 impl<'a> Report<'a> {
-    /// Gathers judgements, which are in order of their codes; a rule may have several.
+    /// The report on what these rules found in this input.
+    pub(crate) fn of(snapshot: &'a Snapshot, registry: &'a Registry, verdict: Verdict) -> Self {
+        let (rules, report) = (registry.rules(), Self::new(snapshot, verdict.judgements, verdict.suppressed));
+        let checked = report.checked + verdict.is_passed.iter().filter(|is_passed| **is_passed).count();
+        Self { rules, checked, not_applicable: rules.len() - checked - report.unknown.len(), ..report }
+    }
+
+    /// Gathers judgements; a rule may have several in a row.
     ///
     /// A rule that could not be judged on one input counts as unknown, even when it was judged on another.
     pub(super) fn new(snapshot: &'a Snapshot, mut judgements: Vec<Judgement>, suppressed: Vec<Suppressed>) -> Self {
@@ -76,7 +82,10 @@ impl<'a> Report<'a> {
                 is_checked |= matches!(outcome, Outcome::Checked(_));
                 match outcome {
                     Outcome::Checked(found) if !found.is_empty() => findings.extend(std::mem::take(found)),
-                    Outcome::Unknown { missing } => unknown.get_or_insert_default().append(missing),
+                    Outcome::Unknown { missing } => match &mut unknown {
+                        Some(known) => known.append(missing),
+                        None => unknown = Some(std::mem::take(missing)),
+                    },
                     _ => {}
                 }
             }

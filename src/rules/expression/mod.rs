@@ -38,14 +38,33 @@ impl Compiled {
     /// It reads a value that is not there or is of another type, takes too many steps, or is not written in the language of
     /// rule pages.
     pub fn value(&self, expression: &Text, values: &Value) -> Result<Value, Error> {
-        let shortcut = self.shortcuts.get(expression.as_ptr().addr(), || Shortcut::of(expression));
-        let Some(value) = shortcut.value(values) else { return self.by_jinja(expression, values) };
-        let is_same = |other: Value| other == *value || format!("{other:?}") == format!("{value:?}");
+        let Some(value) = self.shortcut(expression).value(values) else { return self.by_jinja(expression, values) };
+        self.confirm(expression, values, |other| other == *value || format!("{other:?}") == format!("{value:?}"));
+        Ok(value.into_owned())
+    }
+
+    /// Whether a condition holds.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Self::value`].
+    pub fn holds(&self, condition: &Text, values: &Value) -> Result<bool, Error> {
+        let Some(holds) = self.shortcut(condition).holds(values) else {
+            return Ok(self.by_jinja(condition, values)?.is_true());
+        };
+        self.confirm(condition, values, |other| other.is_true() == holds);
+        Ok(holds)
+    }
+
+    fn shortcut(&self, expression: &Text) -> &Shortcut {
+        self.shortcuts.get(expression.as_ptr().addr(), || Shortcut::of(expression))
+    }
+
+    fn confirm(&self, expression: &Text, values: &Value, is_same: impl FnOnce(Value) -> bool) {
         debug_assert!(
             self.by_jinja(expression, values).map_or_else(|error| error.kind() == ErrorKind::OutOfFuel, is_same),
             "the shortcut differs from Jinja: {expression}"
         );
-        Ok(value.into_owned())
     }
 
     #[cold]
@@ -85,8 +104,14 @@ impl<K, V> Default for Memo<K, V> {
 
 impl<K: Copy + PartialEq, V> Memo<K, V> {
     fn get(&self, key: K, make: impl Fn() -> V) -> &V {
-        let (known, value, rest) = &**self.0.get_or_init(|| Box::new((key, make(), Self::default())));
-        if *known == key { value } else { rest.get(key, make) }
+        let mut memo = self;
+        loop {
+            let (known, value, rest) = &**memo.0.get_or_init(|| Box::new((key, make(), Self::default())));
+            if *known == key {
+                return value;
+            }
+            memo = rest;
+        }
     }
 }
 

@@ -4,6 +4,7 @@
 //! and with whatever is not listed here. Builds with debug assertions, such as those of tests and fuzzing, compare the two every time.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use minijinja::Value;
 use minijinja::machinery::ast::{BinOpKind, CallArg, Expr, UnaryOpKind};
@@ -12,7 +13,7 @@ use minijinja::value::ValueKind;
 
 use crate::parse::python;
 use crate::rules::expression::language::{at_path, is_version};
-use crate::rules::record::{Name, Record};
+use crate::rules::record::{FEW, Name, Record};
 use crate::rules::secret_value::shown_scalar;
 
 /// Longer lists are left to Jinja, which counts its steps.
@@ -31,7 +32,10 @@ pub(super) enum Shortcut {
     Constant(Value),
     /// `member.key.tags`
     Fact(Vec<Name>),
+    List(Vec<Self>),
+    Map(BTreeMap<String, Self>),
     Not(Box<Self>),
+    Is(ValueKind, Box<Self>),
     /// `or`, which ends at a true operand; or `and`, which ends at a false one.
     Until(bool, Box<[Self; 2]>),
     If(Box<[Self; 3]>),
@@ -56,20 +60,53 @@ impl Shortcut {
         self.operand(facts).filter(|value| !value.is_undefined())
     }
 
+    /// Whether that value is true.
+    pub(super) fn holds(&self, facts: &Value) -> Option<bool> {
+        Some(match self {
+            Self::Not(operand) => !operand.holds(facts)?,
+            Self::Until(end, operands) if operands[0].holds(facts)? == *end => *end,
+            Self::Until(_, operands) => operands[1].holds(facts)?,
+            Self::Fact(path) => defined(below(facts, path)?)?.is_true(),
+            Self::Is(kind, operand) => operand.with(facts, |it| Some(it.kind() == *kind))?,
+            _ => defined(&*self.operand(facts)?)?.is_true(),
+        })
+    }
+
+    /// Uses the value, which may be undefined. Most operands are there already.
+    #[inline(always)]
+    fn with<T>(&self, facts: &Value, then: impl FnOnce(&Value) -> Option<T>) -> Option<T> {
+        let computed;
+        then(match self {
+            Self::Constant(value) => value,
+            Self::Fact(path) => below(facts, path)?,
+            _ => {
+                computed = self.operand(facts)?;
+                &computed
+            }
+        })
+    }
+
     fn operand<'v>(&'v self, facts: &'v Value) -> Option<Cow<'v, Value>> {
         match self {
             Self::Other => None,
             Self::Constant(value) => Some(Cow::Borrowed(value)),
             Self::Fact(path) => below(facts, path).map(Cow::Borrowed),
-            Self::Not(operand) => Some(Cow::Owned((!operand.value(facts)?.is_true()).into())),
+            Self::Not(_) | Self::Is(..) => Some(Cow::Owned(self.holds(facts)?.into())),
+            Self::List(items) => {
+                items.iter().map(|it| it.value(facts).map(Cow::into_owned)).collect::<Option<_>>().map(Cow::Owned)
+            }
+            Self::Map(fields) => {
+                let fields = fields.iter().map(|(name, it)| Some((name.as_str(), it.value(facts)?.into_owned())));
+                Some(Cow::Owned(Record::value(fields.collect::<Option<Vec<_>>>()?)))
+            }
             Self::Until(end, operands) => {
                 let first = operands[0].value(facts)?;
                 if first.is_true() == *end { Some(first) } else { operands[1].value(facts) }
             }
-            Self::If(parts) => parts[if parts[0].value(facts)?.is_true() { 1 } else { 2 }].value(facts),
-            Self::Apply(operation, operands) => {
-                operation(&*operands[0].operand(facts)?, &*operands[1].value(facts)?).map(Cow::Owned)
-            }
+            Self::If(parts) => parts[if parts[0].holds(facts)? { 1 } else { 2 }].value(facts),
+            Self::Apply(operation, operands) => operands[0]
+                .with(facts, |one| operands[1].with(facts, |two| operation(one, defined(two)?)))
+                .map(Cow::Owned),
             Self::Each { attribute, operation, keeps, operands } => {
                 let (list, argument) = (operands[0].value(facts)?, operands[1].value(facts)?);
                 let mut kept = Vec::new();
@@ -93,7 +130,16 @@ impl Shortcut {
     fn plain(tree: &Expr<'_>) -> Option<Self> {
         let pair = |one, two| Box::new([one, two].map(Self::of_tree));
         Some(match tree {
-            Expr::Const(_) | Expr::List(_) => Self::Constant(tree.as_const()?),
+            Expr::Const(it) => Self::Constant(it.value.clone()),
+            Expr::List(it) => {
+                it.as_const().map_or_else(|| Self::List(it.items.iter().map(Self::of_tree).collect()), Self::Constant)
+            }
+            Expr::Map(it) => {
+                let field =
+                    |(name, value): (&Expr<'_>, _)| Some((name.as_const()?.as_str()?.to_owned(), Self::of_tree(value)));
+                let fields: BTreeMap<_, _> = it.keys.iter().zip(&it.values).map(field).collect::<Option<_>>()?;
+                (fields.len() == it.keys.len() && fields.len() <= FEW).then_some(Self::Map(fields))?
+            }
             // These are Jinja's own functions.
             Expr::Var(it) if ["range", "dict", "debug", "namespace"].contains(&it.id) => return None,
             Expr::Var(it) => Self::Fact(vec![Name::from(it.id)]),
@@ -114,7 +160,16 @@ impl Shortcut {
             Expr::IfExpr(it) => {
                 Self::If(Box::new([&it.test_expr, &it.true_expr, it.false_expr.as_ref()?].map(Self::of_tree)))
             }
-            Expr::Test(it) => Self::Apply(test(it.name, it.args.len())?, Self::operands(&it.expr, &it.args)?),
+            Expr::Test(it) => {
+                let is = |kind| Self::Is(kind, Box::new(Self::of_tree(&it.expr)));
+                match (it.name, it.args.len()) {
+                    ("defined", 0) => Self::Not(Box::new(is(ValueKind::Undefined))),
+                    ("undefined", 0) => is(ValueKind::Undefined),
+                    ("none", 0) => is(ValueKind::None),
+                    ("mapping", 0) => is(ValueKind::Map),
+                    (name, count) => Self::Apply(test(name, count)?, Self::operands(&it.expr, &it.args)?),
+                }
+            }
             Expr::Filter(it) => match filter(it.name, it.args.len()) {
                 Some(filter) => Self::Apply(filter, Self::operands(it.expr.as_ref()?, &it.args)?),
                 None => Self::each(it.name, it.expr.as_ref()?, &it.args)?,
@@ -172,7 +227,6 @@ fn operator(kind: &BinOpKind) -> Option<Operation> {
 fn test(name: &str, arguments: usize) -> Option<Operation> {
     Some(match (name, arguments) {
         ("defined", 0) => |it, _| Some((!it.is_undefined()).into()),
-        ("undefined", 0) => |it, _| Some(it.is_undefined().into()),
         ("none", 0) => |it, _| Some(it.is_none().into()),
         ("mapping", 0) => |it, _| Some((it.kind() == ValueKind::Map).into()),
         ("string", 0) => |it, _| Some((it.kind() == ValueKind::String).into()),
@@ -192,6 +246,10 @@ fn filter(name: &str, arguments: usize) -> Option<Operation> {
         ("length", 0) => |it, _| Some(it.len()?.into()),
         ("list", 0) => |it, _| items(it).map(|_| it.clone()),
         ("string", 0) => |it, _| Some(if it.as_str().is_some() { it.clone() } else { defined(it)?.to_string().into() }),
+        ("unique", 0) => |it, _| {
+            let all = items(it)?;
+            all.iter().all(|it| it.as_str().is_some() && *it == all[0]).then(|| all.iter().take(1).cloned().collect())
+        },
         ("lower", 0) => |it, _| Some(it.as_str()?.to_lowercase().into()),
         ("parse_bool", 0) => |it, _| Some(python::parse_bool(&shown_scalar(it)).into()),
         ("parse_int", 0) => |it, _| Some(python::parse_int(&shown_scalar(it), None).into()),
@@ -235,7 +293,8 @@ mod tests {
         a + b; a - b; a * b; a in b; a not in [1, none]; a is defined; a.x is undefined; a is none; a is mapping; a is string; a is number; \
         a is integer; a is truthy; a is eq(b); a is version(b); a | get(b); a | default(b); a | length; a | list; a | string; a | lower; \
         a | parse_bool; a | parse_int; a | parse_int(b); a | select; a | reject('none'); a | select('eq', b); a | selectattr('x'); \
-        a | rejectattr('x.y', 'defined'); a | map(attribute='x'); a | map('lower'); a | map('get', b); b in a | map(attribute='y')";
+        a | rejectattr('x.y', 'defined'); a | map(attribute='x'); a | map('lower'); a | map('get', b); \
+        a | select('mapping'); [a, b] | unique; {'y': a, 'x': b}; not (a and b or a.x); b in a | map(attribute='y')";
 
     #[test]
     fn a_shortcut_gives_the_value_that_jinja_gives() {

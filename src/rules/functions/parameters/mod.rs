@@ -232,14 +232,14 @@ pub fn recovery_parameters(subject: &Subject<'_>) -> Found {
     let recovery_conf = effective.iter().find_map(|node| node.at(&["postgresql", "recovery_conf"])?.as_mapping());
     let present = || entries(subject).filter_map(|entry| Some((entry, entry.key.as_str()?.to_ascii_lowercase())));
     let mut hits = Vec::new();
-    for (entry, name) in present() {
+    for (entry, name) in present().filter(|(_, name)| is_recovery_parameter(name, patroni)) {
         let is_forced = matches!(name.as_str(), "primary_conninfo" | "primary_slot_name" | "standby_mode")
             || name.starts_with("recovery_target");
         let is_as_forced = matches!(
             (name.as_str(), shown(&entry.value).to_lowercase().as_str()),
             ("recovery_target_timeline", "latest") | ("standby_mode", "on" | "true")
         );
-        if !is_recovery_parameter(&name, patroni) || entry.value.value == Value::Null || is_as_forced {
+        if entry.value.value == Value::Null || is_as_forced {
             continue;
         }
         let lost: Vec<String> = match recovery_conf {

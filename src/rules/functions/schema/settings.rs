@@ -19,7 +19,8 @@ pub fn unreadable_integers(subject: &Subject<'_>) -> Found {
     let Some(dynamic) = subject.dynamic else { return Ok(Vec::new()) };
     let mut hits = Vec::new();
     for key in schema::keys_of(Document::Dynamic) {
-        let (Kind::Integer(number), Some(node)) = (key.kind, dynamic.node.get(key.path)) else { continue };
+        let Kind::Integer(number) = key.kind else { continue };
+        let Some(node) = dynamic.node.get(key.path) else { continue };
         let is_read = number.reading != Reading::Parsed || python::parse_int(&node.value, number.base_unit).is_some();
         if node.value != Value::Null && !is_read {
             let default = format!("{} {}", key.default, number.unit).trim_end().to_owned();
@@ -130,6 +131,10 @@ pub fn rejected_parameters(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
     for controlled in CONTROLLED {
         let Some(node) = parameters.get(controlled.name) else { continue };
+        let judged = controlled.judge(&node.value, behaviours);
+        if matches!(judged, Ok(Judged::Used(_))) {
+            continue;
+        }
         let (accepted, is_number) = match controlled.check {
             Check::Elsewhere(_) | Check::On => continue,
             Check::AtLeast { min, unit } => {
@@ -140,10 +145,6 @@ pub fn rejected_parameters(subject: &Subject<'_>) -> Found {
             Check::OnUntil4 if behaviours.has(Behaviour::WalLogHintsMayBeOff) => ("on or off".to_owned(), false),
             Check::OnUntil4 => continue,
         };
-        let judged = controlled.judge(&node.value, behaviours);
-        if matches!(judged, Ok(Judged::Used(_))) {
-            continue;
-        }
         let default = default(controlled);
         let spoils_all = judged.is_err();
         let text = if spoils_all { String::new() } else { format!("{default} is used instead") };

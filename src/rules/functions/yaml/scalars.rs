@@ -154,7 +154,7 @@ pub fn suspicious_characters(subject: &Subject<'_>) -> Found {
     };
     keys::visit(subject, &mut |spot| {
         let parameter = matches!(spot.section(), ["postgresql", "parameters"]).then(|| spot.name());
-        let is_free = match (parameter, spot.key.map(|key| key.kind)) {
+        let is_free = || match (parameter, spot.key.map(|key| key.kind)) {
             (Some(name), _) => {
                 let kind = Parameter::definitions(name).last().map(|parameter| parameter.kind);
                 kind.is_none_or(|kind| kind == PostgresKind::Text) && !name.ends_with("_command")
@@ -168,7 +168,11 @@ pub fn suspicious_characters(subject: &Subject<'_>) -> Found {
         if !is_variable && !is_own {
             look(&spot.entry.key, spot, true);
         }
-        if !is_free {
+        let is_ascii = match &spot.entry.value.value {
+            Value::String(text) => text.expose().is_ascii(),
+            other => matches!(other, Value::Int(_) | Value::Bool(_)),
+        };
+        if !is_ascii && !is_free() {
             each_scalar(&spot.entry.value, &mut |node| look(node, spot, false));
         }
     });
