@@ -4,6 +4,7 @@
 #[path = "../src/input"]
 #[allow(dead_code, reason = "pages need a part of it")]
 mod input {
+    pub mod bounds;
     pub mod source_map;
 }
 #[path = "../src/parse"]

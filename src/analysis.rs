@@ -23,6 +23,7 @@ use crate::evidence::upkeep::Upkeep;
 use crate::evidence::world::World;
 use crate::evidence::{ClusterSnapshot, OverlayError, Snapshot, SnapshotError};
 use crate::input::RawFile;
+use crate::input::bounds::Budget;
 use crate::input::offline::{self, InputError};
 use crate::input::source_map::one_line;
 use crate::parse::{encoding, log};
@@ -237,8 +238,8 @@ impl Analysis {
     /// The caller's: nothing in the files is of Patroni, or there is no such cluster.
     pub fn of(files: impl IntoIterator<Item = File>, options: Options) -> Result<Self, AnalysisError> {
         let files = files.into_iter().map(|File(file)| file).collect();
-        let mut snapshot =
-            Snapshot::assemble(files).map_err(|SnapshotError::Nothing { help }| AnalysisError::Nothing { help })?;
+        let mut snapshot = Snapshot::assemble_within(files, Budget::default(), options.scope.clone())
+            .map_err(|SnapshotError::Nothing { help }| AnalysisError::Nothing { help })?;
         options.select(&mut snapshot)?;
         Ok(Self::on(snapshot, options.given))
     }
@@ -346,7 +347,13 @@ impl Analysis {
         files: impl IntoIterator<Item = File>,
         options: Options,
     ) -> Result<diagnosis::Report, AnalysisError> {
-        Self::diagnose_with(Reader::default(), files.into_iter().map(|File(file)| file).collect(), options, &[])
+        Self::diagnose_with(
+            Reader::default(),
+            files.into_iter().map(|File(file)| file).collect(),
+            options,
+            &[],
+            Budget::default(),
+        )
     }
 
     /// The same, where `reader` has read what is too large to be kept.
@@ -355,6 +362,7 @@ impl Analysis {
         files: Vec<RawFile>,
         options: Options,
         facts: &[Assumed],
+        budget: Budget,
     ) -> Result<diagnosis::Report, AnalysisError> {
         let mut others = Vec::new();
         for file in files.into_iter().flat_map(offline::unpacked) {
@@ -364,7 +372,7 @@ impl Analysis {
             // A ticket may be called README.md: its name is no reason to pass it over.
             others.extend((!is_log).then_some(RawFile { named: true, ..file }));
         }
-        let mut snapshot = match Snapshot::assemble(others) {
+        let mut snapshot = match Snapshot::assemble_within(others, budget, options.scope.clone()) {
             Ok(snapshot) => snapshot,
             Err(SnapshotError::Nothing { help }) if reader.has_nothing() => {
                 return Err(AnalysisError::Nothing { help });
@@ -381,7 +389,9 @@ impl Analysis {
             let findings = check::judged(&snapshot, &registry, options.given, &Settings::default()).findings;
             diagnosis.add_states(symptoms(&registry, findings), &snapshot, options.given);
         }
-        Ok(diagnosis::Report::new(diagnosis, facts))
+        let mut report = diagnosis::Report::new(diagnosis, facts);
+        report.left_out.extend(snapshot.problems.iter().filter(|it| it.is_bound()).map(ToString::to_string));
+        Ok(report)
     }
 
     /// Tells who counts for commits and for elections, and which losses the cluster survives.

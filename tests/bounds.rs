@@ -57,6 +57,51 @@ fn a_cluster_of_many_members_is_judged_and_what_is_not_tried_is_named() {
     }
 }
 
+fn words(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_key_that_is_left_out_is_not_taken_for_absent() {
+    let config = json!({ "pause": true, "x": vec![1; 30_000] });
+    let (code, text) = run(&["predict", "crash"], &dump("dense", &keys(&["pg1", "pg2", "pg3"], &config)));
+    assert!(code == 3 && text.contains("DEPENDS"), "{text}");
+}
+
+#[test]
+fn clusters_beyond_the_memory_are_named_and_can_be_reached() {
+    let one = keys(&["pg1", "pg2", "pg3"], &json!({ "synchronous_mode": "quorum" }));
+    let renamed =
+        |index| one.iter().map(move |(path, value)| (path.replace("demo", &format!("c{index}")), value.clone()));
+    let path = dump("memory", &(100..200).flat_map(renamed).collect());
+    let (code, text) = run(&["check", "--fail-on", "never", "--max-memory", "49"], &path);
+    assert!(code == 3 && words(&text).contains("of its clusters are not used") && text.contains("c100"), "{text}");
+    for way in [&["--max-memory", "60"][..], &["--max-memory", "49", "--scope", "c199"]] {
+        let (code, text) = run(&[&["check", "--fail-on", "never"], way].concat(), &path);
+        assert!(code == 0 && !text.contains("--max-memory"), "{text}");
+    }
+    assert_eq!(run(&["check", "--max-memory", "1"], &path).0, 2);
+}
+
+#[test]
+fn a_file_beyond_the_memory_hides_nothing_of_the_next() {
+    let node = |name| format!("scope: demo\nname: {name}\netcd3: {{host: a}}\npostgresql:\n  parameters:\n");
+    let large = node("pg1") + &(0..2000).map(|index| format!("    mine.p{index}: 1\n")).collect::<String>();
+    let path = folder("bounds", "files", &[("a.yml", &large), ("b.yml", &node("pg2"))]);
+    let (code, text) = run(&["check", "--max-memory", "49"], &path);
+    assert!(code == 1 && words(&text).contains("a.yml: it is not used") && text.contains("b.yml:"), "{text}");
+}
+
+#[test]
+fn no_verdict_is_given_on_a_part_of_the_members() {
+    let names: Vec<String> = (0..1501).map(|index| format!("pg{index}")).collect();
+    let path = dump("crowd", &keys(&names.iter().map(String::as_str).collect::<Vec<_>>(), &json!({})));
+    for command in [&["check"][..], &["quorum"], &["predict", "crash"], &["diagnose"]] {
+        let (code, text) = run(command, &path);
+        assert!(2 <= code && words(&text).contains("more than 1500 members"), "{command:?}: {text}");
+    }
+}
+
 #[test]
 fn a_key_with_too_many_values_hides_nothing_of_the_others() {
     let config = json!({ "ttl": 30, "x": vec![1; 300_000] });

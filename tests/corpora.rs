@@ -5,14 +5,15 @@ mod inputs;
 
 use std::fs;
 
-fn replay(target: &str, read: fn(&[u8])) {
+fn replay(target: &str, read: fn(&[u8], usize)) {
     let folder = format!("{}/tests/fuzz/corpus/{target}", env!("CARGO_MANIFEST_DIR"));
     let entries: Vec<_> = fs::read_dir(&folder).expect("the corpus is there").collect();
     assert!(!entries.is_empty(), "{folder} is empty");
     for entry in entries {
         let path = entry.expect("the folder can be read").path();
         println!("{}", path.display());
-        read(&fs::read(&path).expect("the input can be read"));
+        let bytes = fs::read(&path).expect("the input can be read");
+        (0..inputs::TURNS).for_each(|turn| read(&bytes, bytes.len() + turn));
     }
 }
 

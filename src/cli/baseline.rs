@@ -32,5 +32,5 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let text = format!("{:#}\n", serde_json::to_value(&baseline).expect("it is plain data"));
     arguments.file.deliver(text.as_bytes())?;
     // What cannot be read has no findings here, and would be reported later.
-    Ok(Exit::Clean.of_input(&analysis.snapshot().problems))
+    Ok(Exit::Clean.of_input(analysis.snapshot()))
 }

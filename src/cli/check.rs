@@ -208,7 +208,7 @@ fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
     let analysis = arguments.analysis()?;
     let report = Report::Findings(analysis.check());
     let threshold = arguments.fail_on.threshold(analysis.settings());
-    let exit = Exit::of(&report, threshold).of_input(&analysis.snapshot().problems);
+    let exit = Exit::of(&report, threshold).of_input(analysis.snapshot());
     arguments.output.answer(&report, arguments.detail.detail(), exit)
 }
 
@@ -236,7 +236,7 @@ fn show_changes(arguments: &Arguments) -> Result<Exit, Failure> {
     let changes = arguments.fixes.changes(&analysis, &analysis.check().findings);
     print(changes.iter().map(Change::diff).collect::<String>().as_bytes())?;
     let exit = if changes.is_empty() { Exit::Clean } else { Exit::Findings };
-    Ok(exit.of_input(&analysis.snapshot().problems))
+    Ok(exit.of_input(analysis.snapshot()))
 }
 
 /// Writes fixes until there are no more, and reports them on standard error.

@@ -63,11 +63,22 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     unread.iter().for_each(Failure::print);
     let choice = &arguments.choice;
     let options = choice.options(choice.given()?);
-    let mut diagnosis =
-        Analysis::diagnose_with(reader, files, options, &[arguments.set.facts.clone(), choice.facts()].concat())?;
+    let mut diagnosis = Analysis::diagnose_with(
+        reader,
+        files,
+        options,
+        &[arguments.set.facts.clone(), choice.facts()].concat(),
+        choice.budget(),
+    )?;
     diagnosis.has_timeline = arguments.timeline;
+    diagnosis.left_out.iter().for_each(|reason| Failure::new(reason.clone()).print());
+    let is_whole = diagnosis.left_out.is_empty();
     let report = Report::Diagnosis(Box::new(diagnosis));
-    let exit = if unread.is_empty() { Exit::of(&report, None) } else { Exit::Failed };
+    let exit = match Exit::of(&report, None) {
+        _ if !unread.is_empty() => Exit::Failed,
+        Exit::Clean if !is_whole => Exit::Unjudged,
+        exit => exit,
+    };
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }
 

@@ -158,11 +158,13 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         }
         None => None,
     };
-    let problems = after.snapshot.problems.clone();
+    // What is left out would look like a change.
+    let is_whole = after.snapshot.problems.is_empty();
     let (names, registry) = (arguments.names(first, second), arguments.rules.registry()?);
     let report = diff::compared(names, &before, after, edit, &registry, given);
     let report = Report::Change(Box::new(report));
-    let exit = Exit::of(&report, arguments.fail_on.threshold(&Settings::default())).of_input(&problems);
+    let exit =
+        if is_whole { Exit::of(&report, arguments.fail_on.threshold(&Settings::default())) } else { Exit::Failed };
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }
 

@@ -7,6 +7,7 @@ use clap::Args;
 use crate::analysis::Analysis;
 use crate::cli::Failure;
 use crate::cli::output_options::replace;
+use crate::input::bounds::MAX_FILE_BYTES;
 use crate::input::offline;
 use crate::input::source_map::{SourceId, one_line};
 use crate::parse::edit::{self, Fix, Rewritten};
@@ -65,7 +66,7 @@ impl FixOptions {
         let change = |(id, fixes): (SourceId, Vec<&Fix>)| {
             let name = sources.get(id).name.clone();
             let rewritten = edit::apply(sources, id, &fixes)?;
-            let before = offline::read_regular(&name, offline::MAX_FILE_BYTES).ok()?;
+            let before = offline::read_regular(&name, MAX_FILE_BYTES).ok()?;
             let content = rewritten.of_file(&before)?.to_vec();
             Some(Change { name, count: fixes.len(), rewritten, content })
         };

@@ -237,10 +237,9 @@ impl Job<'_> {
         let subjects =
             subjects.into_iter().zip(&analyses).map(|(it, analysis)| Subject { snapshot: analysis.snapshot(), ..it });
         let outcomes = subjects.zip((self.answers)(&analyses)).map(|(subject, answer)| {
-            let problems = &subject.snapshot.problems;
-            let problem = problems.first().cloned().map(Failure::from);
+            let problem = subject.snapshot.problems.first().cloned().map(Failure::from);
             match answer.and_then(|report| Ok((report.line(subject)?, Exit::of(&report, self.fail_on)))) {
-                Ok((line, exit)) => (line, exit.of_input(problems), problem),
+                Ok((line, exit)) => (line, exit.of_input(subject.snapshot), problem),
                 Err(failure) => failed(subject, problem.unwrap_or_else(|| named(subject, failure))),
             }
         });

@@ -16,6 +16,7 @@ use crate::cli::{Exit, Failure};
 use crate::evidence::assumed::Assumed;
 use crate::evidence::node::Given;
 use crate::evidence::{Skipped, Snapshot, SnapshotError};
+use crate::input::bounds::{Budget, DEFAULT_MEMORY_MIB};
 use crate::input::offline::revision::Past;
 use crate::input::offline::{self, Entries, InputError};
 use crate::input::{RawFile, Unread};
@@ -99,6 +100,10 @@ pub struct ClusterChoice {
     /// Judge as if every node and patronictl were of this Patroni release, for example 4.0.6, or one node: pg2=4.0.6; predict also takes all
     #[arg(long, value_name = "VERSION")]
     patroni_version: Vec<Release>,
+
+    /// Leave out, and name, the inputs with which the run would take more memory
+    #[arg(long, value_name = "MIB", default_value_t = DEFAULT_MEMORY_MIB, hide_short_help = true)]
+    max_memory: usize,
 
     #[command(flatten)]
     what_if: WhatIfOptions,
@@ -349,6 +354,11 @@ fn report_problems(snapshot: &Snapshot) -> Result<(), Failure> {
 }
 
 impl ClusterChoice {
+    /// What the run may take.
+    pub fn budget(&self) -> Budget {
+        Budget::of(self.max_memory)
+    }
+
     /// The facts in these options.
     ///
     /// # Errors
@@ -406,10 +416,13 @@ impl ClusterChoice {
         if let Some(skipped @ [_, ..]) = files.iter().map(skipped).collect::<Option<Vec<_>>>().as_deref() {
             return Ok(Snapshot { skipped: skipped.to_vec(), ..Snapshot::default() });
         }
-        let mut snapshot = Snapshot::assemble(files).map_err(|SnapshotError::Nothing { help }| {
-            let paths = paths.join(", ");
-            Failure::new(format!("{paths}: no Patroni configuration, DCS dump or REST answer found")).with_help(help)
-        })?;
+        let mut snapshot = Snapshot::assemble_within(files, self.budget(), self.scope.clone()).map_err(
+            |SnapshotError::Nothing { help }| {
+                let paths = paths.join(", ");
+                Failure::new(format!("{paths}: no Patroni configuration, DCS dump or REST answer found"))
+                    .with_help(help)
+            },
+        )?;
         self.options(Given::default()).select(&mut snapshot).inspect_err(|_| {
             // What they hide may be the cluster that was selected.
             snapshot.problems.iter().cloned().map(Failure::from).for_each(|problem| problem.print());

@@ -43,6 +43,7 @@ use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand}
 
 use crate::cli::output_options::OutputOptions;
 use crate::decision::prediction::Verdict;
+use crate::evidence::Snapshot;
 use crate::model::postgresql::parameter::KNOWN_MAJORS;
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 use crate::parse::forms::problem::DocumentError;
@@ -297,8 +298,15 @@ impl Exit {
     }
 
     /// The same for an answer on what is left of an input: a part that cannot be read or understood is a failure.
-    fn of_input(self, problems: &[DocumentError]) -> Self {
-        if problems.is_empty() { self } else { Self::Failed }
+    ///
+    /// What only reaches a bound is no mistake of the user: the rest decides, but is never clean.
+    fn of_input(self, snapshot: &Snapshot) -> Self {
+        match self {
+            _ if snapshot.problems.is_empty() => self,
+            _ if snapshot.has_no_facts() || !snapshot.problems.iter().all(DocumentError::is_bound) => Self::Failed,
+            Self::Clean => Self::Unjudged,
+            _ => self,
+        }
     }
 }
 

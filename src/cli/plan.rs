@@ -168,7 +168,7 @@ impl Arguments {
             path.clone_into(&mut report.configuration);
         }
         let report = Report::Plan(Box::new(report));
-        let exit = Exit::of(&report, None).of_input(&analysis.snapshot().problems);
+        let exit = Exit::of(&report, None).of_input(analysis.snapshot());
         self.output.deliver(&self.output.answer(&report, self.detail.detail(), exit)?)
     }
 

@@ -421,6 +421,6 @@ fn answer_once(
             Report::Prediction(report)
         }
     };
-    let exit = Exit::of(&report, None).of_input(&analysis.snapshot().problems);
+    let exit = Exit::of(&report, None).of_input(analysis.snapshot());
     common.output.answer(&report, common.detail.detail(), exit)
 }

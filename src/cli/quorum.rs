@@ -93,7 +93,7 @@ fn answer(arguments: &Arguments, given: Given) -> Result<Answer, Failure> {
     let analysis = arguments.input.analysis(given)?;
     arguments.output.need_whole(analysis.snapshot())?;
     let report = report(arguments, &analysis)?;
-    let exit = Exit::of(&report, None).of_input(&analysis.snapshot().problems);
+    let exit = Exit::of(&report, None).of_input(analysis.snapshot());
     arguments.output.answer(&report, arguments.detail.detail(), exit)
 }
 

@@ -35,10 +35,15 @@ Examples:
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let (input, judge) = (&arguments.checked.input, arguments.checked.judge(None)?);
     let files = input.files()?;
-    let diagnosis =
-        Analysis::diagnose_with(Reader::default(), files.clone(), input.choice.options(judge.given), &input.facts());
+    let diagnosis = Analysis::diagnose_with(
+        Reader::default(),
+        files.clone(),
+        input.choice.options(judge.given),
+        &input.facts(),
+        input.choice.budget(),
+    );
     let analysis = input.snapshot_of(files, None).map(|(snapshot, _)| judge.analysis(snapshot));
     let survey = Survey::new(analysis, diagnosis.ok())?;
-    let exit = survey.analysis.as_ref().map_or(Exit::Clean, |it| Exit::Clean.of_input(&it.snapshot().problems));
+    let exit = survey.analysis.as_ref().map_or(Exit::Clean, |it| Exit::Clean.of_input(it.snapshot()));
     arguments.output.deliver(&arguments.output.answer(&survey.report(), arguments.detail.detail(), exit)?)
 }

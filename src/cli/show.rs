@@ -122,7 +122,7 @@ fn show_cluster(arguments: &ClusterArguments) -> Result<Exit, Failure> {
         return Err(arguments.input.failure(AnalysisError::NoCluster));
     }
     let report = Report::Overview(overview::Report(clusters));
-    let exit = Exit::of(&report, None).of_input(&analysis.snapshot().problems);
+    let exit = Exit::of(&report, None).of_input(analysis.snapshot());
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }
 
@@ -143,7 +143,7 @@ fn show_config(arguments: &ConfigArguments) -> Result<Exit, Failure> {
         return Err(Failure::new(format!("there is no setting {key}")).with_help(help));
     }
     let report = Report::Configuration(report);
-    let exit = Exit::of(&report, None).of_input(&snapshot.problems);
+    let exit = Exit::of(&report, None).of_input(&snapshot);
     arguments.output.deliver(&arguments.output.answer(&report, Detail::Usual, exit)?)
 }
 

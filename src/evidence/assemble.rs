@@ -14,6 +14,7 @@ use crate::evidence::{
     RestAnswer, Skipped, Snapshot, views,
 };
 use crate::input::RawFile;
+use crate::input::bounds::{Budget, Load, MAX_DOCUMENT_BYTES, MAX_MEMBERS, max_tree_bytes};
 use crate::input::source_map::{SourceId, one_line};
 use crate::model::config::schema::{self, COMMON_NAMES, names_below};
 use crate::model::dcs_key::{DcsKey, RawValue};
@@ -27,7 +28,7 @@ use crate::parse::forms::content::{
 };
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::forms::{FileName, Vocabulary, as_template, identify};
-use crate::parse::tree::{MAX_DOCUMENT_BYTES, Node, size_of_json};
+use crate::parse::tree::Node;
 use crate::parse::{environment, json, python, template, yaml};
 
 /// `namespace` if no file names another one.
@@ -64,7 +65,21 @@ impl Snapshot {
     ///
     /// No file holds anything about Patroni.
     pub fn assemble(files: Vec<RawFile>) -> Result<Self, SnapshotError> {
-        let mut assembly = Assembly::default();
+        Self::assemble_within(files, Budget::default(), None)
+    }
+
+    /// The same; what the budget does not admit is among the problems. Of a dump, the `wanted` scope comes first.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Snapshot::assemble`].
+    pub fn assemble_within(
+        files: Vec<RawFile>,
+        mut budget: Budget,
+        wanted: Option<String>,
+    ) -> Result<Self, SnapshotError> {
+        budget.admits(files.iter().map(|file| file.bytes.len() + Load::Rows(1).bytes()).sum());
+        let mut assembly = Assembly { budget, wanted, ..Assembly::default() };
         let [local, dynamic] =
             [schema::Document::Local, schema::Document::Dynamic].map(|document| names_below(document, &[]));
         let vocabulary = Vocabulary { local: &local, dynamic: &dynamic, common: &COMMON_NAMES };
@@ -74,14 +89,7 @@ impl Snapshot {
         // A project explains itself, and what its pages show as an example is no cluster of anybody.
         let is_project = files.iter().any(|file| !file.named && FileName::of(&file.name, false).is_documentation());
         files.iter().for_each(|file| assembly.note(file));
-        let identify_one = |file: RawFile| (file.named, identify(file, vocabulary));
-        let identified: Vec<_> = match files.len() < MANY {
-            true => files.into_iter().map(identify_one).collect(),
-            false => files.into_par_iter().map(identify_one).collect(),
-        };
-        for (named, identified) in identified {
-            assembly.take(identified, |error| named || error.is_known_form);
-        }
+        assembly.read_all(files, vocabulary);
         let has_nothing = assembly.snapshot.read.is_empty();
         for file in tickets {
             match has_nothing && !is_project {
@@ -164,6 +172,9 @@ type ClusterId = (String, String, Option<u32>);
 #[derive(Default)]
 struct Assembly {
     snapshot: Snapshot,
+    budget: Budget,
+    /// The scope that the question is about.
+    wanted: Option<String>,
     /// Directories, each with a cluster that a file in it names.
     places: BTreeSet<(String, usize)>,
     /// The clusters of each scope.
@@ -201,6 +212,63 @@ struct Assembly {
 }
 
 impl Assembly {
+    /// Adds files in their order, until a few have found no room in the budget.
+    fn read_all(&mut self, files: Vec<RawFile>, vocabulary: Vocabulary<'_>) {
+        const AT_ONCE_BYTES: usize = 1 << 20;
+        const MAX_REFUSED: usize = 3;
+        let identify_one = |file: RawFile| (file.named, identify(file, vocabulary));
+        let (mut files, mut refused) = (files.into_iter(), Vec::new());
+        while 0 < files.len() && refused.len() < MAX_REFUSED {
+            let (mut some, mut bytes) = (Vec::new(), 0);
+            while bytes < AT_ONCE_BYTES
+                && let Some(file) = files.next()
+            {
+                bytes += file.bytes.len() + AT_ONCE_BYTES / (2 * MANY);
+                some.push(file);
+            }
+            let identified: Vec<_> = match some.len() < MANY / 2 {
+                true => some.into_iter().map(identify_one).collect(),
+                false => some.into_par_iter().map(identify_one).collect(),
+            };
+            for (named, identified) in identified {
+                match identified {
+                    Ok(document) if !self.budget.admits(document.content.load()) => refused.push(document.name),
+                    identified => self.take(identified, |error| named || error.is_known_form),
+                }
+            }
+        }
+        let mut refused = refused.into_iter().chain(files.map(|file| file.name));
+        if let Some(first) = refused.next() {
+            self.exceeds(&first, format!("it is not used: {}", self.budget.reason()));
+            refused.for_each(|name| self.skip(name, self.budget.reason()));
+        }
+    }
+
+    /// Leaves out the clusters with too many members; a verdict on a part of them would be wrong.
+    fn refuse_crowds(&mut self) {
+        let is_crowd = |cluster: &mut ClusterSnapshot| {
+            let keys = cluster.dcs.as_ref().map(|dcs| &dcs.keys);
+            let standbys = || keys?.get("sync")?.json.as_ref()?.get("sync_standby")?.as_str();
+            standbys().is_some_and(|names| MAX_MEMBERS < names.split(',').count())
+                || MAX_MEMBERS < keys.map_or(0, BTreeMap::len) + cluster.rest.len()
+                    && MAX_MEMBERS < cluster.member_names().len()
+        };
+        for cluster in self.snapshot.clusters.extract_if(.., is_crowd).collect::<Vec<_>>() {
+            self.exceeds(
+                &format!("cluster {}", cluster.name()),
+                format!("it has more than {MAX_MEMBERS} members or names in /sync"),
+            );
+        }
+    }
+
+    fn exceeds(&mut self, name: &str, reason: String) {
+        self.snapshot.problems.push(DocumentError {
+            name: name.to_owned(),
+            problem: Problem::Exceeds(reason),
+            is_known_form: true,
+        });
+    }
+
     /// Keeps what other files may need of this one, whatever it is.
     fn note(&mut self, file: &RawFile) {
         if file.name.ends_with(".yml") || file.name.ends_with(".yaml") {
@@ -310,6 +378,7 @@ impl Assembly {
         self.add_servers_and_versions();
         self.add_times();
         self.add_configurations();
+        self.refuse_crowds();
         let mut snapshot = self.snapshot;
         snapshot.read_addresses();
         let problems = snapshot.problems.iter().map(|problem| problem.name.as_str());
@@ -380,7 +449,7 @@ impl Assembly {
             return all.to_vec();
         }
         let nearest = self.nearest(name);
-        let near: Vec<usize> = all.iter().copied().filter(|index| nearest.contains(index)).collect();
+        let near: Vec<usize> = all.iter().copied().filter(|index| nearest.binary_search(index).is_ok()).collect();
         if near.is_empty() { all.to_vec() } else { near }
     }
 
@@ -422,8 +491,17 @@ impl Assembly {
                 names_only.push((file, dump));
                 continue;
             }
-            let parts = split(&file, dump, &scopes);
-            if parts.is_empty() {
+            let (parts, left_out) = split(&file, dump, &scopes, &mut self.budget, self.wanted.as_deref());
+            if let Some(first) = left_out.first() {
+                self.exceeds(
+                    &file,
+                    format!(
+                        "{} of its clusters are not used, the first is {first}: {}",
+                        left_out.len(),
+                        self.budget.reason()
+                    ),
+                );
+            } else if parts.is_empty() {
                 self.problem(&file, "it contains no key of Patroni");
             }
             for (id, part) in parts {
@@ -450,7 +528,7 @@ impl Assembly {
             }
         }
         for (file, dump) in names_only {
-            let parts = split(&file, dump, &scopes);
+            let (parts, _) = split(&file, dump, &scopes, &mut Budget::default(), None);
             let is_known = |id: &ClusterId| self.snapshot.clusters.iter().any(|cluster| is_id(cluster, id));
             match parts.keys().all(is_known) {
                 true => self.skip(file, "it names keys without their values"),
@@ -468,7 +546,7 @@ impl Assembly {
         configured.chain(answered).chain(captured).map(str::to_owned).collect()
     }
 
-    fn dcs(&mut self, id: &ClusterId, part: Part) -> Dcs {
+    fn dcs(&mut self, id: &ClusterId, mut part: Part) -> Dcs {
         let base = base(id);
         let kind = match part.kind {
             DcsKind::Unknown => self.kind(&part.file, &id.1),
@@ -488,9 +566,10 @@ impl Assembly {
                 }
                 StoredValue::Missing => continue,
             };
-            let size = size_of_json(&value);
-            if MAX_DOCUMENT_BYTES < tree_bytes + size {
-                self.problem(
+            let size = key.tree_bytes;
+            if MAX_DOCUMENT_BYTES < tree_bytes + size || max_tree_bytes(value.len()) < size {
+                part.incomplete = Some(format!("{path} is too large"));
+                self.exceeds(
                     &part.file,
                     format!("{path} is not used: the keys of this cluster contain too many values"),
                 );
@@ -880,9 +959,11 @@ impl Assembly {
         let names = nodes.iter().flat_map(|files| &files.0).map(|file| file.name.clone());
         self.files.configurations = names.collect();
         let daemons = self.add_daemons();
+        let clusters = self.snapshot.clusters.iter().filter(|_| !nodes.is_empty());
+        let members = clusters.flat_map(ClusterSnapshot::member_names).map(str::to_owned).collect();
         let mut of_file = daemons.by_configuration(&nodes);
         for (index, files) in nodes.into_iter().enumerate() {
-            let by_file = self.node_by_file(files.name());
+            let by_file = Self::node_by_file(files.name(), &members);
             let is_of_client = FileName::of(files.name(), false).stem_and_extension().0 == "patronictl";
             let read = |file: ConfigurationFile| self.snapshot.local_configuration(&file.name, file.content);
             let mut files: Vec<LocalConfiguration> = files.0.into_iter().map(read).collect();
@@ -933,13 +1014,10 @@ impl Assembly {
     }
 
     /// The node that a configuration's directory is named after, as in `config/pg1/patroni.yml`.
-    fn node_by_file(&self, file: &str) -> Option<String> {
+    fn node_by_file(file: &str, members: &BTreeSet<String>) -> Option<String> {
         let mut parts = file.rsplit('/').skip(1);
         let (parent, grandparent) = (parts.next()?, parts.next());
-        let is_member = |cluster: &ClusterSnapshot| {
-            cluster.rest.contains_key(parent) || has_key(cluster, &format!("members/{parent}"))
-        };
-        let is_node = grandparent == Some("config") || self.snapshot.clusters.iter().any(is_member);
+        let is_node = grandparent == Some("config") || members.contains(parent);
         is_node.then(|| parent.to_owned())
     }
 }
@@ -968,15 +1046,34 @@ impl Part {
 }
 
 /// Separates the keys of a dump by cluster. Keys below a cluster that Patroni does not use stay with it.
-fn split(file: &str, dump: KeyDump, scopes: &BTreeSet<String>) -> BTreeMap<ClusterId, Part> {
+///
+/// With them, the paths of the wanted clusters that the budget does not admit.
+fn split(
+    file: &str,
+    dump: KeyDump,
+    scopes: &BTreeSet<String>,
+    budget: &mut Budget,
+    wanted: Option<&str>,
+) -> (BTreeMap<ClusterId, Part>, Vec<String>) {
     let is_scope = |scope: &str| scopes.contains(scope);
-    let mut ids: BTreeMap<String, ClusterId> = BTreeMap::new();
+    let mut ids: BTreeMap<String, (ClusterId, usize)> = BTreeMap::new();
     for (path, found) in dump.keys.keys().filter_map(|path| Some((path, KeyPath::parse(path, is_scope)?))) {
         let base = &path[..path.len() - found.key.len() - 1];
         if !ids.contains_key(base) {
-            ids.insert(base.to_owned(), (found.namespace.to_owned(), found.scope.to_owned(), found.group));
+            ids.insert(base.to_owned(), ((found.namespace.to_owned(), found.scope.to_owned(), found.group), 0));
         }
     }
+    for (path, key) in &dump.keys {
+        if let Some((_, bytes)) = above(path).find(|above| ids.contains_key(*above)).and_then(|base| ids.get_mut(base))
+        {
+            *bytes += key.tree_bytes.min(MAX_DOCUMENT_BYTES) + Load::Rows(1).bytes();
+        }
+    }
+    let is_wanted = |id: &ClusterId| wanted.is_none_or(|scope| id.1 == scope);
+    let mut admits = |bytes| budget.admits(Load::Cluster(bytes).bytes());
+    let left_out =
+        ids.extract_if(.., |_, (id, bytes)| is_wanted(id) && !admits(*bytes)).map(|(base, _)| base).collect();
+    ids.retain(|_, (id, bytes)| is_wanted(id) || admits(*bytes));
     let is_empty = |key: &DumpedKey| matches!(&key.value, StoredValue::Text(text) if text.is_empty());
     let has_below =
         |start: String| dump.keys.range(start.clone()..).next().is_some_and(|(path, _)| path.starts_with(&start));
@@ -984,7 +1081,7 @@ fn split(file: &str, dump: KeyDump, scopes: &BTreeSet<String>) -> BTreeMap<Clust
     let directories: HashSet<String> = directories.map(|(path, _)| path.clone()).collect();
     let mut parts: BTreeMap<&ClusterId, Part> = BTreeMap::new();
     for (path, key) in dump.keys {
-        let Some((base, id)) = above(&path).find_map(|above| ids.get_key_value(above)) else { continue };
+        let Some((base, (id, _))) = above(&path).find_map(|above| ids.get_key_value(above)) else { continue };
         let name = &path[base.len() + 1..];
         let is_directory = name == "members" || name == "optime" || directories.contains(&path);
         if is_directory && is_empty(&key) {
@@ -1001,7 +1098,7 @@ fn split(file: &str, dump: KeyDump, scopes: &BTreeSet<String>) -> BTreeMap<Clust
         });
         part.keys.insert(name.to_owned(), key);
     }
-    parts.into_iter().map(|(id, part)| (id.clone(), part)).collect()
+    (parts.into_iter().map(|(id, part)| (id.clone(), part)).collect(), left_out)
 }
 
 /// The dumps of one cluster.

@@ -91,12 +91,16 @@ impl Snapshot {
 
     /// Whether no input holds anything that can be judged.
     pub fn has_nothing(&self) -> bool {
+        self.has_no_facts() && self.problems.is_empty()
+    }
+
+    /// Whether it holds nothing to be judged.
+    pub fn has_no_facts(&self) -> bool {
         self.clusters.is_empty()
             && self.drafts.is_empty()
             && self.configurations.is_empty()
             && self.access_files.is_empty()
             && self.containers.is_empty()
-            && self.problems.is_empty()
     }
 }
 

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::evidence::log::moment::Sync;
 use crate::evidence::{ClusterSnapshot, Dcs, Extent, ReadFrom, RestAnswer};
+use crate::input::bounds::MAX_DOCUMENT_BYTES;
 use crate::input::source_map::SourceId;
 use crate::model::behaviour::Behaviours;
 use crate::model::config::global::GlobalConfig;
@@ -17,7 +18,7 @@ use crate::model::dcs_key::{DcsKey, RawValue};
 use crate::model::version::PatroniVersion;
 use crate::parse::forms::content::{Standby, View, ViewKind};
 use crate::parse::python;
-use crate::parse::tree::{Entry, MAX_DOCUMENT_BYTES, Mapping, Node, Span, Style, Value};
+use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Value};
 
 /// The position that the leader is given where a view shows none, beyond the largest lag, in bytes.
 pub(super) const RELATIVE_ORIGIN: i128 = 1 << 40;

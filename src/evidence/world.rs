@@ -265,6 +265,11 @@ impl World {
         &self.readings[&node.version.0]
     }
 
+    /// What a release reads of `/config`, if that is usable and somebody runs the release.
+    pub(crate) fn stored_config(&self, release: PatroniVersion) -> Option<&GlobalConfig> {
+        Some(&self.readings.get(&release).filter(|_| self.config_key == ConfigKey::Usable)?.config)
+    }
+
     /// What patronictl reads.
     pub fn read_by_patronictl(&self) -> &Reading {
         &self.readings[&self.patronictl.0]

@@ -1,5 +1,6 @@
 //! Reads bytes: the only folder that touches disk, standard input, network, clock or environment. Contains no format.
 
+pub mod bounds;
 pub mod dcs_server;
 pub mod offline;
 #[cfg(feature = "online")]
@@ -27,6 +28,8 @@ pub enum Unread {
     Excluded(&'static str),
     /// It is nothing that is read: too large, too deep, not a regular file.
     Skipped(String),
+    /// The user named it, and it reaches this one of the [`bounds`].
+    Exceeds(String),
     /// The operating system refused, for this reason.
     Failed(String),
 }

@@ -7,12 +7,10 @@ use std::collections::BTreeMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
+use crate::input::bounds::MAX_KEYS;
 pub use crate::input::dcs_server::DcsServer;
 use crate::input::source_map::one_line;
-use crate::parse::tree::{self, Node, Value};
-
-/// The most that the values of all keys of a dump may take as trees, in bytes.
-const MAX_ALL_TREES_BYTES: usize = 256 << 20;
+use crate::parse::tree::{Node, Value, size_of_json};
 
 /// The kinds of DCS that a snapshot can come from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -86,8 +84,6 @@ pub struct KeyDump {
     pub incomplete: Option<String>,
     /// Why the data may be stale or inconsistent, in words.
     pub doubts: Vec<String>,
-    /// What the values so far take as trees.
-    tree_bytes: usize,
 }
 
 /// One key of a [`KeyDump`].
@@ -95,6 +91,8 @@ pub struct KeyDump {
 pub struct DumpedKey {
     /// What is stored.
     pub value: StoredValue,
+    /// What that takes as a tree, once the key is in a dump.
+    pub tree_bytes: usize,
     /// Revision of the last change, if the dump contains it.
     pub revision: Option<u64>,
     /// Lease or session that keeps the key alive.
@@ -137,19 +135,19 @@ pub struct Malformed {
 
 impl KeyDump {
     pub(super) fn new(kind: DcsKind, form: Form) -> Self {
-        Self { kind, form, revision: None, keys: BTreeMap::new(), incomplete: None, doubts: Vec::new(), tree_bytes: 0 }
+        Self { kind, form, revision: None, keys: BTreeMap::new(), incomplete: None, doubts: Vec::new() }
     }
 
     /// Adds a key; `path` may lack the slash at the start. A path that ends in a slash is a directory and left out.
-    pub(super) fn insert(&mut self, path: &str, key: DumpedKey) -> Result<(), Malformed> {
+    pub(super) fn insert(&mut self, path: &str, mut key: DumpedKey) -> Result<(), Malformed> {
         if path.ends_with('/') {
             return Ok(());
         }
+        if MAX_KEYS <= self.keys.len() {
+            return Err(Malformed::new(format!("it contains more than {MAX_KEYS} keys; add --fleet")));
+        }
         if let StoredValue::Text(text) = &key.value {
-            self.tree_bytes += tree::size_of_json(text);
-            if MAX_ALL_TREES_BYTES < self.tree_bytes {
-                return Err(Malformed::new("it contains too many values: pass fewer clusters at a time"));
-            }
+            key.tree_bytes = size_of_json(text) + text.len();
         }
         let path = ["/", &one_line(path.trim_start_matches('/'))].concat();
         match self.keys.get(&path) {
@@ -180,7 +178,7 @@ impl KeyDump {
 
 impl DumpedKey {
     pub(super) fn new(value: StoredValue) -> Self {
-        Self { value, revision: None, lease: None, ttl_seconds: None, expiration: None }
+        Self { value, tree_bytes: 0, revision: None, lease: None, ttl_seconds: None, expiration: None }
     }
 }
 

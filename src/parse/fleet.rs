@@ -10,7 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
 
 use crate::input::RawFile;
-use crate::input::offline::MAX_FILE_BYTES;
+use crate::input::bounds::MAX_FILE_BYTES;
 use crate::input::offline::fleet::{Piece, Visit, peek};
 use crate::parse::dump::KeyPath;
 

@@ -9,19 +9,13 @@ use smol_str::SmolStr;
 
 use crate::input::source_map::SourceId;
 
-/// The most that the tree of one text with many documents or keys may take, in bytes.
-pub const MAX_TREE_BYTES: usize = 128 << 20;
-
-/// The most that the tree of anything else may take: one configuration, one answer, the keys of one cluster, in bytes.
-pub const MAX_DOCUMENT_BYTES: usize = 16 << 20;
-
 /// What a byte of JSON outside of strings adds to the size of the tree, in bytes: each value is a node, and each entry of a
 /// dictionary has a second one for its key.
 pub fn size_of_sign(byte: u8) -> usize {
     const NODE_BYTES: usize = size_of::<Node>();
     match byte {
         b',' | b'[' | b'{' => NODE_BYTES,
-        b':' => size_of::<Entry>(),
+        b':' => size_of::<Entry>() - NODE_BYTES,
         _ => 0,
     }
 }
@@ -430,6 +424,19 @@ impl<'a> Key<'a> {
 }
 
 impl Node {
+    /// About the memory that it takes, in bytes.
+    pub fn size(&self) -> usize {
+        size_of::<Entry>() / 2
+            + match &self.value {
+                Value::Sequence(items) => items.iter().map(Self::size).sum(),
+                Value::Mapping(mapping) => {
+                    mapping.entries.iter().map(|entry| entry.key.size() + entry.value.size()).sum()
+                }
+                Value::String(text) if size_of::<Text>() <= text.len() => text.len(),
+                _ => 0,
+            }
+    }
+
     /// The mapping, if this is one.
     pub fn as_mapping(&self) -> Option<&Mapping> {
         match &self.value {

@@ -21,6 +21,8 @@ pub struct YamlError {
     pub span: Span,
     /// What to write instead, when that is clear.
     pub help: Option<String>,
+    /// Whether it is a bound of patrolint, which PyYAML does not have.
+    pub is_bound: bool,
 }
 
 /// Parses one document as `yaml.safe_load` does; an empty text is null.
@@ -53,7 +55,7 @@ pub fn decode(source: SourceId, bytes: &[u8]) -> Result<&str, YamlError> {
         } else {
             (format!("the file is not UTF-8: byte 0x{:02x} at offset {start}", bytes[start]), None)
         };
-        YamlError { message, span: Span::new(source, start, start + 1), help }
+        YamlError { message, span: Span::new(source, start, start + 1), help, is_bound: false }
     })?;
     check_printable(text).map_err(|refusal| refusal.at(source, text))?;
     Ok(text)
@@ -66,11 +68,16 @@ struct Refusal {
     start: usize,
     end: usize,
     help: Option<String>,
+    is_bound: bool,
 }
 
 impl Refusal {
     fn new(message: String, start: usize, end: usize) -> Self {
-        Self { message, start, end, help: None }
+        Self { message, start, end, help: None, is_bound: false }
+    }
+
+    fn bound(self) -> Self {
+        Self { is_bound: true, ..self }
     }
 
     fn help(self, help: impl Into<String>) -> Self {
@@ -80,7 +87,12 @@ impl Refusal {
     fn at(self, source: SourceId, text: &str) -> YamlError {
         let start = self.start.min(text.len());
         let end = character_start(text, self.end.clamp(start, text.len()));
-        YamlError { message: self.message, span: Span::new(source, start, end), help: self.help }
+        YamlError {
+            message: self.message,
+            span: Span::new(source, start, end),
+            help: self.help,
+            is_bound: self.is_bound,
+        }
     }
 }
 

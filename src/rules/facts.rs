@@ -45,6 +45,7 @@ pub struct Scene<'a> {
     pub only_release: Option<PatroniVersion>,
     /// The versions that every node counts as, if they were given.
     pub given: Given,
+    settles_state: bool,
     /// Whether this is the first cluster of the input, at which rules on all of it are judged.
     is_first: bool,
     /// Whether it is a dynamic configuration or a file of PostgreSQL by itself, to which nothing else belongs.
@@ -259,6 +260,7 @@ impl<'a> Scene<'a> {
             loaded: None,
             patroni: None,
             only_release: None,
+            settles_state: cluster.and_then(|cluster| cluster.dcs.as_ref()).is_some_and(Dcs::settles_state),
             given,
             is_first,
             is_draft,
@@ -344,7 +346,7 @@ impl<'a> Scene<'a> {
 
     /// Whether the input settles who leads and which members there are.
     pub fn settles_state(&self) -> bool {
-        self.cluster.and_then(|cluster| cluster.dcs.as_ref()).is_some_and(Dcs::settles_state)
+        self.settles_state
     }
 
     /// The REST answer of a member.
@@ -461,7 +463,10 @@ impl<'a> Scene<'a> {
     }
 
     fn dynamic_values(&self, dynamic: Dynamic<'_>) -> (DynamicValues, GlobalConfig) {
-        let global = GlobalConfig::read(dynamic.node.as_mapping(), Behaviours::of(self.version()));
+        let world = self.world().filter(|_| dynamic.origin == STORED);
+        let global = world.and_then(|world| world.stored_config(self.version())).cloned();
+        let global =
+            global.unwrap_or_else(|| GlobalConfig::read(dynamic.node.as_mapping(), Behaviours::of(self.version())));
         let values = [
             ("dynamic", value(dynamic.node)),
             ("dynamic_origin", dynamic.origin.into()),
@@ -639,7 +644,13 @@ impl<'a> Scene<'a> {
 impl<'a> Subject<'a> {
     /// Whether the node's or the dynamic configuration sets a key: `zookeeper.set_acls`.
     pub fn has(&self, key: &str) -> bool {
-        let has = |document: &Tree| key.split(['.']).try_fold(document, |node, part| node.get(part)).is_some();
+        fn has_below(node: &Tree, key: &str) -> bool {
+            match key.bytes().position(|byte| byte == b'.') {
+                Some(end) => node.get(&key[..end]).is_some_and(|node| has_below(node, &key[end + 1..])),
+                None => node.get(key).is_some(),
+            }
+        }
+        let has = |document| has_below(document, key);
         self.configuration.and_then(|configuration| configuration.document.as_ref()).is_some_and(has)
             || self.dynamic.is_some_and(|dynamic| has(dynamic.node))
     }
@@ -896,7 +907,7 @@ pub fn value(node: &Tree) -> Value {
     match &node.value {
         tree::Value::Null => Value::from(()),
         tree::Value::Bool(truth) => Value::from(*truth),
-        tree::Value::Int(number) => Value::from(*number),
+        tree::Value::Int(number) => i64::try_from(*number).map_or(Value::from(*number), Value::from),
         tree::Value::Float(number) => Value::from(*number),
         tree::Value::String(text) => Value::from(text.as_str()),
         tree::Value::Timestamp(text) => Value::from(text.as_str()),

@@ -35,6 +35,7 @@ use rayon::prelude::*;
 
 use crate::evidence::node::Given;
 use crate::evidence::{MANY, Snapshot};
+use crate::input::bounds::max_findings;
 use crate::input::source_map::SourceId;
 use crate::parse::edit::Fix;
 use crate::parse::tree::Span;
@@ -46,9 +47,6 @@ use crate::rules::page::{Affects, Each};
 use crate::rules::record::Record;
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::settings::Settings;
-
-/// So many findings of a rule in one text, member or cluster are spelt out, and the others counted.
-const MAX_FINDINGS: usize = 100;
 
 /// Code, slug and outcome of a rule.
 pub type Judgement = (page::Text, page::Text, Outcome);
@@ -107,11 +105,10 @@ pub fn check_each(registry: &Registry, inputs: &[Input<'_>]) -> Vec<Verdict> {
     let outlines: Vec<_> = inputs.iter().map(|input| Outline::all(input.snapshot, input.given)).collect();
     let all: Vec<&Outline<'_>> = outlines.iter().flatten().collect();
     let judge = |some| judge_together(registry.rules(), some);
-    let tallies: Vec<Tally> = match all.len() < MANY {
-        true => all.chunks(TOGETHER).flat_map(judge).collect(),
-        false => all.par_chunks(TOGETHER).flat_map_iter(judge).collect(),
-    };
-    let mut tallies = tallies.into_iter();
+    let mut tallies = all.chunks(64 * TOGETHER).flat_map(|wave| match wave.len() < MANY {
+        true => wave.chunks(TOGETHER).flat_map(judge).collect::<Vec<_>>(),
+        false => wave.par_chunks(TOGETHER).flat_map_iter(judge).collect(),
+    });
     inputs
         .iter()
         .zip(&outlines)
@@ -214,7 +211,8 @@ struct Tally {
 fn judge_together(rules: &[Rule], outlines: &[&Outline<'_>]) -> Vec<Tally> {
     let scenes: Vec<Scene<'_>> = outlines.iter().map(|outline| Scene::of(outline)).collect();
     let subjects: Vec<Subjects<'_>> = scenes.iter().map(Scene::subjects).collect();
-    let blanks = || scenes.iter().map(|_| Tally::default()).collect();
+    let blanks =
+        || scenes.iter().map(|_| Tally { checked: Vec::with_capacity(rules.len() / 2), ..Tally::default() }).collect();
     let add = |mut tallies: Vec<Tally>, rule| {
         tallies.iter_mut().zip(&subjects).for_each(|(tally, subjects)| judge(rule, subjects, tally));
         tallies
@@ -300,11 +298,19 @@ fn judge_one(rule: &Rule, subject: &Subject<'_>) -> Result<Option<Vec<Finding>>,
         return Err(missing);
     }
     applies?;
+    let is_spared = |affects| subject.scene.only_release.is_some_and(|release| !compiled.includes(affects, release));
+    if page.affects.as_ref().is_some_and(is_spared) { Ok(Some(Vec::new())) } else { find(rule, subject).map(Some) }
+}
+
+/// The same where the rule applies and has what it needs.
+#[inline(never)]
+fn find(rule: &Rule, subject: &Subject<'_>) -> Result<Vec<Finding>, Vec<String>> {
+    let (page, compiled, values) = (rule.page(), &rule.compiled, &subject.values);
     let fires = |values: &Value| page.when.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
     if let Some(affects) = &page.affects {
         let affected = affected(compiled, subject, affects)?;
         if affected.is_empty() {
-            return Ok(Some(Vec::new()));
+            return Ok(Vec::new());
         }
         let members: Value = affected.iter().map(|name| subject.scene.member_value(name)).collect();
         let values = Record::within(values, [("affected", members)]);
@@ -314,17 +320,18 @@ fn judge_one(rule: &Rule, subject: &Subject<'_>) -> Result<Option<Vec<Finding>>,
             let is_latent = page.latent && found.severity == Severity::Note;
             Finding { latent_in: is_latent.then(|| releases(subject, &affected)), ..found }
         });
-        return Ok(Some(found.into_iter().collect()));
+        return Ok(found.into_iter().collect());
     }
     let hits = match (rule.function(), &page.items) {
         (Some(function), _) => function(subject)?,
         (None, Some(items)) => each_item(compiled, items, values)?,
-        (None, None) if fires(values)? => return Ok(Some(vec![finding(rule, Some(subject), values, Vec::new())])),
-        (None, None) => return Ok(Some(Vec::new())),
+        (None, None) if fires(values)? => return Ok(vec![finding(rule, Some(subject), values, Vec::new())]),
+        (None, None) => return Ok(Vec::new()),
     };
     let (mut findings, mut more): (Vec<Finding>, usize) = (Vec::new(), 0);
+    let most = max_findings(subject.scene.snapshot.configurations.len().max(subject.scene.snapshot.clusters.len()));
     for Hit { labels, values: own, fix } in hits {
-        if MAX_FINDINGS <= findings.len() && page.when.is_none() {
+        if most <= findings.len() && page.when.is_none() {
             more += 1;
             continue;
         }
@@ -334,7 +341,7 @@ fn judge_one(rule: &Rule, subject: &Subject<'_>) -> Result<Option<Vec<Finding>>,
         };
         match fires(&values)? {
             false => {}
-            true if MAX_FINDINGS <= findings.len() => more += 1,
+            true if most <= findings.len() => more += 1,
             true => {
                 let found = finding(rule, Some(subject), &values, labels);
                 findings.push(Finding { fix: fix.or(found.fix), ..found });
@@ -344,13 +351,13 @@ fn judge_one(rule: &Rule, subject: &Subject<'_>) -> Result<Option<Vec<Finding>>,
     if let (1.., Some(last)) = (more, findings.last_mut()) {
         last.notes.push(format!("and {more} more like this"));
     }
-    Ok(Some(findings))
+    Ok(findings)
 }
 
 /// One hit for each item of an expression's value, as `item`, with its number as `index`.
 fn each_item(compiled: &Compiled, items: &page::Text, values: &Value) -> Result<Vec<Hit>, Vec<String>> {
-    let items = compiled.value(items, values).map_err(|error| lacking(&error, items, values))?;
-    let items = items.try_iter().map_err(|error| lacking(&error, "", values))?;
+    let items = compiled.value(items, values).map_err(|error| lacking(compiled, &error, items, values))?;
+    let items = items.try_iter().map_err(|error| lacking(compiled, &error, "", values))?;
     let hit = |(index, item)| Hit { values: vec![("item", item), ("index", Value::from(index))], ..Hit::default() };
     Ok(items.enumerate().map(hit).collect())
 }
@@ -361,13 +368,13 @@ fn each_item(compiled: &Compiled, items: &page::Text, values: &Value) -> Result<
 ///
 /// What is missing: the condition reads a fact that is not there.
 fn holds(compiled: &Compiled, condition: &page::Text, values: &Value) -> Result<bool, Vec<String>> {
-    compiled.holds(condition, values).map_err(|error| lacking(&error, condition, values))
+    compiled.holds(condition, values).map_err(|error| lacking(compiled, &error, condition, values))
 }
 
 /// What an expression lacks that cannot be evaluated.
-fn lacking(error: &minijinja::Error, expression: &str, values: &Value) -> Vec<String> {
+fn lacking(compiled: &Compiled, error: &minijinja::Error, expression: &str, values: &Value) -> Vec<String> {
     vec![match error.kind() {
-        ErrorKind::UndefinedError => match expression::absent(expression, values).as_slice() {
+        ErrorKind::UndefinedError => match compiled.absent(expression, values).as_slice() {
             [] => "a fact that the condition reads".to_owned(),
             [name] if name == "patroni" => "the Patroni version is not known".to_owned(),
             names => format!("no {}", names.join(", ")),
@@ -382,9 +389,6 @@ fn affected(compiled: &Compiled, subject: &Subject<'_>, affects: &Affects) -> Re
     if scene.cluster.is_none() {
         let version = scene.patroni.ok_or_else(|| vec!["the Patroni version is not known".to_owned()])?;
         return Ok(if affects.includes(version) { vec![format!("Patroni {version}")] } else { Vec::new() });
-    }
-    if scene.only_release.is_some_and(|release| !compiled.includes(affects, release)) {
-        return Ok(Vec::new());
     }
     let leader = affects.leader_only.then(|| scene.leader().map(|name| (name, scene.member_version(name))));
     let (mut affected, mut unknown) = (Vec::new(), Vec::new());
@@ -407,7 +411,7 @@ fn releases(subject: &Subject<'_>, affected: &[String]) -> String {
 }
 
 fn version_label(subject: &Subject<'_>, member: &str) -> Option<Label> {
-    let span = place::key(subject.scene, &format!("members/{member}"), &["version"])?;
+    let span = place::key(subject.scene, &["members/", member].concat(), &["version"])?;
     Some(Label { span, text: String::new() })
 }
 
@@ -447,8 +451,8 @@ pub(crate) fn finding(rule: &Rule, subject: Option<&Subject<'_>>, values: &Value
         fix(&page.fix, true).or_else(|| fix(&page.unsafe_fix, false))
     });
     Finding {
-        code: page.code.to_string(),
-        slug: page.slug.to_string(),
+        code: page.code.clone().into(),
+        slug: page.slug.clone().into(),
         severity: severity.or(page.severity.last()).map_or(Severity::Warning, |(level, _)| *level),
         confidence: page.confidence,
         message: write(&page.message).unwrap_or_else(|| page.title.to_string()),

@@ -36,7 +36,8 @@ struct Index<'a>(HashMap<(Severity, &'a str, Option<Span>), &'a Finding>);
 impl<'a> Index<'a> {
     fn new(findings: &'a [Finding]) -> Self {
         let mut index = HashMap::new();
-        for finding in findings {
+        let has_causes = findings.iter().any(|finding| finding.caused_by.is_some());
+        for finding in findings.iter().filter(|_| has_causes) {
             index.entry((finding.severity, finding.code.as_str(), finding.span())).or_insert(finding);
         }
         Self(index)

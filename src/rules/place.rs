@@ -91,12 +91,11 @@ pub fn within(scene: &Scene<'_>, document: &Node, path: &[&str]) -> Span {
 }
 
 fn place_in_key(scene: &Scene<'_>, name: &str, path: &[&str], wants_key: bool) -> Option<(Span, bool)> {
-    let source = scene.key_source(name)?;
     match scene.key_json(name) {
         Some(json) if !path.is_empty() => Some(walk(scene, json, path, wants_key)),
         // A view holds the key among others.
         Some(json) if 0 < json.span.start => Some((head(scene, json), true)),
-        _ => Some((whole(scene, source), path.is_empty())),
+        _ => Some((whole(scene, scene.key_source(name)?), path.is_empty())),
     }
 }
 

@@ -3,7 +3,7 @@
 //! `schemas/patrolint.schema.json` describes the file. It is YAML that serde reads: the rules of PyYAML, by which Patroni reads
 //! its own configuration, do not apply here.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
@@ -328,10 +328,16 @@ impl Settings {
         allowance.places.as_ref().is_none_or(is_there)
     }
 
+    /// Every [`Allowance::plain_place`] that may cover a place.
+    pub fn plain_places(&self, place: &str) -> Vec<PathBuf> {
+        let path = self.home.name(place);
+        path.ancestors().chain(path.iter().map(Path::new)).map(Path::to_owned).collect()
+    }
+
     /// Whether all that an allowance may be about is among the inputs of these names.
-    pub fn is_looked_at(&self, allowance: &Allowance, names: &[&str]) -> bool {
-        let is_one = |pattern: &str| names.iter().any(|name| self.home.name(name) == Path::new(pattern));
-        self.is_for_all || allowance.place.as_deref().is_some_and(is_one)
+    pub fn is_looked_at<'n>(&self, names: impl Iterator<Item = &'n str>) -> impl Fn(&Allowance) -> bool {
+        let names: BTreeSet<PathBuf> = names.map(|name| self.home.name(name)).collect();
+        move |allowance| self.is_for_all || allowance.place.as_deref().is_some_and(|it| names.contains(Path::new(it)))
     }
 
     /// Whether the last day of an allowance has passed.
@@ -384,6 +390,14 @@ impl Home {
 /// Patterns as in `.gitignore`: without a slash they match at any depth, and a folder stands for all that is in it.
 #[derive(Clone, Debug, Default)]
 struct Places(Option<Gitignore>);
+
+impl Allowance {
+    /// Its place, if that is a path or a name without a pattern.
+    pub fn plain_place(&self) -> Option<&Path> {
+        let place = self.place.as_deref()?.trim_start_matches("./").trim_start_matches("rest:").trim_matches('/');
+        place.chars().all(|letter| letter.is_alphanumeric() || "/._-:".contains(letter)).then(|| Path::new(place))
+    }
+}
 
 impl Places {
     fn new(patterns: &[String]) -> Result<Self, String> {

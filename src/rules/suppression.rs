@@ -145,11 +145,14 @@ fn by_settings(
     }
     let is_valid = |allowance: &settings::Allowance| !allowance.reason.is_empty() && !settings.is_expired(allowance);
     let valid: Vec<&settings::Allowance> = settings.allowances.iter().filter(|allowance| is_valid(allowance)).collect();
-    let mut used = vec![false; valid.len()];
+    let (mut used, mut by_place) = (vec![false; valid.len()], HashMap::<_, Vec<usize>>::new());
+    valid.iter().enumerate().for_each(|(index, it)| by_place.entry(it.plain_place()).or_default().push(index));
     take(judgements, suppressed, |finding| {
         let place = Some(place(finding, &snapshot.sources)).filter(|place| !place.is_empty());
+        let plain = settings.plain_places(place.unwrap_or_default());
+        let near = plain.iter().map(|it| Some(it.as_path())).chain([None]).filter_map(|it| by_place.get(&it)).flatten();
         let index =
-            valid.iter().position(|allowed| is_of(finding, &allowed.rule) && settings.covers(allowed, place))?;
+            near.copied().filter(|it| is_of(finding, &valid[*it].rule) && settings.covers(valid[*it], place)).min()?;
         used[index] = true;
         let settings::Allowance { reason, owner, until, .. } = valid[index];
         Some((prose::mask(reason), By::Settings { owner: owner.as_deref().map(prose::mask), until: until.clone() }))
@@ -170,8 +173,8 @@ fn by_settings(
         }
     }
     // Of a part of the input nothing follows for entries that may be about the rest.
-    let names: Vec<&str> = snapshot.sources.iter().map(|(_, source)| source.name.as_str()).collect();
-    let unused = valid.iter().zip(used).filter(|(allowance, used)| !used && settings.is_looked_at(allowance, &names));
+    let is_looked_at = settings.is_looked_at(snapshot.sources.iter().map(|(_, source)| source.name.as_str()));
+    let unused = valid.iter().zip(used).filter(|(allowance, used)| !used && is_looked_at(allowance));
     complaints.extend(unused.map(|(allowance, _)| complaint(UNUSED, allowance)));
     complaints
 }

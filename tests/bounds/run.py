@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs patrolint on inputs that are as large, or as hostile, as its bounds allow, and prints what each takes.
 
-    run.py [PATROLINT] [--growth]
+    run.py [PATROLINT] [--growth] [--only PATTERN]
 
 PATROLINT is the program, by default target/dist/patrolint. One line an input: its size, the processor time, the memory, the
 exit code. The exit code is 1 if an input takes more than 5 s or 256 MiB, or ends in a panic.
@@ -23,7 +23,9 @@ import tempfile
 
 SECONDS, MEBIBYTES = 5, 256
 PANIC = 101
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 HEAD = 'name: pg1\nscope: demo\netcd3: {hosts: "a:1"}\n'
+NODE = HEAD.replace('pg1', 'pg@') + 'postgresql:\n parameters:\n'
 
 
 def dump(keys):
@@ -77,8 +79,40 @@ def lines(template, count):
     return ''.join(template.format(index) for index in range(count))
 
 
+def folder_of(name, text):
+    """Makes so many files; `@` in name and text is the number of each."""
+    def write(count, folder):
+        os.makedirs(folder)
+        for index in map(str, range(count)):
+            with open(f'{folder}/{name.replace("@", index)}', 'w', encoding='utf-8') as file:
+                file.write(text.replace('@', index))
+    return write
+
+
+def allowances(count, folder):
+    """As many allowances as findings, all of them for other files."""
+    folder_of('@.yml', NODE.replace('demo', 'demo@'))(count, folder)
+    with open(f'{folder}/patrolint.yml', 'w', encoding='utf-8') as file:
+        file.write('allow:\n' + lines('- {{rule: PTL101, place: old/{}.yml, reason: known}}\n', count))
+
+
+def recorded(count):
+    """A recorded cluster under so many names."""
+    with open(f'{ROOT}/fixtures/captured/quorum-415-3n-nc1/dcs/etcdctl-get.json', encoding='utf-8') as file:
+        one = json.load(file)
+    items = [item | {'key': base64.b64encode(base64.b64decode(item['key']).replace(b'demo', b'c%06d' % index)).decode()}
+             for index in range(count) for item in one['kvs']]
+    return json.dumps(one | {'kvs': items, 'count': len(items)})
+
+
+def slots(count):
+    return cluster(3, config=json.dumps({'slots': {f's{index}': {'type': 'physical'} for index in range(count)}}),
+                   status=json.dumps({'optime': 67108864, 'slots': {f's{index}': 1 for index in range(count)}}))
+
+
 # What grows, its size, how it is made, the commands, and by how much the work may grow when the size is doubled.
 PAIRS, LINEAR = 4.4, 2.4
+DECISIONS = ['predict switchover', 'predict crash', 'quorum', 'check']
 AXES = [
     ('members', 1000, 'dump.json', cluster, ['predict switchover', 'predict crash', 'quorum', 'check'], PAIRS),
     ('keys on one line', 80_000, 'patroni.yml',
@@ -95,6 +129,29 @@ AXES = [
     ('folders that link to each other', 40, 'tree', links, ['check'], PAIRS),
     ('files of one cluster', 4000, 'tree', files, ['check'], LINEAR),
     ('clusters in a dump', 4000, 'keys.txt', clusters, ['check'], LINEAR),
+    ('clusters, too many', 50_000, 'keys.txt', clusters, ['check', 'show cluster'], LINEAR),
+    ('clusters of one key', 2_000_000, 'keys.txt', lambda n: lines('/service/{}/leader\na\n', n), ['check'], LINEAR),
+    ('recorded clusters', 4000, 'dump.json', recorded, ['check', 'check --format json', 'check --format html'], LINEAR),
+    ('recorded clusters, too many', 10_000, 'dump.json', recorded, ['check'], LINEAR),
+    ('recorded clusters, far too many', 20_000, 'dump.json', recorded, ['check'], LINEAR),
+    ('members, the most', 1500, 'dump.json', cluster, DECISIONS, PAIRS),
+    ('members, too many', 8000, 'dump.json', cluster, ['predict crash', 'quorum', 'check'], PAIRS),
+    ('names in /sync', 1499, 'dump.json',
+     lambda n: cluster(3, sync=json.dumps({'leader': 'pg1', 'sync_standby': lines('n{},', n) + 'pg2', 'quorum': 1})), DECISIONS, LINEAR),
+    ('slots', 20_000, 'dump.json', slots, DECISIONS, LINEAR),
+    ('entries of /history', 20_000, 'dump.json', lambda n: cluster(3, history='[' + lines('[{0},{0},"a"],', n) + '[1,1,"a"]]'), DECISIONS, LINEAR),
+    ('items of a list', 280_000, 'patroni.yml', lambda n: HEAD + 'x: [' + '1234,' * n + ']', ['show config', 'check'], LINEAR),
+    ('lines of pg_hba in YAML', 40_000, 'patroni.yml', lambda n: HEAD + 'postgresql:\n pg_hba:\n' + lines(' - host d{0} u{0} 10.0.0.0/8 md5\n', n), ['check'], LINEAR),
+    ('lines of pg_hba.conf', 100_000, 'pg_hba.conf', lambda n: lines('host d{0} u{0} 10.0.0.0/8 md5\n', n), ['check'], LINEAR),
+    ('variables', 50_000, 'patroni.env', lambda n: 'PATRONI_SCOPE=demo\n' + lines('PATRONI_K{}=1\n', n), ['check --env-file'], LINEAR),
+    ('allowances in comments', 40_000, 'patroni.yml', lambda n: HEAD + lines('k{}: 1  # patrolint: allow[PTL101] known\n', n), ['check'], LINEAR),
+    ('allowances in patrolint.yml', 4000, 'tree', allowances, ['check'], LINEAR),
+    ('lines of a log', 600_000, 'patroni.log', lambda n: lines('2026-01-01 00:00:00,000 INFO: Lock owner: pg{}; I am pg1\n', n), ['check', 'diagnose'], LINEAR),
+    ('empty lines', 1_999_990, 'ticket.txt', lambda n: '$ patronictl list\n' + '\n' * n + 'x', ['check', 'diagnose'], LINEAR),
+    ('files, each a cluster', 40_000, 'tree', folder_of('@.yml', NODE.replace('demo', 'demo@')), ['check', 'show config'], LINEAR),
+    ('files with many keys', 400, 'tree', folder_of('@.yml', NODE + lines('  k{}: 1\n', 5000)), ['check', 'show config'], LINEAR),
+    ('files with many findings', 4000, 'tree', folder_of('@.yml', NODE + lines('  k{}: 1\n', 100)), ['check'], LINEAR),
+    ('REST answers', 20_000, 'tree', folder_of('@.json', json.dumps({'state': 'running', 'role': 'replica', 'patroni': {'version': '4.1.5', 'scope': 'demo', 'name': 'pg@'}})), ['check', 'predict crash'], PAIRS),
 ]
 
 
@@ -111,22 +168,26 @@ def make(axis, size, folder):
 
 
 def limits():
-    resource.setrlimit(resource.RLIMIT_CPU, (12 * SECONDS, 12 * SECONDS))
+    resource.setrlimit(resource.RLIMIT_CPU, (2 * SECONDS, 2 * SECONDS))
 
 
 def measure(program, command, path):
     """Exit code, seconds of the processor, and MiB of memory of one run."""
-    with open(os.devnull, 'wb') as nowhere:
-        process = subprocess.Popen([program, *command.split(), path], stdout=nowhere, stderr=nowhere, preexec_fn=limits)
-        _, status, usage = os.wait4(process.pid, 0)
-        process.returncode = os.waitstatus_to_exitcode(status)
-    return process.returncode, usage.ru_utime + usage.ru_stime, usage.ru_maxrss >> 10
+    # GNU time, because a child of this process would count its memory, too.
+    done = subprocess.run(['time', '-f', '%U %S %M', program, *command.split(), path], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                          preexec_fn=limits, check=False, cwd=home(path))
+    user, system, memory = done.stderr.split()[-3:]
+    return done.returncode, float(user) + float(system), int(memory) >> 10
+
+
+def home(path):
+    return path if os.path.isdir(path) else os.path.dirname(path)
 
 
 def instructions(program, command, path):
     """How many instructions one run takes."""
     valgrind = ['valgrind', '--tool=callgrind', '--callgrind-out-file=/dev/null', program, *command.split(), path]
-    told = subprocess.run(valgrind, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=False).stderr
+    told = subprocess.run(valgrind, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=False, cwd=home(path)).stderr
     return int(re.search(r'Collected\s*:\s*(\d+)', told).group(1))
 
 
@@ -139,7 +200,7 @@ def bounded(program):
             path = make(axis, axis[1], folder)
             for command in axis[4]:
                 code, seconds, mebibytes = measure(program, command, path)
-                is_bad = code in (PANIC,) or code < 0 or SECONDS < seconds or MEBIBYTES < mebibytes
+                is_bad = PANIC <= code or SECONDS < seconds or MEBIBYTES < mebibytes
                 is_good &= not is_bad
                 mark = '  <- too much' if is_bad else ''
                 print(f'{axis[0]:32} {axis[1]:10} {command:20} {code:4} {seconds:6.2f} {mebibytes:5}{mark}', flush=True)
@@ -166,11 +227,12 @@ def grows(program):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    root = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-    parser.add_argument('patrolint', nargs='?', default=os.path.join(root, 'target/dist/patrolint'))
+    parser.add_argument('patrolint', nargs='?', default=os.path.join(ROOT, 'target/dist/patrolint'))
     parser.add_argument('--growth', action='store_true', help='count instructions on inputs of two sizes')
+    parser.add_argument('--only', default='', metavar='PATTERN', help='the inputs whose name matches')
     arguments = parser.parse_args()
-    return 0 if (grows if arguments.growth else bounded)(arguments.patrolint) else 1
+    AXES[:] = [axis for axis in AXES if re.search(arguments.only, axis[0])]
+    return 0 if (grows if arguments.growth else bounded)(os.path.abspath(arguments.patrolint)) else 1
 
 
 if __name__ == '__main__':

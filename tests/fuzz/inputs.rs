@@ -1,72 +1,129 @@
 //! What is done with the bytes that a fuzzer makes up. `tests/corpora.rs` does the same with those that are kept.
 
-use patrolint::input::source_map::SourceId;
+use std::hash::RandomState;
+
+use patrolint::evidence::Snapshot;
+use patrolint::input::source_map::{SourceId, SourceMap};
+use patrolint::input::{RawFile, offline};
+use patrolint::model::config::effective::Environment;
 use patrolint::model::disclosure::{self, Origin};
 use patrolint::model::message::Message;
 use patrolint::model::postgresql::hba;
 use patrolint::parse::hba::lines;
-use patrolint::parse::{environment, fleet, json, template, yaml};
+use patrolint::parse::secrets::prose;
+use patrolint::parse::{fleet, json, template, yaml};
 use patrolint::plan::Goal;
 use patrolint::prediction::{self, Event, Question};
-use patrolint::{Analysis, Detail, File, Format, Look, Options, Report};
+use patrolint::quorum::{Mode, Site};
+use patrolint::rules::baseline::Baseline;
+use patrolint::rules::registry::Registry;
+use patrolint::rules::settings::{Home, Settings};
+use patrolint::{Analysis, AnalysisError, Assumed, Detail, File, Format, Look, Options, Report, Survey};
 
 /// What begins a file, as `tail` and `head` write it: `==> dump.json <==`.
 const HEAD: &str = "==> ";
 
-/// Reads a text with every parser, and hides its secrets.
-pub fn parse(bytes: &[u8]) {
-    let text = String::from_utf8_lossy(bytes);
-    let _ = fleet::cut("-", &mut &*bytes, &mut |_| Ok(()));
-    environment::read(&text);
-    template::plain(&text);
-    for major in [10, 18] {
-        for line in lines(&text, hba::dialect(major)) {
-            let _ = (hba::read(&line, major), hba::read_ident(&line, major));
+/// The fuzzer makes one turn with an input, chosen by its length: what one parser or command newly reaches then does not wait for the others.
+pub const TURNS: usize = 16;
+
+/// Reads bytes with one of the parsers, and hides their secrets.
+pub fn parse(bytes: &[u8], turn: usize) {
+    let whole = String::from_utf8_lossy(bytes);
+    let (name, text) = whole.strip_prefix(HEAD).and_then(|rest| rest.split_once(" <==\n")).unwrap_or(("-", &whole));
+    let bytes = bytes.get(whole.len() - text.len()..).unwrap_or(bytes);
+    let files = offline::unpacked(RawFile { name: name.to_owned(), bytes: bytes.to_vec(), named: true, unread: None });
+    match turn % TURNS {
+        0 => drop(fleet::cut(name, &mut &*bytes, &mut |_| Ok(()))),
+        1 => drop(Environment::read(&mut SourceMap::default(), name, text)),
+        2 => drop(template::plain(text)),
+        3 => {
+            for major in [10, 18] {
+                for line in lines(text, hba::dialect(major)) {
+                    let _ = (hba::read(&line, major), hba::read_ident(&line, major));
+                }
+            }
         }
-    }
-    for line in text.lines().take(10) {
-        Message::find(line);
-    }
-    for origin in [Origin::Local, Origin::Dynamic, Origin::Patroni] {
-        let mut tree = json::parse(SourceId(0), &text).ok().or_else(|| yaml::parse(SourceId(0), &text).ok());
-        disclosure::show(&text, tree.as_mut(), origin);
+        4 => drop((text.lines().next().map(Message::find), prose::mask(text))),
+        5 => drop((
+            Settings::read(&mut SourceMap::default(), name, text, Home::default(), None),
+            Baseline::read(name, text),
+        )),
+        6 => drop(Registry::builtin().with_pages([(name, text)])),
+        turn @ 7..10 => {
+            let origin = [Origin::Local, Origin::Dynamic, Origin::Patroni][turn - 7];
+            let mut tree = json::parse(SourceId(0), text).ok().or_else(|| yaml::parse(SourceId(0), text).ok());
+            disclosure::redact(text, tree.clone().as_mut(), origin, &RandomState::new());
+            disclosure::show(text, tree.as_mut(), origin);
+        }
+        _ => drop(Snapshot::assemble(files)),
     }
 }
 
-/// Puts files together and asks every question about them, in every format.
-pub fn answer(bytes: &[u8]) {
+/// Puts files together and asks one of the questions about them. A last line `--assume FACT` states a fact.
+pub fn answer(bytes: &[u8], turn: usize) {
     let text = String::from_utf8_lossy(bytes);
-    if let Ok(report) = Analysis::diagnose(files(&text), Options::default()) {
-        write(&Report::Diagnosis(Box::new(report)));
-    }
-    edit(&text);
-    let Ok(analysis) = Analysis::of(files(&text), Options::default()) else { return };
-    write(&Report::Findings(analysis.check()));
-    write(&Report::Configuration(analysis.show()));
-    write(&Report::Overview(patrolint::overview::Report(analysis.overview())));
-    let events = [Event::Shutdown, Event::Partition, Event::DcsOutage { seconds: Some(30) }];
-    let events = events.map(|event| Question::Event { event, nodes: Vec::new() });
-    let requests = [Question::crash(), Question::switchover_to("pg2"), Question::failover_to("pg2")];
-    for question in requests.into_iter().chain(events) {
-        if let Ok(prediction) = analysis.predict(&question) {
-            let trace = analysis.trace(&question, bytes.len() as u64).ok();
-            write(&Report::Prediction(Box::new(prediction::Report { trace, ..prediction::Report::new(prediction) })));
+    let (text, fact) = text.rsplit_once("\n--assume ").unwrap_or((&text, ""));
+    let _ = ask(text, fact.trim().parse().ok().as_slice(), turn % TURNS, turn / TURNS);
+}
+
+fn ask(text: &str, facts: &[Assumed], question: usize, variant: usize) -> Result<(), AnalysisError> {
+    let analysis = || Analysis::of(files(text), Options::default())?.assuming(facts);
+    let write = |report: Report<'_>| write(&report, variant);
+    match question {
+        0 | 1 => write(Report::Diagnosis(Box::new(Analysis::diagnose(files(text), Options::default())?))),
+        2 => edit(text),
+        3 => write(Report::Configuration(analysis()?.show())),
+        4 => write(Report::Overview(patrolint::overview::Report(analysis()?.overview()))),
+        5 => write(Report::Quorum(Box::new(analysis()?.quorum()?))),
+        6..10 => {
+            let (analysis, traces) = (analysis()?, question == 6);
+            let question = question_of(variant);
+            let trace = traces.then(|| analysis.trace(&question, variant as u64).ok()).flatten();
+            write(Report::Prediction(Box::new(prediction::Report {
+                trace,
+                ..prediction::Report::new(analysis.predict(&question)?)
+            })));
         }
-    }
-    if let Ok(quorum) = analysis.quorum() {
-        write(&Report::Quorum(Box::new(quorum)));
-    }
-    for goal in [Goal::Reboot(Vec::new()), Goal::Recover(Vec::new())] {
-        if let Ok(plan) = analysis.plan(&goal) {
-            write(&Report::Plan(Box::new(plan)));
+        10 => write(Report::Plan(Box::new(analysis()?.plan(&goal_of(variant))?))),
+        11 => {
+            let mut files = files(text);
+            let newer = Analysis::of(files.pop(), Options::default())?;
+            write(Report::Change(Box::new(Analysis::of(files, Options::default())?.diff(&newer)?)));
         }
+        12 if variant.is_multiple_of(4) => write(Survey::of(files(text), Options::default())?.report()),
+        _ => write(Report::Findings(analysis()?.check())),
     }
-    if let Some(newer) = files(&text).pop()
-        && let Ok(newer) = Analysis::of([newer], Options::default())
-        && let Ok(change) = analysis.diff(&newer)
-    {
-        write(&Report::Change(Box::new(change)));
+    Ok(())
+}
+
+fn question_of(variant: usize) -> Question {
+    use Event::{DcsOutage, Freeze, HostLoss, Partition, PatroniCrash, PostgresCrash, Restart, Shutdown};
+    let events =
+        [HostLoss, PatroniCrash, PostgresCrash, Freeze, Shutdown, Restart, Partition, DcsOutage { seconds: Some(30) }];
+    match variant % 13 {
+        0 => Question::crash(),
+        1 | 2 => Question::switchover_to("pg2"),
+        3 | 4 => Question::failover_to("pg2"),
+        event => Question::Event { event: events[event - 5], nodes: vec!["pg2".to_owned(); variant % 2] },
     }
+}
+
+fn goal_of(variant: usize) -> Goal {
+    let mut goals = vec![
+        Goal::Reboot(Vec::new()),
+        Goal::Restart(Vec::new()),
+        Goal::Recover(Vec::new()),
+        Goal::UpgradePatroni("4.1.5".parse().expect("it is a release")),
+        Goal::UpgradePostgres("17.9".into()),
+        Goal::Rename("pg2".into(), "pg9".into()),
+        Goal::Remove("pg1".into()),
+        Goal::Add("pg9".into()),
+        Goal::SwitchSite(Site { name: "b".into(), members: vec!["pg2".into()] }),
+        Goal::DemoteToStandbyCluster("other".into(), 5432),
+    ];
+    goals.extend([Goal::Dcs, Goal::PromoteStandbyCluster, Goal::Pause, Goal::Resume]);
+    goals.extend([Mode::Asynchronous, Mode::Synchronous, Mode::Quorum].map(Goal::ChangeMode));
+    goals.swap_remove(variant % goals.len())
 }
 
 /// Opens the last file in an editor, with the cursor in some of its lines.
@@ -88,9 +145,9 @@ fn files(text: &str) -> Vec<File> {
         .collect()
 }
 
-fn write(report: &Report<'_>) {
-    for format in Format::ALL {
-        // Not every report exists in every format.
-        let _ = report.write(format, Look::new(true, Some(80)), Detail::Full, &mut Vec::new());
+/// In every third format; not every report exists in every one.
+fn write(report: &Report<'_>, variant: usize) {
+    for format in Format::ALL.into_iter().skip(variant % 3).step_by(3) {
+        let _ = report.write(format, Look::new(true, Some(40 + variant % 100)), Detail::Full, &mut Vec::new());
     }
 }

@@ -1,5 +1,7 @@
 //! The law that keeps acknowledged commits: who acknowledges one and who elects a leader have a member in common.
 
+use std::collections::BTreeSet;
+
 use crate::decision::quorum::commits::CommitQuorum;
 use crate::decision::quorum::situation::{Mode, Situation};
 use crate::parse::python::lower;
@@ -66,7 +68,7 @@ pub fn overlap_of(situation: &Situation<'_>, commits: &CommitQuorum) -> Overlap 
     let is_leader = |name: &&str| situation.leader.is_some_and(|leader| lower(leader) == lower(name));
     let former = sync.leader().filter(|_| situation.leader.is_some_and(|leader| !sync.leader_matches(leader)));
     let voters: Vec<&str> = sync.voters().chain(former).filter(|name| !is_leader(name)).collect();
-    let is_in = |names: &[String], name: &str| names.iter().any(|known| lower(known) == lower(name));
+    let acknowledging: BTreeSet<_> = commits.names.iter().map(|name| lower(name)).collect();
     let quorum = match situation.mode {
         // The candidate is one of the voters that elect.
         Mode::Quorum => situation.cluster.sync.quorum.max(0),
@@ -77,11 +79,13 @@ pub fn overlap_of(situation: &Situation<'_>, commits: &CommitQuorum) -> Overlap 
         return Overlap::Holds(Law::OnlyLeader(sync.leader().unwrap_or_default().to_owned()));
     }
     let mut electing = voters.clone();
-    electing.sort_by_key(|name| is_in(&commits.names, name));
+    electing.sort_by_key(|name| acknowledging.contains(&lower(name)));
     electing.truncate(size);
     let owned = |names: Vec<&str>| names.into_iter().map(str::to_owned).collect::<Vec<_>>();
+    let [elects, votes] =
+        [&electing, &voters].map(|names| names.iter().map(|name| lower(name)).collect::<BTreeSet<_>>());
     let electing = owned(electing);
-    let others: Vec<String> = commits.names.iter().filter(|name| !is_in(&electing, name)).cloned().collect();
+    let others: Vec<String> = commits.names.iter().filter(|name| !elects.contains(&lower(name))).cloned().collect();
     let needed = usize::try_from(commits.least.max(0)).unwrap_or(usize::MAX);
     if needed <= others.len() {
         return Overlap::Broken { acknowledging: others.into_iter().take(needed).collect(), electing };
@@ -89,7 +93,7 @@ pub fn overlap_of(situation: &Situation<'_>, commits: &CommitQuorum) -> Overlap 
     if situation.mode != Mode::Quorum {
         return Overlap::Holds(Law::All(owned(voters)));
     }
-    let stranger = |name: &&str| !voters.iter().any(|known| lower(known) == lower(name));
+    let stranger = |name: &&str| !votes.contains(&lower(name));
     let names = voters.iter().copied().chain(commits.names.iter().map(String::as_str).filter(stranger)).collect();
     Overlap::Holds(Law::Numbers { names: owned(names), acknowledging: commits.least, electing: size })
 }

@@ -11,7 +11,8 @@ use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 use tar::{Archive, Entry};
 use zip::ZipArchive;
 
-use crate::input::offline::{MAX_FILE_BYTES, MAX_FILES, MAX_TOTAL_BYTES, read_bounded, too_large, too_many_files};
+use crate::input::bounds::{MAX_FILE_BYTES, MAX_FILES, MAX_NESTING, MAX_TOTAL_BYTES};
+use crate::input::offline::{read_bounded, too_large, too_many_files};
 use crate::input::{RawFile, Unread};
 
 /// How a compressed file begins.
@@ -24,9 +25,6 @@ pub(super) const ZIP: [u8; 4] = *b"PK\x03\x04";
 /// How much of an archive shows what it is, in bytes: the header of its first file.
 pub(super) const HEADER_BYTES: u64 = 512;
 
-/// How many archives may lie inside each other: a log within the archive of a node within that of a ticket.
-const MAX_NESTING: usize = 3;
-
 /// What unpacking xz may take, in KiB: as much as its strongest level does.
 const MAX_XZ_KIB: u32 = 100 << 10;
 
@@ -35,7 +33,12 @@ const MAX_XZ_KIB: u32 = 100 << 10;
 /// A file in an archive is named by the archive and its path in there, joined with `/`. What comes before a damage, or before
 /// the limit on all inputs, is given back, and the archive itself after it, with the reason in [`RawFile::unread`].
 pub fn files(name: &str, bytes: &[u8]) -> Option<Vec<RawFile>> {
-    Unpacking { bytes_left: MAX_TOTAL_BYTES, files_left: MAX_FILES }.files(name, bytes, 0)
+    files_beside(name, bytes, 0)
+}
+
+/// The same where other inputs take so many bytes of that limit.
+pub fn files_beside(name: &str, bytes: &[u8], taken: u64) -> Option<Vec<RawFile>> {
+    Unpacking { bytes_left: MAX_TOTAL_BYTES.saturating_sub(taken), files_left: MAX_FILES }.files(name, bytes, 0)
 }
 
 /// What an archive and those inside of it may still take.
@@ -56,10 +59,10 @@ impl Unpacking {
             name: name.to_owned(),
             bytes: Vec::new(),
             named: true,
-            unread: Some(Unread::Failed(match error.kind() {
-                ErrorKind::FileTooLarge => super::reason(&error),
-                _ => format!("it is damaged: {}", super::reason(&error)),
-            })),
+            unread: Some(match error.kind() {
+                ErrorKind::FileTooLarge => Unread::Exceeds(super::reason(&error)),
+                _ => Unread::Failed(format!("it is damaged: {}", super::reason(&error))),
+            }),
         }));
         if depth == MAX_NESTING {
             return Some(files);
@@ -198,10 +201,9 @@ struct Bounded<'l, R> {
 impl<R: Read> Read for Bounded<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.source.read(buffer)?;
-        *self.left = self
-            .left
-            .checked_sub(count as u64)
-            .ok_or_else(|| exceeded(format!("its content is larger than {} MiB", MAX_TOTAL_BYTES >> 20)))?;
+        *self.left = self.left.checked_sub(count as u64).ok_or_else(|| {
+            exceeded(format!("with its content, all inputs together are larger than {} MiB", MAX_TOTAL_BYTES >> 20))
+        })?;
         Ok(count)
     }
 }
@@ -331,7 +333,7 @@ mod tests {
         let check = |bytes: &[u8], expect: &str| {
             let files = files("bomb.gz", bytes).expect("it is compressed");
             let unread = files.last().and_then(|file| file.unread.clone());
-            assert_eq!(unread, Some(Unread::Failed(expect.to_owned())));
+            assert_eq!(unread, Some(Unread::Exceeds(expect.to_owned())));
         };
         let zeros = |count: u64| {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
@@ -340,7 +342,7 @@ mod tests {
         };
         check(&zeros(MAX_FILE_BYTES + 1), "it is larger than 64 MiB");
         let archive = [gzip(&tar(&[("a", b"content")])[..1024]), zeros(MAX_TOTAL_BYTES)].concat();
-        check(&archive, "its content is larger than 192 MiB");
+        check(&archive, "with its content, all inputs together are larger than 128 MiB");
     }
 
     #[test]

@@ -7,9 +7,8 @@ use std::path::Path;
 use tar::Archive;
 
 use crate::input::RawFile;
-use crate::input::offline::{
-    MAX_FILES, MAX_TOTAL_BYTES, PIPES, archive, open_regular, prefix, read_bounded, too_large,
-};
+use crate::input::bounds::{MAX_FILES, MAX_TOTAL_BYTES};
+use crate::input::offline::{PIPES, archive, open_regular, prefix, read_bounded, too_large};
 
 /// A folder with one of these is a capture, and not a fleet of them.
 const OF_A_CAPTURE: [&str; 2] = ["capture.json", "dcs"];

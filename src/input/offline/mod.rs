@@ -10,17 +10,9 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
+use crate::input::bounds::{MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES, MAX_TOTAL_BYTES};
 use crate::input::offline::exclusion::Exclusions;
 use crate::input::{RawFile, Unread};
-
-/// The largest file that is read, in bytes.
-pub const MAX_FILE_BYTES: u64 = 64 << 20;
-/// The largest sum of all files of one run, unpacked, in bytes.
-pub const MAX_TOTAL_BYTES: u64 = 192 << 20;
-/// The largest number of files, and of directories, that a directory or an archive may hold.
-pub const MAX_FILES: usize = 100_000;
-/// How many directories below a named one are entered.
-pub const MAX_DEPTH: usize = 16;
 
 /// Why an input cannot be read; the user or the environment is to blame.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, miette::Diagnostic)]
@@ -98,7 +90,7 @@ pub fn unpacked(file: RawFile) -> Vec<RawFile> {
 pub fn read_all(paths: &[String]) -> Result<Vec<RawFile>, InputError> {
     let files = read(paths)?;
     let refused = |file: &RawFile| match &file.unread {
-        Some(Unread::Failed(reason)) => {
+        Some(Unread::Failed(reason) | Unread::Exceeds(reason)) => {
             Some(InputError::Unreadable { name: file.name.clone(), reason: reason.clone() })
         }
         _ => None,
@@ -197,8 +189,7 @@ impl Reader<'_> {
 
     /// Reads a file, or gives it to the stream if it is too large.
     fn content(&mut self, name: &str, mut source: impl Read) -> io::Result<Content> {
-        let mut bytes = Vec::new();
-        source.by_ref().take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
+        let bytes = read_beyond_bound(&mut source)?;
         if bytes.len() as u64 <= MAX_FILE_BYTES {
             return Ok(Content::Whole(bytes));
         }
@@ -214,11 +205,13 @@ impl Reader<'_> {
         match read {
             Err(error) => self.keep(failed(reason(&error))),
             Ok(Content::Streamed) => {}
-            Ok(Content::TooLarge) => self.keep(failed(too_large())),
-            Ok(Content::Whole(bytes)) => match archive::files(name, &bytes) {
-                Some(files) => files.into_iter().for_each(|file| self.keep(file)),
-                None => self.keep(file(bytes, None)),
-            },
+            Ok(Content::TooLarge) => self.keep(file(Vec::new(), Some(Unread::Exceeds(too_large())))),
+            Ok(Content::Whole(bytes)) => {
+                match archive::files_beside(name, &bytes, if self.stream.is_some() { 0 } else { self.total_bytes }) {
+                    Some(files) => files.into_iter().for_each(|file| self.keep(file)),
+                    None => self.keep(file(bytes, None)),
+                }
+            }
         }
     }
 
@@ -237,7 +230,7 @@ impl Reader<'_> {
                 self.keep(RawFile {
                     name: top.to_owned(),
                     named: true,
-                    unread: Some(Unread::Failed(too_many_files())),
+                    unread: Some(Unread::Exceeds(too_many_files())),
                     ..RawFile::default()
                 });
                 break;
@@ -300,7 +293,7 @@ impl Reader<'_> {
         }
         if is_too_much {
             let reason = format!("all inputs together are larger than {} MiB", MAX_TOTAL_BYTES >> 20);
-            file.unread = Some(if file.named { Unread::Failed(reason) } else { Unread::Skipped(reason) });
+            file.unread = Some(if file.named { Unread::Exceeds(reason) } else { Unread::Skipped(reason) });
             file.bytes = Vec::new();
         } else {
             self.total_bytes += bytes;
@@ -392,9 +385,19 @@ fn sorted_entries(directory: &Path, exclusions: &Exclusions) -> io::Result<Vec<(
 
 /// Everything, or `None` if it is larger than [`MAX_FILE_BYTES`].
 fn read_bounded(source: impl Read) -> io::Result<Option<Vec<u8>>> {
+    Ok(Some(read_beyond_bound(source)?).filter(|bytes| bytes.len() as u64 <= MAX_FILE_BYTES))
+}
+
+/// At most one byte more than [`MAX_FILE_BYTES`].
+fn read_beyond_bound(mut source: impl Read) -> io::Result<Vec<u8>> {
+    const SMALL: u64 = 8 << 20;
     let mut bytes = Vec::new();
-    source.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
-    Ok((bytes.len() as u64 <= MAX_FILE_BYTES).then_some(bytes))
+    if source.by_ref().take(SMALL).read_to_end(&mut bytes)? as u64 == SMALL {
+        // Memory that is not touched costs nothing, whereas each doubling leaves a copy behind.
+        bytes.reserve_exact((MAX_FILE_BYTES + 2 - SMALL) as usize);
+        source.take(MAX_FILE_BYTES + 1 - SMALL).read_to_end(&mut bytes)?;
+    }
+    Ok(bytes)
 }
 
 /// The message of the operating system, without the error number.

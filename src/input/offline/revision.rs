@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use crate::input::RawFile;
-use crate::input::offline::MAX_FILE_BYTES;
+use crate::input::bounds::MAX_FILE_BYTES;
 
 /// Why the files of a revision cannot be read; the user or the environment is to blame.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, miette::Diagnostic)]

@@ -1,9 +1,10 @@
 //! `pg_hba.conf` and `pg_ident.conf` of a PostgreSQL server, also as templates.
 
+use crate::input::bounds::MAX_CONFIGURATION_BYTES;
 use crate::parse::forms::content::{AccessFile, Content};
 use crate::parse::forms::names::FileName;
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, MAX_CONFIGURATION_BYTES, Shape, Text};
+use crate::parse::forms::{Form, Shape, Text};
 use crate::parse::template;
 
 pub(super) const FORM: Form = Form {

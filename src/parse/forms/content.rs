@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use crate::input::bounds::Load;
 use crate::parse::deployment::Deployment;
 use crate::parse::dump::{DcsKind, DcsServer, KeyDump};
 use crate::parse::secrets::prose;
@@ -82,6 +83,30 @@ pub struct Passage {
 }
 
 impl Content {
+    /// What a run that uses it takes, in bytes; the clusters of a dump are counted when they are told apart.
+    pub fn load(&self) -> usize {
+        let of_node =
+            |it: &Configuration| Load::Configuration(it.tree.as_ref().map_or(0, Node::size).max(it.text.len())).bytes();
+        match self {
+            Self::Configuration(it) | Self::Part(it) => of_node(it),
+            Self::Unfinished(all) => all.iter().map(of_node).sum(),
+            Self::Deployment(it, all) => {
+                all.iter().map(of_node).chain(it.documents.iter().map(|it| Load::Tree(it.size()).bytes())).sum()
+            }
+            Self::Member(MemberAnswer { body, .. }) | Self::View(View { body, .. }) => {
+                Load::Tree(body.tree.size()).bytes()
+            }
+            Self::Passages(passages) => passages.iter().map(|it| it.content.load()).sum(),
+            Self::Access(file) => Load::Lines(file.text.len()).bytes(),
+            Self::Log(LoggedText(text)) => text.len(),
+            Self::Keys(dump) => Load::Rows(dump.keys.len()).bytes(),
+            Self::Stats(all) => Load::Rows(all.len()).bytes(),
+            Self::Standbys(all) => Load::Rows(all.len()).bytes(),
+            Self::Observations(all) => Load::Rows(all.len()).bytes(),
+            _ => 0,
+        }
+    }
+
     /// Whether it is kept as a tree, which is copied and changed later on.
     pub(super) fn has_tree(&self) -> bool {
         matches!(self, Self::Member(_) | Self::View(_) | Self::Configuration(_) | Self::Part(_))

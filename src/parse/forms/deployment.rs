@@ -3,11 +3,12 @@
 
 use std::ops::Range;
 
+use crate::input::bounds::MAX_CONFIGURATION_BYTES;
 use crate::parse::deployment::{Deployment, PREFIX, operator, role};
 use crate::parse::forms::content::Content;
 use crate::parse::forms::names::Names;
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, MAX_CONFIGURATION_BYTES, NOWHERE, Shape, Text, names, other_tools, unfinished};
+use crate::parse::forms::{Form, NOWHERE, Shape, Text, names, other_tools, unfinished};
 use crate::parse::secrets::prose;
 use crate::parse::tree::Node;
 use crate::parse::{template, yaml};

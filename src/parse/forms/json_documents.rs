@@ -2,14 +2,21 @@
 
 use std::ops::Range;
 
+use crate::input::bounds::{MAX_TREE_BYTES, max_tree_bytes};
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{NOWHERE, position};
 use crate::parse::json;
-use crate::parse::tree::{MAX_TREE_BYTES, Node, size_of_sign, string_end};
+use crate::parse::tree::{Node, size_of_sign, string_end};
 
 /// Parses the JSON documents of a text, which stand one after another; messages that etcdctl puts between them are left
 /// out. Spans point into the whole text.
 pub fn documents(text: &str) -> Result<Vec<Node>, Problem> {
+    // Most texts are one document, and too short for a tree that is too large.
+    if text.len().saturating_mul(size_of::<Node>() / 2) <= max_tree_bytes(text.len())
+        && let Ok(tree) = json::parse(NOWHERE, text)
+    {
+        return Ok(vec![tree]);
+    }
     let (pieces, is_cut_off) = pieces(text)?;
     let mut trees = Vec::with_capacity(pieces.len());
     for piece in &pieces {
@@ -33,6 +40,7 @@ pub fn documents(text: &str) -> Result<Vec<Node>, Problem> {
 /// The places of the JSON documents of a text, and whether the last one lacks its end.
 fn pieces(text: &str) -> Result<(Vec<Range<usize>>, bool), Problem> {
     let mut pieces = Vec::new();
+    let most = max_tree_bytes(text.len()).min(MAX_TREE_BYTES.saturating_sub(text.len()));
     let mut start = None;
     let (mut depth, mut tree_bytes) = (0_usize, 0_usize);
     let (mut in_string, mut next) = (false, 0);
@@ -61,7 +69,7 @@ fn pieces(text: &str) -> Result<(Vec<Range<usize>>, bool), Problem> {
             _ => {}
         }
         tree_bytes += size_of_sign(byte);
-        if MAX_TREE_BYTES < tree_bytes {
+        if most < tree_bytes {
             return Err(Problem::TooManyValues);
         }
     }

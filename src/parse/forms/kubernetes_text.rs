@@ -2,10 +2,11 @@
 
 use serde_json::{Map, Value, json};
 
+use crate::input::bounds::MAX_CONFIGURATION_BYTES;
 use crate::parse::forms::content::Content;
 use crate::parse::forms::kubernetes::{Layout, read_objects};
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, MAX_CONFIGURATION_BYTES, NOWHERE, Shape, Text, keys};
+use crate::parse::forms::{Form, NOWHERE, Shape, Text, keys};
 use crate::parse::tree::Node;
 use crate::parse::{json as json_text, yaml};
 

@@ -56,6 +56,7 @@ pub mod zookeeper_stats;
 
 use std::borrow::Cow;
 
+use crate::input::bounds::{MAX_CONFIGURATION_BYTES, MAX_DOCUMENT_BYTES, MAX_LINES, has_too_many_lines};
 use crate::input::source_map::{Position, SourceId, SourceMap};
 use crate::input::{RawFile, Unread};
 use crate::parse::dump::{KeyDump, Malformed};
@@ -63,7 +64,7 @@ use crate::parse::encoding::{self, Decoded};
 use crate::parse::forms::content::{Body, Configuration, Content, Document};
 use crate::parse::forms::names::Names;
 use crate::parse::forms::problem::{DocumentError, Problem};
-use crate::parse::tree::{MAX_DOCUMENT_BYTES, Mapping, Node, Value, size_of_json};
+use crate::parse::tree::{Mapping, Node, Value, size_of_json};
 use crate::parse::{pasted, yaml};
 
 pub use crate::parse::forms::names::{FileName, Vocabulary};
@@ -113,9 +114,6 @@ const FORMS: [&Form; 39] = [
 
 /// The source of trees that belong to no [`SourceMap`] yet; see [`Node::rebase`].
 const NOWHERE: SourceId = SourceId(u32::MAX);
-
-/// The largest text that is taken for a configuration, in bytes.
-const MAX_CONFIGURATION_BYTES: usize = 4 << 20;
 
 /// A form of input.
 struct Form {
@@ -205,6 +203,10 @@ pub fn identify(file: RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, D
             return Ok(Document { name, form: "".into(), content: Content::Unread(reason) });
         }
         Some(Unread::Failed(reason)) => return Err(fail(Problem::Unreadable(reason), true)),
+        Some(Unread::Exceeds(reason)) => return Err(fail(Problem::Exceeds(reason), true)),
+        None if has_too_many_lines(&bytes) => {
+            return Err(fail(Problem::Exceeds(format!("it has more than {MAX_LINES} lines")), false));
+        }
         None => {}
     }
     let file = FileName::of(&name, named);
@@ -336,6 +338,9 @@ fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Res
         return content;
     }
     let look = other_tools::of_text(file, plain);
+    if MAX_CONFIGURATION_BYTES < text.len() && (file.is_yaml() || access::is_ident(file, text).is_some()) {
+        return Err(Problem::Exceeds(format!("it is larger than {} MiB", MAX_CONFIGURATION_BYTES >> 20)));
+    }
     // Braces are also YAML.
     if !may_be_yaml {
         return Err(look.map(Problem::Unknown).or(not_json).unwrap_or(Problem::Unknown("text")));
@@ -348,6 +353,8 @@ fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Res
             (read.text, read.documents) = (text, vec![tree]);
             read.read_tree().unwrap_or(Err(not_json.unwrap_or(Problem::Unknown(kind))))
         }
+        // PyYAML would read it.
+        Err(error) if error.is_bound => Err(not_json.unwrap_or(Problem::Exceeds(error.message))),
         Err(error) => {
             let names = Names::of_lines(text, vocabulary);
             let look = other_tools::of_lines(text).filter(|_| !names.are_surely_local()).or(look);

@@ -14,6 +14,13 @@ pub struct DocumentError {
     pub is_known_form: bool,
 }
 
+impl DocumentError {
+    /// Whether nothing is wrong with the file but its size.
+    pub(crate) fn is_bound(&self) -> bool {
+        matches!(self.problem, Problem::Exceeds(_) | Problem::TooManyValues)
+    }
+}
+
 impl miette::Diagnostic for DocumentError {
     fn help<'a>(&'a self) -> Option<Box<dyn std::fmt::Display + 'a>> {
         const EXPECTED: &str = "expected patroni.yml, a dump of the DCS (etcdctl get --prefix -w json, etcd v2, ZooKeeper, consul \
@@ -21,7 +28,8 @@ impl miette::Diagnostic for DocumentError {
             GET /patroni, or pg_hba.conf";
         const ONE_MOMENT: &str = "give the files of one cluster at one moment, such as one capture";
         match self.problem {
-            Problem::Unreadable(_) | Problem::Unusable(_) | Problem::Malformed { .. } => None,
+            Problem::TooManyValues => Some(Box::new("for a dump of many clusters, add --fleet")),
+            Problem::Exceeds(_) | Problem::Unreadable(_) | Problem::Unusable(_) | Problem::Malformed { .. } => None,
             Problem::Contradiction { .. } => Some(Box::new(ONE_MOMENT)),
             _ => Some(Box::new(EXPECTED)),
         }
@@ -62,9 +70,12 @@ pub enum Problem {
         /// What PyYAML minds.
         message: String,
     },
-    /// Its tree would take more memory than [`crate::parse::tree`] allows.
+    /// Its tree would take more memory than [`crate::input::bounds`] allow.
     #[error("it contains too many values")]
     TooManyValues,
+    /// It reaches another one of these bounds.
+    #[error("{0}")]
+    Exceeds(String),
     /// A dump that is broken.
     #[error("it is {form}, but {reason}")]
     Malformed {

@@ -2,10 +2,11 @@
 
 use std::ops::Range;
 
+use crate::input::bounds::MAX_CONFIGURATION_BYTES;
 use crate::parse::deployment::CONFIGURATIONS;
 use crate::parse::forms::content::Configuration;
 use crate::parse::forms::names::Names;
-use crate::parse::forms::{MAX_CONFIGURATION_BYTES, NOWHERE, Text};
+use crate::parse::forms::{NOWHERE, Text};
 use crate::parse::template;
 use crate::parse::yaml;
 

@@ -17,7 +17,7 @@ pub enum Path {
 ///
 /// All up to the last `@` is taken for credentials; a port that is no number may be the beginning of a password.
 pub fn hidden(text: &str, path: Path) -> Vec<Range<usize>> {
-    let scheme = text.find("://").filter(|end| text[..*end].bytes().all(is_of_scheme));
+    let scheme = text.bytes().position(|byte| !is_of_scheme(byte)).filter(|end| text[*end..].starts_with("://"));
     let start = scheme.map_or(0, |end| end + 3);
     let mut found = Vec::new();
     let mut at = start;

@@ -6,21 +6,15 @@ use super::Refusal;
 use super::compose::{Content, Graph, NodeId};
 use super::scalar::{self, Tag};
 use super::scan::MAX_DEPTH;
+use crate::input::bounds::max_tree_bytes;
 use crate::input::source_map::SourceId;
 use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Value};
-
-/// What aliases and merge keys may add to a document, in bytes of memory. PyYAML shares what an alias repeats, this tree
-/// copies it: a small text must not become a large tree.
-const MAX_ALIAS_BYTES: usize = 16 << 20;
-
-/// About the memory of one node without its text.
-const NODE_BYTES: usize = 100;
 
 /// Constructs the value of a document.
 pub(super) fn value(source: SourceId, text: &str, graph: &Graph) -> Result<Node, Refusal> {
     let count = graph.nodes.len();
     let mut constructor =
-        Constructor { source, text, graph, is_active: vec![false; count], is_seen: vec![false; count], alias_bytes: 0 };
+        Constructor { source, text, graph, is_active: vec![false; count], is_seen: vec![false; count], bytes: 0 };
     match graph.root {
         Some(root) => constructor.node(root, 0),
         None => Ok(Node { value: Value::Null, span: Span::new(source, text.len(), text.len()), style: Style::Plain }),
@@ -35,7 +29,8 @@ struct Constructor<'a> {
     is_active: Vec<bool>,
     /// Nodes that were constructed before: coming back to one is an alias.
     is_seen: Vec<bool>,
-    alias_bytes: usize,
+    /// What the tree takes so far.
+    bytes: usize,
 }
 
 /// A pair of a mapping with its merge keys applied.
@@ -59,15 +54,18 @@ impl Constructor<'_> {
         if self.is_active[id] {
             return Err(self.refuse(id, "an anchor ('&') contains an alias ('*') to itself"));
         }
-        if self.is_seen[id] {
-            let text_bytes = match &self.graph.nodes[id].content {
-                Content::Scalar { text, .. } => text.len(),
-                _ => 0,
+        // PyYAML shares what an alias repeats, and this tree copies it.
+        self.bytes += size_of::<Entry>() / 2;
+        if let Content::Scalar { text, .. } = &self.graph.nodes[id].content {
+            self.bytes += text.len();
+        }
+        if max_tree_bytes(self.text.len()) < self.bytes {
+            let reason = if self.is_seen[id] {
+                "aliases ('*') repeat too much of the document"
+            } else {
+                "the document has too many values for its size"
             };
-            self.alias_bytes += NODE_BYTES + text_bytes;
-            if MAX_ALIAS_BYTES < self.alias_bytes {
-                return Err(self.refuse(id, "aliases ('*') repeat too much of the document"));
-            }
+            return Err(self.refuse(id, reason).bound());
         }
         self.is_active[id] = true;
         Ok(())
@@ -224,7 +222,7 @@ impl Constructor<'_> {
         self.enter(id, depth)?;
         let pairs = self.flatten(id, depth + 1)?;
         self.leave(id);
-        self.alias_bytes += pairs.len() * NODE_BYTES;
+        self.bytes += pairs.len() * size_of::<Pair>();
         merged.extend(pairs.into_iter().map(|pair| Pair { merged: true, ..pair }));
         Ok(())
     }

@@ -89,7 +89,7 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token>, Refusal> {
     while scanner.fetch()? {
         if MAX_TOKENS < scanner.tokens.len() {
             let at = scanner.cursor.at;
-            return Err(Refusal::new(format!("the document has more than {} values", MAX_TOKENS / 2), at, at));
+            return Err(Refusal::new(format!("the document has more than {} values", MAX_TOKENS / 2), at, at).bound());
         }
     }
     Ok(scanner.tokens)

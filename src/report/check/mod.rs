@@ -92,7 +92,7 @@ impl<'a> Report<'a> {
             if let (Some(mut missing), [(code, slug, _), ..]) = (unknown, of_rule) {
                 missing.sort_unstable();
                 missing.dedup();
-                report.unknown.push(UnknownRule { code: code.to_string(), slug: slug.to_string(), missing });
+                report.unknown.push(UnknownRule { code: code.clone().into(), slug: slug.clone().into(), missing });
             } else if is_checked {
                 report.checked += 1;
             } else {

@@ -16,6 +16,8 @@ pub struct Report {
     pub diagnosis: Diagnosis,
     /// Whether all lines that count are listed, in order of time.
     pub has_timeline: bool,
+    /// The inputs whose state is not used because they reach a bound, each with the reason.
+    pub left_out: Vec<String>,
     /// What the user stated.
     assumed: Vec<String>,
     /// The rule on the bug that refuses named candidates, if an incident is due to it.
@@ -28,7 +30,13 @@ impl Report {
         let is_due = diagnosis.incidents.iter().any(is_quorum_bug);
         let bug = KnownBug::of_named_candidates().filter(|_| is_due);
         let bug = bug.and_then(|bug| BugRule::on(&bug).map(|rule| (bug, rule)));
-        Self { diagnosis, has_timeline: false, assumed: assumed.iter().map(ToString::to_string).collect(), bug }
+        Self {
+            diagnosis,
+            has_timeline: false,
+            left_out: Vec::new(),
+            assumed: assumed.iter().map(ToString::to_string).collect(),
+            bug,
+        }
     }
 
     /// Whether anything failed of which the cause is found.

@@ -3,6 +3,7 @@
 mod language;
 mod shortcut;
 
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use minijinja::{Error, ErrorKind, Expression, Template, Value};
@@ -19,6 +20,8 @@ pub struct Compiled {
     shortcuts: Memo<usize, Shortcut>,
     expressions: Memo<usize, Reused<Expression<'static, 'static>>>,
     templates: Memo<usize, Reused<Template<'static, 'static>>>,
+    /// The facts that each reads.
+    names: Memo<usize, BTreeSet<String>>,
     /// The releases that the page was compared with, each with whether it is affected.
     releases: Memo<PatroniVersion, bool>,
 }
@@ -80,6 +83,18 @@ impl Compiled {
         Ok(value)
     }
 
+    /// The names that a condition reads and that are not there: `member.tags`.
+    pub fn absent(&self, condition: &str, values: &Value) -> Vec<String> {
+        let names = self.names.get(condition.as_ptr().addr(), || {
+            environment().compile_expression(condition).iter().flat_map(|it| it.undeclared_variables(true)).collect()
+        });
+        let is_absent = |name: &&String| {
+            let fact = name.split('.').try_fold(values.clone(), |fact, part| fact.get_attr(part));
+            fact.is_ok_and(|fact| fact.is_undefined())
+        };
+        names.iter().filter(is_absent).cloned().collect()
+    }
+
     /// The text that a template makes.
     ///
     /// # Errors
@@ -138,16 +153,4 @@ impl<T> Reused<T> {
         let compiled = compile()?;
         run(if self.used.set(()).is_ok() { &compiled } else { self.kept.get_or_init(|| Box::new(compiled)) })
     }
-}
-
-/// The names that a condition reads and that are not there: `member.tags`.
-pub fn absent(condition: &str, values: &Value) -> Vec<String> {
-    let Ok(expression) = environment().compile_expression(condition) else { return Vec::new() };
-    let is_absent = |name: &String| {
-        let fact = name.split('.').try_fold(values.clone(), |fact, part| fact.get_attr(part));
-        fact.is_ok_and(|fact| fact.is_undefined())
-    };
-    let mut absent: Vec<String> = expression.undeclared_variables(true).into_iter().filter(is_absent).collect();
-    absent.sort();
-    absent
 }

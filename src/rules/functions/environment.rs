@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::evidence::Snapshot;
 use crate::evidence::node_configuration::NodeConfiguration;
+use crate::input::bounds::max_findings;
 use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::config::effective::{Because, Environment, Layer, Origin, Setting, Unused, Variable};
 use crate::model::config::schema::{self as model, Document, Environment as Name, Key};
@@ -35,14 +36,16 @@ pub fn unknown_variables(subject: &Subject<'_>) -> Found {
     let Some(node) = node(subject).filter(is_whole) else { return Ok(Vec::new()) };
     let mut hits = Vec::new();
     for variable in node.environment.into_iter().flat_map(|environment| environment.variables()) {
-        let nearest = nearest(&variable.name);
+        // Later ones are only counted.
+        let name = Some(variable.name.as_str()).filter(|_| hits.len() < max_findings(1));
+        let nearest = name.and_then(nearest);
         let is_unknown = match meaning(&variable.name, node.version) {
             Meaning::Unknown => true,
             Meaning::Role => nearest.is_some(),
             Meaning::Read | Meaning::OfOtherReleases(_) => false,
         };
         if is_unknown {
-            let (path, is_dynamic) = setting(&variable.name).unwrap_or_default();
+            let (path, is_dynamic) = name.and_then(setting).unwrap_or_default();
             let hit = Hit::at(variable.span, "").with("name", variable.name.clone()).with("path", path);
             hits.push(hit.with("is_dynamic", is_dynamic).with("nearest", nearest.unwrap_or_default()));
         }
@@ -224,12 +227,14 @@ const MAX_CONTINUATIONS: usize = 3;
 
 /// The variable that is most alike, or those that the name is the beginning of, up to an underscore.
 fn nearest(name: &str) -> Option<String> {
-    let names = || model::keys().flat_map(Key::variables).map(|(known, _)| known);
-    let alike = names().map(|known| (strsim::levenshtein(name, &known), known));
-    let alike = alike.filter(|(distance, _)| *distance <= 2).min().map(|(_, known)| known);
+    let names = || model::variables().iter().map(|(known, ..)| known);
+    let alike = names()
+        .filter(|known| known.len().abs_diff(name.chars().count()) <= 2)
+        .map(|known| (strsim::levenshtein(name, known), known));
+    let alike = alike.filter(|(distance, _)| *distance <= 2).min().map(|(_, known)| known.clone());
     let longer = || {
         let longer = names().filter(|known| known.strip_prefix(name).is_some_and(|rest| rest.starts_with('_')));
-        let longer: Vec<String> = longer.collect::<BTreeSet<_>>().into_iter().collect();
+        let longer: Vec<String> = longer.cloned().collect::<BTreeSet<_>>().into_iter().collect();
         (1..=MAX_CONTINUATIONS).contains(&longer.len()).then(|| longer.join(" or "))
     };
     alike.or_else(longer)

@@ -119,11 +119,11 @@ pub fn shared_member_addresses(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
     for (field, port) in [("api_url", 8008), ("conn_url", 5432)] {
         let of_members = scene.member_names().into_iter().filter_map(|name| {
-            let key = format!("members/{name}");
-            let url = scene.key_json(&key)?.get(field)?.as_str()?;
+            let node = scene.key_json(&["members/", name].concat())?.get(field)?;
+            let url = node.as_str()?;
             let address = url.split_once("://").map_or(url, |(_, rest)| rest).split(['/', '?']).next()?;
             let address = address.rsplit_once('@').map_or(address, |(_, address)| address);
-            Some((name, host_and_port(address, port), place::key(scene, &key, &[field])?))
+            Some((name, host_and_port(address, port), node.span))
         });
         hits.extend(shared(field, of_members.collect()));
     }
@@ -136,7 +136,7 @@ fn shared(what: &str, addresses: Vec<(&str, String, Span)>) -> Vec<Hit> {
         by_address.entry(address).or_default().push((name, *span));
     }
     let mut hits = Vec::new();
-    for (address, owners) in by_address {
+    for (address, owners) in by_address.into_iter().filter(|(_, owners)| 1 < owners.len()) {
         let names: BTreeSet<&str> = owners.iter().map(|(name, _)| *name).collect();
         if 1 < names.len() {
             let labels = labels(owners.iter().map(|(_, span)| *span).collect());

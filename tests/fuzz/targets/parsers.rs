@@ -4,4 +4,4 @@
 #[allow(dead_code, reason = "another target needs the rest")]
 mod inputs;
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| inputs::parse(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| inputs::parse(bytes, bytes.len()));

@@ -135,7 +135,15 @@ pub fn replacing(document: Document, path: &[&str]) -> impl Iterator<Item = &'st
 
 /// The row of the key that a variable is named after, and the path that it sets.
 pub fn path_of_variable(name: &str) -> Option<(&'static Key, Vec<&'static str>)> {
-    keys().find_map(|key| key.variables().into_iter().find(|(known, _)| known == name).map(|(_, path)| (key, path)))
+    variables().iter().find(|(known, ..)| known == name).map(|(_, key, path)| (*key, path.clone()))
+}
+
+/// The names of all environment variables, each with the key and the path that it sets.
+pub fn variables() -> &'static [(String, &'static Key, Vec<&'static str>)] {
+    static ALL: LazyLock<Vec<(String, &Key, Vec<&str>)>> = LazyLock::new(|| {
+        keys().flat_map(|key| key.variables().into_iter().map(move |(name, path)| (name, key, path))).collect()
+    });
+    &ALL
 }
 
 /// The row of the key that a variable is named after.
@@ -147,8 +155,12 @@ pub fn key_of_variable(name: &str) -> Option<&'static Key> {
 pub fn key_of_any_section(suffix: &str, version: PatroniVersion) -> Option<&'static Key> {
     keys().find(|key| {
         key.environment == Environment::AnySection
+            && key
+                .path
+                .rsplit('.')
+                .next()
+                .is_some_and(|name| name.len() == suffix.len() && name.to_uppercase() == suffix)
             && key.variable_is_in(version)
-            && key.path.rsplit('.').next().is_some_and(|name| name.to_uppercase() == suffix)
     })
 }
 

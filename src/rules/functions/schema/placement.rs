@@ -3,6 +3,8 @@
 use core::net::IpAddr;
 use std::collections::BTreeSet;
 
+use std::collections::BTreeMap;
+
 use crate::model::config::effective::Environment;
 use crate::model::config::schema as model;
 use crate::model::postgresql::parameter::Parameter;
@@ -138,7 +140,7 @@ struct Stranger {
 }
 
 fn strangers(subject: &Subject<'_>) -> Vec<Stranger> {
-    let mut strangers = Vec::new();
+    let (mut strangers, mut present) = (Vec::new(), BTreeMap::new());
     keys::visit(subject, &mut |spot| {
         let is_anchor = spot.section().is_empty() && may_have_any_name(spot.name());
         // What a template fills in below `postgresql` may be a way to create replicas.
@@ -152,8 +154,11 @@ fn strangers(subject: &Subject<'_>) -> Vec<Stranger> {
         let known = model::names_below(spot.document, spot.section());
         let section = values::root(subject, spot.document).and_then(|root| root.at(spot.section()));
         let is_present = |name: &&str| section.is_none_or(|section| section.get(name).is_some());
+        let present = present
+            .entry((spot.document == model::Document::Local, spot.shown_section()))
+            .or_insert_with(|| known.iter().copied().filter(is_present).collect::<Vec<_>>());
         strangers.push(Stranger {
-            present: known.iter().copied().filter(is_present).collect(),
+            present: present.clone(),
             span: spot.entry.key.span,
             key: spot.name().to_owned(),
             section: spot.shown_section(),

@@ -1,0 +1,100 @@
+//! How much a run reads and holds. `docs/bounds.md` lists it; `tests/bounds/run.py` measures it.
+
+/// What a run may take, unless the user allows more.
+pub const DEFAULT_MEMORY_MIB: usize = 256;
+
+/// The largest file that is read, in bytes.
+pub const MAX_FILE_BYTES: u64 = 64 << 20;
+/// The largest sum of all files of one run, unpacked, in bytes.
+pub const MAX_TOTAL_BYTES: u64 = 128 << 20;
+/// The largest number of files, and of directories, that a directory or an archive may hold.
+pub const MAX_FILES: usize = 100_000;
+/// How many directories below a named one are entered.
+pub const MAX_DEPTH: usize = 16;
+/// How many archives inside each other are unpacked.
+pub const MAX_NESTING: usize = 3;
+/// The most lines of a file that is read as a whole.
+pub const MAX_LINES: usize = 2_000_000;
+/// The largest text that is read as YAML or as `pg_hba.conf`, in bytes.
+pub const MAX_CONFIGURATION_BYTES: usize = 4 << 20;
+/// The most that a text with many documents or keys may take with its tree, in bytes.
+pub const MAX_TREE_BYTES: usize = 112 << 20;
+/// The most that the tree of anything else may take: one configuration, one answer, the keys of one cluster, in bytes.
+pub const MAX_DOCUMENT_BYTES: usize = 16 << 20;
+/// The most keys of a dump that is read as a whole.
+pub const MAX_KEYS: usize = 100_000;
+/// The most members of a cluster, and names in its `/sync`: in a race each looks at each other one.
+pub const MAX_MEMBERS: usize = 1500;
+
+/// The most that the tree of a text of this length may take, in bytes. What people and Patroni write takes four to eight times its text.
+pub const fn max_tree_bytes(text_bytes: usize) -> usize {
+    text_bytes.saturating_mul(20).saturating_add(128 << 10)
+}
+
+/// So many findings of a rule in one text, member or cluster are spelt out, and the others counted; fewer in a run on many of them.
+pub fn max_findings(subjects: usize) -> usize {
+    (20_000 / subjects.max(1)).clamp(5, 100)
+}
+
+/// Whether a file has more than [`MAX_LINES`].
+pub fn has_too_many_lines(bytes: &[u8]) -> bool {
+    MAX_LINES < bytes.len() && MAX_LINES < bytes.iter().filter(|byte| **byte == b'\n').count()
+}
+
+/// What a run holds on to, with the bytes of its trees, or else of its text.
+#[derive(Clone, Copy, Debug)]
+pub enum Load {
+    /// A node's configuration, which is also merged, compared and reported on.
+    Configuration(usize),
+    /// The keys of one cluster.
+    Cluster(usize),
+    /// Any other document.
+    Tree(usize),
+    /// A text whose lines are judged.
+    Lines(usize),
+    /// So many keys, or rows of a table.
+    Rows(usize),
+}
+
+impl Load {
+    /// About what it takes until the report is written; measured with the commands that take most.
+    pub fn bytes(self) -> usize {
+        match self {
+            Self::Configuration(tree) => tree.saturating_mul(7).max(32 << 10),
+            Self::Cluster(trees) => trees.saturating_mul(2).max(28 << 10),
+            Self::Tree(tree) => tree.saturating_mul(4).saturating_add(6 << 10),
+            Self::Lines(text) => text.saturating_mul(60),
+            Self::Rows(count) => count.saturating_mul(400),
+        }
+    }
+}
+
+/// The memory of a run. It is counted, not measured, so that the same input meets the bound at the same place on every machine.
+#[derive(Clone, Copy, Debug)]
+pub struct Budget {
+    mebibytes: usize,
+    bytes_left: usize,
+}
+
+impl Default for Budget {
+    fn default() -> Self {
+        Self::of(DEFAULT_MEMORY_MIB)
+    }
+}
+
+impl Budget {
+    /// For a process of this size, of which the program and its rules take a part.
+    pub fn of(mebibytes: usize) -> Self {
+        Self { mebibytes, bytes_left: mebibytes.saturating_sub(48).saturating_mul(1 << 20) }
+    }
+
+    /// Whether so many bytes are left; then they are spent.
+    pub fn admits(&mut self, bytes: usize) -> bool {
+        self.bytes_left.checked_sub(bytes).map(|left| self.bytes_left = left).is_some()
+    }
+
+    /// Why something is left out.
+    pub fn reason(self) -> String {
+        format!("the run would take more than {} MiB; add --fleet, or raise --max-memory", self.mebibytes)
+    }
+}
