@@ -285,7 +285,7 @@ fn quoted_length(text: &str) -> Option<usize> {
 
 /// `int(digits)`; more than any cluster has is as good as the largest number.
 fn number(digits: &str) -> i128 {
-    digits.parse().unwrap_or(i128::MAX)
+    python::saturated(digits.parse().unwrap_or(i128::MAX))
 }
 
 #[cfg(test)]

@@ -244,7 +244,7 @@ impl Assembly {
         }
     }
 
-    /// Leaves out the clusters with too many members; a verdict on a part of them would be wrong.
+    /// Leaves out the clusters with too many members; a verdict on only some of them would be wrong.
     fn refuse_crowds(&mut self) {
         let is_crowd = |cluster: &mut ClusterSnapshot| {
             let keys = cluster.dcs.as_ref().map(|dcs| &dcs.keys);
@@ -1002,7 +1002,7 @@ impl Assembly {
         self.snapshot.read.extend(read);
         let known = self.snapshot.skipped.len();
         self.snapshot.skipped.retain(|skipped| !is_used(&skipped.name));
-        self.foreign -= known - self.snapshot.skipped.len();
+        self.foreign = self.foreign.saturating_sub(known - self.snapshot.skipped.len());
         used.extend(self.files.configurations.iter().cloned());
         for (name, deployment) in std::mem::take(&mut self.files.deployments) {
             if !add_objects(&mut self.snapshot, &name, &deployment) && !used.contains(&name) {

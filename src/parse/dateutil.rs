@@ -213,7 +213,7 @@ impl Reading {
             0..=2 => (int(&digits)?, 0),
             _ => return None,
         };
-        self.offset = Some(sign * (hours * 3600 + minutes * 60));
+        self.offset = Some(sign * hours.checked_mul(3600)?.checked_add(minutes.checked_mul(60)?)?);
         let name = self.at(last + 3).unwrap_or_default();
         let is_name = 3 <= name.len() && name.len() <= 5 && name.bytes().all(|byte| byte.is_ascii_uppercase());
         let is_in_brackets = self.at(last + 2) == Some("(") && self.at(last + 4) == Some(")");

@@ -10,6 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use crate::input::bounds::MAX_KEYS;
 pub use crate::input::dcs_server::DcsServer;
 use crate::input::source_map::one_line;
+use crate::parse::python;
 use crate::parse::tree::{Node, Value, size_of_json};
 
 /// The kinds of DCS that a snapshot can come from.
@@ -254,7 +255,7 @@ pub(super) fn is_whole_number(text: &str) -> bool {
 pub(super) fn integer(node: &Node) -> Option<i128> {
     match &node.value {
         Value::Int(number) => Some(*number),
-        Value::String(text) => text.parse().ok(),
+        Value::String(text) => python::decimal(text),
         _ => None,
     }
 }

@@ -97,7 +97,7 @@ fn etcd_json(name: &str, text: &mut dyn BufRead, visit: Visit<'_>) -> io::Result
             }
             all += 1;
             let written = written.strip_prefix(b",").unwrap_or(written);
-            // As etcdctl writes it, or else in any way; whoever reads the cluster's file parses the rest.
+            // As etcdctl writes it, or else in any way; the rest is parsed with the file of the cluster.
             let usual = written.strip_prefix(br#"{"key":""#).filter(|rest| rest.ends_with(b"}"));
             let usual = usual.and_then(|rest| STANDARD.decode(rest.split(|byte| *byte == b'"').next()?).ok());
             let path = usual.or_else(|| STANDARD.decode(serde_json::from_slice::<Item<'_>>(written).ok()?.key).ok());

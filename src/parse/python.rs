@@ -10,6 +10,17 @@ use crate::parse::tree::Value;
 /// What people see of a secret.
 const HIDDEN: &str = "***";
 
+/// Python's integers have no limit. Ours end far above what PostgreSQL can count, and so far below the end of `i128` that sums of
+/// them, and products with a unit or a number of members, cannot overflow. Every integer of an input passes through here.
+pub fn saturated(value: i128) -> i128 {
+    value.clamp(-1 << 100, 1 << 100)
+}
+
+/// Decimal digits with an optional sign, and nothing else.
+pub fn decimal(text: &str) -> Option<i128> {
+    text.parse().ok().map(saturated)
+}
+
 /// `bool(value)`
 pub fn truthy(value: &Value) -> bool {
     match value {
@@ -96,7 +107,7 @@ pub fn int(value: &Value) -> Option<i128> {
     match value {
         Value::Bool(value) => Some(i128::from(*value)),
         Value::Int(value) => Some(*value),
-        Value::Float(value) => value.is_finite().then(|| value.trunc() as i128),
+        Value::Float(value) => value.is_finite().then(|| saturated(value.trunc() as i128)),
         Value::String(text) => int_text(text.expose(), 10),
         Value::Binary(bytes) => std::str::from_utf8(bytes).ok().and_then(|text| int_text(text, 10)),
         Value::Secret(secret) => int(secret.expose()),
@@ -189,7 +200,7 @@ impl Number {
     fn round(self) -> Option<i128> {
         match self {
             Self::Int(value) => Some(value),
-            Self::Float(value) => value.is_finite().then(|| value.round_ties_even() as i128),
+            Self::Float(value) => value.is_finite().then(|| saturated(value.round_ties_even() as i128)),
         }
     }
 }
@@ -254,7 +265,7 @@ fn convert_to_base_unit(number: Number, unit: &str, base_unit: &str) -> Option<N
     let Some((_, multiplier)) = table.get(index + 1) else { return Some(Number::Float(number)) };
     let rounded = (number / multiplier).round_ties_even();
     Some(if 1.0 <= *multiplier && rounded.is_finite() {
-        Number::Int((rounded as i128).saturating_mul(*multiplier as i128))
+        Number::Int(saturated((rounded as i128).saturating_mul(*multiplier as i128)))
     } else {
         Number::Float(rounded * multiplier)
     })
@@ -301,8 +312,7 @@ pub(super) fn int_text(text: &str, base: u32) -> Option<i128> {
     let is_negative = text.starts_with('-');
     let step = |value: i128, digit: char| {
         let digit = i128::from(to_digit(digit, base).unwrap_or_default());
-        let scaled = value.saturating_mul(i128::from(base));
-        if is_negative { scaled.saturating_sub(digit) } else { scaled.saturating_add(digit) }
+        saturated(value * i128::from(base) + if is_negative { -digit } else { digit })
     };
     Some(digits.chars().filter(|digit| *digit != '_').fold(0, step))
 }

@@ -118,7 +118,7 @@ pub enum Value {
     Null,
     /// `True` or `False`
     Bool(bool),
-    /// An integer. Python's are unbounded; what does not fit saturates, which no decision can distinguish.
+    /// An integer. Python's are unbounded; these end at 2^100, in `python::saturated`.
     Int(i128),
     /// A float, `nan` and infinities included.
     Float(f64),

@@ -286,7 +286,9 @@ mod tests {
         };
         let chain =
             |text: &str| "k0: &k0 {}\n".to_owned() + &(1..1000).map(|index| line(index, text)).collect::<String>();
-        assert!(is_refused(&chain("[*]"), "nested more than 400 deep"));
+        assert!(is_refused(&chain("[*]"), "repeat too much"));
+        // A long text may have a larger tree.
+        assert!(is_refused(&(chain("[*]") + &"#".repeat(1 << 20)), "nested more than 400 deep"));
         assert!(is_refused(&chain("[*, *]"), "repeat too much"));
         assert!(is_refused(&chain("{<<: [*, *]}"), "repeat too much"));
     }

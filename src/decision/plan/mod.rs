@@ -121,7 +121,7 @@ fn repair_of_dcs() -> Step {
 fn smallest_change(start: &Rehearsal, goal: &Goal) -> Vec<Step> {
     let is_lost = |action: &Action| matches!(goal, Goal::Recover(lost) if lost.contains(&action.subject));
     let remedies: Vec<Action> = start.remedies().into_iter().filter(|action| !is_lost(action)).collect();
-    let mut tries = 0..MAXIMUM_EFFORT / start.usual().nodes().len();
+    let mut tries = 0..MAXIMUM_EFFORT / start.usual().nodes().len().max(1);
     let mut states = vec![(start.clone(), 0)];
     for _ in 0..MAXIMUM_CHANGES {
         for (state, first) in std::mem::take(&mut states) {

@@ -477,7 +477,7 @@ impl<'a, 'b> Writing<'a, 'b> {
             counts[has(voters) | has(names) << 1 | has(active) << 2] += 1;
         }
         counts[0] = 0;
-        counts[3] += u8::try_from(self.unknown_voters).unwrap_or(u8::MAX / 2);
+        counts[3] += self.unknown_voters.clamp(0, (u8::MAX / 2).into()) as u8;
         counts
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::evidence::log::material::Entry;
 use crate::evidence::log::sign::Sign;
 use crate::parse::log::Stamp;
+use crate::parse::python;
 
 /// The cluster at a moment.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -91,7 +92,7 @@ impl Moment {
             (Sign::Responded, [member, ..]) => see(member),
             (Sign::SyncAssigned | Sign::SyncInForce, [standbys]) => self.set_sync(entry, standbys, None),
             (Sign::SyncReduced, [_, standbys]) => self.set_sync(entry, standbys, None),
-            (Sign::QuorumSet, [_, quorum, _, standbys]) => self.set_sync(entry, standbys, quorum.parse().ok()),
+            (Sign::QuorumSet, [_, quorum, _, standbys]) => self.set_sync(entry, standbys, python::decimal(quorum)),
             _ => {}
         }
         if entry.sign.is_quiet() && entry.sign != Sign::Owner {

@@ -86,7 +86,7 @@ fn is_local(host: &str) -> bool {
 
 fn in_bytes(lag: &Node) -> Value {
     match lag.value {
-        Value::Int(mebibytes) => Value::Int(mebibytes.saturating_mul(MEBIBYTE)),
+        Value::Int(mebibytes) => Value::Int(python::saturated(mebibytes * MEBIBYTE)),
         _ => lag.value.clone(),
     }
 }

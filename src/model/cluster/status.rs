@@ -194,7 +194,7 @@ fn timeline(data: &Mapping) -> ReportedTimeline {
         Some(Value::Int(timeline)) if *timeline != 0 => ReportedTimeline::Known(*timeline),
         // Rust's conversion saturates; what is no number is behind nothing.
         Some(value @ Value::Float(float)) if python::truthy(value) => {
-            let compared = if float.is_nan() { i128::MAX } else { float.floor() as i128 };
+            let compared = python::saturated(if float.is_nan() { i128::MAX } else { float.floor() as i128 });
             ReportedTimeline::Odd(compared, python::str(value))
         }
         Some(value @ Value::Bool(true)) => ReportedTimeline::Odd(1, python::str(value)),

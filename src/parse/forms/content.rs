@@ -83,7 +83,7 @@ pub struct Passage {
 }
 
 impl Content {
-    /// What a run that uses it takes, in bytes; the clusters of a dump are counted when they are told apart.
+    /// What a run that uses it takes, in bytes; the clusters of a dump are counted when it is split.
     pub fn load(&self) -> usize {
         let of_node =
             |it: &Configuration| Load::Configuration(it.tree.as_ref().map_or(0, Node::size).max(it.text.len())).bytes();

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use crate::parse::python;
 use crate::parse::table::Cell;
 use crate::parse::tree::Value;
 
@@ -92,7 +93,7 @@ fn further_tag(columns: &[&str], line: &str) -> Option<Vec<Cell>> {
 
 /// A number as Python prints it; a timeline may be any that JSON and its parser in Python allow, `NaN` among them.
 pub(super) fn number(text: &str) -> Option<Value> {
-    text.parse().map(Value::Int).or_else(|_| text.parse().map(Value::Float)).ok()
+    python::decimal(text).map(Value::Int).or_else(|| text.parse().map(Value::Float).ok())
 }
 
 fn is_number(word: &str) -> bool {

@@ -181,12 +181,12 @@ fn int(text: &str) -> Option<i128> {
         _ if digits.starts_with("0b") => based(&digits[2..], 2)?,
         _ if digits.starts_with("0x") => based(&digits[2..], 16)?,
         _ if digits.starts_with('0') => based(digits, 8)?,
-        _ if digits.contains(':') => digits
-            .split(':')
-            .try_fold(0_i128, |value, part| Some(value.saturating_mul(60).saturating_add(based(part, 10)?)))?,
+        _ if digits.contains(':') => {
+            digits.split(':').try_fold(0_i128, |value, part| Some(python::saturated(value * 60 + based(part, 10)?)))?
+        }
         _ => based(digits, 10)?,
     };
-    Some(if text.starts_with('-') { value.saturating_neg() } else { value })
+    Some(if text.starts_with('-') { -value } else { value })
 }
 
 fn float(text: &str) -> Option<f64> {

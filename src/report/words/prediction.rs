@@ -42,7 +42,7 @@ pub fn ranges(releases: &[PatroniVersion]) -> String {
     let mut parts: Vec<(PatroniVersion, PatroniVersion)> = Vec::new();
     for version in releases {
         match parts.last_mut() {
-            Some((_, last)) if position(last) + 1 == position(version) => *last = *version,
+            Some((_, last)) if position(last).checked_add(1) == Some(position(version)) => *last = *version,
             _ => parts.push((*version, *version)),
         }
     }

@@ -230,7 +230,7 @@ fn test(name: &str, arguments: usize) -> Option<Operation> {
         ("none", 0) => |it, _| Some(it.is_none().into()),
         ("mapping", 0) => |it, _| Some((it.kind() == ValueKind::Map).into()),
         ("string", 0) => |it, _| Some((it.kind() == ValueKind::String).into()),
-        ("number", 0) => |it, _| Some(it.is_number().into()),
+        ("number", 0) => |it, _| Some(minijinja::tests::is_number(it).into()),
         ("integer", 0) => |it, _| Some(it.is_integer().into()),
         ("truthy", 0) => |it, _| Some(it.is_true().into()),
         ("eq", 1) => operator(&BinOpKind::Eq)?,

@@ -164,8 +164,8 @@ fn numeric(text: &str) -> Option<IpAddr> {
     let parts = parts.filter(|parts| parts.len() <= 4)?;
     let (last, first) = parts.split_last()?;
     let is_in_range = first.iter().all(|part| *part <= 0xff) && u64::from(*last) < 1 << (8 * (4 - first.len()));
-    let high = first.iter().enumerate().map(|(index, part)| part << (24 - 8 * index)).sum::<u32>();
-    is_in_range.then(|| Ipv4Addr::from_bits(high | last).into())
+    let bits = first.iter().enumerate().fold(*last, |bits, (index, part)| bits | part << (24 - 8 * index));
+    is_in_range.then(|| Ipv4Addr::from_bits(bits).into())
 }
 
 /// A part of an address in C's notation: `0x0a`, `012`, `10`.
