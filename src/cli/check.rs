@@ -168,7 +168,7 @@ Exit codes:
   0  no finding at or above --fail-on
   1  a finding at or above --fail-on
   2  wrong usage, or an input that cannot be read or parsed; what could be judged is still reported
-  3  not a single rule could be judged on this input
+  3  not a single rule could be judged on this input, or a part of it exceeds a bound
 
 Directories:
   -c reads its argument as Patroni does: all *.yml and *.yaml files of a directory,

@@ -1,20 +1,24 @@
 //! What is done with the bytes that a fuzzer makes up. `tests/corpora.rs` does the same with those that are kept.
 
 use std::hash::RandomState;
+use std::sync::LazyLock;
 
+use patrolint::decision::standby_names::StandbyNames;
 use patrolint::evidence::Snapshot;
 use patrolint::input::source_map::{SourceId, SourceMap};
 use patrolint::input::{RawFile, offline};
+use patrolint::model::config::edit::{Edits, edited};
 use patrolint::model::config::effective::Environment;
 use patrolint::model::disclosure::{self, Origin};
-use patrolint::model::message::Message;
 use patrolint::model::postgresql::hba;
 use patrolint::parse::hba::lines;
 use patrolint::parse::secrets::prose;
-use patrolint::parse::{fleet, json, template, yaml};
-use patrolint::plan::Goal;
+use patrolint::parse::{dateutil, edit, fleet, json, template, yaml};
+use patrolint::plan::{self, Goal};
 use patrolint::prediction::{self, Event, Question};
 use patrolint::quorum::{Mode, Site};
+use patrolint::report::fleet::line::Subject;
+use patrolint::report::{check, message};
 use patrolint::rules::baseline::Baseline;
 use patrolint::rules::registry::Registry;
 use patrolint::rules::settings::{Home, Settings};
@@ -43,7 +47,10 @@ pub fn parse(bytes: &[u8], turn: usize) {
                 }
             }
         }
-        4 => drop((text.lines().next().map(Message::find), prose::mask(text))),
+        4 => drop((
+            message::annotate(&mut &bytes[..bytes.len().min(600)], Look::new(true, Some(60)), &mut Vec::new()),
+            prose::mask(text),
+        )),
         5 => drop((
             Settings::read(&mut SourceMap::default(), name, text, Home::default(), None),
             Baseline::read(name, text),
@@ -55,11 +62,27 @@ pub fn parse(bytes: &[u8], turn: usize) {
             disclosure::redact(text, tree.clone().as_mut(), origin, &RandomState::new());
             disclosure::show(text, tree.as_mut(), origin);
         }
+        10 => {
+            for value in text.lines().chain(text.split('"')) {
+                let _ = (dateutil::parse(value, "2026-01-31".parse().ok()), StandbyNames::parse(value));
+            }
+            let (config, set) = text.split_once("\n--set ").unwrap_or((text, "postgresql.parameters.a.b=1"));
+            if let Ok(config) = yaml::parse(SourceId(0), config) {
+                let _ =
+                    edited(&config, &Edits { replace: None, apply: Some(config.clone()), set: vec![set.to_owned()] });
+            }
+        }
+        #[cfg(feature = "online")]
+        11 => {
+            let _ = patrolint::model::config::connection::read(&files, None, text.strip_prefix("--dcs "));
+            let _ = (patrolint::capture::redacted_configuration(bytes), patrolint::capture::file_name(name));
+            let _ = patrolint::capture::bundle::write(files, 0, Vec::new());
+        }
         _ => drop(Snapshot::assemble(files)),
     }
 }
 
-/// Puts files together and asks one of the questions about them. A last line `--assume FACT` states a fact.
+/// Puts files together and asks one of the questions about them. A last line `--assume FACT` states a fact; a last file `plan.json` is checked.
 pub fn answer(bytes: &[u8], turn: usize) {
     let text = String::from_utf8_lossy(bytes);
     let (text, fact) = text.rsplit_once("\n--assume ").unwrap_or((&text, ""));
@@ -69,9 +92,14 @@ pub fn answer(bytes: &[u8], turn: usize) {
 fn ask(text: &str, facts: &[Assumed], question: usize, variant: usize) -> Result<(), AnalysisError> {
     let analysis = || Analysis::of(files(text), Options::default())?.assuming(facts);
     let write = |report: Report<'_>| write(&report, variant);
+    if let Some(plan) = text.split_once("==> plan.json <==").and_then(|(_, plan)| plan::read(plan.as_bytes())) {
+        let analysis = analysis()?;
+        analysis.unmet(&plan.before)?;
+        return analysis.check_plan(&plan, question % 4).map(|it| write(Report::Plan(Box::new(it))));
+    }
     match question {
         0 | 1 => write(Report::Diagnosis(Box::new(Analysis::diagnose(files(text), Options::default())?))),
-        2 => edit(text),
+        2 => type_in(text),
         3 => write(Report::Configuration(analysis()?.show())),
         4 => write(Report::Overview(patrolint::overview::Report(analysis()?.overview()))),
         5 => write(Report::Quorum(Box::new(analysis()?.quorum()?))),
@@ -91,9 +119,26 @@ fn ask(text: &str, facts: &[Assumed], question: usize, variant: usize) -> Result
             write(Report::Change(Box::new(Analysis::of(files, Options::default())?.diff(&newer)?)));
         }
         12 if variant.is_multiple_of(4) => write(Survey::of(files(text), Options::default())?.report()),
+        12 if variant % 4 == 1 => write(Report::Releases(analysis()?.predict_for_releases(&question_of(variant))?)),
+        13 => correct(text),
         _ => write(Report::Findings(analysis()?.check())),
     }
     Ok(())
+}
+
+/// What else is made of findings: the line of a fleet, a baseline, corrected files.
+fn correct(text: &str) {
+    static REGISTRY: LazyLock<Registry> = LazyLock::new(Registry::builtin);
+    let raw = |(name, text): (&str, &str)| RawFile { name: name.into(), bytes: text.into(), named: true, unread: None };
+    let Ok(snapshot) = &Snapshot::assemble(parts(text).map(raw).collect()) else { return };
+    let report = check::judged(snapshot, &REGISTRY, Default::default(), &Settings::default());
+    let _ = Subject { number: 1, input: "-", snapshot, is_written: true }.checked(&report);
+    let _ = Baseline::of(&report.findings, &snapshot.sources);
+    let fixes = edit::compatible(report.findings.iter().filter_map(|finding| finding.fix.as_ref()));
+    for (id, _) in snapshot.sources.iter() {
+        let own = fixes.iter().copied().filter(|fix| fix.edits.iter().any(|it| it.span.source == id));
+        let _ = edit::apply(&snapshot.sources, id, &own.collect::<Vec<_>>());
+    }
 }
 
 fn question_of(variant: usize) -> Question {
@@ -127,7 +172,7 @@ fn goal_of(variant: usize) -> Goal {
 }
 
 /// Opens the last file in an editor, with the cursor in some of its lines.
-fn edit(text: &str) {
+fn type_in(text: &str) {
     let text = text.rsplit(" <==\n").next().unwrap_or(text);
     let Ok(analysis) = Analysis::of([File::new("patroni.yml", text)], Options::default()) else { return };
     let buffer = patrolint::editor::Buffer::new("patroni.yml", text, analysis);
@@ -138,11 +183,11 @@ fn edit(text: &str) {
 }
 
 fn files(text: &str) -> Vec<File> {
-    let parts = text.split(HEAD).filter(|part| !part.is_empty());
-    parts
-        .map(|part| part.split_once(" <==\n").unwrap_or(("-", part)))
-        .map(|(name, text)| File::new(name, text))
-        .collect()
+    parts(text).map(|(name, text)| File::new(name, text)).collect()
+}
+
+fn parts(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.split(HEAD).filter(|part| !part.is_empty()).map(|part| part.split_once(" <==\n").unwrap_or(("-", part)))
 }
 
 /// In every third format; not every report exists in every one.

@@ -20,6 +20,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 TURNS = 16
 FACTS = ['pg2.lag=5MB', 'pg2.state=down', 'pg2.release=2.1.7', 'pg2.nofailover=true', 'config.ttl=20', 'dcs=down', 'quorum=2', 'sync=pg2',
          'leader=pg2', 'promoted=pg2', 'unreachable=pg1:pg2']
+VALUES = ['2026-01-31T12:00:00.5+01:00', 'Mon, 3 Feb 26 4:05 pm -0130 (CET)', '1h30m 20260131', 'ANY 2 (pg1, "p""g", *)', 'ttl: 1\n--set a.b=[1]',
+          '--dcs etcd3://me:pw@[::1]:2379,b:1/service', '--dcs kubernetes://context/namespace']
 EXTREMES = [0, -1, 2**31, 2**32, 2**63 - 1, -2**63, 2**64, 10**40, -10**40, '1e308', 'NaN', 'Infinity', 'null', 'true', '[]', '{}', '""', '"\u00df\u0130"']
 
 
@@ -70,6 +72,7 @@ def inputs():
     for cluster in clusters():
         yield cluster, 4
         yield from ((extreme(cluster), 1) for _ in range(30))
+    yield from ((named('value', value.encode()), TURNS) for value in VALUES)
     yield from ((archive, 2) for archive in archives())
 
 

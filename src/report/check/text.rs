@@ -107,8 +107,12 @@ fn write_latent(detail: Detail, findings: &[&Finding], out: &mut Document<'_>) {
 }
 
 /// Codes in parentheses; of many known bugs their number.
-fn listed_codes(codes: &[&str]) -> String {
+fn listed_codes(codes: &[&str], detail: Detail) -> String {
+    const MAX_CODES: usize = 60;
     let (bugs, mut listed): (Vec<&str>, Vec<&str>) = codes.iter().partition(|code| code.starts_with("PTB"));
+    if MAX_CODES < listed.len() && detail != Detail::Full {
+        return format!("({} rules; -v lists them)", codes.len());
+    }
     let counted = counted(bugs.len(), "known bug");
     match bugs.len() {
         0..=2 => listed.extend(bugs),
@@ -299,7 +303,7 @@ fn write_summary(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {
     }
     out.line(Role::Verdict, 0, "", Some(0), [found, vec![Cell::new(summary)]].concat());
     for (missing, codes) in grouped_by(&report.unknown, |rule| (listed(&folded(&rule.missing)), rule.code.as_str())) {
-        let codes = Tone::Faint.of(listed_codes(&codes));
+        let codes = Tone::Faint.of(listed_codes(&codes, detail));
         let line = [Cell::new(missing + " "), codes];
         out.paragraph(2, 4, line);
     }
