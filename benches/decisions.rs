@@ -97,7 +97,7 @@ fn gates() {
     let behaviours = Behaviours::of(PatroniVersion::newest());
     let keys = keys(5);
     let cluster = Cluster::load(&keys, behaviours).expect("the keys are sane");
-    let config = keys["config"].json.as_ref().and_then(Node::as_mapping);
+    let config = keys["config"].json.as_deref().and_then(Node::as_mapping);
     let config = GlobalConfig::read(config, behaviours);
     let mut answers = Answers::default();
     for (name, answer) in rest(5) {
@@ -234,7 +234,17 @@ fn keys(count: usize) -> BTreeMap<String, DcsKey> {
     let mut put = |name: String, text: String| {
         let json = parse(NOWHERE, &text).ok();
         let value = RawValue(text);
-        keys.insert(name, DcsKey { source: NOWHERE, value, json, revision: None, lease: None, ttl_seconds: None });
+        keys.insert(
+            name,
+            DcsKey {
+                source: NOWHERE,
+                value,
+                json: json.map(Into::into),
+                revision: None,
+                lease: None,
+                ttl_seconds: None,
+            },
+        );
     };
     put("initialize".to_owned(), "7711195963344859100".to_owned());
     put("leader".to_owned(), "pg1".to_owned());

@@ -95,7 +95,7 @@ fn failsafe_mode_needs_every_member_and_a_release_that_has_it() {
     let text = r#"{"pg01":"http://10.0.0.1:8008/patroni","pg02":"http://10.0.0.2:8008/patroni"}"#;
     let keys = &mut snapshot.dcs.as_mut().expect("it has keys").keys;
     let mut key = keys["config"].clone();
-    (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, text).ok(), text.to_owned());
+    (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, text).ok().map(Into::into), text.to_owned());
     keys.insert("failsafe".to_owned(), key);
     assert!(!steps_down(&snapshot, "4.1.5"));
     assert!(steps_down(&snapshot, "2.1.7"));

@@ -71,7 +71,7 @@ fn a_member_that_does_not_stream_can_lack_commits() {
     let mut snapshot = healthy(2, "{}", "{}");
     let key = snapshot.dcs.as_mut().expect("it has keys").keys.get_mut("members/pg02").expect("it is a member");
     let text = key.value.0.replace("streaming", "in archive recovery").replace("1000", "900");
-    (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok(), text);
+    (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok().map(Into::into), text);
     match losses(&snapshot, &change(Kind::Switchover, "pg02")).commits {
         Commits::AtRisk { members, limit: None } => {
             assert_eq!((members[0].name.as_str(), members[0].bytes), ("pg02", 100))
@@ -86,7 +86,7 @@ fn commits_are_promised_only_if_enough_voters_have_the_leaders_position() {
     for (name, is_promised) in [("members/pg02", true), ("members/pg03", false)] {
         let key = snapshot.dcs.as_mut().expect("it has keys").keys.get_mut(name).expect("it is a member");
         let text = key.value.0.replace("1000", "900");
-        (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok(), text);
+        (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok().map(Into::into), text);
         assert_eq!(losses(&snapshot, &crash(&[])).commits == Commits::Kept, is_promised, "{name}");
     }
 }
@@ -99,7 +99,7 @@ fn a_member_that_is_ahead_on_an_old_timeline_lacks_commits() {
             "members/pg03" => key.value.0.replace("1000", "9000").replace("streaming", "in archive recovery"),
             _ => key.value.0.replace("\"timeline\":1", "\"timeline\":2"),
         };
-        (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok(), text);
+        (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok().map(Into::into), text);
     }
     assert!(sentences(&snapshot, &crash(&[])).starts_with("Acknowledged commits can be lost: pg03"));
 }

@@ -11,7 +11,7 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ("k: -99999999999999999999999999999999999999999", SATURATED),
 ];
 
-const SATURATED: &str = "integers beyond 128 bits saturate";
+const SATURATED: &str = "integers beyond 2^100 saturate";
 
 #[test]
 fn reads_what_pyyaml_reads() {

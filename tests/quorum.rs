@@ -269,12 +269,12 @@ proptest! {
         for (index, extra) in extras.iter().enumerate() {
             let text = member(index + 2, "replica", extra);
             let key = keys.get_mut(&format!("members/pg{:02}", index + 2)).expect("it is a member");
-            (key.json, key.value) = (json::parse(NOWHERE, &text).ok(), RawValue(text));
+            (key.json, key.value) = (json::parse(NOWHERE, &text).ok().map(Into::into), RawValue(text));
         }
         if !leads {
             let text = member(1, "replica", "");
             let key = keys.get_mut("members/pg01").expect("it is a member");
-            (key.json, key.value) = (json::parse(NOWHERE, &text).ok(), RawValue(text));
+            (key.json, key.value) = (json::parse(NOWHERE, &text).ok().map(Into::into), RawValue(text));
         }
         if 1 < silent {
             snapshot.rest.insert(format!("pg{silent:02}"), RestAnswer::Unreachable { reason: "it is cut off".to_owned() });

@@ -126,7 +126,7 @@ impl<'a> Scenario<'a> {
     /// The tags in a member's key.
     pub fn published_tags(&self, name: &str) -> Option<&Node> {
         let key = self.keys.get(format!("members/{name}").as_str())?;
-        key.json.as_ref()?.get("tags").filter(|tags| tags.as_mapping().is_some())
+        key.json.as_deref()?.get("tags").filter(|tags| tags.as_mapping().is_some())
     }
 
     /// A node that is not in `local`; `tags`: those of its configuration, else the published ones.
@@ -265,7 +265,7 @@ impl World {
         behaviours: Behaviours,
     ) -> Self {
         let keys = keys.into_iter();
-        let config = keys.clone().find(|(name, _)| *name == "config").and_then(|(_, key)| key.json.as_ref());
+        let config = keys.clone().find(|(name, _)| *name == "config").and_then(|(_, key)| key.json.as_deref());
         let config = GlobalConfig::read(config.and_then(Node::as_mapping), behaviours);
         Self { cluster: Cluster::load(keys, behaviours), config }
     }
@@ -273,7 +273,7 @@ impl World {
     /// This state with another value of `/failover`.
     pub fn with_failover(&self, text: &str) -> Self {
         let key = key("failover", text);
-        let failover = FailoverKey::load(text, key.json.as_ref());
+        let failover = FailoverKey::load(text, key.json.as_deref());
         let cluster = self.cluster.clone();
         let cluster = cluster.and_then(|cluster| Ok(Cluster { failover: Some(failover?), ..cluster }));
         Self { cluster, config: self.config.clone() }
@@ -311,7 +311,7 @@ pub fn entries(object: Option<&Node>) -> impl Iterator<Item = (&str, &Node)> {
 fn key(name: &str, text: &str) -> DcsKey {
     let json = if matches!(name, "leader" | "initialize") { None } else { json::parse(NOWHERE, text).ok() };
     let value = RawValue(text.to_owned());
-    DcsKey { source: NOWHERE, value, json, revision: None, lease: None, ttl_seconds: None }
+    DcsKey { source: NOWHERE, value, json: json.map(Into::into), revision: None, lease: None, ttl_seconds: None }
 }
 
 /// Sets the values in `facts`.

@@ -27,7 +27,7 @@ pub fn write(scenario: &Scenario<'_>, (observer, local): (&str, &LocalState), an
     out.begin('{');
     out.bool_field("check_timeline", config.check_timeline);
     out.field("failover", |out| failover(scenario, &view, out));
-    out.field("failsafe", |out| match scenario.keys.get("failsafe").and_then(|key| key.json.as_ref()) {
+    out.field("failsafe", |out| match scenario.keys.get("failsafe").and_then(|key| key.json.as_deref()) {
         Some(failsafe) if since(2, 1, 6) => out.node(failsafe),
         _ => out.null(),
     });
@@ -115,7 +115,7 @@ fn by_member(cluster: &Cluster, out: &mut Json, write: impl Fn(&Member, &mut Jso
 
 fn failover(scenario: &Scenario<'_>, view: &View<'_>, out: &mut Json) {
     let Some(failover) = view.failover() else { return out.null() };
-    let json = scenario.keys.get("failover").and_then(|key| key.json.as_ref());
+    let json = scenario.keys.get("failover").and_then(|key| key.json.as_deref());
     let name = |out: &mut Json, field: &str, name: Option<&str>| match json.and_then(|json| json.get(field)) {
         Some(value) => out.node(value),
         None => out.optional(name),
@@ -136,7 +136,7 @@ fn failover(scenario: &Scenario<'_>, view: &View<'_>, out: &mut Json) {
 
 fn sync(scenario: &Scenario<'_>, view: &View<'_>, version: PatroniVersion, out: &mut Json) {
     let sync = &view.cluster.sync;
-    let json = scenario.keys.get("sync").and_then(|key| key.json.as_ref());
+    let json = scenario.keys.get("sync").and_then(|key| key.json.as_deref());
     // A quorum that is no number empties the state.
     let is_truthy = |node: Option<&Node>| node.is_some_and(|node| python::truthy(&node.value));
     let json = json.filter(|json| sync.leader_as_written().is_some() || !is_truthy(json.get("leader")));
@@ -209,7 +209,7 @@ fn member_status(scenario: &Scenario<'_>, view: &View<'_>, member: &Member, out:
 fn member_tags(scenario: &Scenario<'_>, member: &Member, out: &mut Json) {
     let since = |major: u16, minor: u16, patch: u16| PatroniVersion::new(major, minor, patch) <= scenario.version;
     let key = scenario.keys.get(format!("members/{}", member.name).as_str());
-    let data = key.and_then(|key| key.json.as_ref());
+    let data = key.and_then(|key| key.json.as_deref());
     let tag = |name: &str| data.and_then(|data| data.at(&["tags", name]));
     let raised = member.tags.as_ref().err();
     let failing = |out: &mut Json, raised: &Raised| {

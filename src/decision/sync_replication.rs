@@ -411,11 +411,11 @@ mod tests {
             let source = SourceId(0);
             keys.insert(
                 name.to_owned(),
-                DcsKey { source, value, json, revision: None, lease: None, ttl_seconds: None },
+                DcsKey { source, value, json: json.map(Into::into), revision: None, lease: None, ttl_seconds: None },
             );
         }
         let cluster = Cluster::load(&keys, behaviours).expect("the cluster loads");
-        let config = keys.get("config").and_then(|key| key.json.as_ref()).and_then(Node::as_mapping);
+        let config = keys.get("config").and_then(|key| key.json.as_deref()).and_then(Node::as_mapping);
         let config = GlobalConfig::read(config, behaviours);
         let local = LocalState {
             running: true,

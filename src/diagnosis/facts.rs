@@ -85,7 +85,7 @@ impl<'a> Facts<'a> {
 
     /// A setting of the dynamic configuration, if that is known.
     fn setting(&self, route: &[&str]) -> Option<Option<String>> {
-        let config = self.cluster?.dcs.as_ref()?.keys.get("config")?.json.as_ref()?;
+        let config = self.cluster?.dcs.as_ref()?.keys.get("config")?.json.as_deref()?;
         Some(config.at(route).map(|node| python::str(&node.value).to_lowercase()))
     }
 
@@ -98,7 +98,7 @@ impl<'a> Facts<'a> {
     /// The member that was stopped and had the time to report it.
     pub fn stopped_member(&self) -> Option<&'a str> {
         let keys = self.cluster?.dcs.as_ref()?.keys.iter();
-        let state = |key: &'a DcsKey| key.json.as_ref()?.get("state")?.as_str();
+        let state = |key: &'a DcsKey| key.json.as_deref()?.get("state")?.as_str();
         let mut members = keys.filter_map(|(name, key)| Some((name.strip_prefix("members/")?, state(key)?)));
         members.find(|(_, state)| *state == "stopped").map(|(name, _)| name)
     }
@@ -130,7 +130,7 @@ impl<'a> Facts<'a> {
 
     /// The URL of a member's REST API, if it is shown, with the usual port.
     pub fn url(&self, member: &str) -> Option<String> {
-        let key = self.cluster?.dcs.as_ref()?.keys.get(&format!("members/{member}"))?.json.as_ref()?;
+        let key = self.cluster?.dcs.as_ref()?.keys.get(&format!("members/{member}"))?.json.as_deref()?;
         Some(key.get("api_url")?.as_str()?.to_owned())
     }
 

@@ -17,7 +17,7 @@ use crate::input::RawFile;
 use crate::input::bounds::{Budget, Load, MAX_DOCUMENT_BYTES, MAX_MEMBERS, max_tree_bytes};
 use crate::input::source_map::{SourceId, one_line};
 use crate::model::config::schema::{self, COMMON_NAMES, names_below};
-use crate::model::dcs_key::{DcsKey, RawValue};
+use crate::model::dcs_key::DcsKey;
 use crate::model::disclosure::{self, Origin};
 use crate::model::time::{ParsedTime, parse_time};
 use crate::parse::deployment::{Files, directory, image};
@@ -248,7 +248,7 @@ impl Assembly {
     fn refuse_crowds(&mut self) {
         let is_crowd = |cluster: &mut ClusterSnapshot| {
             let keys = cluster.dcs.as_ref().map(|dcs| &dcs.keys);
-            let standbys = || keys?.get("sync")?.json.as_ref()?.get("sync_standby")?.as_str();
+            let standbys = || keys?.get("sync")?.json.as_deref()?.get("sync_standby")?.as_str();
             standbys().is_some_and(|names| MAX_MEMBERS < names.split(',').count())
                 || MAX_MEMBERS < keys.map_or(0, BTreeMap::len) + cluster.rest.len()
                     && MAX_MEMBERS < cluster.member_names().len()
@@ -582,7 +582,7 @@ impl Assembly {
             let lease = key.lease.or_else(|| stat.and_then(|stat| stat.session.clone()));
             let of_lease = || lease.as_ref().and_then(|lease| self.lease_ttls.get(lease)).copied();
             let ttl_seconds = key.ttl_seconds.or_else(of_lease);
-            keys.insert(name, DcsKey { source, value: RawValue(value), json, revision, lease, ttl_seconds });
+            keys.insert(name, DcsKey { revision, lease, ttl_seconds, ..DcsKey::new(source, value, json) });
         }
         Dcs {
             kind,
@@ -787,7 +787,7 @@ impl Assembly {
             self.snapshot.sources.show(source, disclosure::show(&view.body.text, Some(&mut tree), origin));
             let shown = views::keys(view.kind, source, &tree, &view.body.text);
             let known = cluster.map(|cluster| &mut self.snapshot.clusters[cluster]);
-            let differs = |dcs: &Dcs| dcs.keys.get("config").is_some_and(|key| key.json.as_ref() != Some(&tree));
+            let differs = |dcs: &Dcs| dcs.keys.get("config").is_some_and(|key| key.json.as_deref() != Some(&tree));
             let is_draft = match &known {
                 None => true,
                 Some(cluster) => is_configuration && cluster.dcs.as_ref().is_some_and(differs),

@@ -140,7 +140,7 @@ impl ClusterSnapshot {
 
     /// The position that lag is measured from, in bytes; it is put into `/status` if no key has it.
     fn leader_position(&mut self, span: Span) -> i128 {
-        let before_status = || Some(&self.dcs.as_ref()?.keys.get("optime/leader")?.json.as_ref()?.value);
+        let before_status = || Some(&self.dcs.as_ref()?.keys.get("optime/leader")?.json.as_deref()?.value);
         if let Some(known) = self.field("status", "optime").or_else(before_status).and_then(python::int) {
             return known;
         }
@@ -151,7 +151,7 @@ impl ClusterSnapshot {
     }
 
     fn field(&self, key: &str, field: &str) -> Option<&Value> {
-        Some(&self.dcs.as_ref()?.keys.get(key)?.json.as_ref()?.get(field)?.value)
+        Some(&self.dcs.as_ref()?.keys.get(key)?.json.as_deref()?.get(field)?.value)
     }
 
     /// Sets a field of a key, which is made if there is none.

@@ -170,7 +170,7 @@ impl<'a> MemberHosts<'a> {
     fn of(cluster: &'a ClusterSnapshot) -> Self {
         let (mut of_member, mut on_host) = (BTreeMap::new(), HashMap::<String, BTreeSet<String>>::new());
         for name in cluster.member_names() {
-            let key = cluster.dcs.as_ref().and_then(|dcs| dcs.keys.get(&format!("members/{name}"))?.json.as_ref());
+            let key = cluster.dcs.as_ref().and_then(|dcs| dcs.keys.get(&format!("members/{name}"))?.json.as_deref());
             let published = ["api_url", "conn_url"].into_iter().filter_map(|url| key?.get(url)?.as_str());
             let configured = cluster.configured.get(name).into_iter().flat_map(|it| &it.own).map(String::as_str);
             let hosts = published.chain(configured).map(|address| host_and_port(address).0);

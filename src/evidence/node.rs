@@ -114,7 +114,7 @@ impl<'a> Node<'a> {
             OfMember::Release(release) => Some(*release),
             _ => None,
         });
-        let in_key = key.and_then(|key| release_in(key.json.as_ref()?.get("version")));
+        let in_key = key.and_then(|key| release_in(key.json.as_deref()?.get("version")));
         Self {
             key,
             rest,

@@ -110,7 +110,7 @@ fn cluster<'a>(snapshot: &'a Snapshot, configuration: &LocalConfiguration) -> Op
 
 /// The value of `/config`.
 fn dynamic(cluster: &ClusterSnapshot) -> Option<&Tree> {
-    cluster.dcs.as_ref()?.keys.get("config")?.json.as_ref()
+    cluster.dcs.as_ref()?.keys.get("config")?.json.as_deref()
 }
 
 /// The release of a node: stated, or that of the cluster around it, or the newest known.

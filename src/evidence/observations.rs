@@ -1,5 +1,7 @@
 //! Single facts that other programs printed: whose they are, and what they add to the keys.
 
+use std::sync::Arc;
+
 use crate::evidence::views::entry;
 use crate::evidence::{ClusterSnapshot, ReadFrom, RestAnswer};
 use crate::input::source_map::SourceMap;
@@ -70,7 +72,8 @@ impl ClusterSnapshot {
 
     /// Sets a field of a key that holds an object: `state`, or `tags.nofailover`.
     pub(super) fn put(&mut self, key: &str, field: &str, value: Value, span: Span) -> Option<()> {
-        let Value::Mapping(fields) = &mut self.dcs.as_mut()?.keys.get_mut(key)?.json.as_mut()?.value else {
+        let Value::Mapping(fields) = &mut self.dcs.as_mut()?.keys.get_mut(key)?.json.as_mut().map(Arc::make_mut)?.value
+        else {
             return None;
         };
         fields.entries.push(match field.split_once('.') {

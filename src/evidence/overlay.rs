@@ -1,13 +1,14 @@
 //! A second input over a first one: what the second does not hold is as in the first.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use crate::evidence::assemble::origin_of;
 use crate::evidence::{ClusterSnapshot, Dcs, Extent, LocalConfiguration, MadeOf, ReadFrom, RestAnswer, Snapshot};
 use crate::input::source_map::SourceId;
 use crate::model::cluster::SyncKey;
 use crate::model::config::edit::{EditError, Edits, edited};
-use crate::model::dcs_key::{DcsKey, RawValue};
+use crate::model::dcs_key::DcsKey;
 use crate::parse::forms::content::ViewKind;
 use crate::parse::tree::{Node, Value};
 use crate::parse::{json, python};
@@ -85,7 +86,7 @@ impl ClusterSnapshot {
     /// The dynamic configuration with its secrets, which are to be written again; nothing prints it.
     pub fn dynamic(&self) -> Option<Node> {
         let key = self.dcs.as_ref()?.keys.get("config")?;
-        json::parse(SourceId(u32::MAX), &key.value.0).ok().or_else(|| key.json.clone())
+        json::parse(SourceId(u32::MAX), &key.value.0).ok().or_else(|| key.json.as_deref().cloned())
     }
 }
 
@@ -149,7 +150,7 @@ impl Snapshot {
         let path = format!("dcs:/{namespace}/{scope}/{name}");
         let value = text.map(|text| {
             let (source, json) = self.read_json(path, text, origin_of(name));
-            key(source, text.to_owned(), json)
+            DcsKey::new(source, text.to_owned(), json)
         });
         let Some(dcs) = &mut self.clusters[cluster].dcs else { return };
         match value {
@@ -157,10 +158,6 @@ impl Snapshot {
             None => drop(dcs.keys.remove(name)),
         }
     }
-}
-
-fn key(source: SourceId, value: String, json: Option<Node>) -> DcsKey {
-    DcsKey { source, value: RawValue(value), json, revision: None, lease: None, ttl_seconds: None }
 }
 
 /// Whether the state of the cluster is given, not the configuration alone.
@@ -193,11 +190,11 @@ impl Overlaid {
         for (name, value) in newer.dcs.iter().flat_map(|dcs| &dcs.keys) {
             let cluster = &mut self.snapshot.clusters[index];
             let mut value = DcsKey { source: value.source.renumbered(by), ..value.clone() };
-            value.json.iter_mut().for_each(|json| json.renumber(by));
+            value.json.iter_mut().for_each(|json| Arc::make_mut(json).renumber(by));
             if let (true, Some(known), Some(tree)) = (is_file && name == "config", cluster.dynamic(), &value.json) {
                 self.lacking = Lacking::of(&known, tree);
                 if self.lacking.as_ref().is_some_and(|lacking| lacking.is_part) {
-                    let applied = Edits { apply: Some(tree.clone()), ..Edits::default() };
+                    let applied = Edits { apply: Some(Node::clone(tree)), ..Edits::default() };
                     let text = edited(&known, &applied)?;
                     self.snapshot.replace_dynamic(index, &text);
                     continue;

@@ -164,7 +164,7 @@ impl Collector<'_> {
         let dcs = self.snapshot.dcs.as_ref()?;
         match dcs.keys.get("leader") {
             Some(key) => {
-                let span = key.json.as_ref().map_or(Span::new(key.source, 0, 0), |json| json.span);
+                let span = key.json.as_deref().map_or(Span::new(key.source, 0, 0), |json| json.span);
                 Some(Voice { value: self.snapshot.leader()?.to_owned(), place: self.place(span) })
             }
             None => self.absent("leader", "none"),
@@ -288,7 +288,7 @@ impl Collector<'_> {
     }
 
     fn key(&self, name: &str) -> Option<&Node> {
-        let key = self.snapshot.dcs.as_ref()?.keys.get(name)?.json.as_ref()?;
+        let key = self.snapshot.dcs.as_ref()?.keys.get(name)?.json.as_deref()?;
         Some(key).filter(|json| !matches!(json.value, Value::Null))
     }
 

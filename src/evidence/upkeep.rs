@@ -39,7 +39,8 @@ impl Upkeep {
         let dynamic = cluster.dynamic();
         let of = |name: &str| {
             let node = Node::of(Some(cluster), Some(name), None, Given::default());
-            let (answer, key) = (node.rest.and_then(|rest| rest.own(name)), node.key.and_then(|key| key.json.as_ref()));
+            let (answer, key) =
+                (node.rest.and_then(|rest| rest.own(name)), node.key.and_then(|key| key.json.as_deref()));
             let field = |field: &str| answer.or(key)?.get(field).filter(|node| python::truthy(&node.value));
             let is_on = |setting: &str| {
                 let mut documents = files.get(name).copied().into_iter().chain(&dynamic);

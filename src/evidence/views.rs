@@ -7,6 +7,7 @@
 mod patronictl;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use crate::evidence::log::moment::Sync;
 use crate::evidence::{ClusterSnapshot, Dcs, Extent, ReadFrom, RestAnswer};
@@ -14,7 +15,7 @@ use crate::input::bounds::MAX_DOCUMENT_BYTES;
 use crate::input::source_map::SourceId;
 use crate::model::behaviour::Behaviours;
 use crate::model::config::global::GlobalConfig;
-use crate::model::dcs_key::{DcsKey, RawValue};
+use crate::model::dcs_key::DcsKey;
 use crate::model::version::PatroniVersion;
 use crate::parse::forms::content::{Standby, View, ViewKind};
 use crate::parse::python;
@@ -83,11 +84,11 @@ impl ClusterSnapshot {
     /// the leader has logged counts, unless the configuration has come to require another one.
     pub(super) fn expect_quorum(&mut self, logged: Option<&Sync>) {
         let Some(dcs) = self.dcs.as_mut().filter(|dcs| dcs.shows_roles_alone()) else { return };
-        let config = dcs.keys.get("config").and_then(|key| key.json.as_ref()?.as_mapping());
+        let config = dcs.keys.get("config").and_then(|key| key.json.as_deref()?.as_mapping());
         let has_config = config.is_some();
         let config = GlobalConfig::read(config, Behaviours::of(PatroniVersion::newest()));
         let is_quorum_mode = config.quorum_commit_mode || logged.is_some_and(|logged| logged.quorum.is_some());
-        let sync = dcs.keys.get_mut("sync").and_then(|key| key.json.as_mut());
+        let sync = dcs.keys.get_mut("sync").and_then(|key| key.json.as_mut().map(Arc::make_mut));
         let Some(Node { value: Value::Mapping(sync), span, .. }) = sync.filter(|_| is_quorum_mode) else {
             return;
         };
@@ -124,7 +125,7 @@ impl ClusterSnapshot {
         }
         for (key, position, is_streaming) in positions {
             let Some(Node { value: Value::Mapping(fields), span, .. }) =
-                dcs.keys.get_mut(&key).and_then(|key| key.json.as_mut())
+                dcs.keys.get_mut(&key).and_then(|key| key.json.as_mut().map(Arc::make_mut))
             else {
                 continue;
             };
@@ -134,7 +135,7 @@ impl ClusterSnapshot {
             }
         }
         for (name, is_object) in [("status", true), ("optime/leader", false)] {
-            if let Some(json) = dcs.keys.get_mut(name).and_then(|key| key.json.as_mut()) {
+            if let Some(json) = dcs.keys.get_mut(name).and_then(|key| key.json.as_mut().map(Arc::make_mut)) {
                 let value = Value::Int(sent);
                 *json =
                     if is_object { mapping(json.span, [("optime", value)]) } else { Node { value, ..json.clone() } };
@@ -150,7 +151,7 @@ impl ClusterSnapshot {
         let Some(leader) = self.leader().map(str::to_owned) else { return };
         let keys = self.dcs.as_ref().map(|dcs| &dcs.keys);
         let url = |name: &str| {
-            keys?.get(&format!("members/{name}"))?.json.as_ref()?.get("api_url")?.as_str().map(str::to_owned)
+            keys?.get(&format!("members/{name}"))?.json.as_deref()?.get("api_url")?.as_str().map(str::to_owned)
         };
         let Some(shared) = url(&leader) else { return };
         let others: Vec<String> =
@@ -177,12 +178,12 @@ impl ClusterSnapshot {
         let distance = |(name, answer): (&String, &RestAnswer)| {
             let answer = answer.own(name)?;
             let found = ROUTES.map(|route| int(answer.at(route))).into_iter().flatten().max()?;
-            let shown = int(dcs.keys.get(&format!("members/{name}"))?.json.as_ref()?.get("xlog_location"))?;
+            let shown = int(dcs.keys.get(&format!("members/{name}"))?.json.as_deref()?.get("xlog_location"))?;
             Some((answer.at(ROUTES[0]).is_some(), found - shown))
         };
         let Some((_, distance)) = self.rest.iter().filter_map(distance).max() else { return };
         for (name, key) in &mut dcs.keys {
-            let position = match (name.as_str(), &mut key.json) {
+            let position = match (name.as_str(), key.json.as_mut().map(Arc::make_mut)) {
                 ("optime/leader", Some(json)) => Some(json),
                 ("status", Some(json)) => json.get_mut("optime"),
                 (name, Some(json)) if name.starts_with("members/") => json.get_mut("xlog_location"),
@@ -403,7 +404,7 @@ fn request(scheduled: &Node) -> Node {
 }
 
 pub(super) fn key(source: SourceId, value: String, json: Node) -> DcsKey {
-    DcsKey { source, value: RawValue(value), json: Some(json), revision: None, lease: None, ttl_seconds: None }
+    DcsKey::new(source, value, Some(json))
 }
 
 /// An entry of a view under the name that it has in the key.

@@ -189,7 +189,7 @@ impl World {
             .into_iter()
             .map(|name| {
                 let stated = evidence::Node::of(Some(snapshot), Some(name), None, given);
-                let load = |key: &DcsKey| Member::load(name, &key.value.0, key.json.as_ref(), newest);
+                let load = |key: &DcsKey| Member::load(name, &key.value.0, key.json.as_deref(), newest);
                 let member = stated.key.map(load);
                 let release = stated.release.counts().unwrap_or(Statement { value: deciding, origin: Origin::Assumed });
                 let release = (release.value, release.origin);
@@ -432,7 +432,7 @@ impl World {
     /// one again.
     pub fn suppose_returned(&mut self, name: &str, bytes: i128) {
         let path = format!("members/{name}");
-        let known = self.keys.get(&path).and_then(|key| key.json.as_ref()).and_then(Node::as_mapping);
+        let known = self.keys.get(&path).and_then(|key| key.json.as_deref()).and_then(Node::as_mapping);
         let mut fields = known.cloned().unwrap_or_default();
         let mut put = |field: &str, value: Value| {
             fields.entries.push(Entry {
@@ -451,10 +451,9 @@ impl World {
         put("replication_state", Value::String("streaming".into()));
         put("xlog_location", Value::Int(bytes));
         let json = Some(supposed(Value::Mapping(fields)));
-        let value = RawValue(String::new());
-        let key = DcsKey { source: SourceId(u32::MAX), value, json, revision: None, lease: None, ttl_seconds: None };
+        let key = DcsKey::new(SourceId(u32::MAX), String::new(), json);
         let version = self.nodes.get(name).map_or((self.leader_version(), Origin::Assumed), |node| node.version);
-        let member = Member::load(name, "", key.json.as_ref(), Behaviours::of(PatroniVersion::newest()));
+        let member = Member::load(name, "", key.json.as_deref(), Behaviours::of(PatroniVersion::newest()));
         let node = node(name, Some((&member, &key)), None, None, version);
         self.nodes.insert(name.to_owned(), node);
         Arc::make_mut(&mut self.keys).insert(path, key);
@@ -590,17 +589,17 @@ impl World {
 /// `/history` as the leader writes it after its promotion: up to the timeline before its own.
 fn expected_history(dcs: &Dcs) -> Option<DcsKey> {
     let leader = dcs.keys.get("leader")?;
-    let timeline = dcs.keys.get(&format!("members/{}", leader.value.0))?.json.as_ref()?.get("timeline")?;
+    let timeline = dcs.keys.get(&format!("members/{}", leader.value.0))?.json.as_deref()?.get("timeline")?;
     let before = python::int(&timeline.value)? - 1;
     let line = supposed(Value::Sequence(vec![supposed(Value::Int(before))]));
     let lines = if 0 < before { vec![line] } else { Vec::new() };
     let value = RawValue(format!("{lines:?}"));
-    Some(DcsKey { value, json: Some(supposed(Value::Sequence(lines))), ..leader.clone() })
+    Some(DcsKey { value, json: Some(supposed(Value::Sequence(lines)).into()), ..leader.clone() })
 }
 
 /// The dynamic configuration in `/config`.
 fn config_in(key: Option<DcsKey>) -> (ConfigKey, Option<Arc<Mapping>>) {
-    match key.map(|key| key.json.map(|json| json.value)) {
+    match key.map(|key| key.json.map(|json| Arc::unwrap_or_clone(json).value)) {
         None => (ConfigKey::Absent, None),
         Some(Some(Value::Mapping(config))) => (ConfigKey::Usable, Some(Arc::new(config))),
         Some(_) => (ConfigKey::Unusable, None),
@@ -703,7 +702,7 @@ fn answer_by_key(member: &Member, key: &DcsKey, version: PatroniVersion) -> Node
             put(&mut answer, "timeline", Value::Int(timeline));
         }
     }
-    if let Some(tags) = key.json.as_ref().and_then(|json| json.get("tags")) {
+    if let Some(tags) = key.json.as_deref().and_then(|json| json.get("tags")) {
         put(&mut answer, "tags", tags.value.clone());
     }
     node(Value::Mapping(answer))

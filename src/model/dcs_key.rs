@@ -1,5 +1,7 @@
 //! A key of the DCS as it is stored.
 
+use std::sync::Arc;
+
 use crate::input::source_map::SourceId;
 use crate::parse::tree::Node;
 
@@ -10,8 +12,8 @@ pub struct DcsKey {
     pub source: SourceId,
     /// The value as stored (not masked); never printed as a whole.
     pub value: RawValue,
-    /// The value parsed as `json.loads` does; `None` when it is not JSON.
-    pub json: Option<Node>,
+    /// The value parsed as `json.loads` does; `None` when it is not JSON. Worlds share it.
+    pub json: Option<Arc<Node>>,
     /// Revision of the last change (`mod_revision`, `modifiedIndex`, `mzxid`), if the dump contains it.
     #[cfg_attr(not(feature = "internals"), expect(dead_code, reason = "the tests compare the forms of dumps by it"))]
     pub revision: Option<u64>,
@@ -20,6 +22,20 @@ pub struct DcsKey {
     pub lease: Option<String>,
     /// Seconds until the key expires, if the dump contains it.
     pub ttl_seconds: Option<i64>,
+}
+
+impl DcsKey {
+    /// A key of which only the value is known.
+    pub fn new(source: SourceId, value: String, json: Option<Node>) -> Self {
+        Self {
+            source,
+            value: RawValue(value),
+            json: json.map(Arc::new),
+            revision: None,
+            lease: None,
+            ttl_seconds: None,
+        }
+    }
 }
 
 /// A stored text that may hold secrets.

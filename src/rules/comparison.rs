@@ -98,7 +98,7 @@ fn place(snapshot: &Snapshot, span: Span) -> (String, Vec<String>) {
     for cluster in &snapshot.clusters {
         let mut keys = cluster.dcs.iter().flat_map(|dcs| &dcs.keys);
         if let Some((name, key)) = keys.find(|(_, key)| key.source == span.source) {
-            return (format!("{}/{}/{name}", cluster.namespace, cluster.scope), route(key.json.as_ref()));
+            return (format!("{}/{}/{name}", cluster.namespace, cluster.scope), route(key.json.as_deref()));
         }
         for (name, answer) in &cluster.rest {
             if let RestAnswer::Answered { source, json } = answer

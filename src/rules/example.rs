@@ -21,7 +21,7 @@ use crate::evidence::{ClusterSnapshot, Dcs, DcsKind, LocalConfiguration, RestAns
 use crate::input::RawFile;
 use crate::input::source_map::SourceMap;
 use crate::model::config::effective::Environment;
-use crate::model::dcs_key::{DcsKey, RawValue};
+use crate::model::dcs_key::DcsKey;
 use crate::model::disclosure::{self, Origin};
 use crate::model::time::{ParsedTime, parse_time};
 use crate::model::version::PatroniVersion;
@@ -289,7 +289,7 @@ fn fill(node: &mut Node, completion: Node) {
 
 fn dcs_key(sources: &mut SourceMap, prefix: &str, key: &str, value: &str) -> DcsKey {
     let (source, json) = parsed_json(sources, &format!("{prefix}/{key}"), value);
-    DcsKey { source, value: RawValue(value.to_owned()), json, revision: None, lease: None, ttl_seconds: None }
+    DcsKey::new(source, value.to_owned(), json)
 }
 
 fn parsed_json(sources: &mut SourceMap, name: &str, text: &str) -> (crate::input::source_map::SourceId, Option<Node>) {

@@ -326,7 +326,7 @@ impl<'a> Scene<'a> {
 
     /// The value of a key as `json.loads` reads it.
     pub fn key_json(&self, key: &str) -> Option<&'a Tree> {
-        self.cluster?.dcs.as_ref()?.keys.get(key)?.json.as_ref()
+        self.cluster?.dcs.as_ref()?.keys.get(key)?.json.as_deref()
     }
 
     /// The text that a key's value stands in.
@@ -772,7 +772,7 @@ fn postgres(cluster: Option<&ClusterSnapshot>, files: &[&LocalConfiguration], gi
 fn relatives(snapshot: &Snapshot) -> Relatives<'_> {
     let mut all = Relatives::new();
     for (cluster, dcs) in snapshot.clusters.iter().filter_map(|it| Some((it, it.dcs.as_ref()?))) {
-        let config = dcs.keys.get("config").and_then(|key| key.json.as_ref());
+        let config = dcs.keys.get("config").and_then(|key| key.json.as_deref());
         let Some((identifier, config)) = dcs.keys.get("initialize").zip(config) else { continue };
         let is_standby = config.get("standby_cluster").is_some_and(|node| python::truthy(&node.value));
         all.entry((&identifier.value.0, is_standby)).or_default().push((cluster, config));

@@ -19,7 +19,7 @@ pub fn cluster(scenario: &Value) -> ClusterSnapshot {
     let key = |text: &str| DcsKey {
         source: NOWHERE,
         value: RawValue(text.to_owned()),
-        json: json::parse(NOWHERE, text).ok(),
+        json: json::parse(NOWHERE, text).ok().map(Into::into),
         revision: None,
         lease: None,
         ttl_seconds: None,

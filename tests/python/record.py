@@ -34,7 +34,7 @@ def attempt(function, *arguments):
     except Exception:
         return None
     if isinstance(answer, int) and not isinstance(answer, bool):
-        return str(max(-2**127, min(2**127 - 1, answer)))  # patrolint's integers saturate.
+        return str(max(-2**100, min(2**100, answer)))  # patrolint's integers saturate.
     return answer
 
 

@@ -189,7 +189,7 @@ def tagged(value):
     if value is None or isinstance(value, (bool, str)):
         return value
     if isinstance(value, int):
-        return {'int': str(max(-2**127, min(2**127 - 1, value)))}
+        return {'int': str(max(-2**100, min(2**100, value)))}
     if isinstance(value, float):
         return {'float': repr(value)}
     if isinstance(value, (datetime.date, datetime.datetime)):

@@ -108,13 +108,13 @@ impl Cluster {
                 "failsafe" => failsafe = Some(key),
                 name => {
                     if let Some(member) = name.strip_prefix("members/").filter(|member| !member.contains('/')) {
-                        members.push(Member::load(member, &key.value.0, key.json.as_ref(), behaviours));
+                        members.push(Member::load(member, &key.value.0, key.json.as_deref(), behaviours));
                     }
                 }
             }
         }
         let text = |key: Option<&DcsKey>| key.map(|key| key.value.0.clone());
-        let history_json = history.and_then(|key| key.json.as_ref());
+        let history_json = history.and_then(|key| key.json.as_deref());
         let (timeline, malformed_history) = match timeline(history.map(|key| key.value.0.as_str()), history_json) {
             Some(timeline) => (timeline, None),
             None => (0, history_json.map(|lines| python::str(&lines.value))),
@@ -126,11 +126,11 @@ impl Cluster {
             leader: text(leader),
             last_lsn: last_lsn(status, optime, behaviours)?,
             members: members.into(),
-            failover: failover.map(|key| FailoverKey::load(&key.value.0, key.json.as_ref())).transpose()?,
-            sync: SyncState::load(sync.and_then(|key| key.json.as_ref()), behaviours)?,
+            failover: failover.map(|key| FailoverKey::load(&key.value.0, key.json.as_deref())).transpose()?,
+            sync: SyncState::load(sync.and_then(|key| key.json.as_deref()), behaviours)?,
             timeline,
             malformed_history,
-            failsafe: failsafe.and_then(|key| key.json.as_ref()).and_then(Node::as_mapping).map(self::failsafe),
+            failsafe: failsafe.and_then(|key| key.json.as_deref()).and_then(Node::as_mapping).map(self::failsafe),
         };
         shapeless_leader.map_or(Ok(cluster), Err)
     }
@@ -153,7 +153,7 @@ impl Cluster {
 ///
 /// Releases 2.0: `/optime/leader` is not a number.
 fn last_lsn(status: Option<&DcsKey>, optime_leader: Option<&DcsKey>, behaviours: Behaviours) -> Result<i128, Raised> {
-    let int = |key: &DcsKey| match key.json.as_ref().map(|node| &node.value) {
+    let int = |key: &DcsKey| match key.json.as_deref().map(|node| &node.value) {
         Some(Value::Int(lsn)) => Some(*lsn),
         _ => python::int(&Value::String(key.value.0.clone().into())),
     };
@@ -164,7 +164,7 @@ fn last_lsn(status: Option<&DcsKey>, optime_leader: Option<&DcsKey>, behaviours:
         };
         return optime_leader.map_or(Ok(0), |key| int(key).ok_or_else(|| not_a_number(key)));
     }
-    let value = status.or(optime_leader).and_then(|key| key.json.as_ref()).map(|node| &node.value);
+    let value = status.or(optime_leader).and_then(|key| key.json.as_deref()).map(|node| &node.value);
     let optime = match value {
         Some(Value::Mapping(status)) => status.get("optime").and_then(|node| python::int(&node.value)),
         _ => None,

@@ -63,7 +63,7 @@ fn language() -> Environment<'static> {
         let mut names = Vec::new();
         for item in items.try_iter()? {
             let name = item.get_attr("name").ok().filter(|name| !name.is_undefined()).unwrap_or(item);
-            names.push(name.to_string());
+            names.push(name.as_str().map_or_else(|| name.to_string(), str::to_owned));
         }
         Ok(joined(&names, ", "))
     });

@@ -198,12 +198,11 @@ impl Merger {
     ///
     /// Patroni raises an exception, logs it, and goes on as if there were no dynamic configuration.
     pub fn dynamic(&mut self, dynamic: &Section) -> Result<Section, Raised> {
-        self.dynamic_over(self.defaults(), dynamic)
+        self.dynamic_over(self.defaults(), dynamic.clone())
     }
 
     /// The same for the sections that `config` has; the others are only checked.
-    fn dynamic_over(&mut self, mut config: Section, dynamic: &Section) -> Result<Section, Raised> {
-        let mut dynamic = dynamic.clone();
+    fn dynamic_over(&mut self, mut config: Section, mut dynamic: Section) -> Result<Section, Raised> {
         if self.behaviours.has(Behaviour::TimingIsAdjusted) && !dynamic.is_empty() {
             self.adjust_timeouts(&mut dynamic)?;
         }
@@ -622,5 +621,5 @@ fn set_auth(name: &str, setting: &mut Setting) -> Result<(), Raised> {
 pub fn dynamic_settings(dynamic: Option<&Mapping>, behaviours: Behaviours) -> Section {
     let mut merger = Merger::of(behaviours);
     let dynamic = dynamic.map(|mapping| Section::read(mapping, &Layer::Dynamic)).unwrap_or_default();
-    merger.dynamic_over(merger.own_defaults(), &dynamic).unwrap_or_else(|_| merger.own_defaults())
+    merger.dynamic_over(merger.own_defaults(), dynamic).unwrap_or_else(|_| merger.own_defaults())
 }
