@@ -143,7 +143,7 @@ pub enum AnalysisError {
         raised: String,
     },
     /// The cluster is too large to be simulated.
-    #[error("a simulation takes at most {MAXIMUM_NODES} members")]
+    #[error("a simulation takes at most {MAXIMUM_NODES} members, and some thousand settings in /config")]
     TooLarge,
     /// The second input cannot be laid over the first one.
     #[error(transparent)]

@@ -292,9 +292,11 @@ pub fn of_answer(body: &str, attempt: &Attempt<'_>, facts: &Facts<'_>) -> Option
             let leader = moment.leader.clone().filter(|leader| Some(leader) != request.leader.as_ref());
             Cause::OtherLeader { named: request.leader.clone(), leader }
         }
-        "candidate name does not match with sync_standby" => {
-            Cause::NotSync { candidate: request.candidate.clone(), sync: moment.sync.clone(), is_failover: false }
-        }
+        "candidate name does not match with sync_standby" => Cause::NotSync {
+            candidate: request.candidate.clone(),
+            sync: moment.sync.as_deref().cloned(),
+            is_failover: false,
+        },
         "candidate does not exists" => Cause::NoSuchMember(request.candidate.clone()),
         "no auth header received" | "not authenticated" | "Access is denied" | "client certificate required" => {
             Cause::NotAllowed(body.to_owned())

@@ -1066,7 +1066,7 @@ fn split(
     for (path, key) in &dump.keys {
         if let Some((_, bytes)) = above(path).find(|above| ids.contains_key(*above)).and_then(|base| ids.get_mut(base))
         {
-            *bytes += key.tree_bytes.min(MAX_DOCUMENT_BYTES) + Load::Rows(1).bytes();
+            *bytes += key.tree_bytes.min(MAX_DOCUMENT_BYTES) + Load::Rows(1).bytes() + Load::Path(path.len()).bytes();
         }
     }
     let is_wanted = |id: &ClusterId| wanted.is_none_or(|scope| id.1 == scope);

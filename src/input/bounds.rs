@@ -26,6 +26,9 @@ pub const MAX_KEYS: usize = 100_000;
 /// The most members of a cluster, and names in its `/sync`: in a race each looks at each other one.
 pub const MAX_MEMBERS: usize = 1500;
 
+/// The largest tree of a dynamic configuration that is simulated, in bytes: a plan holds many states, each with its own.
+pub const MAX_SIMULATED_BYTES: usize = 512 << 10;
+
 /// The most that the tree of a text of this length may take, in bytes. What people and Patroni write takes four to eight times its text.
 pub const fn max_tree_bytes(text_bytes: usize) -> usize {
     text_bytes.saturating_mul(20).saturating_add(128 << 10)
@@ -54,6 +57,8 @@ pub enum Load {
     Lines(usize),
     /// So many keys, or rows of a table.
     Rows(usize),
+    /// The path of a key: hundreds of rules may repeat a long name.
+    Path(usize),
 }
 
 impl Load {
@@ -61,9 +66,10 @@ impl Load {
     pub fn bytes(self) -> usize {
         match self {
             Self::Configuration(tree) => tree.saturating_mul(7).max(32 << 10),
-            Self::Cluster(trees) => trees.saturating_mul(2).max(28 << 10),
+            Self::Cluster(trees) => trees.saturating_mul(2).max(36 << 10),
             Self::Tree(tree) => tree.saturating_mul(4).saturating_add(6 << 10),
             Self::Lines(text) => text.saturating_mul(60),
+            Self::Path(text) => text.saturating_sub(80).saturating_mul(200),
             Self::Rows(count) => count.saturating_mul(400),
         }
     }

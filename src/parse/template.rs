@@ -101,7 +101,7 @@ pub fn plain(template: &str) -> Plain {
     let mut opened = Vec::new();
     // So many statements are open within an alternative that is left out.
     let mut left_out: Option<usize> = None;
-    let mut rest = 0;
+    let (mut rest, mut lines) = (0, Lines::default());
     while let Some((mark, kind)) = next_mark(template, rest) {
         plain.keep(&template[rest..mark.start], left_out.is_none());
         let inner = &template[mark.clone()];
@@ -120,11 +120,34 @@ pub fn plain(template: &str) -> Plain {
             (known, _) => known,
         };
         let is_value = kind == Kind::Value && step == Step::Other && left_out.is_none();
-        plain.fill_in(template, mark.clone(), is_value);
+        lines.read(&plain.text);
+        plain.fill_in(template, mark.clone(), is_value, &lines);
         rest = mark.end;
     }
     plain.keep(&template[rest..], left_out.is_none());
     plain
+}
+
+/// Where the last lines of a growing text begin.
+#[derive(Default)]
+struct Lines {
+    end: usize,
+    last: usize,
+    last_with_text: Option<usize>,
+}
+
+impl Lines {
+    fn read(&mut self, text: &str) {
+        for line in text[self.end..].split_inclusive('\n') {
+            self.end += line.len();
+            if !line.trim().is_empty() {
+                self.last_with_text = Some(self.last);
+            }
+            if line.ends_with('\n') {
+                self.last = self.end;
+            }
+        }
+    }
 }
 
 impl Plain {
@@ -135,16 +158,11 @@ impl Plain {
         }
     }
 
-    fn fill_in(&mut self, template: &str, mark: Range<usize>, is_value: bool) {
-        let line_start = self.text.rfind('\n').map_or(0, |end| end + 1);
-        let after = template[mark.end..].split('\n').next().unwrap_or_default();
-        let is_alone = self.text[line_start..].trim().is_empty() && after.trim().is_empty();
-        let mut start = mark.start;
-        if is_value && is_alone {
-            // It may be any text, such as what belongs to the key above.
-            let above = self.text[..line_start].trim_end();
-            start = above.rfind('\n').map_or(0, |end| end + 1);
-        }
+    fn fill_in(&mut self, template: &str, mark: Range<usize>, is_value: bool, lines: &Lines) {
+        let mut after = template[mark.end..].chars().take_while(|character| *character != '\n');
+        let is_alone = lines.last_with_text != Some(lines.last) && after.all(char::is_whitespace);
+        // Alone, it may be any text, such as what belongs to the key above.
+        let start = if is_value && is_alone { lines.last_with_text.unwrap_or(0) } else { mark.start };
         self.filled_in.push(start..mark.end);
         let mut is_first_line = is_value && !is_alone;
         for character in template[mark].chars() {

@@ -96,6 +96,13 @@ def allowances(count, folder):
         file.write('allow:\n' + lines('- {{rule: PTL101, place: old/{}.yml, reason: known}}\n', count))
 
 
+def changes(count, folder):
+    """A file with so many parameters, and above it one without them."""
+    folder_of('@.yml', NODE + lines('  k{}: 1\n', count))(1, folder)
+    with open(f'{folder}/../old.yml', 'w', encoding='utf-8') as file:
+        file.write(NODE.replace('@', '0'))
+
+
 def recorded(count):
     """A recorded cluster under so many names."""
     with open(f'{ROOT}/fixtures/captured/quorum-415-3n-nc1/dcs/etcdctl-get.json', encoding='utf-8') as file:
@@ -144,6 +151,17 @@ AXES = [
     ('lines of pg_hba in YAML', 40_000, 'patroni.yml', lambda n: HEAD + 'postgresql:\n pg_hba:\n' + lines(' - host d{0} u{0} 10.0.0.0/8 md5\n', n), ['check'], LINEAR),
     ('lines of pg_hba.conf', 100_000, 'pg_hba.conf', lambda n: lines('host d{0} u{0} 10.0.0.0/8 md5\n', n), ['check'], LINEAR),
     ('variables', 50_000, 'patroni.env', lambda n: 'PATRONI_SCOPE=demo\n' + lines('PATRONI_K{}=1\n', n), ['check --env-file'], LINEAR),
+    ('variables for roles', 20_000, 'patroni.env', lambda n: lines('PATRONI_u{0}_PASSWORD=1\nPATRONI_v{0}_OPTIONS=1\n', n), ['check --env-file'], LINEAR),
+    ('empty keys of postgresql', 60_000, 'patroni.yml', lambda n: HEAD + 'postgresql:\n' + lines(' section{}:\n', n), ['check'], LINEAR),
+    ('methods for replicas', 30_000, 'patroni.yml',
+     lambda n: HEAD + 'postgresql:\n create_replica_methods:\n' + lines(' - u{}\n', n) + lines(' u{}: {{a: 1}}\n', n), ['check'], LINEAR),
+    ('places of one finding', 40_000, 'pg_hba.conf', lambda n: lines('host d{} all 10.0.0.2/0 md5\n', n), ['check'], LINEAR),
+    ('marks of a template', 30_000, 'pg_hba.conf.j2', lambda n: 'local all all peer\n' + '{% endfor %}\n{{ more }}\n' * n, ['check'], LINEAR),
+    ('changes', 40_000, 'tree', changes, ['diff ../old.yml'], LINEAR),
+    ('long names of clusters', 200, 'keys.txt', lambda n: lines('/service/{}' + 'x' * 10_000 + '/leader\na\n', n), ['check'], LINEAR),
+    ('switchovers of other members', 25_000, 'patroni.log', lambda n: lines(
+        '2026-01-01 00:00:00,000 INFO: Lock owner: pg1; I am pg{0}\n'
+        '2026-01-01 00:00:00,000 INFO: received switchover request with leader=pg1 candidate=pg{0} scheduled_at=None\n', n), ['diagnose'], LINEAR),
     ('allowances in comments', 40_000, 'patroni.yml', lambda n: HEAD + lines('k{}: 1  # patrolint: allow[PTL101] known\n', n), ['check'], LINEAR),
     ('allowances in patrolint.yml', 4000, 'tree', allowances, ['check'], LINEAR),
     ('lines of a log', 600_000, 'patroni.log', lambda n: lines('2026-01-01 00:00:00,000 INFO: Lock owner: pg{}; I am pg1\n', n), ['check', 'diagnose'], LINEAR),

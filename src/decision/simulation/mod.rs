@@ -43,7 +43,7 @@ const MAXIMUM_EVENTS: usize = 1500;
 pub enum Unfit {
     /// It names no member.
     NoMembers,
-    /// It names too many.
+    /// It names too many, or has too many settings.
     TooLarge,
     /// Patroni fails on its keys.
     Unloadable(Raised),

@@ -12,6 +12,7 @@ use crate::decision::simulation::{MAXIMUM_NODES, Simulation, Unfit};
 use crate::decision::standby_names::value_of;
 use crate::evidence::upkeep::Upkeep;
 use crate::evidence::world::{World, WorldNode};
+use crate::input::bounds::MAX_SIMULATED_BYTES;
 use crate::model::behaviour::Behaviour;
 use crate::model::cluster::{SyncKey, Tags};
 use crate::model::version::PatroniVersion;
@@ -26,6 +27,9 @@ impl Simulation {
     ///
     /// The input is of no cluster that can be simulated.
     pub fn of(world: &World, upkeep: &BTreeMap<String, Upkeep>, seed: u64) -> Result<Self, Unfit> {
+        if MAX_SIMULATED_BYTES < world.settings().entries.iter().map(|it| it.key.size() + it.value.size()).sum() {
+            return Err(Unfit::TooLarge);
+        }
         let mut simulation = Self {
             now: 0,
             epoch_seconds: world.now,

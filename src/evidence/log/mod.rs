@@ -112,7 +112,8 @@ impl<'m> Ending<'m> {
         let is_sync = |sign| matches!(sign, Sign::SyncInForce | Sign::SyncReduced | Sign::QuorumSet);
         // What is only being assigned is not in `/sync` yet.
         let set_up = last(&|sign| is_sync(sign) || sign == Sign::SyncAssigned).filter(|entry| is_sync(entry.sign));
-        let sync = moment.sync.filter(|sync| !sync.standbys.iter().any(|name| name == "*")).zip(set_up);
+        let sync =
+            moment.sync.as_deref().cloned().filter(|sync| !sync.standbys.iter().any(|name| name == "*")).zip(set_up);
         let sync = sync
             .filter(|(_, entry)| leader.is_some_and(|(leader, _)| leader.is_some() && entry.node.as_deref() == leader));
         let mut replicas = BTreeMap::new();

@@ -1,6 +1,7 @@
 //! The cluster at a moment, as the lines up to then show it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::evidence::log::material::Entry;
 use crate::evidence::log::sign::Sign;
@@ -19,9 +20,9 @@ pub struct Moment {
     /// Whether the cluster is paused; `None`: no line shows it.
     pub paused: Option<bool>,
     /// The nodes that wrote a line or answered, with the time of the last one in seconds since 1970.
-    seen: BTreeMap<String, f64>,
+    seen: BTreeMap<Arc<String>, f64>,
     /// The synchronous standbys.
-    pub sync: Option<Sync>,
+    pub sync: Option<Arc<Sync>>,
 }
 
 /// The synchronous standbys, as the leader set them.
@@ -38,6 +39,9 @@ pub struct Sync {
 /// A member that was seen so many seconds ago is one still: its key expires after `ttl`.
 pub(super) const MEMBER_SECONDS: f64 = 30.0;
 
+/// So many of the members seen last are kept: every attempt has a copy of its moment.
+const MAX_SEEN: usize = 32;
+
 /// A leader sets up synchronous replication in its first loops, if it does at all: in so many seconds.
 const SETUP_SECONDS: f64 = 25.0;
 
@@ -50,7 +54,7 @@ impl Moment {
     /// The members, by the lines shortly before `now`.
     pub fn members(&self, now: Option<Stamp>) -> impl Iterator<Item = &String> {
         let since = now.map_or(0.0, |now| now.seconds() - MEMBER_SECONDS);
-        self.seen.iter().filter(move |(_, seen)| since <= **seen).map(|(name, _)| name)
+        self.seen.iter().filter(move |(_, seen)| since <= **seen).map(|(name, _)| &**name)
     }
 
     /// Whether the leader has led for some time without synchronous replication.
@@ -75,8 +79,12 @@ impl Moment {
         let fields: Vec<&str> = entry.fields.iter().map(String::as_str).collect();
         let now = entry.until.map_or(0.0, Stamp::seconds);
         let mut see = |name: &str| {
-            let seen = self.seen.entry(name.to_owned()).or_insert(now);
+            let seen = self.seen.entry(Arc::new(name.to_owned())).or_insert(now);
             *seen = seen.max(now);
+            if MAX_SEEN < self.seen.len() {
+                let oldest = self.seen.iter().min_by(|one, two| one.1.total_cmp(two.1)).map(|(name, _)| name.clone());
+                self.seen.retain(|name, _| Some(name) != oldest.as_ref());
+            }
         };
         entry.node.as_deref().into_iter().for_each(&mut see);
         match (entry.sign, fields.as_slice()) {
@@ -115,6 +123,6 @@ impl Moment {
         let standbys: Vec<String> = names.filter(|name| !name.is_empty()).collect();
         let same = self.sync.as_ref().is_some_and(|known| known.standbys == standbys);
         let since = if same { self.sync.as_ref().and_then(|known| known.since) } else { entry.time };
-        self.sync = Some(Sync { standbys, quorum, since });
+        self.sync = Some(Arc::new(Sync { standbys, quorum, since }));
     }
 }

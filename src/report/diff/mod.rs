@@ -3,6 +3,8 @@
 pub mod json;
 pub mod text;
 
+use std::collections::BTreeMap;
+
 use crate::decision::change::cluster::{ClusterChanges, NotFollowed, Standing, cluster_changes};
 use crate::decision::change::steps::{Step, steps};
 use crate::decision::change::transition::Transition;
@@ -82,9 +84,10 @@ impl<'a> Report<'a> {
 
     /// The changes, alike ones together, the most disruptive first.
     pub fn rows(&self) -> Vec<Row<'_>> {
-        let mut rows: Vec<Row<'_>> = Vec::new();
+        let mut by_path: BTreeMap<&[String], Vec<Row<'_>>> = BTreeMap::new();
         for node in &self.cluster.nodes {
             for change in &node.changes {
+                let rows = by_path.entry(&change.path).or_default();
                 match rows.iter_mut().find(|row| row.change.is_alike(change)) {
                     Some(row) => {
                         row.nodes.push(&node.name);
@@ -94,9 +97,8 @@ impl<'a> Report<'a> {
                 }
             }
         }
-        rows.sort_by(|one, other| {
-            one.change.effect.cmp(&other.change.effect).then(one.change.path.cmp(&other.change.path))
-        });
+        let mut rows: Vec<_> = by_path.into_values().flatten().collect();
+        rows.sort_by_key(|row| &row.change.effect);
         rows
     }
 

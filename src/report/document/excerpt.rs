@@ -18,6 +18,8 @@ const DEFAULT_WIDTH: usize = 120;
 const MIN_WIDTH: usize = 40;
 /// Columns of the frame around the text, besides the line number.
 const FRAME_WIDTH: usize = 4;
+/// So many places are drawn, and the others counted.
+const MAX_LABELS: usize = 20;
 
 /// Draws the places of one source, the most important one first. A place that spans lines is shown by its first line.
 ///
@@ -30,7 +32,11 @@ pub fn draw(look: Look, source: &Source, labels: &[&Label]) -> String {
     let width = look.width.unwrap_or(DEFAULT_WIDTH).max(MIN_WIDTH);
     let handler = GraphicalReportHandler::new_themed(theme).with_links(false).with_width(width);
     let mut drawn = String::new();
+    let (labels, more) = labels.split_at(labels.len().min(MAX_LABELS));
     handler.render_report(&mut drawn, &Excerpt::cut(source, labels, width)).expect("writing to a string does not fail");
+    if !more.is_empty() {
+        drawn += &format!("  and {} more\n", more.len());
+    }
     // The first line is that of the message, which is empty here: the finding's headline stands above.
     drawn.split_once('\n').map_or_else(String::new, |(_, excerpt)| excerpt.to_owned())
 }

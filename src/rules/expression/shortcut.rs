@@ -143,14 +143,14 @@ impl Shortcut {
             // These are Jinja's own functions.
             Expr::Var(it) if ["range", "dict", "debug", "namespace"].contains(&it.id) => return None,
             Expr::Var(it) => Self::Fact(vec![Name::from(it.id)]),
-            Expr::GetAttr(it) => {
-                let Self::Fact(mut path) = Self::plain(&it.expr)? else { return None };
-                path.push(Name::from(it.name));
-                Self::Fact(path)
-            }
-            Expr::GetItem(it) => {
-                Self::Apply(|map, key| map.as_object()?.get_value(key), pair(&it.expr, &it.subscript_expr))
-            }
+            Expr::GetAttr(it) => match Self::plain(&it.expr)? {
+                Self::Fact(mut path) => {
+                    path.push(Name::from(it.name));
+                    Self::Fact(path)
+                }
+                other => Self::Apply(item, Box::new([other, Self::Constant(it.name.into())])),
+            },
+            Expr::GetItem(it) => Self::Apply(item, pair(&it.expr, &it.subscript_expr)),
             Expr::UnaryOp(it) if matches!(it.op, UnaryOpKind::Not) => Self::Not(Box::new(Self::of_tree(&it.expr))),
             Expr::BinOp(it) => match it.op {
                 BinOpKind::ScAnd => Self::Until(false, pair(&it.left, &it.right)),
@@ -170,9 +170,14 @@ impl Shortcut {
                     (name, count) => Self::Apply(test(name, count)?, Self::operands(&it.expr, &it.args)?),
                 }
             }
-            Expr::Filter(it) => match filter(it.name, it.args.len()) {
-                Some(filter) => Self::Apply(filter, Self::operands(it.expr.as_ref()?, &it.args)?),
-                None => Self::each(it.name, it.expr.as_ref()?, &it.args)?,
+            Expr::Filter(it) => match (filter(it.name, it.args.len()), &it.args[..]) {
+                (None, [CallArg::Pos(default), CallArg::Pos(lax)])
+                    if it.name == "default" && lax.as_const()?.is_true() =>
+                {
+                    Self::Until(true, pair(it.expr.as_ref()?, default))
+                }
+                (Some(filter), _) => Self::Apply(filter, Self::operands(it.expr.as_ref()?, &it.args)?),
+                (None, arguments) => Self::each(it.name, it.expr.as_ref()?, arguments)?,
             },
             _ => return None,
         })
@@ -218,6 +223,7 @@ fn operator(kind: &BinOpKind) -> Option<Operation> {
         BinOpKind::Mul => |one, two| Some(integer(one)?.checked_mul(integer(two)?)?.into()),
         BinOpKind::In => |one, all| match all.as_str() {
             Some(text) => Some(text.contains(one.as_str()?).into()),
+            None if all.kind() == ValueKind::Map => Some(item(all, defined(one)?).is_some().into()),
             None => Some(items(all)?.contains(defined(one)?).into()),
         },
         _ => return None,
@@ -278,6 +284,10 @@ fn integer(value: &Value) -> Option<i64> {
     value.is_integer().then(|| value.as_i64())?
 }
 
+fn item(container: &Value, key: &Value) -> Option<Value> {
+    container.as_object()?.get_value(key)
+}
+
 fn items(list: &Value) -> Option<&[Value]> {
     list.downcast_object_ref::<Vec<Value>>().map(Vec::as_slice).filter(|items| items.len() <= MAX_ITEMS)
 }
@@ -294,7 +304,7 @@ mod tests {
         a is integer; a is truthy; a is eq(b); a is version(b); a | get(b); a | default(b); a | length; a | list; a | string; a | lower; \
         a | parse_bool; a | parse_int; a | parse_int(b); a | select; a | reject('none'); a | select('eq', b); a | selectattr('x'); \
         a | rejectattr('x.y', 'defined'); a | map(attribute='x'); a | map('lower'); a | map('get', b); \
-        a | select('mapping'); [a, b] | unique; {'y': a, 'x': b}; not (a and b or a.x); b in a | map(attribute='y')";
+        a[0].x; a | default(b, true); a | select('mapping'); [a, b] | unique; {'y': a, 'x': b}; not (a and b or a.x); b in a | map(attribute='y')";
 
     #[test]
     fn a_shortcut_gives_the_value_that_jinja_gives() {

@@ -166,14 +166,13 @@ fn is_whole(node: &NodeConfiguration<'_>) -> bool {
 /// What is written in variables and not used, with the place and the name of each.
 fn unused<'a>(node: &NodeConfiguration<'a>) -> Vec<(Span, &'a str, Unused)> {
     let Ok(effective) = node.effective() else { return Vec::new() };
-    let variables = || node.environment.into_iter().flat_map(|environment| environment.variables());
     let of_variable = |unused: Unused| {
         let name = match (&unused.setting.origin, unused.path.as_slice()) {
             (Origin::Written { layer: Layer::Environment(name), .. }, _) => name.clone(),
             (_, [name]) => name.clone(),
             _ => return None,
         };
-        let variable = variables().find(|variable| variable.name == name)?;
+        let variable = node.environment?.find(&name)?;
         Some((variable.span, variable.name.as_str(), unused))
     };
     effective.unused.into_iter().filter_map(of_variable).collect()
@@ -208,7 +207,7 @@ fn sets_a_known_key(rest: &str, version: PatroniVersion) -> bool {
 /// The variable with the password of the role whose options a variable holds.
 fn password_of<'a>(options: &Variable, node: &NodeConfiguration<'a>) -> Option<&'a Variable> {
     let password = format!("{}_PASSWORD", options.name.strip_suffix("_OPTIONS")?);
-    node.environment?.variables().find(|variable| variable.name == password)
+    node.environment?.find(&password)
 }
 
 /// The setting that a variable's name spells, which has no variable, and whether it is one of the dynamic configuration.
@@ -230,6 +229,7 @@ fn nearest(name: &str) -> Option<String> {
     let names = || model::variables().iter().map(|(known, ..)| known);
     let alike = names()
         .filter(|known| known.len().abs_diff(name.chars().count()) <= 2)
+        .filter(|known| name.chars().filter(|letter| !known.contains(*letter)).nth(2).is_none())
         .map(|known| (strsim::levenshtein(name, known), known));
     let alike = alike.filter(|(distance, _)| *distance <= 2).min().map(|(_, known)| known.clone());
     let longer = || {

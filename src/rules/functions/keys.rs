@@ -1,11 +1,13 @@
 //! The keys of configurations, looked up in the schema.
 
+use std::collections::BTreeSet;
+
 use crate::model::config::effective::{Check, Controlled};
 use crate::model::config::schema::{self, Document, Key, Section};
 use crate::model::postgresql::parameter::Parameter;
 use crate::model::version::PatroniVersion;
 use crate::parse::python;
-use crate::parse::tree::{Entry, Mapping, Node, Value};
+use crate::parse::tree::{Mapping, Node, Value};
 use crate::rules::facts::{Subject, bootstrap};
 pub use crate::rules::spot::Spot;
 
@@ -80,14 +82,14 @@ impl<'a, 'l> Visit<'a, 'l> {
                 self.path.pop();
             }
             Value::Mapping(mapping) if section.is_section() => {
+                let methods = methods(&self.path, mapping);
                 for entry in mapping.effective().filter(|entry| !entry.merged) {
                     let Some(name) = entry.key.as_str() else { continue };
                     self.path.push(name);
                     let below = section.below(name).filter(|below| {
                         below.key.is_some_and(|key| {
                             let is_row = is_method_row(self.document, &self.path, key);
-                            let section = &self.path[..self.path.len() - 1];
-                            (!is_row || is_method(self.document, section, entry, mapping))
+                            (!is_row || methods.contains(name) || entry.value.get("command").is_some())
                                 && !is_below_method(self.document, &self.path, key)
                         })
                     });
@@ -121,20 +123,18 @@ fn is_below_method(document: Document, path: &[&str], key: &Key) -> bool {
     is_any && schema::keys_of(document).any(is_own)
 }
 
-/// Whether a section below `bootstrap` or `postgresql` is a way of the user's own.
-fn is_method(document: Document, section: &[&str], entry: &Entry, mapping: &Mapping) -> bool {
-    let name = entry.key.as_str().unwrap_or_default();
-    let named = |list: &str| match mapping.get(list).map(|node| &node.value) {
-        Some(Value::Sequence(names)) => names.iter().any(|item| item.as_str() == Some(name)),
-        Some(Value::String(method)) => method == name,
-        _ => false,
+/// The ways that `bootstrap` or `postgresql` selects by name.
+fn methods<'a>(section: &[&str], mapping: &'a Mapping) -> BTreeSet<&'a str> {
+    let lists: &[&str] = match section {
+        ["bootstrap"] => &["method"],
+        ["postgresql"] => &["create_replica_methods", "create_replica_method"],
+        _ => &[],
     };
-    let has_command = || entry.value.get("command").is_some();
-    match section {
-        ["bootstrap"] if document == Document::Local => has_command() || named("method"),
-        ["postgresql"] => has_command() || named("create_replica_methods") || named("create_replica_method"),
-        _ => false,
-    }
+    let items = |node: &'a Node| match &node.value {
+        Value::Sequence(names) => names,
+        _ => std::slice::from_ref(node),
+    };
+    lists.iter().filter_map(|list| mapping.get(list)).flat_map(items).filter_map(Node::as_str).collect()
 }
 
 /// Where a key that its section does not have belongs.

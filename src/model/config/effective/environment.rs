@@ -169,8 +169,9 @@ impl Environment {
         self.variables.iter().filter(|variable| variable.name.starts_with(PREFIX))
     }
 
-    fn find(&self, name: &str) -> Option<&Variable> {
-        self.index.get(name).map(|at| &self.variables[*at])
+    /// One of those.
+    pub fn find(&self, name: &str) -> Option<&Variable> {
+        self.index.get(name).filter(|_| name.starts_with(PREFIX)).map(|at| &self.variables[*at])
     }
 
     /// The configuration that Patroni makes of the variables.

@@ -1,5 +1,6 @@
 //! How a cluster is initialised and a replica created: options that Patroni does not pass on.
 
+use crate::input::bounds::max_findings;
 use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Span, Value};
 use crate::rules::facts::Subject;
@@ -70,7 +71,7 @@ pub fn refused_options(subject: &Subject<'_>) -> Found {
         .or_else(|| texts(&["postgresql", "create_replica_method"]))
         .unwrap_or_default();
     let of_bootstrap = texts(&["bootstrap", "method"]).unwrap_or_default();
-    let methods = of_replicas.into_iter().map(|method| ("postgresql", method));
+    let methods = of_replicas.into_iter().take(max_findings(1)).map(|method| ("postgresql", method));
     let hits =
         methods.chain(of_bootstrap.into_iter().map(|method| ("bootstrap", method))).filter_map(|(section, method)| {
             let options = document.at(&[section, method]);

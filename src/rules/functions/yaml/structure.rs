@@ -82,16 +82,23 @@ impl<'a> Section<'a> {
     }
 }
 
+/// Of the empty sections with a name of the user's choice, so many are compared with all keys behind them.
+const MAX_EMPTY_SECTIONS: usize = 8;
+
 fn collect_empty_sections<'a>(node: &'a Node, section: &Section<'a>, shown_section: &str, hits: &mut Vec<Hit>) {
     let Some(mapping) = node.as_mapping().filter(|_| !schema::names_below(section.document, &section.path).is_empty())
     else {
         return;
     };
+    let mut searches = 0..MAX_EMPTY_SECTIONS;
     for entry in mapping.effective().filter(|entry| !entry.merged) {
         let (Some(name), Value::Null | Value::Mapping(_)) = (entry.key.as_str(), &entry.value.value) else { continue };
         let (below, path) = (section.below(name), format!("{shown_section}{name}"));
         if entry.value.value != Value::Null {
             collect_empty_sections(&entry.value, &below, &format!("{path}."), hits);
+            continue;
+        }
+        if !section.knows(name) && searches.next().is_none() {
             continue;
         }
         let belongs_below = |sibling: &&Entry| {
