@@ -59,12 +59,14 @@ def main(program):
     row('lsp, a keystroke in 1000 lines', statistics.median(keystrokes(program)), 'ms', 'under 20')
     with tempfile.TemporaryDirectory() as folder:
         dump, captures = pathlib.Path(folder, 'dump.json'), pathlib.Path(folder, 'captures')
-        for count, target in (4000, 'no more than jq'), (10_000, 'under 2 on two cores'), (100_000, ''):
-            elapsed, _, memory = measure(program, 'check', '--fleet', write_dump(dump, count), runs=3 if target else 1)
+        for count, target in (4000, ''), (10_000, 'under 2 on two cores'), (100_000, ''):
+            elapsed, _, memory = measure(program, 'check', '--fleet', write_dump(dump, count), runs=3 if count <= 10_000 else 1)
             row(f'check --fleet, a dump of {count} clusters', elapsed, 's', target)
             row('  memory', memory, 'MiB', 'under 100')
             if count == 4000:
-                row('  jq .', measure('jq', '.', dump)[0], 's')
+                # In turn, so that whatever else the machine does touches both.
+                ratios = (measure(program, 'check', '--fleet', dump, runs=1)[0] / measure('jq', '.', dump, runs=1)[0] for _ in range(21))
+                row('  times as long as jq .', statistics.median(ratios), '', 'at most 1')
         captures.mkdir()
         for number, capture in zip(range(1000), itertools.cycle(CAPTURES)):
             (captures / str(number)).symlink_to(capture)
