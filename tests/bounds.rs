@@ -74,9 +74,9 @@ fn clusters_beyond_the_memory_are_named_and_can_be_reached() {
     let renamed =
         |index| one.iter().map(move |(path, value)| (path.replace("demo", &format!("c{index}")), value.clone()));
     let path = dump("memory", &(100..200).flat_map(renamed).collect());
-    let (code, text) = run(&["check", "--fail-on", "never", "--max-memory", "49"], &path);
+    let (code, text) = run(&["check", "--fail-on", "never", "--max-memory", "39"], &path);
     assert!(code == 3 && words(&text).contains("of its clusters are not used") && text.contains("c100"), "{text}");
-    for way in [&["--max-memory", "60"][..], &["--max-memory", "49", "--scope", "c199"]] {
+    for way in [&["--max-memory", "60"][..], &["--max-memory", "39", "--scope", "c199"]] {
         let (code, text) = run(&[&["check", "--fail-on", "never"], way].concat(), &path);
         assert!(code == 0 && !text.contains("--max-memory"), "{text}");
     }
@@ -88,8 +88,8 @@ fn a_file_beyond_the_memory_hides_nothing_of_the_next() {
     let node = |name| format!("scope: demo\nname: {name}\netcd3: {{host: a}}\npostgresql:\n  parameters:\n");
     let large = node("pg1") + &(0..2000).map(|index| format!("    mine.p{index}: 1\n")).collect::<String>();
     let path = folder("bounds", "files", &[("a.yml", &large), ("b.yml", &node("pg2"))]);
-    let (code, text) = run(&["check", "--max-memory", "49"], &path);
-    assert!(code == 1 && words(&text).contains("a.yml: it is not used") && text.contains("b.yml:"), "{text}");
+    let (code, text) = run(&["check", "--max-memory", "39"], &path);
+    assert!(code == 1 && words(&text).contains("a.yml exceeds a bound") && text.contains("b.yml:"), "{text}");
 }
 
 #[test]

@@ -91,7 +91,7 @@ impl Default for Budget {
 impl Budget {
     /// For a process of this size, of which the program and its rules take a part.
     pub fn of(mebibytes: usize) -> Self {
-        Self { mebibytes, bytes_left: mebibytes.saturating_sub(48).saturating_mul(1 << 20) }
+        Self { mebibytes, bytes_left: mebibytes.saturating_sub(38).saturating_mul(1 << 20) }
     }
 
     /// Whether so many bytes are left; then they are spent.

@@ -98,14 +98,14 @@ pub struct Verdict {
 }
 
 /// So many clusters meet a rule before the next rule is taken: the code of all rules does not fit into a processor's cache.
-pub const TOGETHER: usize = 8;
+pub const TOGETHER: usize = 16;
 
 /// A verdict for each input; hundreds of clusters are judged on all processors.
 pub fn check_each(registry: &Registry, inputs: &[Input<'_>]) -> Vec<Verdict> {
     let outlines: Vec<_> = inputs.iter().map(|input| Outline::all(input.snapshot, input.given)).collect();
     let all: Vec<&Outline<'_>> = outlines.iter().flatten().collect();
     let judge = |some| judge_together(registry.rules(), some);
-    let mut tallies = all.chunks(128 * TOGETHER).flat_map(|wave| match wave.len() < MANY {
+    let mut tallies = all.chunks(64 * TOGETHER).flat_map(|wave| match wave.len() < MANY {
         true => wave.chunks(TOGETHER).flat_map(judge).collect::<Vec<_>>(),
         false => wave.par_chunks(TOGETHER).flat_map_iter(judge).collect(),
     });

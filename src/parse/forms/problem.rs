@@ -109,6 +109,7 @@ impl Problem {
         match self {
             Self::Unreadable(reason) => format!("cannot read {name}: {reason}"),
             Self::Contradiction { other, what } => format!("{other} and {name} contradict each other: {what}"),
+            Self::Exceeds(reason) => format!("{name} exceeds a bound: {reason}"),
             problem => format!("cannot understand {name}: {problem}"),
         }
     }
