@@ -382,6 +382,7 @@ impl Analysis {
         options.select(&mut snapshot)?;
         assume(&mut snapshot, facts)?;
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
+        let left_out = reader.left_out();
         let mut diagnosis = reader.diagnose(cluster, options.given);
         // What a table shows right after an incident is a part of that.
         if diagnosis.incidents.is_empty() && !snapshot.clusters.is_empty() {
@@ -390,7 +391,9 @@ impl Analysis {
             diagnosis.add_states(symptoms(&registry, findings), &snapshot, options.given);
         }
         let mut report = diagnosis::Report::new(diagnosis, facts);
-        report.left_out.extend(snapshot.problems.iter().filter(|it| it.is_bound()).map(ToString::to_string));
+        report
+            .left_out
+            .extend(snapshot.problems.iter().filter(|it| it.is_bound()).map(ToString::to_string).chain(left_out));
         Ok(report)
     }
 

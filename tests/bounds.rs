@@ -103,6 +103,71 @@ fn no_verdict_is_given_on_a_part_of_the_members() {
 }
 
 #[test]
+fn a_long_cascade_is_a_bound() {
+    let chain = |count: usize| {
+        let names: Vec<String> = (0..count).map(|index| format!("pg{index}")).collect();
+        let mut keys = keys(&names.iter().map(String::as_str).collect::<Vec<_>>(), &json!({}));
+        for pair in names.windows(2) {
+            let key = &mut keys[&format!("/service/demo/members/{}", pair[1])];
+            let tags = format!(r#"{{"tags":{{"replicatefrom":"{}"}},"#, pair[0]);
+            *key = key.as_str().expect("it is a text").replacen('{', &tags, 1).into();
+        }
+        run(&["predict", "crash"], &dump(&format!("cascade-{count}"), &keys))
+    };
+    let (code, text) = chain(200);
+    assert!(code == 2 && words(&text).contains("more than 75 of its 200 members have the tag replicatefrom"), "{text}");
+    assert_ne!(chain(30).0, 2);
+}
+
+#[test]
+fn a_missing_fact_with_too_many_values_leaves_the_verdict_open() {
+    let names: Vec<String> = (0..400).map(|index| format!("pg{index}")).collect();
+    let mut keys = keys(&names.iter().map(String::as_str).collect::<Vec<_>>(), &json!({}));
+    keys.values_mut().for_each(|key| *key = key.as_str().expect("it is a text").replace("version", "x").into());
+    let (code, text) = run(&["predict", "crash"], &dump("untried", &keys));
+    assert!(code == 3 && text.starts_with("DEPENDS") && text.contains("--patroni-version"), "{text}");
+}
+
+#[test]
+fn what_is_not_read_of_a_file_is_named() {
+    let repeated =
+        |count: usize, part: &str| (0..count).map(|it| part.replace('§', &it.to_string())).collect::<String>();
+    let node = "scope: demo\nname: pg1\n";
+    let table = "+ Cluster: demo (7) +--------+---------+\n| Member | Host | Role   | State   |\n+--------+------+--------+---------+\n\
+                 | pg1    | a    | Leader | running |\n+--------+------+--------+---------+\n";
+    let pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: p§}\nspec: {containers: [{env: [{name: PATRONI_SCOPE, value: a}]}]}\n---\n";
+    let answer =
+        format!("$ curl a:8008/patroni\n{{\"state\": \"running\", \"x\": \"{}\"}}\n\n{table}", "x".repeat(1 << 20));
+    let request = "$ patronictl switchover\nSwitchover failed, details: 503, Switchover failed\n";
+    for (command, name, text, expect) in [
+        ("check", "pods.yml", repeated(1001, pod), "only 1000 of its 1002 documents are used"),
+        (
+            "check",
+            "slots.txt",
+            format!(" slot_name | active\n-----------+-------\n{}", repeated(10_000, " s§ | t\n")),
+            "only 10000 of its 10002 lines",
+        ),
+        ("check", "ticket.txt", answer, "the part on line 2 is not used"),
+        ("diagnose", "ticket.txt", repeated(1003, request), "3 requests after the first 1000 are not used"),
+    ] {
+        let path = folder("bounds", "unread", &[(name, &text), ("patroni.yml", node)]);
+        let (code, text) = run(&[command], &path.join(name));
+        assert!(
+            code != 0 && words(&text).contains(expect),
+            "{name}: {code} {}",
+            &text[..text.floor_char_boundary(2000)]
+        );
+    }
+}
+
+#[test]
+fn a_rule_that_compares_only_a_part_is_not_judged() {
+    let lines: String = (0..501).map(|index| format!("hostssl d{index} u{index} 10.0.0.0/8 scram-sha-256\n")).collect();
+    let (_, text) = run(&["check", "--format", "json"], &folder("bounds", "compared", &[("pg_hba.conf", &lines)]));
+    assert!(text.contains("more lines of pg_hba than can be compared (1 left out)"), "{text}");
+}
+
+#[test]
 fn a_key_with_too_many_values_hides_nothing_of_the_others() {
     let config = json!({ "ttl": 30, "x": vec![1; 300_000] });
     let path = dump("values", &keys(&["pg1", "pg2", "pg3"], &config));
@@ -168,6 +233,8 @@ fn an_output_replaces_a_file_and_never_follows_a_link() {
     };
     let (code, text) = write("link");
     assert!(code == 2 && text.contains("it is a symbolic link"), "{code} {text}");
+    // Not everything below `/dev` belongs to the system.
+    assert_eq!(write(&format!("/dev/..{}/link", folder.display())).0, 2);
     assert_eq!(fs::read_to_string(folder.join("precious")).expect("it is there"), "kept");
     assert_eq!(write("precious").0, 1);
     assert!(fs::read_to_string(folder.join("precious")).expect("it is there").contains("PTL"));

@@ -39,6 +39,11 @@ fn secret(special: &str) -> String {
     format!("Qx7vKj{special}Zt9mWp4")
 }
 
+/// The same of plain letters, which no look at the secret itself can distinguish from a word.
+fn plain_secret(special: &str) -> String {
+    format!("tulipa{special}fjordz")
+}
+
 /// The texts that would give a secret away: its parts of six characters, as they are and as programs write them.
 fn traces(secret: &str) -> Vec<String> {
     const LENGTH: usize = 6;
@@ -146,6 +151,14 @@ const TEXTS: &[&str] = &[
     "# restapi.authentication.password: §",
     "restapi: {listen: 'a:1'} # was §",
     "tags: # §\n  nosync: true",
+    "restapi:\n  authentication:\n    username: admin:§",
+    "restapi:\n  key: §",
+    "postgresql:\n  basebackup:\n  - foo: §",
+    "postgresql:\n  callbacks:\n    on_start: [run, -p, §]",
+    "postgresql:\n  callbacks:\n    on_start: >\n      run --key\n      §",
+    "postgresql:\n  callbacks:\n    on_start: |\n      run <<END\n      §\n      END",
+    "postgresql:\n  pg_hba:\n  - host all all all ldpa ldapbindpasswd §",
+    "postgresql:\n  create_replica_methods:\n  - mine\n  foo: |\n    §",
     "foo: §",
     "foo:\n  bar: [1, {baz: §}]",
     "<<: {foo: §}",
@@ -281,6 +294,18 @@ fn no_secret_in_a_configuration_appears_in_any_output() {
     }
 }
 
+#[test]
+fn a_secret_that_looks_like_a_word_is_masked_by_its_place() {
+    let (registry, secret) = (Registry::builtin(), plain_secret(""));
+    // Where Patroni expects a word, a word is shown: it may be a misspelt one.
+    for place in places().iter().filter(|place| !matches!(place, Place::Text(text) if text.contains("ttl: §"))) {
+        for tail in ["", "broken: [\n\t}\n"] {
+            let input = file(place, "§", &secret, tail);
+            assert_silent(&outputs(&registry, "patroni.yml", &input), &secret, &input);
+        }
+    }
+}
+
 /// Values in the DCS and in answers, where `§` is a string in JSON.
 const DOCUMENTS: &[(&str, &str)] = &[
     ("/service/demo/config", r#"{"postgresql": {"authentication": {"superuser": {"password": §}}}}"#),
@@ -291,6 +316,9 @@ const DOCUMENTS: &[(&str, &str)] = &[
     ("/service/demo/config", r#"{"ttl": §, "loop_wait": 10}"#),
     ("/service/demo/config", r#"{"slots": {"a": {"type": "physical", "pasword": §}}}"#),
     ("/service/demo/config", r#"{"password": §, "#),
+    ("/service/demo/backup", "¶"),
+    ("/service/demo/sync", r#"{"leader": "pg1", "sync_standby": "pg9", "foo": §}"#),
+    ("/service/demo/members/pg1", r#"{"state": "stopped", "role": "primary", "foo": {"bar": §}}"#),
     (
         "/service/demo/members/pg1",
         r#"{"conn_url": "postgres://u:¶@10.0.0.1:5432/db", "state": "running", "role": "primary"}"#,
@@ -353,6 +381,111 @@ fn no_secret_in_a_log_is_kept() {
     }
 }
 
+/// Messages that quote a secret; `§` needs no quotes.
+const QUOTING: [&str; 8] = [
+    "ERROR: post_init script /init.sh § failed",
+    "ERROR: Failed to execute ['/stop.sh', '§']",
+    "ERROR: Bad value for slot 'a' in permanent_slots: {'x': '§'}",
+    "INFO: Changed archive_command from 'true' to 'upload -k §'",
+    "INFO: Got response from pg2 http://a:8008/patroni: {\"foo\":\"§\"}",
+    "DETAIL:  The failed archive command was: upload -k § pg_wal/0",
+    "STATEMENT:  SELECT decrypt(a, '§')",
+    "ERROR: Unexpected exception\nTraceback (most recent call last):\n  File \"a\"\nCalledProcessError: Command '['a', '§']' returned non-zero",
+];
+
+/// Commands that request a switchover.
+const REQUESTS: [&str; 7] = [
+    "sshpass -p § ssh pg1 patronictl switchover --leader pg1",
+    "KEY=§ patronictl switchover",
+    "echo § | sudo -S patronictl switchover",
+    "patronictl -d root:§@etcd1:2379 switchover",
+    "curl -su admin:§ -XPOST pg1:8008/switchover -d '{\"leader\":\"pg1\"}'",
+    "curl --oauth2-bearer § pg1:8008/switchover",
+    "wget --post-data '{\"key\":\"§\"}' pg1:8008/switchover",
+];
+
+#[test]
+fn a_secret_that_looks_like_a_word_is_in_no_diagnosis() {
+    const TIME: &str = "2026-11-23 02:59:10,100";
+    let refusal = format!("{TIME} WARNING: switchover: no healthy members found, switchover is not possible");
+    let logs = QUOTING.map(|line| format!("{TIME} {line}\n{refusal}\n"));
+    let sessions = REQUESTS.map(|line| format!("$ {line}\nSwitchover failed, details: 503, Switchover failed\n"));
+    for (special, text) in
+        ["", "-", "_", ".", "%"].iter().flat_map(|it| logs.iter().chain(&sessions).map(move |text| (it, text)))
+    {
+        let (secret, mut out) = (plain_secret(special), Vec::new());
+        let text = text.replace('§', &secret);
+        let diagnosis = Analysis::diagnose([File::new("ticket.txt", text.as_str())], Options::default());
+        write(&format::Report::Diagnosis(Box::new(diagnosis.expect("it shows an incident"))), &mut out);
+        assert_silent(&String::from_utf8_lossy(&out), &secret, &text);
+    }
+}
+
+/// The files that a capture keeps of these, and what it leaves out.
+#[cfg(feature = "online")]
+fn captured_logs(files: Vec<(String, Vec<u8>)>) -> (Vec<RawFile>, Vec<String>) {
+    let files = files.into_iter().map(|(name, bytes)| RawFile { name, bytes, ..RawFile::default() });
+    let mut picture = patrolint::capture::Picture::default();
+    let left_out = picture.add_logs("logs", files.collect());
+    (picture.files, left_out)
+}
+
+#[cfg(feature = "online")]
+#[test]
+fn no_secret_is_in_the_logs_of_a_capture() {
+    use std::io::Write as _;
+    let lines =
+        QUOTING.into_iter().chain(["INFO: §", "ERROR: cannot open §: no such file", "INFO: done\n§", "INFO: a=§"]);
+    for (line, special) in lines.flat_map(|line| SPECIAL.map(|special| (line, special))) {
+        for secret in [secret(special), plain_secret(special)] {
+            let text = format!("2026-11-23 02:59:10,100 {}\n", line.replace('§', &secret));
+            let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+            packed.write_all(text.as_bytes()).expect("memory takes it");
+            let (files, left_out) = captured_logs(vec![
+                ("logs/a.log".into(), text.clone().into_bytes()),
+                ("logs/b.log".into(), text.encode_utf16().flat_map(u16::to_le_bytes).collect()),
+                ("logs/c.log.gz".into(), packed.finish().expect("memory takes it")),
+                ("logs/d.json".into(), serde_json::json!({ "message": text }).to_string().into_bytes()),
+                ("logs/pgpass".into(), b"*:5432:*:postgres:postgres\n".to_vec()),
+            ]);
+            assert_eq!(left_out, ["pgpass is left out: it is not a log"]);
+            for file in files {
+                assert_silent(std::str::from_utf8(&file.bytes).expect("it is UTF-8"), &secret, &text);
+            }
+        }
+    }
+}
+
+#[cfg(feature = "online")]
+#[test]
+fn the_logs_of_a_capture_show_the_same_incidents() {
+    let incidents = |files: Vec<File>| {
+        let report = Analysis::diagnose(files, Options::default()).ok()?;
+        let mut out = Vec::new();
+        let report = format::Report::Diagnosis(Box::new(report));
+        report.write(format::Format::Json, Look::new(false, None), Detail::Full, &mut out).expect("memory takes it");
+        let report: serde_json::Value = serde_json::from_slice(&out).expect("it is JSON");
+        let fields =
+            ["time", "action", "leader", "candidate", "outcome", "gate", "http_status", "cause", "nodes", "known_bug"];
+        Some(report["incidents"].as_array()?.iter().map(|it| fields.map(|name| it[name].clone())).collect::<Vec<_>>())
+    };
+    let mut count = 0;
+    for capture in
+        std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/captured")).expect("it is there").flatten()
+    {
+        let logs = std::fs::read_dir(capture.path().join("logs")).into_iter().flatten().flatten();
+        let read = |log: std::fs::DirEntry| {
+            (format!("logs/{}", log.file_name().display()), std::fs::read(log.path()).expect("it is there"))
+        };
+        let logs: Vec<_> = logs.map(read).collect();
+        let expect = incidents(logs.iter().map(|(name, bytes)| File::new(name, bytes.clone())).collect());
+        let kept = captured_logs(logs).0.into_iter().map(|file| File::new(file.name, file.bytes));
+        count += expect.as_ref().map_or(0, Vec::len);
+        assert_eq!(incidents(kept.collect()), expect, "{}", capture.path().display());
+    }
+    assert!(20 < count, "{count}");
+}
+
 /// Files around a configuration, and what a ticket holds.
 const MATERIAL: &[(&str, &str)] = &[
     (
@@ -363,6 +496,8 @@ const MATERIAL: &[(&str, &str)] = &[
         "compose.yml",
         "services:\n  pg1:\n    environment:\n      - PATRONI_RESTAPI_CONECT=a\n      - PATRONI_FOO=§\n      - \"DATABASE_URL=postgres://u:§@h/db\"\n",
     ),
+    ("compose.yml", "services:\n  pg1:\n    environment: {FOO: '§', PATRONI_SCOPE: a, PATRONI_RESTAPI_CONECT: a}\n"),
+    ("patroni.service", "[Service]\nEnvironment='KEY=§' PATRONI_RESTAPI_CONECT=a\nExecStart=/usr/bin/patroni\n"),
     (
         "secret.yml",
         "apiVersion: v1\nkind: Secret\nmetadata: {name: patroni}\nstringData:\n  PATRONI_SUPERUSER_PASWORD: §\n  foo: §\n",

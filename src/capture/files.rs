@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 
 use crate::capture::members::{Asked, folder};
+use crate::capture::vocabulary::Vocabulary;
 use crate::capture::{Picture, Taken, Target};
 use crate::input::RawFile;
 use crate::input::dcs_server::DcsServer;
@@ -82,9 +83,12 @@ impl Writer<'_> {
             for (path, answer) in &asked.answers {
                 let told = match answer {
                     Ok(answer) => {
-                        let kind = if *path == "/metrics" { "txt" } else { "json" };
-                        let origin = if *path == "/config" { Origin::Dynamic } else { Origin::Patroni };
-                        let text = redacted(&String::from_utf8_lossy(&answer.body), origin);
+                        let body = String::from_utf8_lossy(&answer.body);
+                        let (kind, text) = match *path {
+                            "/metrics" => ("txt", Vocabulary::with([name, &asked.id.name]).redacted(&body)),
+                            "/config" => ("json", redacted(&body, Origin::Dynamic)),
+                            _ => ("json", redacted(&body, Origin::Patroni)),
+                        };
                         add(&format!("rest/{}{path}.{kind}", file_name(&asked.id.name)), text);
                         json!({ "status": answer.status, "ms": answer.latency_ms })
                     }
@@ -108,7 +112,7 @@ impl Writer<'_> {
     fn keys(&self, keys: &Keys, own: &[&StoredKey], doubts: &[String]) -> Value {
         let key = |key: &&StoredKey| {
             let mut told = Map::new();
-            let origin = if key.path.ends_with("/config") { Origin::Dynamic } else { Origin::Patroni };
+            let origin = Origin::of_key(&key.path);
             match std::str::from_utf8(&key.value) {
                 Ok(text) => told.insert("value".to_owned(), redacted(text, origin).into()),
                 Err(error) => told.insert("not_utf8_from".to_owned(), error.valid_up_to().into()),

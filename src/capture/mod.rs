@@ -7,7 +7,9 @@ pub mod bundle;
 mod files;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;
+mod logs;
 mod members;
+mod vocabulary;
 
 use std::collections::BTreeMap;
 

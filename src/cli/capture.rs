@@ -12,7 +12,6 @@ use crate::cli::output_options;
 use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
 use crate::input::{RawFile, offline};
-use crate::parse::secrets;
 
 #[derive(Debug, Args)]
 #[command(after_help = AFTER_HELP)]
@@ -31,7 +30,7 @@ pub struct Arguments {
     #[command(flatten)]
     online: OnlineOptions,
 
-    /// Also keep the files of this directory, Patroni's logs, with everything that looks like a secret masked
+    /// Also keep the logs in this directory, with every word masked that is not known to be harmless
     #[arg(long, value_name = "DIR", help_heading = "Live cluster")]
     include_logs: Option<String>,
 }
@@ -63,7 +62,9 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         picture.files.push(file);
     }
     if let Some(folder) = &arguments.include_logs {
-        picture.files.extend(logs(folder)?);
+        for line in picture.add_logs(folder, offline::read_all(std::slice::from_ref(folder))?) {
+            let _ = writeln!(io::stderr(), "{line}");
+        }
     }
     let mut out = Vec::new();
     let count = picture.files.len();
@@ -90,21 +91,6 @@ fn configuration(options: &ConfigurationOptions, picture: &Picture) -> Result<Op
     let folder = folders.iter().find(own).or_else(|| folders.first()).copied().unwrap_or_default();
     let node = file_name(read.node.as_deref().unwrap_or("node"));
     Ok(Some(RawFile { name: format!("{folder}/config/{node}/patroni.yml"), bytes, ..RawFile::default() }))
-}
-
-/// The files of a directory, secrets hidden.
-fn logs(folder: &str) -> Result<Vec<RawFile>, Failure> {
-    let files = offline::read_all(std::slice::from_ref(&folder.to_owned()))?;
-    let prefix = format!("{}/", folder.trim_end_matches('/'));
-    Ok(files
-        .into_iter()
-        .filter(|file| file.unread.is_none())
-        .map(|file| RawFile {
-            name: format!("logs/{}", file.name.strip_prefix(&prefix).unwrap_or(&file.name).trim_start_matches('/')),
-            bytes: secrets::prose::mask(&String::from_utf8_lossy(&file.bytes)).into_bytes(),
-            ..RawFile::default()
-        })
-        .collect())
 }
 
 fn write(name: &str, bytes: &[u8]) -> Result<(), Failure> {

@@ -391,8 +391,9 @@ pub(super) fn replace(name: &str, content: &[u8]) -> io::Result<()> {
 
 fn replace_with<T>(name: &str, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
     let old = fs::symlink_metadata(name).ok();
-    // `/dev/stdout` is a link, too, and nobody but root puts links there.
-    let is_link = old.as_ref().is_some_and(fs::Metadata::is_symlink) && !Path::new(name).starts_with("/dev");
+    // `/dev/stdout` is a link, too. Nobody but the system puts links into these folders, but everybody into `/dev/shm`.
+    let is_of_system = ["/dev", "/dev/fd"].iter().any(|folder| Path::new(name).parent() == Some(Path::new(folder)));
+    let is_link = old.as_ref().is_some_and(fs::Metadata::is_symlink) && !is_of_system;
     if is_link {
         return Err(io::Error::other("it is a symbolic link; name the file that it leads to"));
     }

@@ -2,12 +2,15 @@
 //!
 //! Every loop begins with the replication slots of its node, which depend on who replicates from whom.
 
+use std::collections::HashSet;
+
 use crate::decision::leader::{LeaderDecision, LeaderOutcome, process_manual_failover_from_leader};
 use crate::decision::loop_failure::LoopFailure;
 use crate::decision::race::{self, Entry, RaceDecision};
 use crate::decision::step::Step;
 use crate::decision::view::View;
 use crate::evidence::world::World;
+use crate::input::bounds::MAX_CASCADE;
 use crate::model::behaviour::Behaviour;
 use crate::model::cluster::{Raised, Tags, slot_name_from_member_name};
 use crate::model::config::slots::SlotSettings;
@@ -144,7 +147,7 @@ impl<'a> Slots<'_, 'a> {
     ///
     /// Source: patroni/dcs/__init__.py, `Cluster.should_enforce_hot_standby_feedback`, 2.1.0 to 4.1.5.
     fn should_enforce_hot_standby_feedback(&self, node: Node<'a>, depth: usize) -> Result<bool, LoopFailure<'a>> {
-        if self.view.cluster.members.len() + 1 < depth {
+        if self.longest_cascade() < depth {
             return Err(circle(node));
         }
         if self.has_logical_slots(node)? {
@@ -168,23 +171,23 @@ impl<'a> Slots<'_, 'a> {
     /// Source: patroni/dcs/__init__.py, `Cluster.get_replication_slots`, 2.1.0 to 4.1.5.
     fn has_logical_slots(&self, node: Node<'a>) -> Result<bool, LoopFailure<'a>> {
         let use_slots = self.use_slots()?;
-        let mut of_members = Vec::new();
-        if use_slots {
-            of_members = self.members()?;
-            of_members.retain(|member| self.has_slot(*member, node));
-            if let Some(member) = of_members.first()
-                && self.view.cluster.leader_name().is_none()
-                && self.view.has(Behaviour::SlotsNeedLeader)
-            {
-                return Err(LoopFailure::NoLeader { downstream: member.name });
-            }
+        let members = use_slots.then(|| self.members()).transpose()?;
+        let of_members = members.into_iter().flatten().filter(|member| self.has_slot(*member, node));
+        if self.view.cluster.leader_name().is_none()
+            && self.view.has(Behaviour::SlotsNeedLeader)
+            && let Some(member) = of_members.clone().next()
+        {
+            return Err(LoopFailure::NoLeader { downstream: member.name });
         }
         let mut is_logical = false;
         if use_slots && !node.tags.nofailover() {
             let streams = !self.view.has(Behaviour::SlotsFollowUpstreams)
                 || self.streams_from_primary(self.view.name, node.tags)?;
-            let is_free = |slot: &String| of_members.iter().all(|it| slot_name_from_member_name(it.name) != *slot);
-            is_logical = self.logical()?.iter().any(is_free) && streams;
+            let logical = self.logical()?;
+            if streams && !logical.is_empty() {
+                let taken: HashSet<_> = of_members.map(|it| slot_name_from_member_name(it.name)).collect();
+                is_logical = logical.iter().any(|slot| !taken.contains(slot));
+            }
         }
         self.look_at_upstreams()?;
         Ok(is_logical)
@@ -244,21 +247,23 @@ impl<'a> Slots<'_, 'a> {
             if notices && seen.contains(&member.name.as_str()) {
                 return Ok(false);
             }
-            if self.view.cluster.members.len() + 1 < seen.len() {
+            if self.longest_cascade() < seen.len() {
                 return Err(circle(node));
             }
             node = Node { name: &member.name, tags: tags_of(&member.name, &member.tags)? };
         }
     }
 
+    /// A way through more members than this is a circle.
+    fn longest_cascade(&self) -> usize {
+        self.view.cluster.members.len().min(MAX_CASCADE) + 1
+    }
+
     /// The members with their tags.
-    fn members(&self) -> Result<Vec<Node<'a>>, LoopFailure<'a>> {
+    fn members(&self) -> Result<impl Iterator<Item = Node<'a>> + Clone + use<'a>, LoopFailure<'a>> {
         let members = self.view.cluster.members.iter();
-        let mut nodes = Vec::with_capacity(members.len());
-        for member in members {
-            nodes.push(Node { name: &member.name, tags: tags_of(&member.name, &member.tags)? });
-        }
-        Ok(nodes)
+        members.clone().try_for_each(|member| tags_of(&member.name, &member.tags).map(drop))?;
+        Ok(members.filter_map(|member| Some(Node { name: &member.name, tags: member.tags.as_ref().ok()? })))
     }
 
     /// Some releases make a slot's name of every `replicatefrom`.

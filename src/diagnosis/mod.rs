@@ -30,6 +30,7 @@ use crate::evidence::log::material::{Entry, Material, Place, in_order_of_time};
 use crate::evidence::log::moment::Moment;
 use crate::evidence::log::sign::Sign;
 use crate::evidence::node::Given;
+use crate::input::bounds::MAX_ATTEMPTS;
 use crate::model::cluster::Limitation;
 use crate::model::config::global::DEFAULT_LOOP_WAIT;
 use crate::model::version::PatroniVersion;
@@ -209,6 +210,14 @@ pub struct Reader {
 }
 
 impl Reader {
+    /// The bounds that were reached, in words.
+    pub(crate) fn left_out(&self) -> Option<String> {
+        let dropped = self.session.dropped;
+        (0 < dropped).then(|| {
+            format!("the sessions exceed a bound: {dropped} requests after the first {MAX_ATTEMPTS} are not used")
+        })
+    }
+
     /// Reads a file: a log, a session, a ticket. Returns whether it is nothing but a log.
     ///
     /// # Errors

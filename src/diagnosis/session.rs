@@ -3,6 +3,7 @@
 use crate::decision::api::{Kind, Request};
 use crate::diagnosis::Evidence;
 use crate::evidence::log::material::Place;
+use crate::input::bounds::MAX_ATTEMPTS;
 use crate::parse::secrets::{self, Content, prose};
 
 /// A switchover or failover that somebody tried by hand.
@@ -70,14 +71,13 @@ const ANSWERS: &[(u16, &str)] = &[
     (503, "key into DCS"),
 ];
 
-/// So many attempts in sessions are kept.
-const MAX_TRIED: usize = 1_000;
-
 /// Reads sessions line by line.
 #[derive(Debug, Default)]
 pub struct Session {
     /// The attempts that got an answer, in their order.
     pub tried: Vec<Tried>,
+    /// How many more there were behind them.
+    pub dropped: usize,
     open: Option<Tried>,
     /// Whether the last line ends with a backslash.
     continues: bool,
@@ -98,8 +98,9 @@ impl Session {
             tried.kind = tried.kind.or_else(|| kind_in(line));
             tried.answer = Some(answer);
             tried.lines.push(evidence(place, line));
-            if self.tried.len() < MAX_TRIED {
-                self.tried.push(tried);
+            match self.tried.len() < MAX_ATTEMPTS {
+                true => self.tried.push(tried),
+                false => self.dropped += 1,
             }
         } else if let Some(open) = &mut self.open {
             open.take_dialogue(line);
@@ -150,14 +151,42 @@ fn evidence(place: Place, line: &str) -> Evidence {
     Evidence { place, time: None, node: None, text: shown(line) }
 }
 
-/// A line without its secrets. Users and passwords are options of curl; then only what is known to be harmless is shown.
+/// A line without its secrets: of a command, only the request and what is harmless in any command.
 fn shown(line: &str) -> String {
-    const CREDENTIALS: [&str; 5] = [" -u", " --user", " -a ", " --auth", " -H"];
-    let command = line.find("curl").or_else(|| line.find("http "));
-    match command.filter(|_| CREDENTIALS.iter().any(|option| line.contains(option))) {
-        Some(at) => prose::mask(&line[..at]) + &secrets::text_of(Content::Command, &line[at..]),
-        None => prose::mask(line),
-    }
+    let program = ["patronictl", "curl", "wget", "http "].iter().filter_map(|program| line.find(program)).min();
+    let Some(program) = program else { return prose::mask(line) };
+    let start = ["$ ", "# ", "> ", "% ", "`"].iter().filter_map(|it| Some(line[..program].find(it)? + it.len())).min();
+    let (prompt, command) = line.split_at(start.unwrap_or(0));
+    // No option of patronictl takes a password, but a quote may have been opened before it.
+    let own = line[program..].starts_with("patronictl").then(|| {
+        let length = line[program..].find([';', '|', '&']).unwrap_or(line.len() - program);
+        program - prompt.len()..program - prompt.len() + length
+    });
+    let own = own.unwrap_or_default();
+    let hidden = secrets::hidden(Content::Command, command).into_iter().flat_map(|part| match own.is_empty() {
+        true => [part, 0..0],
+        false => [part.start..part.end.min(own.start), part.start.max(own.end)..part.end],
+    });
+    let hidden: Vec<_> = hidden.filter(|part| !part.is_empty() && !is_of_request(&command[part.clone()])).collect();
+    let shown = secrets::shown(command, &hidden);
+    // patronictl takes the address of a DCS without a scheme, too.
+    let words = shown.split(' ').map(|word| match word.split_once('@') {
+        Some((user, host)) if user.contains(':') && !user.contains("://") => format!("***@{host}"),
+        _ => word.to_owned(),
+    });
+    prose::mask(&[prompt, &words.collect::<Vec<_>>().join(" ")].concat())
+}
+
+/// Whether an argument is the method, the path, the type or the body of a request for a change of the leader.
+fn is_of_request(argument: &str) -> bool {
+    const FIELDS: [&str; 4] = ["leader", "candidate", "member", "scheduled_at"];
+    let argument = argument.trim_matches(['\'', '"', '`', '\\']);
+    let is_host = |host: &str| secrets::hidden(Content::Address, host).is_empty();
+    let is_url = |path: &&str| argument.strip_suffix(path).is_some_and(is_host);
+    let body = serde_json::from_str::<serde_json::Map<_, _>>(&argument.replace("\\\"", "\""));
+    ["", "POST", "Content-Type: application/json"].iter().any(|known| known.eq_ignore_ascii_case(argument))
+        || ["switchover", "failover"].iter().any(is_url)
+        || body.is_ok_and(|body| body.keys().all(|field| FIELDS.contains(&field.as_str())))
 }
 
 fn kind_in(text: &str) -> Option<Kind> {

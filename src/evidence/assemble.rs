@@ -14,7 +14,7 @@ use crate::evidence::{
     RestAnswer, Skipped, Snapshot, views,
 };
 use crate::input::RawFile;
-use crate::input::bounds::{Budget, Load, MAX_DOCUMENT_BYTES, MAX_MEMBERS, max_tree_bytes};
+use crate::input::bounds::{Budget, Load, MAX_CASCADE, MAX_DOCUMENT_BYTES, MAX_MEMBERS, MAX_VIEWED, max_tree_bytes};
 use crate::input::source_map::{SourceId, one_line};
 use crate::model::config::schema::{self, COMMON_NAMES, names_below};
 use crate::model::dcs_key::DcsKey;
@@ -161,9 +161,31 @@ impl Snapshot {
     }
 }
 
-/// Who wrote the value of a key of the DCS.
-pub(super) fn origin_of(key: &str) -> Origin {
-    if key == "config" { Origin::Dynamic } else { Origin::Patroni }
+impl ClusterSnapshot {
+    /// The bound that its members exceed, in words.
+    fn excess(&self) -> Option<String> {
+        let keys = self.dcs.as_ref().map(|dcs| &dcs.keys);
+        let key = |name: &str| keys?.get(name)?.json.as_deref();
+        let standbys = key("sync").and_then(|sync| sync.get("sync_standby")?.as_str()).unwrap_or_default();
+        let in_failsafe = key("failsafe").and_then(Node::as_mapping).map_or(0, |names| names.entries.len());
+        let are_many = MAX_CASCADE < keys.map_or(0, BTreeMap::len) + self.rest.len();
+        let members = if are_many { self.member_names() } else { BTreeSet::new() };
+        if MAX_MEMBERS < members.len().max(standbys.split(',').count()).max(in_failsafe) {
+            return Some(format!("it has more than {MAX_MEMBERS} members, or names in /sync or /failsafe"));
+        }
+        let (mut cascading, mut releases) = (0, BTreeSet::new());
+        for name in &members {
+            let (key, answer) = (key(&format!("members/{name}")), self.rest.get(*name).and_then(|it| it.own(name)));
+            let text = |path: &[&str]| answer.into_iter().chain(key).find_map(|it| it.at(path)?.as_str());
+            cascading += usize::from(text(&["tags", "replicatefrom"]).is_some());
+            releases.extend(text(&["patroni", "version"]).or_else(|| text(&["version"])));
+        }
+        let (count, most) = (members.len(), MAX_VIEWED.checked_div(members.len())?);
+        if most < cascading {
+            return Some(format!("more than {most} of its {count} members have the tag replicatefrom"));
+        }
+        (most < releases.len()).then(|| format!("its {count} members run more than {most} releases"))
+    }
 }
 
 /// Namespace, scope and Citus group.
@@ -246,19 +268,12 @@ impl Assembly {
 
     /// Leaves out the clusters with too many members; a verdict on only some of them would be wrong.
     fn refuse_crowds(&mut self) {
-        let is_crowd = |cluster: &mut ClusterSnapshot| {
-            let keys = cluster.dcs.as_ref().map(|dcs| &dcs.keys);
-            let standbys = || keys?.get("sync")?.json.as_deref()?.get("sync_standby")?.as_str();
-            standbys().is_some_and(|names| MAX_MEMBERS < names.split(',').count())
-                || MAX_MEMBERS < keys.map_or(0, BTreeMap::len) + cluster.rest.len()
-                    && MAX_MEMBERS < cluster.member_names().len()
-        };
-        for cluster in self.snapshot.clusters.extract_if(.., is_crowd).collect::<Vec<_>>() {
-            self.exceeds(
-                &format!("cluster {}", cluster.name()),
-                format!("it has more than {MAX_MEMBERS} members or names in /sync"),
-            );
-        }
+        let mut crowds = Vec::new();
+        self.snapshot.clusters.retain(|cluster| {
+            let crowd = cluster.excess().map(|reason| (format!("cluster {}", cluster.name()), reason));
+            crowd.map(|crowd| crowds.push(crowd)).is_none()
+        });
+        crowds.into_iter().for_each(|(name, reason)| self.exceeds(&name, reason));
     }
 
     fn exceeds(&mut self, name: &str, reason: String) {
@@ -319,7 +334,14 @@ impl Assembly {
             Content::Member(answer) => self.members.push((name, answer)),
             Content::Silent(members) => self.silent.push((name, members)),
             Content::View(view) => {
-                self.views.extend(views::by_group(view).into_iter().map(|view| (name.clone(), view)));
+                let (views, left_out) = views::by_group(view);
+                if 0 < left_out {
+                    self.exceeds(
+                        &name,
+                        format!("the last {left_out} of its Citus groups are not used; list one group at a time"),
+                    );
+                }
+                self.views.extend(views.into_iter().map(|view| (name.clone(), view)));
             }
             Content::Log(text) => self.logs.push((name, text)),
             Content::Configuration(content) => {
@@ -356,6 +378,10 @@ impl Assembly {
             }
             Content::Unused(what) => self.skip(name, format!("it is {what}")),
             Content::Unread(reason) => self.skip(name, reason),
+            Content::Bounded(content, reason) => {
+                self.exceeds(&name, reason);
+                self.sort_in(name, *content);
+            }
         }
     }
 
@@ -576,7 +602,7 @@ impl Assembly {
                 continue;
             }
             tree_bytes += size;
-            let (source, json) = self.snapshot.read_json(["dcs:", &path].concat(), &value, origin_of(&name));
+            let (source, json) = self.snapshot.read_json(["dcs:", &path].concat(), &value, Origin::of_key(&name));
             let stat = self.stats.get(directory(&part.file)).and_then(|stats| stats.get(&path));
             let revision = key.revision.or_else(|| stat.and_then(|stat| stat.revision));
             let lease = key.lease.or_else(|| stat.and_then(|stat| stat.session.clone()));

@@ -60,8 +60,7 @@ impl Daemons {
             let Some(text) = text(files, file) else { continue };
             parts.names.sort_unstable();
             parts.names.dedup();
-            let line = |start: usize| text[..start].rfind('\n').map_or(0, |end| end + 1);
-            parts.kept.visible.extend(parts.names.iter().map(|(start, end)| line(*start)..*end));
+            parts.kept.visible.extend(parts.names.iter().map(|(start, end)| lead_in(text, *start)..*end));
             let source = snapshot.sources.add(file, text);
             snapshot.sources.show(source, disclosure::show_parts(text, &parts.kept));
             snapshot.sources.mark_unfinished(source, parts.unknown);
@@ -116,6 +115,13 @@ impl Daemons {
             ..node
         })
     }
+}
+
+/// Where the words begin that introduce the name of a variable; other variables may stand before them on the line.
+fn lead_in(text: &str, name: usize) -> usize {
+    const WORDS: [&str; 6] = ["name:", "Environment=", "environment:", "export", "ENV", "ARG"];
+    let before = text[..name].trim_end_matches([' ', '"', '\'', '-', '{', '[']);
+    WORDS.iter().find_map(|word| before.strip_suffix(word)).map_or(name, str::len)
 }
 
 impl Parts {

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::evidence::assemble::origin_of;
 use crate::evidence::{ClusterSnapshot, Dcs, Extent, LocalConfiguration, MadeOf, ReadFrom, RestAnswer, Snapshot};
 use crate::input::source_map::SourceId;
 use crate::model::cluster::SyncKey;
 use crate::model::config::edit::{EditError, Edits, edited};
 use crate::model::dcs_key::DcsKey;
+use crate::model::disclosure::Origin;
 use crate::parse::forms::content::ViewKind;
 use crate::parse::tree::{Node, Value};
 use crate::parse::{json, python};
@@ -149,7 +149,7 @@ impl Snapshot {
         let ClusterSnapshot { namespace, scope, .. } = &self.clusters[cluster];
         let path = format!("dcs:/{namespace}/{scope}/{name}");
         let value = text.map(|text| {
-            let (source, json) = self.read_json(path, text, origin_of(name));
+            let (source, json) = self.read_json(path, text, Origin::of_key(name));
             DcsKey::new(source, text.to_owned(), json)
         });
         let Some(dcs) = &mut self.clusters[cluster].dcs else { return };

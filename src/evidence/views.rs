@@ -60,13 +60,13 @@ impl Dcs {
 }
 
 /// The same view for each Citus group in it: each is a cluster of its own. Of a large text only so many are taken that the copies fit
-/// into [`MAX_DOCUMENT_BYTES`].
-pub(super) fn by_group(view: View) -> Vec<View> {
+/// into [`MAX_DOCUMENT_BYTES`]; the number is that of the others.
+pub(super) fn by_group(view: View) -> (Vec<View>, usize) {
     let group = |member: &Node| u32::try_from(python::int(&member.get("group")?.value)?).ok();
     let members = view.body.tree.get("members").and_then(Node::as_sequence).unwrap_or_default();
     let groups: BTreeSet<u32> = members.iter().filter_map(group).collect();
     if groups.is_empty() {
-        return vec![view];
+        return (vec![view], 0);
     }
     let of_group = |wanted: u32| {
         let mut view = View { group: Some(wanted), ..view.clone() };
@@ -76,7 +76,7 @@ pub(super) fn by_group(view: View) -> Vec<View> {
         view
     };
     let count = (MAX_DOCUMENT_BYTES / view.body.text.len().max(1)).max(1);
-    groups.into_iter().take(count).map(of_group).collect()
+    (groups.iter().copied().take(count).map(of_group).collect(), groups.len().saturating_sub(count))
 }
 
 impl ClusterSnapshot {

@@ -25,6 +25,30 @@ pub const MAX_DOCUMENT_BYTES: usize = 16 << 20;
 pub const MAX_KEYS: usize = 100_000;
 /// The most members of a cluster, and names in its `/sync`: in a race each looks at each other one.
 pub const MAX_MEMBERS: usize = 1500;
+/// The most members of a cluster times its releases, or times those with `replicatefrom`: each release and each upstream has its own
+/// view of all members.
+pub const MAX_VIEWED: usize = 15_000;
+/// The longest cascade of replicas, therefore.
+pub const MAX_CASCADE: usize = MAX_VIEWED.isqrt();
+/// The most pairs of members that are compared while the values of missing facts are tried; each value is a race.
+pub const MAX_COMPARISONS: usize = 2_000_000;
+/// The most documents of a manifest, objects that `kubectl describe` shows, and daemons that one file starts.
+pub const MAX_OBJECTS: usize = 1000;
+/// The most blocks of text, in a file of another tool, that are tried as a configuration.
+pub const MAX_BLOCKS: usize = 200;
+/// The most lines of a result of psql.
+pub const MAX_ROWS: usize = 10_000;
+/// The most servers in a status of etcd.
+pub const MAX_SERVERS: usize = 100;
+/// The most parts of a session or a ticket: commands, answers, tables. The last ones are read.
+pub const MAX_PARTS: usize = 2000;
+/// The most that these parts may take together, in bytes.
+pub const MAX_PARTS_BYTES: usize = 1 << 20;
+/// The most requests for a change of the leader in sessions.
+pub const MAX_ATTEMPTS: usize = 1000;
+/// The most that the logs in a capture may take together, in bytes.
+#[cfg(feature = "online")]
+pub const MAX_LOGS_BYTES: usize = 32 << 20;
 
 /// The largest tree of a dynamic configuration that is simulated, in bytes: a plan holds many states, each with its own.
 pub const MAX_SIMULATED_BYTES: usize = 512 << 10;

@@ -22,6 +22,28 @@ pub enum Origin {
     Dynamic,
     /// Patroni itself: keys of the DCS and answers of the REST API.
     Patroni,
+    /// Patroni, with names of members in place of fields: `/failsafe`.
+    ByMember,
+    /// Another program, which keeps a key among those of Patroni.
+    Foreign,
+}
+
+impl Origin {
+    /// Of the value of a key in the DCS, by its path or the end of it.
+    pub fn of_key(path: &str) -> Self {
+        let mut parts = path.rsplit('/');
+        match (parts.next(), parts.next()) {
+            (_, Some("members")) => Self::Patroni,
+            (Some("config"), _) => Self::Dynamic,
+            (Some("failsafe"), _) => Self::ByMember,
+            (Some("failover" | "history" | "initialize" | "leader" | "status" | "sync"), _) => Self::Patroni,
+            _ => Self::Foreign,
+        }
+    }
+
+    fn is_person(self) -> bool {
+        matches!(self, Self::Local | Self::Dynamic)
+    }
 }
 
 /// Hides what must not be shown in the tree of a text, and gives back the text as it is shown.
@@ -43,8 +65,13 @@ pub fn show_parts(text: &str, kept: &Kept) -> Shown {
 
 /// Gives back `pg_hba.conf` or `pg_ident.conf` as it is shown.
 pub fn show_lines(text: &str, is_ident: bool) -> Shown {
-    let content = if is_ident { Content::Name } else { Content::Access };
-    masked(text, &Kept { visible: vec![0..text.len()], hidden: hidden(content, text) })
+    let mut hidden = hidden(if is_ident { Content::Name } else { Content::Access }, text);
+    let mut at = 0;
+    for line in text.split_inclusive('\n').filter(|_| is_ident) {
+        hidden.extend(line.find('#').map(|comment| at + comment + 1..at + line.len()));
+        at += line.len();
+    }
+    masked(text, &Kept { visible: vec![0..text.len()], hidden })
 }
 
 /// Gives back a text that people write for people as it is shown.
@@ -55,7 +82,7 @@ pub fn show_prose(text: &str) -> Shown {
 fn kept(text: &str, tree: Option<&mut Node>, origin: Origin) -> Kept {
     match tree {
         Some(tree) => {
-            let has_loose_keys = origin != Origin::Patroni;
+            let has_loose_keys = origin.is_person();
             let mut walk = Walk {
                 text,
                 has_loose_keys,
@@ -68,7 +95,8 @@ fn kept(text: &str, tree: Option<&mut Node>, origin: Origin) -> Kept {
             conceal_places(tree, &walk.secrets);
             walk.kept
         }
-        None if origin == Origin::Patroni && !text.trim_start().starts_with(['{', '[']) => {
+        None if origin == Origin::Foreign => Kept { hidden: vec![0..text.len()], ..Kept::default() },
+        None if !origin.is_person() && !text.trim_start().starts_with(['{', '[']) => {
             let hidden = hidden(Content::Name, text);
             Kept { visible: vec![0..text.len()], hidden }
         }
@@ -111,8 +139,12 @@ pub fn content_of_setting(path: &[&str]) -> Content {
 enum Place {
     /// A key of the schema, and what may stand below it.
     Known(Document, &'static Section),
+    /// One of the [`FIELDS`] that Patroni writes, or a whole document of them.
+    Field,
     /// Parameters of PostgreSQL.
     Parameters,
+    /// Options of initdb or pg_basebackup.
+    Options,
     /// All values below are of this content.
     Holds(Content),
     /// Below a name that the schema does not have.
@@ -126,7 +158,9 @@ impl Place {
         match origin {
             Origin::Local => Self::Known(Document::Local, Section::of(Document::Local)),
             Origin::Dynamic => Self::Known(Document::Dynamic, Section::of(Document::Dynamic)),
-            Origin::Patroni => Self::Holds(Content::Name),
+            Origin::Patroni => Self::Field,
+            Origin::ByMember => Self::Holds(Content::Name),
+            Origin::Foreign => Self::Unknown,
         }
     }
 
@@ -142,6 +176,7 @@ impl Place {
                 Some(next) if path(next).ends_with("parameters") || path(next).ends_with("recovery_conf") => {
                     Self::Parameters
                 }
+                Some(next) if matches!(path(next), "bootstrap.initdb" | "postgresql.basebackup") => Self::Options,
                 // A scalar where a section of any name may stand is a key in the wrong place.
                 Some(next) if is_scalar && next.is_section() && path(next).ends_with(".*") => Self::misplaced(name),
                 Some(next) if next.is_section() => Self::Known(document, next),
@@ -149,8 +184,13 @@ impl Place {
                 None => Self::misplaced(name),
             },
             Self::Parameters => Self::of(content_of_parameter(name)),
+            Self::Options if OPTIONS.contains(&name.trim_start_matches('-')) => Self::Holds(Content::Name),
+            Self::Options => Self::Holds(Content::Argument),
             // Parameters, each with its old and its new value.
-            Self::Holds(Content::Name) if name == "pending_restart_reason" => Self::Parameters,
+            Self::Field if name == "pending_restart_reason" => Self::Parameters,
+            Self::Field if matches!(name, "slots" | "tags") => Self::Holds(Content::Name),
+            Self::Field if FIELDS.binary_search(&name).is_ok() => Self::Field,
+            Self::Field => Self::Unknown,
             Self::Holds(content) => Self::Holds(content),
             Self::Unknown => match content_anywhere(name) {
                 Some(Content::Word) => Self::Holds(Content::Word),
@@ -174,6 +214,7 @@ impl Place {
                 Some(next) => Self::Known(document, next),
                 None => Self::of(self.content()),
             },
+            Self::Holds(content) => Self::Holds(content.of_item()),
             place => place,
         }
     }
@@ -181,6 +222,7 @@ impl Place {
     fn content(self) -> Content {
         match self {
             Self::Known(_, section) => section.content(),
+            Self::Field | Self::Options => Content::Name,
             Self::Holds(content) => content,
             Self::Parameters | Self::Unknown | Self::Secret => Content::Hidden,
         }
@@ -194,7 +236,9 @@ impl Place {
             Self::Known(..) | Self::Holds(_) if self.content() == Content::Access => {
                 hidden(Content::Access, name).is_empty()
             }
-            Self::Known(..) | Self::Holds(_) => is_name() || is_template(name) || is_distinguished_name(name),
+            Self::Known(..) | Self::Field | Self::Options | Self::Holds(_) => {
+                is_name() || is_template(name) || is_distinguished_name(name)
+            }
             Self::Parameters | Self::Unknown => {
                 is_name()
                     && !prose::has_random_part(name)
@@ -204,6 +248,115 @@ impl Place {
         }
     }
 }
+
+/// The fields of Patroni's keys and answers, and the columns of patronictl, at any depth; sorted.
+///
+/// Source: patroni/ha.py, `Ha.touch_member`; api.py, `RestApiHandler.get_postgresql_status` and `_write_status_response`; utils.py,
+/// `cluster_as_json`; ctl.py, `output_members` and `history`; dcs/__init__.py; 2.0.0 to 4.1.5.
+const FIELDS: &[&str] = &[
+    "api_url",
+    "application_name",
+    "at",
+    "candidate",
+    "checkpoint_after_promote",
+    "client_addr",
+    "cluster",
+    "cluster_unlocked",
+    "conn_url",
+    "database_system_identifier",
+    "dcs_last_seen",
+    "failsafe_mode_is_active",
+    "from",
+    "group",
+    "host",
+    "initialize",
+    "lag",
+    "lag_in_mb",
+    "latest_end_lsn",
+    "leader",
+    "location",
+    "logger_queue_size",
+    "logger_records_lost",
+    "lsn",
+    "member",
+    "members",
+    "name",
+    "new_leader",
+    "optime",
+    "patroni",
+    "pause",
+    "paused",
+    "pending_restart",
+    "port",
+    "postgres_version",
+    "postmaster_start_time",
+    "proxy_url",
+    "quorum",
+    "quorum_standby",
+    "reason",
+    "receive_lag",
+    "receive_lsn",
+    "received_location",
+    "replay_lag",
+    "replay_lsn",
+    "replayed_location",
+    "replayed_timestamp",
+    "replication",
+    "replication_state",
+    "restart_pending",
+    "retain_slots",
+    "role",
+    "schedule",
+    "scheduled_at",
+    "scheduled_failover",
+    "scheduled_restart",
+    "scheduled_switchover",
+    "scope",
+    "server_version",
+    "state",
+    "sync_priority",
+    "sync_standby",
+    "sync_state",
+    "timeline",
+    "timeout",
+    "timestamp",
+    "tl",
+    "to",
+    "usename",
+    "version",
+    "watchdog_failed",
+    "xlog",
+    "xlog_location",
+];
+
+/// Options of initdb and pg_basebackup whose values are names.
+const OPTIONS: &[&str] = &[
+    "auth-host",
+    "auth-local",
+    "builtin-locale",
+    "checkpoint",
+    "compress",
+    "encoding",
+    "format",
+    "icu-locale",
+    "label",
+    "lc-collate",
+    "lc-ctype",
+    "lc-messages",
+    "lc-monetary",
+    "lc-numeric",
+    "lc-time",
+    "locale",
+    "locale-provider",
+    "manifest-checksums",
+    "max-rate",
+    "slot",
+    "sync-method",
+    "text-search-config",
+    "wal-method",
+    "wal-segsize",
+    "xlog-method",
+];
 
 /// Whether it names the holder of a certificate: `CN=patroni,O=Example`.
 fn is_distinguished_name(name: &str) -> bool {
@@ -244,6 +397,7 @@ fn content_of_parameter(name: &str) -> Content {
         Some(Kind::Text) if name == "primary_conninfo" => Content::Conninfo,
         Some(Kind::Text) => Content::Name,
         Some(_) => Content::Word,
+        None if name.ends_with("key") => Content::Hidden,
         None if extension.is_some_and(|extension| EXTENSIONS.contains(&extension)) => Content::Word,
         None => Content::Hidden,
     }
@@ -264,7 +418,8 @@ fn content_anywhere(name: &str) -> Option<Content> {
         }
         names
     });
-    if is_secret_key(name) {
+    // Only in the sections of a DCS is `key` the name of a file.
+    if is_secret_key(name) || name == "key" {
         return Some(Content::Hidden);
     }
     let of_parameter = || Some(content_of_parameter(name)).filter(|content| *content != Content::Hidden);
@@ -313,7 +468,7 @@ impl Walk<'_> {
                 let is_shown = !is_secret
                     && !matches!(value, Value::Binary(_))
                     && match place.content() {
-                        Content::Word | Content::Name | Content::Path | Content::Address => true,
+                        Content::Word | Content::Name | Content::User | Content::Path | Content::Address => true,
                         Content::Hidden => false,
                         _ => is_short(),
                     };
@@ -329,12 +484,16 @@ impl Walk<'_> {
     }
 
     fn see_entries(&mut self, mapping: &mut Mapping, place: Place) {
+        let mut secret_end = None;
         for (index, entry) in mapping.entries.iter_mut().enumerate() {
             let name = if let Value::String(name) = &entry.key.value { name.clone() } else { Text::default() };
             let is_scalar = !matches!(entry.value.value, Value::Sequence(_) | Value::Mapping(_));
             // In braces, what follows a comma inside of a password is a key without a colon.
             let behind = || self.text.get(entry.key.span.end..).unwrap_or(":").trim_start();
-            let is_key = !self.has_loose_keys || behind().starts_with(':') || content_anywhere(&name).is_some();
+            let follows_secret = secret_end.is_some_and(|end| end + ",".len() == entry.key.span.start);
+            let is_key = !self.has_loose_keys
+                || behind().starts_with(':') && !follows_secret
+                || content_anywhere(&name).is_some();
             // `/failsafe` and `/status` have names of members as keys, which may hold any character.
             let is_of_member = !self.has_loose_keys
                 && matches!(place, Place::Holds(Content::Name))
@@ -347,7 +506,11 @@ impl Walk<'_> {
                     entry.key.value = Value::String(format!("***{}", index + 1).into());
                 }
             }
-            self.see(&mut entry.value, place.below(&name, is_scalar));
+            let below = place.below(&name, is_scalar);
+            let is_open = matches!(below, Place::Secret) && entry.value.style == Style::Plain;
+            secret_end =
+                is_open.then_some(entry.value.span.end).filter(|end| self.text.as_bytes().get(*end) == Some(&b','));
+            self.see(&mut entry.value, below);
         }
     }
 
@@ -372,12 +535,20 @@ impl Walk<'_> {
         let source = self.text.get(span.clone()).unwrap_or_default();
         let is_verbatim = source.get(quote..source.len().saturating_sub(quote)) == Some(text.expose());
         let is_escaped = node.style == Style::Quoted;
-        match source.find('\n').filter(|_| node.style == Style::Block) {
-            _ if is_verbatim => self.keep_parts(span, quote, &ranges),
-            _ if is_escaped => self.hide(node.span),
-            // The lines of a block as they stand, behind its `|`.
-            Some(head) => self.keep_parts(span.clone(), head, &hidden(content, &source[head..])),
-            None => self.keep_parts(span, 0, &hidden(content, source)),
+        if is_verbatim {
+            self.keep_parts(span, quote, &ranges);
+        } else if is_escaped {
+            self.hide(node.span);
+        } else {
+            // The lines as they stand; those of a block behind its `|` or `>`.
+            let head = source.find('\n').filter(|_| node.style == Style::Block).unwrap_or(0);
+            let lines = &source[head..];
+            let mut parts = hidden(content, lines);
+            // Where YAML folds them, the beginning of a line goes on from the one before.
+            if node.style != Style::Block || source[..head].contains('>') {
+                parts.extend(hidden(content, &lines.replace(['\n', '\r'], " ")));
+            }
+            self.keep_parts(span, head, &parts);
         }
         *text = Text::masked(text.expose().to_owned(), seen);
     }
@@ -483,6 +654,29 @@ mod tests {
             "postgresql:\n  callbacks:\n    on_stop: |\n      /a --key b9\n      /c d9\n",
             "postgresql:\n  callbacks:\n    on_stop: |\n      /a --key **\n      /c **\n",
         );
+    }
+
+    #[test]
+    fn a_folded_line_does_not_begin_a_command() {
+        for (head, lines) in [(">-\n      sshpass -p", "sesame"), ("sshpass -p", "sesame")] {
+            let text = |last: &str| format!("postgresql:\n  callbacks:\n    on_stop: {head}\n      {last}\n");
+            check(&text(lines), &text("******"));
+        }
+    }
+
+    #[test]
+    fn of_patronis_documents_only_its_own_fields_are_shown() {
+        let check = |key: &str, text: &str, expect: &str| {
+            let mut tree = json::parse(SourceId(0), text).ok();
+            assert_eq!(show(text, tree.as_mut(), Origin::of_key(key)).as_str(), expect, "{key}");
+        };
+        assert!(FIELDS.is_sorted());
+        let member = r#"{"state":"running","tags":{"site":"a"},"note":"ab"}"#;
+        check("/service/demo/members/config", member, &member.replace("ab", "**"));
+        check("failsafe", r#"{"pg 1":"http://a:8008/patroni"}"#, r#"{"pg 1":"http://a:8008/patroni"}"#);
+        check("optime/leader", "67108864", "67108864");
+        check("/service/demo/backup", "sesame", "******");
+        check("/service/demo/backup", r#"{"state":"a"}"#, r#"{"state":"*"}"#);
     }
 
     #[test]

@@ -180,7 +180,7 @@ impl Example {
                     cluster.observe(name, observation, &mut snapshot.sources);
                 }
             } else if name == "servers" {
-                let (_, json) = parsed_json(&mut snapshot.sources, name, text);
+                let json = json::parse(snapshot.sources.add(name, ""), text).ok();
                 let servers = json.as_ref().and_then(read_servers);
                 cluster.dcs.iter_mut().for_each(|dcs| dcs.servers = servers.clone().unwrap_or_default());
             } else if let Some(member) = name.strip_prefix("rest:") {
@@ -295,7 +295,7 @@ fn dcs_key(sources: &mut SourceMap, prefix: &str, key: &str, value: &str) -> Dcs
 fn parsed_json(sources: &mut SourceMap, name: &str, text: &str) -> (crate::input::source_map::SourceId, Option<Node>) {
     let source = sources.add(name, text);
     let mut json = json::parse(source, text).ok();
-    let origin = if name.ends_with("/config") { Origin::Dynamic } else { Origin::Patroni };
+    let origin = if name.starts_with("rest:") { Origin::Patroni } else { Origin::of_key(name) };
     sources.show(source, disclosure::show(text, json.as_mut(), origin));
     (source, json)
 }

@@ -239,7 +239,8 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
     }
     let mut lacks = |fact: String| {
         // A dynamic configuration by itself lacks all the rest, which other inputs may show.
-        if !scene.is_draft && tally.missing.last().is_none_or(|last| (last.0, &last.1) != (index, &fact)) {
+        let counts = !scene.is_draft || fact.contains(functions::BOUND);
+        if counts && tally.missing.last().is_none_or(|last| (last.0, &last.1) != (index, &fact)) {
             tally.missing.push((index, fact));
         }
     };

@@ -36,8 +36,8 @@ def dump(keys):
     return json.dumps({'header': {'cluster_id': 1, 'revision': 29}, 'kvs': items, 'count': len(items)})
 
 
-def cluster(count, **keys):
-    """A cluster in quorum mode with this number of members."""
+def cluster(count, cascade=0, version=lambda index: '4.0.5', **keys):
+    """A cluster in quorum mode with this number of members, of which the last `cascade` each replicate from the one before."""
     names = [f'pg{index}' for index in range(1, count + 1)]
     settings = {'ttl': 30, 'loop_wait': 10, 'retry_timeout': 10, 'synchronous_mode': 'quorum', 'synchronous_node_count': 1}
     keys = {'config': json.dumps(settings), 'initialize': '7', 'leader': 'pg1', 'status': '{"optime": 67108864}',
@@ -46,7 +46,8 @@ def cluster(count, **keys):
         address = f'10.0.{index // 250}.{index % 250 + 1}'
         keys['members/' + name] = json.dumps({
             'conn_url': f'postgres://{address}:5432/postgres', 'api_url': f'http://{address}:8008/patroni', 'state': 'running',
-            'role': 'replica' if index else 'primary', 'version': '4.0.5', 'xlog_location': 67108864, 'timeline': 1})
+            'role': 'replica' if index else 'primary', 'version': version(index), 'xlog_location': 67108864, 'timeline': 1,
+            **({'tags': {'replicatefrom': names[index - 1]}} if count - cascade <= index else {})})
     return dump(keys)
 
 
@@ -121,7 +122,14 @@ def slots(count):
 PAIRS, LINEAR = 4.4, 2.4
 DECISIONS = ['predict switchover', 'predict crash', 'quorum', 'check']
 AXES = [
-    ('members', 1000, 'dump.json', cluster, ['predict switchover', 'predict crash', 'quorum', 'check'], PAIRS),
+    ('members', 1000, 'dump.json', cluster, [*DECISIONS, 'predict failover --candidate pg2', 'predict dcs-outage', 'report'], PAIRS),
+    ('members in one cascade', 122, 'dump.json', lambda n: cluster(n, n - 2), DECISIONS, PAIRS),
+    ('members, the most in a cascade', 1500, 'dump.json', lambda n: cluster(n, 10), DECISIONS, PAIRS),
+    ('members, too many in a cascade', 1000, 'dump.json', lambda n: cluster(n, n - 2), ['check'], PAIRS),
+    ('members without a release', 1000, 'dump.json', lambda n: cluster(n, version=lambda _: None), ['predict crash', 'check'], PAIRS),
+    ('members, each another release', 1000, 'dump.json', lambda n: cluster(n, version=lambda index: f'5.{index % 200}.0'), ['check'], PAIRS),
+    ('members with logical slots', 1000, 'dump.json', lambda n: cluster(n, config=json.dumps(
+        {'slots': {f'pg{index}': {'type': 'logical', 'database': 'a', 'plugin': 'b'} for index in range(2, n)}})), DECISIONS, PAIRS),
     ('keys on one line', 80_000, 'patroni.yml',
      lambda n: '{name: pg1, scope: demo, etcd3: {hosts: "a:1"}, ' + lines('k{}: 1, ', n) + '}', ['show config', 'check'], LINEAR),
     ('keys on lines', 80_000, 'patroni.yml', lambda n: HEAD + lines('k{}: 1\n', n), ['show config', 'check'], LINEAR),

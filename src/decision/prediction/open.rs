@@ -14,6 +14,7 @@ use crate::decision::quorum::outlook;
 use crate::evidence::node::Origin;
 use crate::evidence::world::{ConfigKey, World, WorldNode};
 use crate::evidence::{ClusterSnapshot, Dcs, RestAnswer};
+use crate::input::bounds::MAX_COMPARISONS;
 use crate::model::behaviour::{Behaviours, OLDEST_COVERED};
 use crate::model::cluster::{MemberStatus, Silence, SyncKey};
 use crate::model::config::global::{GlobalConfig, SupposedSetting};
@@ -267,6 +268,7 @@ pub fn undecided(
         return (vec![undetermined(world, fact)], Vec::new());
     }
     let mut open = missing(snapshot, world);
+    let untried = take_untried(&mut open, world.nodes.len());
     open.extend(receiving(snapshot, world, question, base, &open));
     if let Some((names, _)) = started(world, question).filter(|(_, later)| later.accepted != base.accepted) {
         let values = vec![Value::Started(Vec::new()), Value::Started(names.clone())];
@@ -281,6 +283,7 @@ pub fn undecided(
     let indifferent = indifferent.map(|(_, open)| Assumption::Indifferent(lacking(world, open.fact.clone())));
     let mut indifferent: Vec<Assumption> = indifferent.collect();
     let mut depends_on: Vec<Dependency> = deciding.into_iter().map(|(_, dependency)| dependency).collect();
+    depends_on.extend(untried.into_iter().map(|fact| undetermined(world, fact)));
     let (reach, reached) = reachability(world, question, base);
     depends_on.extend(reach);
     indifferent.extend(reached);
@@ -288,6 +291,18 @@ pub fn undecided(
         depends_on.extend(left_out(snapshot).or_else(|| unlisted(snapshot)).map(|fact| undetermined(world, fact)));
     }
     (depends_on, indifferent)
+}
+
+/// Takes out the facts with the most values, until the races for the others are within [`MAX_COMPARISONS`].
+fn take_untried(open: &mut Vec<Open>, members: usize) -> Vec<Fact> {
+    let races = |open: &[Open]| open.iter().fold(1, |count, it| MAXIMUM_COMBINATIONS.min(count * it.values.len()));
+    let mut untried = Vec::new();
+    while MAX_COMPARISONS < races(open) * members * members
+        && let Some(largest) = (0..open.len()).max_by_key(|index| open[*index].values.len())
+    {
+        untried.push(open.remove(largest).fact);
+    }
+    untried
 }
 
 fn lacking(world: &World, fact: Fact) -> Missing {

@@ -1,6 +1,6 @@
 //! Members that the reader of the input did not reach: the other members may reach them, or not.
 
-use crate::decision::prediction::question::{Question, Via};
+use crate::decision::prediction::question::{MAXIMUM_TRIED, Question, Via};
 use crate::evidence::world::World;
 use crate::model::cluster::Silence;
 
@@ -35,10 +35,10 @@ pub(super) fn unasked(world: &World, question: &Question) -> Vec<Unasked> {
     unasked.collect()
 }
 
-/// Who of them answers the others: all, then every other set, or with many members each one alone, then none.
+/// Who of them answers the others: all, then every other set, or with many members each of the first ones alone, then none.
 pub(super) fn sets(names: &[String]) -> Vec<Vec<String>> {
     if MAXIMUM_IN_SETS < names.len() {
-        let each = names.iter().map(|name| vec![name.clone()]);
+        let each = names.iter().take(MAXIMUM_TRIED).map(|name| vec![name.clone()]);
         return std::iter::once(names.to_vec()).chain(each).chain([Vec::new()]).collect();
     }
     let set = |bits: usize| (0..names.len()).filter(move |index| bits & (1 << index) != 0);

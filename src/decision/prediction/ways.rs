@@ -130,9 +130,11 @@ impl Search<'_> {
     fn measures(&self) -> Vec<Vec<Measure>> {
         let paused = self.world.read_by_leader().config().paused;
         let one = |measure: Option<Measure>| measure.into_iter().collect::<Vec<_>>();
+        // Whether the leader outlasts an outage depends on neither `/sync` nor positions.
+        let is_outage = matches!(self.question, Question::Event { event: Event::DcsOutage { .. }, .. });
         vec![
-            one(self.world.leader().map(|_| Measure::AwaitSync)),
-            self.await_wal(),
+            one(self.world.leader().filter(|_| !is_outage).map(|_| Measure::AwaitSync)),
+            if is_outage { Vec::new() } else { self.await_wal() },
             self.absent().into_iter().map(Measure::BringBack).collect(),
             lost(self.world, self.question).into_iter().map(Measure::BringBack).collect(),
             one(paused.then_some(Measure::Set(SupposedSetting::Pause(false)))),

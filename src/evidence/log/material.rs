@@ -12,7 +12,7 @@ use crate::model::message::Message;
 use crate::parse::forms::content::Body;
 use crate::parse::json;
 use crate::parse::log::{Level, Line, Lines, Stamp};
-use crate::parse::secrets::prose;
+use crate::parse::secrets::{self, Content, prose};
 
 /// So many lines that count are kept, the last ones.
 const MAX_ENTRIES: usize = 50_000;
@@ -290,9 +290,10 @@ impl Material {
                 let answer = LastAnswer { time: line.time, place, url: url.clone(), body: body.clone() };
                 self.last_answers.insert(member.clone(), answer);
             }
-            if let Some(essence) = essence(body).filter(|_| reported.is_some()) {
-                line.text = format!("Got response from {member} {url}: {essence}");
-            }
+            // Any other server may have answered, with anything; in failsafe mode a member answers in a word.
+            let other = || secrets::text_of(Content::Word, body);
+            let essence = essence(body).filter(|_| reported.is_some()).unwrap_or_else(other);
+            line.text = format!("Got response from {member} {url}: {essence}");
         }
         let end = line.text.char_indices().map(|(at, _)| at).take_while(|at| *at <= MAX_TEXT_BYTES).last();
         if MAX_TEXT_BYTES < line.text.len() {

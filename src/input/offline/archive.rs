@@ -12,7 +12,7 @@ use tar::{Archive, Entry};
 use zip::ZipArchive;
 
 use crate::input::bounds::{MAX_FILE_BYTES, MAX_FILES, MAX_NESTING, MAX_TOTAL_BYTES};
-use crate::input::offline::{read_bounded, too_large, too_many_files};
+use crate::input::offline::{NOT_REGULAR, read_bounded, too_large, too_many_files};
 use crate::input::{RawFile, Unread};
 
 /// How a compressed file begins.
@@ -24,6 +24,9 @@ pub(super) const ZIP: [u8; 4] = *b"PK\x03\x04";
 
 /// How much of an archive shows what it is, in bytes: the header of its first file.
 pub(super) const HEADER_BYTES: u64 = 512;
+
+/// Why a link is not read.
+const LINK: &str = "it is a link in an archive";
 
 /// What unpacking xz may take, in KiB: as much as its strongest level does.
 const MAX_XZ_KIB: u32 = 100 << 10;
@@ -98,10 +101,12 @@ impl Unpacking {
                 self.files_left = self.files_left.checked_sub(1).ok_or_else(|| exceeded(too_many_files()))?;
                 let entry = archive.by_index_raw(index)?;
                 let path = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
-                let (is_file, is_encrypted) = (entry.is_file(), entry.encrypted());
+                let (is_folder, is_link, is_encrypted) = (entry.is_dir(), entry.is_symlink(), entry.encrypted());
                 drop(entry);
-                let Some(mut file) = named(name, &path).filter(|_| is_file) else { continue };
-                if is_encrypted {
+                let Some(mut file) = named(name, &path).filter(|_| !is_folder) else { continue };
+                if is_link {
+                    file.unread = Some(Unread::Skipped(LINK.to_owned()));
+                } else if is_encrypted {
                     file.unread = Some(Unread::Skipped("it is encrypted".to_owned()));
                 } else {
                     let entry = archive.by_index(index)?;
@@ -176,9 +181,11 @@ pub(super) fn read_entry(name: &str, mut entry: Entry<'_, impl Read>) -> io::Res
     let Some(mut file) = named(name, &String::from_utf8_lossy(&entry.path_bytes())) else { return Ok(None) };
     let kind = entry.header().entry_type();
     if kind.is_symlink() || kind.is_hard_link() {
-        file.unread = Some(Unread::Skipped("it is a link in an archive".to_owned()));
-    } else if kind.is_gnu_sparse() {
+        file.unread = Some(Unread::Skipped(LINK.to_owned()));
+    } else if kind.is_gnu_sparse() || is_sparse_by_pax(&mut entry)? {
         file.unread = Some(Unread::Skipped("it is a sparse file in an archive".to_owned()));
+    } else if kind.is_fifo() || kind.is_character_special() || kind.is_block_special() {
+        file.unread = Some(Unread::Skipped(NOT_REGULAR.to_owned()));
     } else if !kind.is_file() {
         return Ok(None);
     } else if MAX_FILE_BYTES < entry.size() {
@@ -190,6 +197,12 @@ pub(super) fn read_entry(name: &str, mut entry: Entry<'_, impl Read>) -> io::Res
         }
     }
     Ok(Some(file))
+}
+
+/// Whether the content begins with a map of holes, as GNU tar and bsdtar write a sparse file in the format of POSIX.
+fn is_sparse_by_pax(entry: &mut Entry<'_, impl Read>) -> io::Result<bool> {
+    let extensions = if entry.header().entry_type().is_file() { entry.pax_extensions()? } else { None };
+    Ok(extensions.into_iter().flatten().flatten().any(|it| it.key_bytes().starts_with(b"GNU.sparse.")))
 }
 
 /// A source of which only so many bytes are read; more are an error.

@@ -61,26 +61,32 @@ impl Consul {
         }
         let malformed = || self.settings.endpoint.fails("its answer is not a list of keys: is it Consul?");
         let body: Value = serde_json::from_slice(&answer.body).map_err(|_| malformed())?;
-        for item in body.as_array().ok_or_else(malformed)? {
-            let value = match &item["Value"] {
-                Value::Null => Some(Vec::new()),
-                value => value.as_str().and_then(|value| STANDARD.decode(value).ok()),
-            };
-            let path = item["Key"].as_str().ok_or_else(malformed)?;
-            if path.ends_with('/') {
-                continue;
-            }
-            keys.keys.push(StoredKey {
-                path: format!("/{path}"),
-                value: value.ok_or_else(malformed)?,
-                revision: item["ModifyIndex"].as_u64(),
-                lease: item["Session"].as_str().and_then(server_words::session),
-                ttl_seconds: None,
-            });
-        }
-        keys.keys.sort_by(|one, other| one.path.cmp(&other.path));
+        keys.keys = stored(&body).ok_or_else(malformed)?;
         Ok(keys)
     }
+}
+
+/// The keys of an answer, sorted; `None`: it is no list of keys.
+pub fn stored(answer: &Value) -> Option<Vec<StoredKey>> {
+    let mut keys = Vec::new();
+    for item in answer.as_array()? {
+        let path = item["Key"].as_str()?;
+        if path.ends_with('/') {
+            continue;
+        }
+        keys.push(StoredKey {
+            path: format!("/{path}"),
+            value: match &item["Value"] {
+                Value::Null => Vec::new(),
+                value => STANDARD.decode(value.as_str()?).ok()?,
+            },
+            revision: item["ModifyIndex"].as_u64(),
+            lease: item["Session"].as_str().and_then(server_words::session),
+            ttl_seconds: None,
+        });
+    }
+    keys.sort_by(|one, other| one.path.cmp(&other.path));
+    Some(keys)
 }
 
 impl DcsReader for Consul {

@@ -85,7 +85,7 @@ impl Api for Etcd2 {
 }
 
 /// The keys of a node and of those below it; directories are none.
-fn collect(node: &Value, keys: &mut Vec<StoredKey>) {
+pub fn collect(node: &Value, keys: &mut Vec<StoredKey>) {
     node["nodes"].as_array().into_iter().flatten().for_each(|node| collect(node, keys));
     if let (Some(path), Some(value)) = (node["key"].as_str(), node["value"].as_str()) {
         keys.push(StoredKey {

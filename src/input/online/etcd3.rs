@@ -175,8 +175,12 @@ impl Api for Etcd3 {
     }
 }
 
-/// The keys of an answer, sorted; or what is wrong with it.
-fn keys(answer: &Value) -> Result<Vec<StoredKey>, &'static str> {
+/// The keys of an answer, sorted.
+///
+/// # Errors
+///
+/// The server's: what is wrong with it.
+pub fn keys(answer: &Value) -> Result<Vec<StoredKey>, &'static str> {
     let mut keys = Vec::new();
     for item in answer["kvs"].as_array().into_iter().flatten() {
         let bytes = |name: &str| match &item[name] {

@@ -14,7 +14,7 @@ pub mod http;
 #[cfg(feature = "kubernetes")]
 pub mod kubernetes;
 pub mod rest_api;
-mod server_words;
+pub mod server_words;
 pub mod settings;
 mod tls;
 #[cfg(feature = "zookeeper")]

@@ -225,10 +225,10 @@ impl SyncState {
 
     /// [`Self::matches_or_leads`], or what it raises.
     pub fn try_matches_or_leads(&self, name: &str) -> Result<bool, Raised> {
-        self.try_matches(name)?;
+        let is_standby = self.try_matches(name)?;
         match self.odd_leader.filter(|_| !self.exact && self.looks_at(name)) {
             Some(odd) => Err(Raised::new("TypeError", format!("can only concatenate str (not \"{odd}\") to str"))),
-            None => Ok(self.matches_or_leads(name)),
+            None => Ok(is_standby || self.matches_or_leads(name)),
         }
     }
 

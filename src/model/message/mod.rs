@@ -108,6 +108,12 @@ static EXPLANATIONS: LazyLock<Vec<Explanation>> = LazyLock::new(|| {
 });
 
 impl Message {
+    /// The messages of all releases.
+    #[cfg(feature = "online")]
+    pub(crate) fn all() -> &'static [Self] {
+        &MESSAGES
+    }
+
     /// What it means; `None`: nobody has written that yet.
     pub fn explanation(&self) -> Option<&'static Explanation> {
         EXPLANATIONS.iter().find(|known| known.messages.contains(&self.text))

@@ -16,6 +16,7 @@ mod unit;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use crate::input::bounds::MAX_OBJECTS;
 use crate::parse::tree::{Node, Value};
 
 pub use crate::parse::deployment::path::directory;
@@ -25,9 +26,6 @@ pub const PREFIX: &str = "PATRONI_";
 
 /// Variables that hold a configuration, which is read as one where it stands.
 pub const CONFIGURATIONS: [&str; 2] = ["PATRONI_CONFIGURATION", "SPILO_CONFIGURATION"];
-
-/// So many daemons of one file are looked at.
-const MAX_DAEMONS: usize = 1000;
 
 /// A file of another tool that starts Patroni, or holds what Patroni is started with.
 #[derive(Clone)]
@@ -115,7 +113,7 @@ impl Files {
             daemons.extend(manifest::daemons(self, file, deployment));
             daemons.extend(unit::daemon(self, file, deployment));
             daemons.retain(|daemon| daemon.variables.keys().any(|name| name.starts_with(PREFIX)));
-            daemons.truncate(MAX_DAEMONS);
+            daemons.truncate(MAX_OBJECTS);
             daemons
         };
         self.deployments.iter().flat_map(of_file).collect()

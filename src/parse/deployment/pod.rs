@@ -12,8 +12,8 @@ const RESOURCES: [&str; 3] = ["configmaps", "endpoints", "pods"];
 /// What Patroni does with them.
 const VERBS: [&str; 5] = ["create", "get", "list", "patch", "watch"];
 
-/// So many objects of a folder are looked at.
-const MAX_OBJECTS: usize = 200;
+/// So many objects of a folder are looked at; of more, what an account may do is not known.
+const MAX_NEIGHBOURS: usize = 200;
 
 /// A fact about a pod.
 #[derive(Clone, Debug)]
@@ -44,14 +44,14 @@ pub(super) struct Object<'a> {
 /// The facts about a container of a pod's template, each with the place of its key. Only objects of the same folder count.
 pub(super) fn facts(files: &Files, pod: Object<'_>, container: &Node, scope: Option<&str>) -> Vec<(Place, PodFact)> {
     let folder = directory(pod.file);
-    let below = files.deployments.range(folder.to_owned()..).take(MAX_OBJECTS);
+    let below = files.deployments.range(folder.to_owned()..).take(MAX_NEIGHBOURS);
     let objects = below
         .filter(|(file, _)| directory(file) == folder)
         .flat_map(|(file, deployment)| deployment.documents.iter().map(move |node| Object { file, deployment, node }));
-    let objects: Vec<Object<'_>> = objects.take(MAX_OBJECTS).collect();
+    let objects: Vec<Object<'_>> = objects.take(MAX_NEIGHBOURS).collect();
     let services = objects.iter().filter(|object| object.text(&["kind"]) == Some("Service") && object.is_known());
     let of_services = services.flat_map(|service| [selector(*service, pod), ports(*service, scope)]);
-    [liveness(Object { node: container, ..pod }), rights(pod, &objects)]
+    [liveness(Object { node: container, ..pod }), rights(pod, &objects).filter(|_| objects.len() < MAX_NEIGHBOURS)]
         .into_iter()
         .chain(of_services)
         .flatten()

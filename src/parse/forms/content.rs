@@ -69,6 +69,8 @@ pub enum Content {
     Unused(&'static str),
     /// Something that was not read, for this reason.
     Unread(String),
+    /// What a text holds up to a bound, and which bound that is.
+    Bounded(Box<Content>, String),
 }
 
 /// A part of a text that is of a form by itself.
@@ -83,6 +85,14 @@ pub struct Passage {
 }
 
 impl Content {
+    /// The same, of a text that has `count` of something of which at most `bound` are read.
+    pub(super) fn within(self, bound: usize, count: usize, what: &str) -> Self {
+        match count <= bound {
+            true => self,
+            false => Self::Bounded(Box::new(self), format!("only {bound} of its {count} {what} are used")),
+        }
+    }
+
     /// What a run that uses it takes, in bytes; the clusters of a dump are counted when it is split.
     pub fn load(&self) -> usize {
         let of_node =
@@ -97,6 +107,7 @@ impl Content {
                 Load::Tree(body.tree.size()).bytes()
             }
             Self::Passages(passages) => passages.iter().map(|it| it.content.load()).sum(),
+            Self::Bounded(content, _) => content.load(),
             Self::Access(file) => Load::Lines(file.text.len()).bytes(),
             Self::Log(LoggedText(text)) => text.len(),
             Self::Keys(dump) => Load::Rows(dump.keys.len()).bytes(),

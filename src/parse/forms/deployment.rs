@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use crate::input::bounds::MAX_CONFIGURATION_BYTES;
+use crate::input::bounds::{MAX_BLOCKS, MAX_CONFIGURATION_BYTES, MAX_OBJECTS};
 use crate::parse::deployment::{Deployment, PREFIX, operator, role};
 use crate::parse::forms::content::Content;
 use crate::parse::forms::names::Names;
@@ -35,9 +35,6 @@ const MARKS: [&str; 11] = [
     "verbs:",
 ];
 
-/// So many documents of a manifest are looked at.
-const MAX_DOCUMENTS: usize = 1000;
-
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let is_of_role = text.file.is_yaml()
         && text.text.contains("patroni")
@@ -47,7 +44,7 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
         || is_of_role || MARKS.iter().any(|mark| text.text.contains(mark)) || operator::is_likely(text.text);
     let is_considered = text.text.len() <= MAX_CONFIGURATION_BYTES && !text.file.is_documentation() && is_likely();
     is_considered.then_some(())?;
-    let configurations = unfinished::configurations(text);
+    let (configurations, blocks) = unfinished::configurations(text);
     let is_yaml = text.file.is_yaml() || text.file.is_template();
     let is_generator = || names::at_margin(text.text).any(|name| name.ends_with("Generator"));
     let tool =
@@ -61,8 +58,11 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
         filled_in = template::plain(text.text).filled_in;
     }
     let names = if is_definition { names_of_variables(text.text) } else { Vec::new() };
+    let services = documents.iter().filter_map(|it| Some(it.get("services")?.as_mapping()?.entries.len())).sum();
+    let parts = if is_definition { text.text.split("\n---").count() } else { 0 };
     let deployment = Deployment { what, text: text.text.to_owned(), documents, filled_in, names };
-    Some(Ok(Content::Deployment(deployment, configurations)))
+    let content = Content::Deployment(deployment, configurations).within(MAX_OBJECTS, parts, "documents");
+    Some(Ok(content.within(MAX_OBJECTS, services, "services").within(MAX_BLOCKS, blocks, "blocks of text")))
 }
 
 /// The documents of a text, and what another program fills in; those that are no YAML are left out.
@@ -70,7 +70,7 @@ fn documents(text: &str) -> (Vec<Node>, Vec<Range<usize>>) {
     let mut documents = Vec::new();
     let mut filled_in = Vec::new();
     let mut start = 0;
-    for part in text.split_inclusive("\n---").take(MAX_DOCUMENTS) {
+    for part in text.split_inclusive("\n---").take(MAX_OBJECTS) {
         let (from, document) = (start, part.strip_suffix("---").unwrap_or(part));
         start += part.len();
         let mut tree = yaml::parse(NOWHERE, document);

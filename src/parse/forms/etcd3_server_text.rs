@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::input::bounds::MAX_SERVERS;
 use crate::parse::dump::DcsServer;
 use crate::parse::forms::content::Content;
 use crate::parse::forms::problem::Problem;
@@ -17,12 +18,13 @@ pub(super) const FORM: Form = Form {
     read,
 };
 
-/// So many servers are read.
-const MAX_SERVERS: usize = 100;
-
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let servers = table(text.text).or_else(|| fields(text.text)).or_else(|| lines(text.text))?;
-    Some(Ok(Content::Servers(servers)))
+    // A majority of only some of them would mean nothing.
+    Some(match servers.len() <= MAX_SERVERS {
+        true => Ok(Content::Servers(servers)),
+        false => Err(Problem::Exceeds(format!("it lists more than {MAX_SERVERS} servers"))),
+    })
 }
 
 /// A table with a column for each field, which `-w table` prints.
@@ -49,7 +51,7 @@ fn table(text: &str) -> Option<Vec<DcsServer>> {
             ..DcsServer::default()
         })
     };
-    let servers: Vec<DcsServer> = rows.take(MAX_SERVERS).filter_map(server).collect();
+    let servers: Vec<DcsServer> = rows.take(MAX_SERVERS + 1).filter_map(server).collect();
     (!servers.is_empty()).then_some(servers)
 }
 
@@ -68,7 +70,7 @@ fn fields(text: &str) -> Option<Vec<DcsServer>> {
             "DBSize" => server.database_bytes = value.parse().ok(),
             "DBSizeInUse" => server.database_bytes_in_use = value.parse().ok(),
             "Errors" => server.alarms = alarms(value),
-            "Endpoint" if servers.len() < MAX_SERVERS => {
+            "Endpoint" if servers.len() <= MAX_SERVERS => {
                 server.endpoint = value.to_owned();
                 server.is_leader = own.take().zip(leader.take()).map(|(own, leader)| own == leader);
                 servers.push(std::mem::take(&mut server));
@@ -82,7 +84,7 @@ fn fields(text: &str) -> Option<Vec<DcsServer>> {
 /// Lines of `endpoint health`, `endpoint status` and `member list` without an option.
 fn lines(text: &str) -> Option<Vec<DcsServer>> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
-    let servers: Option<Vec<DcsServer>> = lines.take(MAX_SERVERS).map(server).collect();
+    let servers: Option<Vec<DcsServer>> = lines.take(MAX_SERVERS + 1).map(server).collect();
     servers.filter(|servers| !servers.is_empty())
 }
 

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::input::bounds::MAX_CONFIGURATION_BYTES;
+use crate::input::bounds::{MAX_CONFIGURATION_BYTES, MAX_OBJECTS};
 use crate::parse::forms::content::Content;
 use crate::parse::forms::kubernetes::{Layout, read_objects};
 use crate::parse::forms::problem::Problem;
@@ -20,22 +20,28 @@ pub(super) const FORM: Form = Form {
     read,
 };
 
-/// So many documents of a text are read.
-const MAX_DOCUMENTS: usize = 1_000;
-
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let is_short = text.text.len() <= MAX_CONFIGURATION_BYTES;
-    let documents = match text.text {
-        shown if is_short && shown.contains("apiVersion:") && shown.contains("annotations:") => of_yaml(shown),
-        shown if shown.contains("\nAnnotations:") && shown.contains("\nLabels:") => described(shown),
+    let (documents, count) = match text.text {
+        shown if is_short && shown.contains("apiVersion:") && shown.contains("annotations:") => {
+            (of_yaml(shown), shown.split("\n---").count())
+        }
+        shown if shown.contains("\nAnnotations:") && shown.contains("\nLabels:") => {
+            (described(shown), shown.matches("\nAnnotations:").count())
+        }
         _ => return None,
     };
-    read_objects(&documents, Layout::default()).map(|dump| keys(FORM.name, text.text, dump))
+    let dump = read_objects(&documents, Layout::default())?.map(|mut dump| {
+        dump.incomplete =
+            dump.incomplete.or_else(|| (MAX_OBJECTS < count).then(|| "it has too many objects".to_owned()));
+        dump
+    });
+    Some(keys(FORM.name, text.text, dump).map(|content| content.within(MAX_OBJECTS, count, "objects")))
 }
 
 /// The documents of a text that are sound.
 fn of_yaml(text: &str) -> Vec<Node> {
-    let documents = text.split("\n---").take(MAX_DOCUMENTS);
+    let documents = text.split("\n---").take(MAX_OBJECTS);
     documents.filter_map(|document| yaml::parse(NOWHERE, document.trim_start_matches("---")).ok()).collect()
 }
 
@@ -79,7 +85,7 @@ fn described(text: &str) -> Vec<Node> {
 /// Adds a pod: of other objects, `describe` shows the same, but nobody describes them.
 fn finish(metadata: &mut Map<String, Value>, objects: &mut Vec<Node>) {
     let metadata = std::mem::take(metadata);
-    if !metadata.contains_key("annotations") || objects.len() == MAX_DOCUMENTS {
+    if !metadata.contains_key("annotations") || objects.len() == MAX_OBJECTS {
         return;
     }
     let object = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata});

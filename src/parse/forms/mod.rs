@@ -487,6 +487,7 @@ mod tests {
                 Content::Releases(releases) => format!("releases of {:?}", releases.members.keys()),
                 Content::Unused(what) => format!("unused: {what}"),
                 Content::Unread(reason) => format!("unread: {reason}"),
+                Content::Bounded(_, reason) => format!("bounded: {reason}"),
             },
         }
     }

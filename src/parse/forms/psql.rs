@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::input::bounds::MAX_ROWS;
 use crate::parse::forms::content::{Content, Observation, Observed, Standby};
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, Shape, Text};
@@ -19,9 +20,6 @@ pub(super) const FORM: Form = Form {
     read,
 };
 
-/// So many rows are read.
-const MAX_ROWS: usize = 10_000;
-
 /// The cells of a row by the names of their columns.
 type Row<'t> = BTreeMap<&'t str, &'t str>;
 
@@ -33,7 +31,7 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
         true => Content::Unused("a list of parameters on which no decision depends"),
         false => Content::Observations(found),
     };
-    Some(Ok(if has(&["application_name", "state"]) {
+    let content = if has(&["application_name", "state"]) {
         Content::Standbys(rows.iter().filter_map(standby).collect())
     } else if has(&["status", "conninfo"]) {
         Content::Standbys(rows.iter().filter_map(receiver).collect())
@@ -49,7 +47,8 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     } else {
         // SHOW names its column after the parameter.
         observed(vec![first.iter().find_map(|(name, value)| setting(name, value))?])
-    }))
+    };
+    Some(Ok(content.within(MAX_ROWS, text.text.trim().lines().count(), "lines")))
 }
 
 /// A parameter that decides whether commits wait.

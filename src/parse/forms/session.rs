@@ -5,6 +5,7 @@
 use std::collections::HashSet;
 use std::ops::Range;
 
+use crate::input::bounds::{MAX_PARTS, MAX_PARTS_BYTES};
 use crate::parse::forms::content::{Content, Passage, ViewKind};
 use crate::parse::forms::names::FileName;
 use crate::parse::forms::{
@@ -13,12 +14,6 @@ use crate::parse::forms::{
 
 /// What such a text is.
 pub(super) const NAME: &str = "a session";
-
-/// So many parts of a text are looked at, the last ones.
-const MAX_PARTS: usize = 2_000;
-
-/// The parts that are kept have so many bytes together at most.
-const MAX_KEPT_BYTES: usize = 1 << 20;
 
 /// JSON that never ends is looked for so many bytes long, for each byte of the text.
 const MAX_LOOKS: usize = 4;
@@ -37,7 +32,7 @@ pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised>
     if blocks.found.iter().any(is_whole) {
         return None;
     }
-    let mut parts = last_of_each(text, &blocks.found, vocabulary);
+    let (mut parts, too_large) = last_of_each(text, &blocks.found, vocabulary);
     if let Some(dump) =
         key_transcript::read(text, |line| line.trim().is_empty() || is_fence(line) || command(line).is_some())
     {
@@ -45,7 +40,17 @@ pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised>
     }
     parts.extend(requests(text));
     parts.extend(log::lines_in(text, "lines that Patroni logged"));
-    (!parts.is_empty()).then_some((NAME, Content::Passages(parts)))
+    if parts.is_empty() {
+        return None;
+    }
+    let mut content = Content::Passages(parts).within(MAX_PARTS, blocks.found.len(), "parts");
+    if let Some(line) = too_large {
+        let size = MAX_PARTS_BYTES >> 20;
+        let reason =
+            format!("the part on line {line} is not used: the parts of a text may take {size} MiB; save it as a file");
+        content = Content::Bounded(Box::new(content), reason);
+    }
+    Some((NAME, content))
 }
 
 /// Whether anything in a text is found in sessions and tickets alone.
@@ -60,15 +65,18 @@ pub(super) fn has_mark(text: &str) -> bool {
         })
 }
 
-/// Reads the blocks. Of two that state the same thing at different times the later one counts.
-fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>) -> Vec<Passage> {
+/// Reads the blocks, and returns the line of the last one that is too large. Of two that state the same thing at different times the
+/// later one counts.
+fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>) -> (Vec<Passage>, Option<usize>) {
     let (mut parts, mut known, mut superseded) = (Vec::new(), HashSet::new(), HashSet::new());
-    let mut bytes_left = MAX_KEPT_BYTES;
+    let (mut bytes_left, mut too_large) = (MAX_PARTS_BYTES, None);
     let (mut lines, mut at) = (text.matches('\n').count() + 1, text.len());
     for block in blocks.iter().rev().take(MAX_PARTS) {
         lines -= text[block.start..at].matches('\n').count();
         at = block.start;
         if bytes_left < block.len() {
+            // A log is read apart from the blocks.
+            too_large = too_large.or_else(|| log::lines_in(&text[block.clone()], NAME).is_none().then_some(lines));
             continue;
         }
         // A name that is no evidence for any form, and allows them all.
@@ -101,7 +109,7 @@ fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>)
         }
     }
     parts.reverse();
-    parts
+    (parts, too_large)
 }
 
 /// What the requests of curl show beside whole answers.

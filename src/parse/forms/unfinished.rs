@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::input::bounds::MAX_CONFIGURATION_BYTES;
+use crate::input::bounds::{MAX_BLOCKS, MAX_CONFIGURATION_BYTES};
 use crate::parse::deployment::CONFIGURATIONS;
 use crate::parse::forms::content::Configuration;
 use crate::parse::forms::names::Names;
@@ -10,11 +10,8 @@ use crate::parse::forms::{NOWHERE, Text};
 use crate::parse::template;
 use crate::parse::yaml;
 
-/// So many blocks of a file are looked at.
-const MAX_BLOCKS: usize = 200;
-
-/// The configurations in a text.
-pub(super) fn configurations(text: &Text<'_>) -> Vec<Configuration> {
+/// The configurations in the first [`MAX_BLOCKS`] blocks of a text, and how many blocks it has.
+pub(super) fn configurations(text: &Text<'_>) -> (Vec<Configuration>, usize) {
     let lines = lines(text.text);
     let mut found: Vec<Configuration> = Vec::new();
     let begins = |number: &usize| begins_block(&text.text[lines[*number].clone()]);
@@ -29,7 +26,7 @@ pub(super) fn configurations(text: &Text<'_>) -> Vec<Configuration> {
             next = block.end;
         }
     }
-    found
+    (found, (0..lines.len()).filter(begins).count())
 }
 
 /// Whether the name of a variable that holds a configuration stands there: `SPILO_CONFIGURATION: |`, or on the line above `value: |`.

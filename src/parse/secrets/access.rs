@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::parse::secrets::{address, is_path_list, is_word};
+use crate::parse::secrets::{address, is_path_list, is_secret_key, is_word};
 
 const TYPES: [&str; 9] = [
     "host",
@@ -65,7 +65,9 @@ fn hidden_of_line(line: &str, start: usize, found: &mut Vec<Range<usize>>) {
     }
     let mut at = 0;
     let mut may_be_password = false;
+    let mut field = 0;
     while at < line.len() {
+        field += 1;
         let blanks = line[at..].len() - line[at..].trim_start().len();
         at += blanks;
         let length = token(&line[at..]);
@@ -85,6 +87,11 @@ fn hidden_of_line(line: &str, start: usize, found: &mut Vec<Range<usize>>) {
                 found.push(start + at + if is_name { name.len() + 1 } else { 0 }..start + line.len());
                 return;
             }
+            // An option without its `=`, behind a method that may be misspelt.
+            None if METHOD_FIELD < field && names_secret(text) => {
+                found.push(start + at + text.find(':').unwrap_or(length) + 1..start + line.len());
+                return;
+            }
             None if may_be_password => false,
             // A regular expression for names.
             None if text.trim_start_matches('"').starts_with('/') => true,
@@ -97,6 +104,17 @@ fn hidden_of_line(line: &str, start: usize, found: &mut Vec<Range<usize>>) {
         may_be_password |= ASKING.contains(&text);
         at += length;
     }
+}
+
+/// The method is the fourth field at the earliest.
+const METHOD_FIELD: usize = 4;
+
+/// Whether a word is, or begins with, the name of an option for a secret.
+fn names_secret(word: &str) -> bool {
+    let name = word.split(':').next().unwrap_or(word);
+    (name.starts_with("ldap") || name.starts_with("radius"))
+        && name.bytes().all(|it| it.is_ascii_lowercase())
+        && is_secret_key(name)
 }
 
 /// The length of a word, blanks in double quotes included; a quote that is never closed takes the rest.

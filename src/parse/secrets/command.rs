@@ -132,8 +132,18 @@ fn read(text: &str, offset: usize, depth: usize, found: &mut Vec<Range<usize>>) 
     let mut expected = Expected::Program;
     // Whether the program runs the command behind its own options.
     let mut is_wrapped = false;
+    let mut program = "";
     let mut at = 0;
     while let Some(first) = text[at..].chars().next() {
+        if text[at..].starts_with("\\\n") {
+            at += 2;
+            continue;
+        }
+        // A here-document is data, whatever its lines look like.
+        if text[at..].starts_with("<<") {
+            found.push(offset + at + 2..offset + text.len());
+            return;
+        }
         if first.is_whitespace() && first != '\n' {
             at += first.len_utf8();
             continue;
@@ -182,10 +192,11 @@ fn read(text: &str, offset: usize, depth: usize, found: &mut Vec<Range<usize>>) 
                 Expected::Program
             }
             Expected::Program if is_program(word) => {
-                let name = word.rsplit('/').next().unwrap_or(word);
-                is_wrapped = WRAPPERS.contains(&name);
+                program = word.rsplit('/').next().unwrap_or(word);
+                is_wrapped = WRAPPERS.contains(&program);
                 after_value_of(is_wrapped)
             }
+            _ if program == "sshpass" && word == "-p" => Expected::Secret,
             _ => {
                 argument(word, place, found);
                 after_option(word).filter(|next| !is_wrapped || *next != Expected::Value).unwrap_or(after_value)

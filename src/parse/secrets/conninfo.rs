@@ -51,7 +51,10 @@ const HARMLESS: [&str; 41] = [
 
 /// Whether a keyword's value may be shown.
 pub fn is_harmless(keyword: &str, value: &str) -> bool {
-    HARMLESS.contains(&keyword) && (is_path_list(value) || is_word(value) || value == "*")
+    // `user:password` is neither a host nor a path.
+    let is_ip6 = || value.bytes().all(|byte| byte.is_ascii_hexdigit() || b":.,".contains(&byte));
+    let is_plain = || !value.contains(':') || value.get(1..).is_some_and(|path| path.starts_with(":\\")) || is_ip6();
+    HARMLESS.contains(&keyword) && (is_path_list(value) && is_plain() || is_word(value) || value == "*")
 }
 
 /// The parts of a connection string that are not shown; all of it if libpq does not accept it.
@@ -66,11 +69,16 @@ fn parsed(text: &str) -> Option<Vec<Range<usize>>> {
     let bytes = text.as_bytes();
     let skipped = |at: usize| at + bytes[at..].iter().take_while(|byte| byte.is_ascii_whitespace()).count();
     let mut at = skipped(0);
+    let mut is_open = false;
     while at < bytes.len() {
         let length = bytes[at..].iter().position(|byte| *byte == b'=' || byte.is_ascii_whitespace())?;
         let keyword = &text[at..at + length];
         if keyword.is_empty() || !keyword.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
             return None;
+        }
+        // A password with a blank in it goes on as a keyword.
+        if is_open && !HARMLESS.contains(&keyword) {
+            found.push(at..at + length);
         }
         at = skipped(at + length);
         if bytes.get(at) != Some(&b'=') {
@@ -91,9 +99,9 @@ fn parsed(text: &str) -> Option<Vec<Range<usize>>> {
             }
         }
         at = (at + usize::from(is_quoted)).min(bytes.len());
-        if !is_harmless(keyword, text.get(start..at)?.trim_matches('\'')) {
-            found.push(start..at);
-        }
+        let is_hidden = !is_harmless(keyword, text.get(start..at)?.trim_matches('\''));
+        found.extend(is_hidden.then_some(start..at));
+        is_open = is_hidden && !is_quoted;
         at = skipped(at);
     }
     Some(found)

@@ -9,6 +9,7 @@ mod command;
 mod conninfo;
 mod masked;
 pub mod prose;
+mod quoted;
 mod unparsed;
 
 use std::ops::Range;
@@ -26,6 +27,8 @@ pub enum Content {
     Word,
     /// The name of something, or a format: shown, unless it contains credentials.
     Name,
+    /// The name of a user, behind which people write the password.
+    User,
     /// Paths.
     Path,
     /// Hosts, ports and URLs, without user, password and parameters.
@@ -40,6 +43,13 @@ pub enum Content {
     Access,
 }
 
+impl Content {
+    /// What the items are where such a value is written as a list.
+    pub fn of_item(self) -> Self {
+        if self == Self::Command { Self::Argument } else { self }
+    }
+}
+
 /// The parts of a text that are not shown, in order and without overlaps. It takes linear time.
 pub fn hidden(content: Content, text: &str) -> Vec<Range<usize>> {
     let all = || vec![0..text.len()];
@@ -50,7 +60,9 @@ pub fn hidden(content: Content, text: &str) -> Vec<Range<usize>> {
         Content::Name if prose::is_one_word(text) => return Vec::new(),
         Content::Name if has_credentials(text) => address::hidden(text, address::Path::Shown),
         Content::Name => prose::ranges(text),
-        Content::Path if is_path_list(text) => Vec::new(),
+        Content::User if is_template(text) => Vec::new(),
+        Content::User => Vec::from_iter(text.find([':', '=', ' ', '\t', '\n']).map(|end| end + 1..text.len())),
+        Content::Path if is_path_list(text) => prose::ranges(text),
         Content::Path => all(),
         Content::Address => address::hidden(text, address::Path::Shown),
         Content::Command => command::hidden(text),
@@ -133,7 +145,8 @@ fn is_word(text: &str) -> bool {
     const MAX_DIGITS: usize = 20;
     let text = text.trim();
     let is_letters = text.len() <= MAX_WORD_LETTERS
-        && text.bytes().all(|letter| letter.is_ascii_alphabetic() || matches!(letter, b'-' | b'_' | b' '));
+        && text.bytes().all(|letter| letter.is_ascii_alphabetic() || matches!(letter, b'-' | b'_' | b' '))
+        && !text.rsplit(' ').skip(1).any(is_secret_key);
     let is_unit = |text: &str| text.len() <= 3 && text.bytes().all(|letter| letter.is_ascii_alphabetic());
     let is_times = || {
         text.len() <= MAX_WORD_LETTERS
@@ -205,6 +218,15 @@ mod tests {
     }
 
     #[test]
+    fn a_password_that_has_slipped_into_a_name_or_a_path() {
+        check(Content::User, "admin@example.org", "admin@example.org");
+        check(Content::User, "{{ user }}", "{{ user }}");
+        check(Content::User, "admin:sesame", "admin:***");
+        check(Content::User, "admin pasword sesame", "admin ***");
+        check(Content::Path, "/tmp/pgpass password:sesame", "/tmp/pgpass password:***");
+    }
+
+    #[test]
     fn addresses() {
         for text in [
             "10.0.0.1:2379",
@@ -263,6 +285,9 @@ mod tests {
         check("etcdctl --user 12345 get /a", "etcdctl --user *** get /a");
         check("a --password \"never closed", "a --password ***");
         check("run 'PGPASSWORD=a b' %p # c d", "run *** %p #***");
+        check("sudo sshpass -p postgres ssh", "sudo sshpass -p *** ssh");
+        check("vault login - <<END\nsesame\nEND", "vault *** - <<***");
+        check("a --password \\\n 1234", "a --password \\\n ***");
         check("PGPASSWORD='a b' psql", "PGPASSWORD=*** psql");
         check("sh -c \"PGPASSWORD=a psql -c 'select 1'\"", "sh -c \"PGPASSWORD=*** psql -c 'select 1'\"");
     }

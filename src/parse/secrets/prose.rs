@@ -5,14 +5,28 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use crate::parse::secrets::{merged, shown};
+use crate::parse::secrets::{merged, quoted, shown};
 use crate::parse::tree::character_start;
 
 /// The text with `***` in place of everything that looks like a secret, by the words around it or by itself.
 pub fn mask(text: &str) -> String {
+    shown(text, &merged([marked(text), random_words(text)].concat()))
+}
+
+/// The text with `***` in place of what the words around it call a secret, and in the commands, settings and SQL that it quotes.
+#[cfg(feature = "online")]
+pub fn mask_marked(text: &str) -> String {
+    shown(text, &merged(marked(text)))
+}
+
+fn marked(text: &str) -> Vec<Range<usize>> {
     let mut ranges = ranges(text);
-    ranges.extend(random_words(text));
-    shown(text, &merged(ranges))
+    let mut at = 0;
+    for line in text.split_inclusive('\n') {
+        ranges.extend(quoted::hidden(line.trim_end()).into_iter().map(|part| at + part.start..at + part.end));
+        at += line.len();
+    }
+    ranges
 }
 
 /// The text with `***` in place of what the words around it call a secret. For texts that are names, which may look random.

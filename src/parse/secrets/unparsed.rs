@@ -22,7 +22,7 @@ struct Reader<'a> {
     kept: Kept,
     /// The indentation of the last key that names a secret: all deeper lines belong to it.
     secret: Option<usize>,
-    /// The indentation of the last key without a value on its line, and what it holds.
+    /// The indentation of the last key, and what the lines below it hold.
     items: (usize, Content),
 }
 
@@ -53,9 +53,11 @@ impl Reader<'_> {
         }
         let value = key.value..line.end;
         let is_empty = self.text[value.clone()].trim().is_empty();
+        // Lines below a value go on with it.
+        self.items = (indent, if is_empty { content.of_item() } else { Content::Hidden });
         match is_empty {
-            true => self.items = (indent, content),
-            false if is_flow(value.start) => self.flow(value, content),
+            true => {}
+            false if is_flow(value.start) => self.flow(value, content.of_item()),
             false => self.value(value, content),
         }
     }

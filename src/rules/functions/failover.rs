@@ -30,6 +30,17 @@ type Found = Result<Vec<Hit>, Vec<String>>;
 /// `loop_wait` where no input holds the dynamic configuration.
 const DEFAULT_LOOP_WAIT_SECONDS: i128 = 10;
 
+/// Whether another member has the same name but for upper and lower case.
+pub fn name_in_other_case(subject: &Subject<'_>) -> Found {
+    let Some(name) = subject.member else { return Ok(Vec::new()) };
+    let is_alike = |other: &str| match name.is_ascii() && other.is_ascii() {
+        true => name.eq_ignore_ascii_case(other),
+        false => python::lower(name) == python::lower(other),
+    };
+    let has_namesake = subject.scene.member_names().into_iter().any(|other| is_alike(other) && other != name);
+    Ok(Vec::from_iter(has_namesake.then(Hit::default)))
+}
+
 /// No member would take the leader key if the leader failed now; returns each member's reasons, and whether the quorum is
 /// the only one.
 pub fn failover_chance(subject: &Subject<'_>) -> Found {

@@ -92,6 +92,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("misplaced_keys", schema::placement::misplaced_keys),
     ("missing_keys", schema::values::missing_keys),
     ("multiple_primaries", failover::multiple_primaries),
+    ("name_in_other_case", failover::name_in_other_case),
     ("not_a_mapping", yaml::structure::not_a_mapping),
     ("observations", observations::observations),
     ("octal_integers", yaml::scalars::octal_integers),
@@ -162,6 +163,17 @@ pub fn find(name: &str) -> Option<Function> {
 fn judged_elsewhere(_: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     Ok(Vec::new())
 }
+
+/// What comes of a search that left out so many of `what`: without a hit, the rule is not judged.
+fn unless_left_out(hits: Vec<Hit>, left_out: usize, what: &str) -> Result<Vec<Hit>, Vec<String>> {
+    match left_out {
+        1.. if hits.is_empty() => Err(vec![format!("more {what} {BOUND} ({left_out} left out)")]),
+        _ => Ok(hits),
+    }
+}
+
+/// What a missing fact contains if it is in the input, but beyond a bound.
+pub(super) const BOUND: &str = "than can be compared";
 
 impl Hit {
     /// A hit that points at one place.

@@ -19,7 +19,7 @@ use crate::rules::functions::addresses::{advertised, host, is_loopback};
 use crate::rules::functions::keys::replaced_by;
 use crate::rules::functions::schema::values::is_ip;
 use crate::rules::functions::yaml::scalars::template_mark;
-use crate::rules::functions::{Hit, shown};
+use crate::rules::functions::{Hit, shown, unless_left_out};
 use crate::rules::place;
 
 type Found = Result<Vec<Hit>, Vec<String>>;
@@ -230,26 +230,25 @@ struct ClusterOfFiles<'a> {
     endpoints: BTreeSet<String>,
 }
 
-/// So many clusters are compared with one another.
-const MAX_CLUSTERS: usize = 1000;
+/// A cluster is compared with so many others of nearly the same scope.
+const MAX_NAMESAKES: usize = 100;
 
 /// Clusters that are probably meant to be one: the same DCS, and a scope that differs in case and separators alone, or
 /// another namespace.
 pub fn almost_one_cluster(subject: &Subject<'_>) -> Found {
     let clusters = clusters(subject.scene);
-    let mut hits = Vec::new();
+    let (mut hits, mut left_out) = (Vec::new(), 0);
     for (index, one) in clusters.iter().enumerate() {
-        for other in &clusters[index + 1..] {
-            let what = if one.namespace == other.namespace && one.bare_scope == other.bare_scope {
+        let mut alike = clusters[index + 1..].iter().take_while(|other| other.likeness() == one.likeness());
+        for other in alike.by_ref().take(MAX_NAMESAKES) {
+            let what = if one.namespace == other.namespace {
                 "scope"
             } else if one.scope == other.scope && one.names.is_disjoint(&other.names) {
                 "namespace"
             } else {
                 continue;
             };
-            // Names such as `etcd1` lead elsewhere in the network of another file's containers.
-            let is_apart = one.first.configuration.cluster != other.first.configuration.cluster;
-            if is_apart || one.endpoints.is_disjoint(&other.endpoints) {
+            if one.endpoints.is_disjoint(&other.endpoints) {
                 continue;
             }
             let value = |cluster: &ClusterOfFiles<'_>| match what {
@@ -261,11 +260,19 @@ pub fn almost_one_cluster(subject: &Subject<'_>) -> Found {
             let names = owned([one.first.name, other.first.name]);
             hits.push(hit.with("one", value(one)).with("other", value(other)).with("names", names));
         }
+        left_out += usize::from(alike.next().is_some());
     }
-    Ok(hits)
+    unless_left_out(hits, left_out, "clusters")
 }
 
-/// The clusters that the files of the whole input name.
+impl ClusterOfFiles<'_> {
+    /// What two have in common that may be one. Names such as `etcd1` lead elsewhere in the network of another file's containers.
+    fn likeness(&self) -> (&str, Option<SourceId>) {
+        (&self.bare_scope, self.first.configuration.cluster)
+    }
+}
+
+/// The clusters that the files of the whole input name; those that are alike stand together.
 fn clusters<'a>(scene: &Scene<'a>) -> Vec<ClusterOfFiles<'a>> {
     let mut clusters: BTreeMap<(&str, String, Option<SourceId>), ClusterOfFiles<'a>> = BTreeMap::new();
     for file in scene.snapshot.configurations.iter().filter_map(|file| node(scene, file)) {
@@ -282,7 +289,7 @@ fn clusters<'a>(scene: &Scene<'a>) -> Vec<ClusterOfFiles<'a>> {
     }
     let mut clusters: Vec<_> = clusters.into_values().collect();
     clusters.sort_by_key(|cluster| cluster.first.document.span);
-    clusters.truncate(MAX_CLUSTERS);
+    clusters.sort_by(|one, other| one.likeness().cmp(&other.likeness()));
     clusters
 }
 
@@ -489,7 +496,7 @@ pub fn different_credentials(subject: &Subject<'_>) -> Found {
 pub fn different_parameters(subject: &Subject<'_>) -> Found {
     let files = nodes(subject.scene);
     let (paths, left_out) = settings(&files, &["postgresql", "parameters"], must_agree);
-    judged(compare(subject.scene, &files, &paths, Absent::IsDifferent), left_out)
+    unless_left_out(compare(subject.scene, &files, &paths, Absent::IsDifferent), left_out, "settings")
 }
 
 /// Whether a parameter changes what clients see or what is kept when another node is promoted.
@@ -528,7 +535,7 @@ pub fn different_bootstrap(subject: &Subject<'_>) -> Found {
         .filter(|node| node.document.at(&["bootstrap", "dcs"]).is_some_and(|dcs| python::truthy(&dcs.value)))
         .collect();
     let (paths, left_out) = settings(&files, &["bootstrap", "dcs"], |_| true);
-    judged(compare(subject.scene, &files, &paths, Absent::IsDifferent), left_out)
+    unless_left_out(compare(subject.scene, &files, &paths, Absent::IsDifferent), left_out, "settings")
 }
 
 /// Ways to initialise the cluster that differ.
@@ -604,7 +611,7 @@ pub fn drifting_settings(subject: &Subject<'_>) -> Found {
             hits.extend(hit(subject.scene, &files, &path, &values, &groups));
         }
     }
-    judged(hits, left_out)
+    unless_left_out(hits, left_out, "settings")
 }
 
 /// Whether another rule compares this setting.
@@ -798,32 +805,26 @@ fn settings(files: &[NodeFile<'_>], below: &[&str], is_compared: impl Fn(&Path) 
     if files.len() < 2 {
         return (Vec::new(), 0);
     }
+    let mut beyond = 0;
     for section in files.iter().filter_map(|file| file.document.at(below)) {
-        let mut left = MAX_KEYS;
-        collect(section, &mut below.to_vec(), &mut paths, &mut left);
+        let mut count = 0;
+        collect(section, &mut below.to_vec(), &mut paths, &mut count);
+        beyond = count.saturating_sub(MAX_KEYS).max(beyond);
     }
     let mut paths: Vec<Path> = paths.iter().map(|parts| path(parts)).filter(is_compared).collect();
     let left_out = paths.len().saturating_sub(MAX_VALUES / files.len());
     paths.truncate(paths.len() - left_out);
-    (paths, left_out)
+    (paths, left_out + beyond)
 }
 
-/// What comes of a comparison that left out so many settings.
-fn judged(hits: Vec<Hit>, left_out: usize) -> Found {
-    match left_out {
-        1.. if hits.is_empty() => Err(vec![format!("{left_out} settings too many to compare")]),
-        _ => Ok(hits),
-    }
-}
-
-fn collect<'a>(node: &'a Node, path: &mut Vec<&'a str>, paths: &mut BTreeSet<Vec<&'a str>>, left: &mut usize) {
+fn collect<'a>(node: &'a Node, path: &mut Vec<&'a str>, paths: &mut BTreeSet<Vec<&'a str>>, count: &mut usize) {
     match &node.value {
         Value::Mapping(mapping) if !mapping.entries.is_empty() => {
             for entry in mapping.effective() {
-                let Some(name) = entry.key.as_str().filter(|_| 0 < *left) else { continue };
-                *left -= 1;
+                *count += 1;
+                let Some(name) = entry.key.as_str().filter(|_| *count <= MAX_KEYS) else { continue };
                 path.push(name);
-                collect(&entry.value, path, paths, left);
+                collect(&entry.value, path, paths, count);
                 path.pop();
             }
         }

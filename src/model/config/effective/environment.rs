@@ -84,7 +84,10 @@ impl Environment {
             }
             environment.set(Variable { name, value, span });
         }
-        kept.visible.extend(environment.strays.iter().map(|span| span.start..span.end));
+        // Where the `=` is missing, the value may follow the name.
+        let name_end =
+            |span: &Span| content[span.start..span.end].find(char::is_lowercase).map_or(span.end, |at| span.start + at);
+        kept.visible.extend(environment.strays.iter().map(|span| span.start..name_end(span)));
         sources.show(source, masked(content, &kept));
         environment.read_document(sources);
         environment

@@ -239,6 +239,7 @@ impl Key {
     pub fn content(&self) -> Content {
         match self.is_secret() {
             true => Content::Hidden,
+            false if self.path.ends_with(".username") => Content::User,
             false => self.content.unwrap_or_else(|| self.kind.content()),
         }
     }

@@ -4,6 +4,7 @@ use crate::input::bounds::max_findings;
 use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Span, Value};
 use crate::rules::facts::Subject;
+use crate::rules::functions::unless_left_out;
 use crate::rules::functions::{Hit, shown};
 use crate::rules::place;
 
@@ -71,6 +72,7 @@ pub fn refused_options(subject: &Subject<'_>) -> Found {
         .or_else(|| texts(&["postgresql", "create_replica_method"]))
         .unwrap_or_default();
     let of_bootstrap = texts(&["bootstrap", "method"]).unwrap_or_default();
+    let left_out = of_replicas.len().saturating_sub(max_findings(1));
     let methods = of_replicas.into_iter().take(max_findings(1)).map(|method| ("postgresql", method));
     let hits =
         methods.chain(of_bootstrap.into_iter().map(|method| ("bootstrap", method))).filter_map(|(section, method)| {
@@ -90,7 +92,7 @@ pub fn refused_options(subject: &Subject<'_>) -> Found {
             let hit = Hit::at(span, "").with("section", section).with("method", method);
             Some(hit.with("program", program))
         });
-    Ok(hits.collect())
+    unless_left_out(hits.collect(), left_out, "methods for replicas")
 }
 
 /// The program that a command runs, without its folder.

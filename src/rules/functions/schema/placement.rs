@@ -16,7 +16,7 @@ use crate::rules::finding::Label;
 use crate::rules::functions::addresses::{advertised, host, is_loopback};
 use crate::rules::functions::keys::{self, Home};
 use crate::rules::functions::schema::values;
-use crate::rules::functions::{Hit, shown};
+use crate::rules::functions::{Hit, shown, unless_left_out};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 
@@ -26,8 +26,10 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
         let hit = Hit::at(span, "").with("key", key).with("section", section).with("nearest", nearest);
         hit.with("is_free", is_free)
     };
-    let strangers = strangers(subject).into_iter().filter(|stranger| stranger.home.is_none());
+    let (strangers, left_out) = strangers(subject);
     let mut hits: Vec<Hit> = strangers
+        .into_iter()
+        .filter(|stranger| stranger.home.is_none())
         .map(|stranger| {
             let nearest = keys::nearest(&stranger.key, &stranger.siblings).unwrap_or_default();
             hit(stranger.span, &stranger.key, &stranger.section, nearest, !stranger.present.contains(&nearest))
@@ -42,14 +44,15 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
         let is_free = |nearest: &str| tags.is_some_and(|tags| tags.get(nearest).is_none());
         hits.extend(keys::nearest(name, &known).map(|near| hit(entry.key.span, name, "tags", near, is_free(near))));
     }
-    Ok(hits)
+    unless_left_out(hits, left_out, "unknown keys")
 }
 
 /// Known keys below a section that does not read them; those of one section that belong to the same place are one finding.
 pub fn misplaced_keys(subject: &Subject<'_>) -> Found {
     let mut hits: Vec<Hit> = Vec::new();
     let mut groups: Vec<(String, String, Vec<Stranger>)> = Vec::new();
-    for stranger in strangers(subject) {
+    let (strangers, left_out) = strangers(subject);
+    for stranger in strangers {
         let home = match stranger.home {
             None => continue,
             Some(Home::Dynamic) => {
@@ -76,7 +79,7 @@ pub fn misplaced_keys(subject: &Subject<'_>) -> Found {
         let hit = hit.with("keys", keys).with("section", section).with("home", home).with("value", "");
         hits.push(hit.with("is_dynamic", false).with("weighty", weighty).with("knows_dynamic", false));
     }
-    Ok(hits)
+    unless_left_out(hits, left_out, "unknown keys")
 }
 
 /// The changes that move keys of one section to where they belong.
@@ -118,7 +121,7 @@ fn of_dynamic(subject: &Subject<'_>, stranger: &Stranger) -> Hit {
         .with("in_effect", in_effect)
 }
 
-/// After so many strangers a text is something else than a configuration, and the rest of it is not looked at.
+/// After so many strangers a text is something else than a configuration, and the others are only counted.
 const MAX_STRANGERS: usize = 200;
 /// So many settings of a section are compared.
 const MAX_COMPARED: usize = 2000;
@@ -139,8 +142,9 @@ struct Stranger {
     home: Option<Home>,
 }
 
-fn strangers(subject: &Subject<'_>) -> Vec<Stranger> {
-    let (mut strangers, mut present) = (Vec::new(), BTreeMap::new());
+/// The first strangers, and how many more there are.
+fn strangers(subject: &Subject<'_>) -> (Vec<Stranger>, usize) {
+    let (mut strangers, mut present, mut left_out) = (Vec::new(), BTreeMap::new(), 0);
     keys::visit(subject, &mut |spot| {
         let is_anchor = spot.section().is_empty() && may_have_any_name(spot.name());
         // What a template fills in below `postgresql` may be a way to create replicas.
@@ -148,7 +152,11 @@ fn strangers(subject: &Subject<'_>) -> Vec<Stranger> {
         let is_unknown = spot.entry.value.as_mapping().is_some()
             && matches!(spot.section(), ["bootstrap" | "postgresql"])
             && subject.scene.snapshot.sources.get(source).is_filled_in(start, end);
-        if spot.key.is_some() || is_anchor || is_unknown || MAX_STRANGERS <= strangers.len() {
+        if spot.key.is_some() || is_anchor || is_unknown {
+            return;
+        }
+        if MAX_STRANGERS <= strangers.len() {
+            left_out += 1;
             return;
         }
         let known = model::names_below(spot.document, spot.section());
@@ -174,7 +182,7 @@ fn strangers(subject: &Subject<'_>) -> Vec<Stranger> {
             home: keys::home(spot.document, spot.section(), spot.name()),
         });
     });
-    strangers
+    (strangers, left_out)
 }
 
 /// Names at the root that people give to anchors that are merged elsewhere.
@@ -189,7 +197,7 @@ pub fn bootstrap_drift(subject: &Subject<'_>) -> Found {
     };
     let mut hit = Hit::default();
     let mut keys = Vec::new();
-    compare(file.node, Some(dynamic.node), "", &mut |path, entry, in_effect| {
+    let left_out = compare(file.node, Some(dynamic.node), "", &mut |path, entry, in_effect| {
         let text = match in_effect {
             Some(node) => format!("in effect: {}", shown(node)),
             None => "in effect: not set".to_owned(),
@@ -198,30 +206,33 @@ pub fn bootstrap_drift(subject: &Subject<'_>) -> Found {
         hit.labels.push(Label { span: entry.key.span, text });
     });
     if keys.is_empty() {
-        return Ok(Vec::new());
+        return unless_left_out(Vec::new(), left_out, "settings");
     }
     hit.labels.truncate(8);
     Ok(vec![hit.with("keys", keys)])
 }
 
+/// Returns how many settings are left out.
 fn compare<'a>(
     file: &'a Node,
     in_effect: Option<&'a Node>,
     path: &str,
     differs: &mut dyn FnMut(&str, &'a Entry, Option<&'a Node>),
-) {
-    let Value::Mapping(mapping) = &file.value else { return };
+) -> usize {
+    let Value::Mapping(mapping) = &file.value else { return 0 };
+    let mut left_out = mapping.entries.len().saturating_sub(MAX_COMPARED);
     for entry in mapping.effective().take(MAX_COMPARED) {
         let Some(key) = entry.key.as_str() else { continue };
         let path = if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") };
         let other = in_effect.and_then(|node| node.get(key));
         match (&entry.value.value, other.map(|node| &node.value)) {
-            (Value::Mapping(_), Some(Value::Mapping(_))) => compare(&entry.value, other, &path, differs),
+            (Value::Mapping(_), Some(Value::Mapping(_))) => left_out += compare(&entry.value, other, &path, differs),
             (Value::Null, None) => {}
             _ if other.is_some_and(|other| is_same(&path, &entry.value, other)) => {}
             _ => differs(&path, entry, other),
         }
     }
+    left_out
 }
 
 /// Whether two settings mean the same: equal, or the same boolean or number to Patroni, or the same to PostgreSQL.

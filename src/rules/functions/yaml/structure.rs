@@ -7,7 +7,7 @@ use crate::parse::tree::{Entry, Node, Value};
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
 use crate::rules::functions::yaml::scalars::suspicious;
-use crate::rules::functions::{Hit, shown};
+use crate::rules::functions::{Hit, shown, unless_left_out};
 use crate::rules::place;
 
 /// The file cannot be loaded.
@@ -53,11 +53,10 @@ pub fn duplicate_keys(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
 
 /// Sections with nothing below them, whose keys stand beside them.
 pub fn empty_sections(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
-    let mut hits = Vec::new();
-    for document in files(subject).iter().filter_map(|file| file.document.as_ref()) {
-        collect_empty_sections(document, &Section { document: Document::Local, path: Vec::new() }, "", &mut hits);
-    }
-    Ok(hits)
+    let (mut hits, root) = (Vec::new(), Section { document: Document::Local, path: Vec::new() });
+    let documents = files(subject).iter().filter_map(|file| file.document.as_ref());
+    let left_out = documents.map(|document| collect_empty_sections(document, &root, "", &mut hits)).sum();
+    unless_left_out(hits, left_out, "empty sections")
 }
 
 /// A section of the schema.
@@ -85,20 +84,27 @@ impl<'a> Section<'a> {
 /// Of the empty sections with a name of the user's choice, so many are compared with all keys behind them.
 const MAX_EMPTY_SECTIONS: usize = 8;
 
-fn collect_empty_sections<'a>(node: &'a Node, section: &Section<'a>, shown_section: &str, hits: &mut Vec<Hit>) {
+/// Returns how many sections are left out.
+fn collect_empty_sections<'a>(
+    node: &'a Node,
+    section: &Section<'a>,
+    shown_section: &str,
+    hits: &mut Vec<Hit>,
+) -> usize {
     let Some(mapping) = node.as_mapping().filter(|_| !schema::names_below(section.document, &section.path).is_empty())
     else {
-        return;
+        return 0;
     };
-    let mut searches = 0..MAX_EMPTY_SECTIONS;
+    let (mut searches, mut left_out) = (0..MAX_EMPTY_SECTIONS, 0);
     for entry in mapping.effective().filter(|entry| !entry.merged) {
         let (Some(name), Value::Null | Value::Mapping(_)) = (entry.key.as_str(), &entry.value.value) else { continue };
         let (below, path) = (section.below(name), format!("{shown_section}{name}"));
         if entry.value.value != Value::Null {
-            collect_empty_sections(&entry.value, &below, &format!("{path}."), hits);
+            left_out += collect_empty_sections(&entry.value, &below, &format!("{path}."), hits);
             continue;
         }
         if !section.knows(name) && searches.next().is_none() {
+            left_out += 1;
             continue;
         }
         let belongs_below = |sibling: &&Entry| {
@@ -116,6 +122,7 @@ fn collect_empty_sections<'a>(node: &'a Node, section: &Section<'a>, shown_secti
         let names: Vec<String> = strays.iter().map(|stray| shown(&stray.key)).collect();
         hits.push(hit.with("strays", names));
     }
+    left_out
 }
 
 /// The files of the subject's configuration.

@@ -5,7 +5,7 @@ use crate::parse::hba::Value;
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
 use crate::rules::functions::security::hba::{Found, is_off, rules};
-use crate::rules::functions::{Hit, documents};
+use crate::rules::functions::{Hit, documents, unless_left_out};
 
 /// So many lines of a list are compared with one another.
 const MAX_LINES: usize = 500;
@@ -14,10 +14,11 @@ const MAX_LINES: usize = 500;
 ///
 /// Source: src/backend/libpq/hba.c, `check_hba`, PostgreSQL 10 to 18: the first line that matches decides.
 pub fn lines_without_effect(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
-    let mut hits = Vec::new();
+    let (mut hits, mut left_out) = (Vec::new(), 0);
     let ssl = documents(subject).into_iter().find_map(|document| document.at(&["postgresql", "parameters", "ssl"]));
     let is_without_tls = ssl.is_some_and(|ssl| is_off(&ssl.value));
     for (_, found) in rules(subject) {
+        left_out += found.len().saturating_sub(MAX_LINES);
         for (index, later) in found.iter().enumerate().take(MAX_LINES) {
             if let Some(effect) = mismatch(&later.rule, is_without_tls) {
                 hits.push(Hit::at(later.span, "").with("effect", effect));
@@ -38,7 +39,7 @@ pub fn lines_without_effect(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<Strin
             );
         }
     }
-    Ok(hits)
+    unless_left_out(hits, left_out, "lines of pg_hba")
 }
 
 fn line(subject: &Subject<'_>, found: &Found) -> usize {

@@ -1,0 +1,106 @@
+//! Logs in a capture.
+
+use crate::capture::vocabulary::Vocabulary;
+use crate::capture::{Picture, file_name};
+use crate::input::bounds::MAX_LOGS_BYTES;
+use crate::input::source_map::one_line;
+use crate::input::{RawFile, Unread, offline};
+use crate::parse::encoding;
+use crate::parse::log::Lines;
+
+/// The file that lists what is left out.
+const LEFT_OUT: &str = "logs/LEFT-OUT.txt";
+
+/// So many of the first lines show whether a file is a log.
+const FIRST_LINES: usize = 50;
+
+impl Picture {
+    /// Adds the logs among the files of a folder, unpacked and with only harmless words; returns a line for all that is left out.
+    pub fn add_logs(&mut self, folder: &str, files: Vec<RawFile>) -> Vec<String> {
+        let mut vocabulary = Vocabulary::with(self.files.iter().filter_map(|file| str::from_utf8(&file.bytes).ok()));
+        let prefix = format!("{}/", folder.trim_start_matches("./").trim_end_matches('/'));
+        let (mut left_out, mut bytes_left) = (Vec::new(), MAX_LOGS_BYTES);
+        for file in files.into_iter().flat_map(offline::unpacked) {
+            let parts = file.name.strip_prefix(&prefix).unwrap_or(&file.name).split('/');
+            let path = parts.filter(|part| !part.is_empty()).map(file_name).collect::<Vec<_>>().join("/");
+            let text = match text_of_log(file) {
+                Ok(text) => text,
+                Err(reason) => {
+                    left_out.push(format!("{} is left out: {reason}", one_line(&path)));
+                    continue;
+                }
+            };
+            let kept = end_of(&text, bytes_left.min(MAX_LOGS_BYTES / 2));
+            if kept.len() < text.len() {
+                let (lines, bound) = (text[..text.len() - kept.len()].lines().count(), MAX_LOGS_BYTES >> 20);
+                let reason = format!("logs may take {bound} MiB, and one of them half of that");
+                left_out.push(format!("the first {lines} lines of {} are left out: {reason}", one_line(&path)));
+            }
+            bytes_left -= kept.len();
+            add_names(kept, &mut vocabulary);
+            let (name, bytes) = (format!("logs/{path}"), vocabulary.redacted(kept).into_bytes());
+            self.files.extend((!kept.is_empty()).then(|| RawFile { name, bytes, ..RawFile::default() }));
+        }
+        if !left_out.is_empty() {
+            let bytes = (left_out.join("\n") + "\n").into_bytes();
+            self.files.push(RawFile { name: LEFT_OUT.to_owned(), bytes, ..RawFile::default() });
+        }
+        left_out
+    }
+}
+
+/// # Errors
+///
+/// Why the file is not kept.
+fn text_of_log(file: RawFile) -> Result<String, String> {
+    match file.unread {
+        Some(Unread::Skipped(reason) | Unread::Exceeds(reason) | Unread::Failed(reason)) => return Err(reason),
+        Some(Unread::Excluded(what)) => return Err(format!("it is {what}")),
+        None => {}
+    }
+    let text = match encoding::utf16(&file.bytes) {
+        Some(decoded) => decoded.text,
+        None => String::from_utf8(file.bytes).unwrap_or_else(|error| encoding::latin1(error.as_bytes()).text),
+    };
+    let is_log =
+        Lines::new(text.as_bytes()).take(FIRST_LINES).flatten().any(|it| it.time.is_some() || it.level.is_some());
+    if is_log { Ok(text) } else { Err("it is not a log".to_owned()) }
+}
+
+/// The last whole lines that fit into so many bytes.
+fn end_of(text: &str, bytes: usize) -> &str {
+    let Some(cut) = text.len().checked_sub(bytes + 1) else { return text };
+    memchr::memchr(b'\n', &text.as_bytes()[cut..]).map_or("", |end| &text[cut + end + 1..])
+}
+
+/// Adds the names of nodes, of which the DCS may no longer have a key.
+fn add_names(log: &str, vocabulary: &mut Vocabulary) {
+    const BEFORE_NAME: [&str; 9] = [
+        "Lock owner: ",
+        "; I am ",
+        "I am (",
+        "leader (",
+        "leader=",
+        "candidate=",
+        "Member ",
+        "Got response from ",
+        "Request failed to ",
+    ];
+    for line in Lines::new(log.as_bytes()).flatten().filter(|line| line.time.is_some() || line.level.is_some()) {
+        let named =
+            BEFORE_NAME.iter().filter_map(|before| line.text.split_once(before)?.1.split([';', ':', ')', ' ']).next());
+        named.chain(line.node.as_deref().filter(|_| line.text.contains("I am"))).for_each(|name| vocabulary.add(name));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_end_of_a_log_begins_with_a_line() {
+        for (bytes, expect) in [(0, ""), (2, ""), (3, "é\n"), (4, "é\n"), (5, "a\né\n"), (9, "a\né\n")] {
+            assert_eq!(end_of("a\né\n", bytes), expect, "{bytes}");
+        }
+    }
+}

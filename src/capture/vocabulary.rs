@@ -1,0 +1,132 @@
+//! The words that a capture keeps of a text without a schema, such as a log: those of the messages of Patroni and PostgreSQL, known names,
+//! numbers and paths. All others are masked.
+//!
+//! `words.txt` is what `tests/python/record_words.py` found in these programs.
+
+use std::collections::HashSet;
+use std::sync::LazyLock;
+
+use crate::model::config::schema;
+use crate::model::message::Message;
+use crate::model::postgresql::parameter::Parameter;
+use crate::parse::pasted;
+use crate::parse::secrets::{self, Content, prose};
+
+/// In lower case.
+static WORDS: LazyLock<HashSet<String>> = LazyLock::new(|| {
+    let messages = Message::all().iter().map(|message| message.text);
+    let texts = messages.chain(schema::keys().map(|key| key.path)).chain([include_str!("words.txt")]);
+    texts.flat_map(words).map(str::to_lowercase).collect()
+});
+
+/// The words of programs, and the names of one capture.
+#[derive(Debug, Default)]
+pub struct Vocabulary {
+    names: HashSet<String>,
+}
+
+impl Vocabulary {
+    /// With the words of texts that are shown anyway.
+    pub fn with<'t>(texts: impl IntoIterator<Item = &'t str>) -> Self {
+        let mut vocabulary = Self::default();
+        texts.into_iter().for_each(|text| vocabulary.add(text));
+        vocabulary
+    }
+
+    /// Adds the words of a text that is shown anyway.
+    pub fn add(&mut self, text: &str) {
+        self.names.extend(words(text).map(str::to_owned));
+    }
+
+    /// The text, line for line, with `***` in place of every other word, and of what the words around it mark as a secret.
+    pub fn redacted(&self, text: &str) -> String {
+        let mut redacted = String::with_capacity(text.len());
+        for line in pasted::clean(text).lines() {
+            // PostgreSQL indents the further lines of a statement.
+            let is_continued = line.starts_with('\t') && redacted.ends_with("***\n");
+            let line = if is_continued { "\t***".to_owned() } else { prose::mask_marked(line.trim_end()) };
+            let mut is_escaped = false;
+            for part in line.split_inclusive(is_separator) {
+                let term = part.trim_end_matches(is_separator);
+                // In JSON, `\n` stands right before a word.
+                let escape = usize::from(is_escaped && term.starts_with(['n', 'r', 't']));
+                let bare = term[escape..].trim_end_matches(['.', ':']);
+                let shown = if self.is_harmless(bare) { bare } else { "***" };
+                redacted.extend([&term[..escape], shown, &part[escape + bare.len()..]]);
+                is_escaped = part.ends_with('\\');
+            }
+            redacted.push('\n');
+        }
+        redacted
+    }
+
+    /// A term is shown as a whole or not at all: the signs in it may belong to a password.
+    fn is_harmless(&self, term: &str) -> bool {
+        let is_path = || term.starts_with('/') && secrets::hidden(Content::Path, term).is_empty();
+        let is_hexadecimal =
+            |text: &str| (1..=8).contains(&text.len()) && text.bytes().all(|it| it.is_ascii_hexdigit());
+        let is_lsn = || term.split_once('/').is_some_and(|(high, low)| is_hexadecimal(high) && is_hexadecimal(low));
+        words(term).all(|word| self.knows(word)) || is_lsn() || is_path()
+    }
+
+    fn knows(&self, word: &str) -> bool {
+        let is_exception = || {
+            word.bytes().all(|letter| letter.is_ascii_alphabetic())
+                && ["Error", "Exception"].iter().any(|end| word.ends_with(end))
+        };
+        is_number(word)
+            || self.names.contains(word)
+            || WORDS.contains(&word.to_lowercase())
+            || !Parameter::definitions(word).is_empty()
+            || is_exception()
+    }
+}
+
+/// What stands between terms.
+fn is_separator(letter: char) -> bool {
+    letter.is_whitespace() || "\"'`,;()[]{}<>=|\\".contains(letter)
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    let words = text.split(|letter: char| !letter.is_alphanumeric() && !matches!(letter, '_' | '-'));
+    words.map(|word| word.trim_matches('-')).filter(|word| !word.is_empty())
+}
+
+/// A number, also with a unit or as a part of a time; the name of a WAL file.
+fn is_number(word: &str) -> bool {
+    const UNITS: [&str; 11] = ["", "s", "ms", "us", "min", "h", "B", "kB", "MB", "GB", "Z"];
+    const WAL_FILE_DIGITS: usize = 24;
+    let unit = word.trim_start_matches(|letter: char| letter.is_ascii_digit() || matches!(letter, '-' | 'T'));
+    let is_wal_file =
+        word.len() == WAL_FILE_DIGITS && word.starts_with("000") && word.bytes().all(|it| it.is_ascii_hexdigit());
+    word.starts_with(|first: char| first.is_ascii_digit()) && UNITS.contains(&unit) || is_wal_file
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn redacted(line: &str) -> String {
+        Vocabulary::with(["pg-1.example"]).redacted(line).trim_end().to_owned()
+    }
+
+    #[test]
+    fn messages_names_numbers_and_paths_are_kept() {
+        for line in [
+            "2026-11-23T02:59:11.597Z INFO: no action. I am (pg-1), the leader with the lock",
+            "Nov 23 02:59:11 pg-1 patroni[812]: Request failed to pg-1: GET http://pg-1.example:8008/patroni (ConnectionResetError)",
+            "FATAL:  requested WAL segment 00000002000000000000000A has already been removed at 0/5A3F28E0 after 30s",
+            "could not open file \"/srv/zebra/postmaster.pid\": No space left on device",
+            r#"{"levelname": "ERROR", "message": "Unexpected exception\nTraceback (most recent call last):"}"#,
+        ] {
+            assert_eq!(redacted(line), line);
+        }
+    }
+
+    #[test]
+    fn every_other_word_is_masked_with_what_is_attached_to_it() {
+        assert_eq!(redacted("failed with tulip, my_secret_name or Summer!2024."), "failed with ***, *** or ***.");
+        assert_eq!(redacted("GET https://pg-1/hooks/tulip: 404"), "GET ***: 404");
+        assert_eq!(redacted("STATEMENT:  SELECT\n\t'postgres'\nLOG: done"), "STATEMENT: ***\n\t***\nLOG: done");
+    }
+}

@@ -1,0 +1,80 @@
+//! Commands, settings and SQL that the messages of Patroni and PostgreSQL quote: a log shows no more of them than a configuration does.
+
+use std::ops::Range;
+
+use crate::parse::secrets::{self, Content, is_secret_key};
+
+/// What stands before and behind a quotation, and what that is; nothing behind it: it ends with the line.
+///
+/// Source: patroni/postgresql/__init__.py, bootstrap.py, cancellable.py and validator.py, 2.0.0 to 4.1.5; PostgreSQL 10 to 18, `elog.c`,
+/// `postgres.c`, `pgarch.c`, `shell_archive.c`, `auth.c` and `fe-connect.c`; Python, `subprocess.CalledProcessError`.
+const QUOTATIONS: [(&str, &str, Content); 21] = [
+    ("command was: ", "", Content::Command),
+    ("Running custom bootstrap script: ", "", Content::Command),
+    ("post_init script ", " returned non-zero code", Content::Command),
+    ("post_init script ", " failed", Content::Command),
+    (" script `", "` exited with", Content::Command),
+    ("Exception when calling `", "`: ", Content::Command),
+    ("Failed to execute ", "", Content::Command),
+    ("Killed ", " because it was still running", Content::Command),
+    ("because it was still running: ", "", Content::Command),
+    ("callback ", " failed", Content::Command),
+    ("Command '", "' returned non-zero", Content::Command),
+    ("Removing unexpected parameter=", " from the config", Content::Conninfo),
+    (" in permanent_slots: ", "", Content::Hidden),
+    ("missing \"=\" after \"", "\" in connection info", Content::Hidden),
+    ("invalid connection option \"", "\"", Content::Hidden),
+    ("invalid percent-encoded token: ", "", Content::Hidden),
+    ("Connection matched ", "", Content::Hidden),
+    ("STATEMENT: ", "", Content::Hidden),
+    ("QUERY: ", "", Content::Hidden),
+    (" statement: ", "", Content::Hidden),
+    (" parameters: $1", "", Content::Hidden),
+];
+
+/// The parts of a line that are not shown, in no order.
+pub fn hidden(line: &str) -> Vec<Range<usize>> {
+    let mut found = Vec::from_iter(changed_value(line).map(|start| start..line.len()));
+    for (before, behind, content) in QUOTATIONS.into_iter().filter(|(before, ..)| line.contains(before)) {
+        let Some((_, rest)) = line.split_once(before) else { continue };
+        let Some(length) = rest.rfind(behind) else { continue };
+        let start = line.len() - rest.len();
+        found.extend(secrets::hidden(content, &rest[..length]).into_iter().map(|it| start + it.start..start + it.end));
+    }
+    found
+}
+
+/// Where the values begin in a message on a changed parameter that can hold a secret.
+fn changed_value(line: &str) -> Option<usize> {
+    [("Changed ", " from "), ("parameter \"", "\" changed to ")].into_iter().find_map(|(before, behind)| {
+        let (name, values) = line.contains(before).then(|| line.split_once(before)?.1.split_once(behind))??;
+        let is_free = name.ends_with("_command") || name.ends_with("conninfo") || name.contains('.');
+        (is_free || is_secret_key(name)).then_some(line.len() - values.len())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::parse::secrets::prose::mask;
+
+    #[test]
+    fn what_a_message_quotes_is_masked_as_in_a_configuration() {
+        for (line, expect) in [
+            (
+                "DETAIL:  The failed archive command was: upload -k sesame /a",
+                "DETAIL:  The failed archive command was: upload -k *** /a",
+            ),
+            (
+                "post_init script /init.sh sesame returned non-zero code 1",
+                "post_init script /init.sh *** returned non-zero code 1",
+            ),
+            ("pre_promote script `/fence sesame` exited with 1", "pre_promote script `/fence ***` exited with 1"),
+            ("Changed archive_command from 'a' to 'b sesame'", "Changed archive_command from ***"),
+            ("LOG:  parameter \"app.salt\" changed to \"sesame\"", "LOG:  parameter \"app.salt\" changed to ***"),
+            ("STATEMENT:  SELECT decrypt(a, 'sesame')\nnext", "STATEMENT: ***\nnext"),
+            ("Changed work_mem from '4MB' to '8MB'", "Changed work_mem from '4MB' to '8MB'"),
+        ] {
+            assert_eq!(mask(line), expect);
+        }
+    }
+}
