@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use patrolint::decision::standby_names::StandbyNames;
 use patrolint::evidence::Snapshot;
-use patrolint::input::source_map::{SourceId, SourceMap};
+use patrolint::input::source_map::{SourceId, SourceMap, is_steering};
 use patrolint::input::{RawFile, offline};
 use patrolint::model::config::edit::{Edits, edited};
 use patrolint::model::config::effective::Environment;
@@ -78,8 +78,24 @@ pub fn parse(bytes: &[u8], turn: usize) {
             let _ = (patrolint::capture::redacted_configuration(bytes), patrolint::capture::file_name(name));
             let _ = patrolint::capture::bundle::write(files, 0, Vec::new());
         }
+        #[cfg(feature = "online")]
+        12 if (turn / TURNS).is_multiple_of(2) => drop(patrolint::capture::Picture::default().add_logs(".", files)),
+        #[cfg(feature = "online")]
+        12 => receive(text),
         _ => drop(Snapshot::assemble(files)),
     }
+}
+
+/// Reads a text as the answer of a DCS.
+#[cfg(feature = "online")]
+fn receive(text: &str) {
+    use patrolint::input::online::{consul, etcd2, etcd3, server_words};
+    for part in text.split('"') {
+        let _ = (server_words::message(part), server_words::alarm(part), server_words::version(part));
+    }
+    let Ok(answer) = serde_json::from_str::<serde_json::Value>(text) else { return };
+    etcd2::collect(&answer["node"], &mut Vec::new());
+    let _ = (etcd3::keys(&answer), consul::stored(&answer));
 }
 
 /// Puts files together and asks one of the questions about them. A last line `--assume FACT` states a fact; a last file `plan.json` is checked.
@@ -190,9 +206,16 @@ fn parts(text: &str) -> impl Iterator<Item = (&str, &str)> {
     text.split(HEAD).filter(|part| !part.is_empty()).map(|part| part.split_once(" <==\n").unwrap_or(("-", part)))
 }
 
-/// In every third format; not every report exists in every one.
+/// In every third format; not every report exists in every one. No input may steer a terminal.
 fn write(report: &Report<'_>, variant: usize) {
     for format in Format::ALL.into_iter().skip(variant % 3).step_by(3) {
-        let _ = report.write(format, Look::new(true, Some(40 + variant % 100)), Detail::Full, &mut Vec::new());
+        let (mut out, has_colour) = (Vec::new(), variant % 5 == 4);
+        let _ = report.write(format, Look::new(has_colour, Some(40 + variant % 100)), Detail::Full, &mut out);
+        let is_command = |letter: &char| match letter {
+            '\n' | '\t' => false,
+            '\u{1b}' => !has_colour,
+            letter => *letter < ' ' || format == Format::Text && is_steering(*letter),
+        };
+        assert_eq!(String::from_utf8_lossy(&out).chars().find(is_command), None, "in {format:?}");
     }
 }

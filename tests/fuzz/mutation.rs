@@ -4,8 +4,11 @@ use std::ops::Range;
 
 const VALUES: &str = "0 1 -1 255 256 2147483648 4294967295 9223372036854775807 -9223372036854775808 18446744073709551616 \
     170141183460469231731687303715884105727 -170141183460469231731687303715884105728 1e308 NaN Infinity 0.5 null true false [] {} [[]] \"\" *";
-/// Of several bytes; blank, wide, without width, or of another length in the other case.
-const LETTERS: [&str; 10] = ["ß", "İ", "\u{212a}", "\u{a0}", "\u{2028}", "\u{feff}", "\u{301}", "漢", "٣", "\r"];
+/// Of several bytes; blank, wide, without width, or of another length in the other case; steering a terminal, also when it is unescaped.
+const LETTERS: [&str; 14] = [
+    "ß", "İ", "\u{212a}", "\u{a0}", "\u{2028}", "\u{feff}", "\u{301}", "漢", "٣", "\r", "\u{202e}", "\u{7}", "\\u0007",
+    "\\n",
+];
 
 libfuzzer_sys::fuzz_mutator!(|data: &mut [u8], size: usize, max_size: usize, seed: u32| {
     match changed(&data[..size], &mut fastrand::Rng::with_seed(seed.into())).filter(|new| new.len() <= max_size) {
