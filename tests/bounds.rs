@@ -161,6 +161,32 @@ fn what_is_not_read_of_a_file_is_named() {
 }
 
 #[test]
+fn what_many_nodes_share_is_counted_for_each() {
+    let lines = |count: usize, line: &str| (0..count).map(|it| line.replace('§', &it.to_string())).collect::<String>();
+    let services = "services:\n".to_owned() + &lines(300, "  pg§: {image: patroni, env_file: a.env}\n");
+    let path = folder("bounds", "variables", &[("compose.yml", &services), ("a.env", &lines(300, "PATRONI_K§=1\n"))]);
+    let (code, text) = run(&["check"], &path);
+    assert!(2 <= code && words(&text).contains("compose.yml exceeds a bound: its daemons"), "{text}");
+
+    let parameters: Map<String, Value> = (0..1000).map(|index| (format!("mine.p{index}"), json!(1))).collect();
+    let path = dump("merged", &keys(&["pg1", "pg2"], &json!({ "postgresql": { "parameters": parameters } })));
+    for index in 0..10 {
+        let node = format!("scope: demo\nname: pg{index}\netcd3: {{host: a}}\n");
+        fs::write(path.with_file_name(format!("{index}.yml")), node).expect("the folder is writable");
+    }
+    let (code, text) = run(&["check", "--fail-on", "never", "--max-memory", "45"], &path.with_file_name(""));
+    assert!(code == 3 && words(&text).contains("nodes are not used: the run would take more than 45 MiB"), "{text}");
+}
+
+#[test]
+fn a_large_manifest_of_other_software_is_no_bound() {
+    let role = "apiVersion: v1\nkind: Role\nrules: [{verbs: [get]}]\ndescription: |\n  text\n---\n".repeat(1500);
+    let path = folder("bounds", "foreign", &[("roles.yml", &role), ("patroni.yml", "scope: demo\nname: pg1\n")]);
+    let (code, text) = run(&["check", "--fail-on", "never"], &path);
+    assert!(code == 0 && !text.contains("exceeds a bound"), "{text}");
+}
+
+#[test]
 fn a_rule_that_compares_only_a_part_is_not_judged() {
     let lines: String = (0..501).map(|index| format!("hostssl d{index} u{index} 10.0.0.0/8 scram-sha-256\n")).collect();
     let (_, text) = run(&["check", "--format", "json"], &folder("bounds", "compared", &[("pg_hba.conf", &lines)]));

@@ -344,8 +344,7 @@ const MAX_PROBLEMS: usize = 10;
 /// The last of them, if the input holds nothing else.
 fn report_problems(snapshot: &Snapshot) -> Result<(), Failure> {
     let mut problems: Vec<Failure> = snapshot.problems.iter().cloned().map(Failure::from).collect();
-    let has_facts = !snapshot.clusters.is_empty() || !snapshot.configurations.is_empty();
-    let last = if has_facts { None } else { problems.pop() };
+    let last = if snapshot.has_no_facts() { problems.pop() } else { None };
     problems.iter().take(MAX_PROBLEMS).for_each(Failure::print);
     if let Some(more @ 1..) = problems.len().checked_sub(MAX_PROBLEMS) {
         Failure::new(format!("{}; --format json lists all", counted(more, "more problem"))).print();

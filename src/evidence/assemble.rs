@@ -277,11 +277,7 @@ impl Assembly {
     }
 
     fn exceeds(&mut self, name: &str, reason: String) {
-        self.snapshot.problems.push(DocumentError {
-            name: name.to_owned(),
-            problem: Problem::Exceeds(reason),
-            is_known_form: true,
-        });
+        self.snapshot.problems.push(DocumentError::exceeds(name, reason));
     }
 
     /// Keeps what other files may need of this one, whatever it is.
@@ -987,7 +983,7 @@ impl Assembly {
         let daemons = self.add_daemons();
         let clusters = self.snapshot.clusters.iter().filter(|_| !nodes.is_empty());
         let members = clusters.flat_map(ClusterSnapshot::member_names).map(str::to_owned).collect();
-        let mut of_file = daemons.by_configuration(&nodes);
+        let (mut of_file, mut left_out) = (daemons.by_configuration(&nodes), 0);
         for (index, files) in nodes.into_iter().enumerate() {
             let by_file = Self::node_by_file(files.name(), &members);
             let is_of_client = FileName::of(files.name(), false).stem_and_extension().0 == "patronictl";
@@ -1004,17 +1000,45 @@ impl Assembly {
                 self.snapshot.sources.mark_unfinished(configuration.source, Vec::new());
             }
             configuration.scope.take_if(|_| is_of_client);
-            let started = of_file.remove(&Some(index)).unwrap_or_default().into_iter();
-            let started = started.filter_map(|it| daemons.node(&self.snapshot, it, Some(configuration.clone())));
-            let started: Vec<LocalConfiguration> = started.collect();
-            match started.is_empty() {
-                true => self.snapshot.configurations.push(configuration),
-                false => self.snapshot.configurations.extend(started),
+            let started = of_file.remove(&Some(index)).unwrap_or_default();
+            let size = configuration.document.as_ref().filter(|_| 1 < started.len()).map_or(0, Node::size);
+            let mut is_started = false;
+            for (number, daemon) in started.into_iter().enumerate() {
+                // The first one is paid for with the file; each other one has a copy of it, and one with its variables.
+                let is_admitted = number == 0 || self.budget.admits(Load::Configuration(2 * size).bytes());
+                let node = is_admitted.then(|| daemons.node(&self.snapshot, daemon, Some(configuration.clone())));
+                left_out += usize::from(!is_admitted);
+                is_started |= node.flatten().map(|node| self.snapshot.configurations.push(node)).is_some();
+            }
+            self.snapshot.configurations.extend((!is_started).then_some(configuration));
+        }
+        for daemon in of_file.remove(&None).unwrap_or_default() {
+            match self.budget.admits(Load::Configuration(0).bytes()) {
+                true => self.snapshot.configurations.extend(daemons.node(&self.snapshot, daemon, None)),
+                false => left_out += 1,
             }
         }
-        let alone = of_file.remove(&None).unwrap_or_default().into_iter();
-        let alone: Vec<_> = alone.filter_map(|daemon| daemons.node(&self.snapshot, daemon, None)).collect();
-        self.snapshot.configurations.extend(alone);
+        left_out += self.pay_for_merging();
+        if 0 < left_out {
+            self.exceeds(
+                "the input",
+                format!("the configurations of {left_out} nodes are not used: {}", self.budget.reason()),
+            );
+        }
+    }
+
+    /// Leaves out the configurations for which there is no room to merge them with `/config`; returns their number.
+    fn pay_for_merging(&mut self) -> usize {
+        let Snapshot { clusters, configurations, .. } = &mut self.snapshot;
+        let count = configurations.len();
+        let mut loads: HashMap<&str, usize> = HashMap::new();
+        for cluster in clusters.iter().filter(|_| 0 < count) {
+            let config = cluster.dcs.as_ref().and_then(|dcs| dcs.keys.get("config")?.json.as_deref());
+            *loads.entry(&cluster.scope).or_default() += Load::Merged(config.map_or(0, Node::size)).bytes();
+        }
+        let load = |node: &LocalConfiguration| node.scope.as_deref().and_then(|scope| loads.get(scope).copied());
+        configurations.retain(|node| self.budget.admits(load(node).unwrap_or(0)));
+        count - configurations.len()
     }
 
     /// Adds what starts Patroni; files of the same kinds that start something else are not used.

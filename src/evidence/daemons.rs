@@ -10,6 +10,7 @@ use crate::model::disclosure::{self, Origin};
 use crate::model::version::PatroniVersion;
 use crate::parse::deployment::{Daemon, Deployment, Files, Mounted, PREFIX, Place, Variable, operator, role};
 use crate::parse::forms::content::ViewKind;
+use crate::parse::forms::problem::DocumentError;
 use crate::parse::secrets::{Kept, hidden};
 use crate::parse::tree::{Node, Span};
 
@@ -36,7 +37,13 @@ struct Parts {
 impl Daemons {
     /// Adds the texts that daemons are started with to the snapshot, of which only names and harmless values are shown.
     pub fn add_to(snapshot: &mut Snapshot, files: &Files) -> Self {
-        let daemons = files.daemons();
+        let (daemons, beyond) = files.daemons();
+        snapshot.problems.extend(beyond.map(|file| {
+            DocumentError::exceeds(
+                file,
+                "its daemons, and those of later files, have too many variables and are not used".to_owned(),
+            )
+        }));
         let mut parts: BTreeMap<&str, Parts> = BTreeMap::new();
         for (file, deployment) in files.deployments.iter().filter(|(_, deployment)| !deployment.names.is_empty()) {
             let parts = parts.entry(file).or_default();

@@ -32,10 +32,14 @@ pub const MAX_VIEWED: usize = 15_000;
 pub const MAX_CASCADE: usize = MAX_VIEWED.isqrt();
 /// The most pairs of members that are compared while the values of missing facts are tried; each value is a race.
 pub const MAX_COMPARISONS: usize = 2_000_000;
-/// The most documents of a manifest, objects that `kubectl describe` shows, and daemons that one file starts.
+/// The most documents of a manifest, and objects that `kubectl describe` shows.
 pub const MAX_OBJECTS: usize = 1000;
-/// The most blocks of text, in a file of another tool, that are tried as a configuration.
-pub const MAX_BLOCKS: usize = 200;
+/// The most that is searched for configurations in the blocks of another tool's file, and copied for those found, in bytes.
+pub const MAX_SEARCHED_BYTES: usize = 32 << 20;
+/// The most variables that are read for all daemons together; one that a daemon of Patroni keeps counts [`KEPT_VARIABLE`] times.
+pub const MAX_VARIABLES: usize = 2_500_000;
+/// See [`MAX_VARIABLES`].
+pub const KEPT_VARIABLE: usize = 50;
 /// The most lines of a result of psql.
 pub const MAX_ROWS: usize = 10_000;
 /// The most servers in a status of etcd.
@@ -75,6 +79,8 @@ pub enum Load {
     Configuration(usize),
     /// The keys of one cluster.
     Cluster(usize),
+    /// The dynamic configuration as one more node merges it; one of usual size is a part of [`Load::Configuration`].
+    Merged(usize),
     /// Any other document.
     Tree(usize),
     /// A text whose lines are judged.
@@ -91,6 +97,7 @@ impl Load {
         match self {
             Self::Configuration(tree) => tree.saturating_mul(7).max(32 << 10),
             Self::Cluster(trees) => trees.saturating_mul(2).max(36 << 10),
+            Self::Merged(tree) => tree.saturating_sub(16 << 10).saturating_mul(12),
             Self::Tree(tree) => tree.saturating_mul(4).saturating_add(6 << 10),
             Self::Lines(text) => text.saturating_mul(60),
             Self::Path(text) => text.saturating_sub(80).saturating_mul(200),

@@ -104,6 +104,22 @@ def changes(count, folder):
         file.write(NODE.replace('@', '0'))
 
 
+def merged(count, folder):
+    """So many nodes of a cluster whose /config has ten times as many parameters and lines of pg_hba, which admit none of them."""
+    files(count, folder)
+    settings = {'parameters': {f'mine.k{index}': 1 for index in range(10 * count)},
+                'pg_hba': [f'host replication u{index} 10.1.0.0/16 md5' for index in range(count)]}
+    with open(f'{folder}/dump.json', 'w', encoding='utf-8') as file:
+        file.write(cluster(3, config=json.dumps({'postgresql': settings})))
+
+
+def services(count, folder):
+    """So many services of Compose that share a file of as many variables."""
+    folder_of('compose.yml', 'services:\n' + lines('  pg{}: {{image: patroni, env_file: a.env}}\n', count))(1, folder)
+    with open(f'{folder}/a.env', 'w', encoding='utf-8') as file:
+        file.write(lines('PATRONI_K{}=1\n', count))
+
+
 def recorded(count):
     """A recorded cluster under so many names."""
     with open(f'{ROOT}/fixtures/captured/quorum-415-3n-nc1/dcs/etcdctl-get.json', encoding='utf-8') as file:
@@ -143,6 +159,9 @@ AXES = [
     ('zeros, compressed', 1 << 30, 'zeros.gz', lambda n: '\0' * n, ['check'], LINEAR),
     ('folders that link to each other', 40, 'tree', links, ['check'], PAIRS),
     ('files of one cluster', 4000, 'tree', files, ['check'], LINEAR),
+    ('nodes that share /config', 1000, 'tree', merged, ['check', 'show config'], PAIRS),
+    ('services that share variables', 220, 'tree', services, ['check'], PAIRS),
+    ('services, too many variables', 10_000, 'tree', services, ['check'], PAIRS),
     ('clusters in a dump', 4000, 'keys.txt', clusters, ['check'], LINEAR),
     ('clusters, too many', 50_000, 'keys.txt', clusters, ['check', 'show cluster'], LINEAR),
     ('clusters of one key', 2_000_000, 'keys.txt', lambda n: lines('/service/{}/leader\na\n', n), ['check'], LINEAR),

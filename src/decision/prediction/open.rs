@@ -279,7 +279,7 @@ pub fn undecided(
     open.extend(begin_of_outage(world, question, base));
     let deciding = deciding(world, question, &open);
     let is_deciding = |index: usize| deciding.iter().any(|(known, _)| *known == index);
-    let indifferent = open.iter().enumerate().filter(|(index, _)| !is_deciding(*index));
+    let indifferent = open.iter().enumerate().filter(|(index, _)| !is_deciding(*index) && untried.is_empty());
     let indifferent = indifferent.map(|(_, open)| Assumption::Indifferent(lacking(world, open.fact.clone())));
     let mut indifferent: Vec<Assumption> = indifferent.collect();
     let mut depends_on: Vec<Dependency> = deciding.into_iter().map(|(_, dependency)| dependency).collect();

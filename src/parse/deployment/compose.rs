@@ -10,6 +10,9 @@ use crate::parse::tree::{Mapping, Node};
 /// So many services may extend one another.
 const MAX_EXTENDED: usize = 8;
 
+/// What a short line of a file of variables takes, in bytes.
+const LINE_BYTES: usize = 8;
+
 /// A part of a service: of those that set the same, the last one counts.
 struct Layer<'a> {
     file: &'a str,
@@ -23,7 +26,7 @@ pub(super) fn daemons(files: &Files, file: &str, deployment: &Deployment) -> Vec
     let path = format!("{}.env", prefix(file));
     let known = files.variables.get(&path).map(|text| variables(&path, text, &Variables::new())).unwrap_or_default();
     let mut daemons = Vec::new();
-    for entry in services.effective() {
+    for entry in services.effective().take_while(|_| files.may_read(0)) {
         let Some(name) = entry.key.as_str() else { continue };
         let mut layers = vec![Layer { file, deployment, node: &entry.value }];
         while let Some(below) =
@@ -38,16 +41,12 @@ pub(super) fn daemons(files: &Files, file: &str, deployment: &Deployment) -> Vec
             layers.extend(node.map(|node| Layer { file, deployment, node }));
         }
         if layers.iter().any(|layer| layer.node.get("image").is_some() || layer.node.get("build").is_some()) {
-            daemons.push(daemon(files, file, &layers, &known));
+            daemons.extend(Some(daemon(files, file, &layers, &known)).filter(|daemon| files.keeps(daemon)));
         }
     }
-    let is_replicated = 1 < daemons.iter().filter(|daemon| is_patronis(daemon)).count();
+    let is_replicated = 1 < daemons.len();
     daemons.iter_mut().for_each(|daemon| daemon.is_replicated |= is_replicated);
     daemons
-}
-
-fn is_patronis(daemon: &Daemon) -> bool {
-    daemon.variables.keys().any(|name| name.starts_with(super::PREFIX))
 }
 
 fn services(deployment: &Deployment) -> Option<&Mapping> {
@@ -104,6 +103,9 @@ fn daemon(files: &Files, file: &str, layers: &[Layer<'_>], known: &Variables) ->
             let path = layer.interpolated(item.get("path").unwrap_or(item), known);
             let path = path.and_then(|path| resolved(layer.file, &path));
             let Some((path, text)) = path.and_then(|path| files.variables.get_key_value(&path)) else { continue };
+            if !files.may_read(text.len() / LINE_BYTES) {
+                break;
+            }
             daemon.variables.extend(variables(path, text, known).into_iter().map(|(name, known)| {
                 let name_place = Some(known.name_place);
                 (name.clone(), Variable { name, value: known.value, place: known.place, name_place })
@@ -133,7 +135,7 @@ fn daemon(files: &Files, file: &str, layers: &[Layer<'_>], known: &Variables) ->
         Some((resolved(layer.file, &context)?, text(build.get("dockerfile"), "Dockerfile")?))
     });
     // The same image may run etcd or HAProxy.
-    if is_patronis(&daemon) {
+    if daemon.is_patronis() {
         if let Some((context, dockerfile)) =
             built.filter(|_| !CONFIGURATIONS.iter().any(|name| daemon.variables.contains_key(*name)))
         {

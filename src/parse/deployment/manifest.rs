@@ -42,7 +42,7 @@ pub(super) fn daemons(files: &Files, file: &str, deployment: &Deployment) -> Vec
         let containers = spec.get("containers").and_then(Node::as_sequence).unwrap_or_default();
         for container in containers.iter().filter(|container| container.get("image").is_some()) {
             let workload = Workload { files, file, deployment, spec };
-            let daemon = workload.daemon(container);
+            let Some(daemon) = Some(workload.daemon(container)).filter(|daemon| files.keeps(daemon)) else { continue };
             let scope = daemon.variables.get("PATRONI_SCOPE").and_then(|scope| scope.value.as_deref());
             let pod = pod::facts(files, pod::Object { file, deployment, node }, container, scope);
             daemons.push(Daemon { pod, ..daemon });
@@ -111,8 +111,9 @@ impl Workload<'_> {
             Some(name) => ("ConfigMap", name),
             None => ("Secret", named("secret")?),
         };
-        let of_files = self.files.deployments.iter();
+        let of_files = self.files.deployments.iter().take_while(|_| self.files.may_read(0));
         let objects = of_files.flat_map(|(file, deployment)| objects(self.files, file, deployment, kind, name));
+        let objects = objects.take_while(|object| self.files.may_read(object.data.len()));
         nearest(self.file, objects.map(|object| (object.file, object)))
     }
 

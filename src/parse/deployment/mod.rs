@@ -13,10 +13,11 @@ pub mod pod;
 pub mod role;
 mod unit;
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use crate::input::bounds::MAX_OBJECTS;
+use crate::input::bounds::{KEPT_VARIABLE, MAX_VARIABLES};
 use crate::parse::tree::{Node, Value};
 
 pub use crate::parse::deployment::path::directory;
@@ -53,6 +54,7 @@ pub struct Files {
     pub programs: BTreeMap<String, String>,
     /// The paths of all configurations of Patroni.
     pub configurations: Vec<String>,
+    variables_read: Cell<usize>,
 }
 
 /// A place in one of the files.
@@ -105,18 +107,38 @@ pub struct Daemon {
     pub pod: Vec<(Place, pod::PodFact)>,
 }
 
+impl Daemon {
+    fn is_patronis(&self) -> bool {
+        self.variables.keys().any(|name| name.starts_with(PREFIX))
+    }
+}
+
 impl Files {
-    /// The daemons with variables of Patroni that the files start.
-    pub fn daemons(&self) -> Vec<Daemon> {
-        let of_file = |(file, deployment): (&String, &Deployment)| {
+    /// The daemons with variables of Patroni that the files start, and the file at which they reach [`MAX_VARIABLES`]: its daemons, and
+    /// those of later files, are left out.
+    pub fn daemons(&self) -> (Vec<Daemon>, Option<&str>) {
+        let mut all = Vec::new();
+        for (file, deployment) in &self.deployments {
             let mut daemons = compose::daemons(self, file, deployment);
             daemons.extend(manifest::daemons(self, file, deployment));
-            daemons.extend(unit::daemon(self, file, deployment));
-            daemons.retain(|daemon| daemon.variables.keys().any(|name| name.starts_with(PREFIX)));
-            daemons.truncate(MAX_OBJECTS);
-            daemons
-        };
-        self.deployments.iter().flat_map(of_file).collect()
+            daemons.extend(unit::daemon(self, file, deployment).filter(|daemon| self.keeps(daemon)));
+            if !self.may_read(0) {
+                return (all, Some(file));
+            }
+            all.extend(daemons);
+        }
+        (all, None)
+    }
+
+    /// Counts so many more variables as read; whether all are within the bound. Each daemon may refer to all that the files hold.
+    fn may_read(&self, variables: usize) -> bool {
+        self.variables_read.set(self.variables_read.get().saturating_add(variables));
+        self.variables_read.get() <= MAX_VARIABLES
+    }
+
+    /// Whether a daemon has variables of Patroni, and there is room for it.
+    fn keeps(&self, daemon: &Daemon) -> bool {
+        daemon.is_patronis() && self.may_read(KEPT_VARIABLE * daemon.variables.len())
     }
 }
 

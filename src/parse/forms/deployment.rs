@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use crate::input::bounds::{MAX_BLOCKS, MAX_CONFIGURATION_BYTES, MAX_OBJECTS};
+use crate::input::bounds::{MAX_CONFIGURATION_BYTES, MAX_OBJECTS};
 use crate::parse::deployment::{Deployment, PREFIX, operator, role};
 use crate::parse::forms::content::Content;
 use crate::parse::forms::names::Names;
@@ -44,7 +44,7 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
         || is_of_role || MARKS.iter().any(|mark| text.text.contains(mark)) || operator::is_likely(text.text);
     let is_considered = text.text.len() <= MAX_CONFIGURATION_BYTES && !text.file.is_documentation() && is_likely();
     is_considered.then_some(())?;
-    let (configurations, blocks) = unfinished::configurations(text);
+    let (configurations, unsearched) = unfinished::configurations(text);
     let is_yaml = text.file.is_yaml() || text.file.is_template();
     let is_generator = || names::at_margin(text.text).any(|name| name.ends_with("Generator"));
     let tool =
@@ -58,11 +58,18 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
         filled_in = template::plain(text.text).filled_in;
     }
     let names = if is_definition { names_of_variables(text.text) } else { Vec::new() };
-    let services = documents.iter().filter_map(|it| Some(it.get("services")?.as_mapping()?.entries.len())).sum();
-    let parts = if is_definition { text.text.split("\n---").count() } else { 0 };
     let deployment = Deployment { what, text: text.text.to_owned(), documents, filled_in, names };
-    let content = Content::Deployment(deployment, configurations).within(MAX_OBJECTS, parts, "documents");
-    Some(Ok(content.within(MAX_OBJECTS, services, "services").within(MAX_BLOCKS, blocks, "blocks of text")))
+    let mut content = Content::Deployment(deployment, configurations);
+    // The manifests of other software are as large as they like.
+    if [PREFIX, "SPILO_", "patroni"].iter().any(|mark| text.text.contains(mark)) {
+        let documents = if is_definition { text.text.split("\n---").count() } else { 0 };
+        content = content.within(MAX_OBJECTS, documents, "documents");
+        if let Some(line) = unsearched {
+            let reason = format!("it has too many blocks of text; those from line {line} on are not used");
+            content = Content::Bounded(Box::new(content), reason);
+        }
+    }
+    Some(Ok(content))
 }
 
 /// The documents of a text, and what another program fills in; those that are no YAML are left out.

@@ -15,6 +15,11 @@ pub struct DocumentError {
 }
 
 impl DocumentError {
+    /// That a file, or a part of the input with this name, reaches a bound.
+    pub(crate) fn exceeds(name: &str, reason: String) -> Self {
+        Self { name: name.to_owned(), problem: Problem::Exceeds(reason), is_known_form: true }
+    }
+
     /// Whether nothing is wrong with the file but its size.
     pub(crate) fn is_bound(&self) -> bool {
         matches!(self.problem, Problem::Exceeds(_) | Problem::TooManyValues)

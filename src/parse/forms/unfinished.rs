@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::input::bounds::{MAX_BLOCKS, MAX_CONFIGURATION_BYTES};
+use crate::input::bounds::{MAX_CONFIGURATION_BYTES, MAX_SEARCHED_BYTES};
 use crate::parse::deployment::CONFIGURATIONS;
 use crate::parse::forms::content::Configuration;
 use crate::parse::forms::names::Names;
@@ -10,15 +10,25 @@ use crate::parse::forms::{NOWHERE, Text};
 use crate::parse::template;
 use crate::parse::yaml;
 
-/// The configurations in the first [`MAX_BLOCKS`] blocks of a text, and how many blocks it has.
-pub(super) fn configurations(text: &Text<'_>) -> (Vec<Configuration>, usize) {
+/// The configurations in a text, and the line on which the search ends if it reaches [`MAX_SEARCHED_BYTES`].
+pub(super) fn configurations(text: &Text<'_>) -> (Vec<Configuration>, Option<usize>) {
     let lines = lines(text.text);
     let mut found: Vec<Configuration> = Vec::new();
-    let begins = |number: &usize| begins_block(&text.text[lines[*number].clone()]);
-    let mut next = 0;
-    for head in (0..lines.len()).filter(begins).take(MAX_BLOCKS) {
-        let Some(block) = block(text.text, &lines, head).filter(|_| next <= head) else { continue };
+    let (mut next, mut searched) = (0, 0);
+    for head in (0..lines.len()).filter(|number| begins_block(&text.text[lines[*number].clone()])) {
+        if head < next {
+            continue;
+        }
+        if MAX_SEARCHED_BYTES < searched + found.len() * text.text.len() {
+            return (found, Some(head + 1));
+        }
+        let Some(block) = block(text.text, &lines, head) else {
+            // The end of a heredoc was looked for in all the rest.
+            searched += heredoc(&text.text[lines[head].clone()]).map_or(0, |_| text.text.len() - lines[head].end);
+            continue;
+        };
         let range = lines[block.start].start..lines[block.end - 1].end;
+        searched += range.len();
         let above = &text.text[lines[head.saturating_sub(1)].start..lines[head].end];
         let names = Names::of_block(&text.text[range.clone()], text.vocabulary);
         if names.are_surely_local() || is_named(above) && names.are_all_local() {
@@ -26,7 +36,7 @@ pub(super) fn configurations(text: &Text<'_>) -> (Vec<Configuration>, usize) {
             next = block.end;
         }
     }
-    (found, (0..lines.len()).filter(begins).count())
+    (found, None)
 }
 
 /// Whether the name of a variable that holds a configuration stands there: `SPILO_CONFIGURATION: |`, or on the line above `value: |`.

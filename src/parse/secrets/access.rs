@@ -89,7 +89,7 @@ fn hidden_of_line(line: &str, start: usize, found: &mut Vec<Range<usize>>) {
             }
             // An option without its `=`, behind a method that may be misspelt.
             None if METHOD_FIELD < field && names_secret(text) => {
-                found.push(start + at + text.find(':').unwrap_or(length) + 1..start + line.len());
+                found.push(start + at + text.find(':').map_or(length, |colon| colon + 1)..start + line.len());
                 return;
             }
             None if may_be_password => false,

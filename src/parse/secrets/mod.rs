@@ -320,6 +320,7 @@ mod tests {
         );
         check("host all all all ldap ldapbindpasswd=a b", "host all all all ldap ldapbindpasswd=***");
         check("host all all all md5 # old: hunter2", "host all all all md5 ***");
+        check("host all all all ldpa ldapbindpasswd\u{a0}a", "host all all all ldpa ldapbindpasswd***");
         check("password: hunter2", "***");
     }
 

@@ -15,7 +15,11 @@ use crate::rules::finding::Label;
 use crate::rules::functions::Hit;
 use crate::rules::functions::addresses::{advertised, host};
 use crate::rules::functions::security::hba::{Lines, is_off};
+use crate::rules::functions::unless_left_out;
 use crate::rules::functions::yaml::scalars::template_mark;
+
+/// The lines of so many nodes are compared with the addresses of all others.
+const MAX_SERVERS: usize = 30;
 
 /// What a connection is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -73,7 +77,8 @@ struct Denial {
 pub fn refused_members(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let scene = subject.scene;
     let clients = Clients::of(scene);
-    let servers: Vec<Server<'_>> = scene.configurations.iter().filter_map(|file| Server::of(scene, file)).collect();
+    let files = scene.configurations.iter().take(MAX_SERVERS);
+    let servers: Vec<Server<'_>> = files.filter_map(|file| Server::of(scene, file)).collect();
     // Nodes of a cluster mostly have the same lines: each list is judged once, however many have it.
     let mut alike: BTreeMap<String, Vec<&Server<'_>>> = BTreeMap::new();
     for server in &servers {
@@ -93,7 +98,11 @@ pub fn refused_members(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
             }
         }
     }
-    Ok(denied.into_iter().map(hit).collect())
+    unless_left_out(
+        denied.into_iter().map(hit).collect(),
+        scene.configurations.len().saturating_sub(MAX_SERVERS),
+        "nodes",
+    )
 }
 
 fn hit((wanted, mut denials): (Wanted, Vec<Denial>)) -> Hit {
