@@ -2,7 +2,7 @@
 """Prints the words that a capture keeps of a log, for src/capture/words.txt: record_words.py POSTGRESQL_BIN SITE_PACKAGES
 
 They are the words in the messages of PostgreSQL's programs in the first folder, of Patroni and its clients in the second, of the
-operating system and of HTTP, and the names of the functions that tracebacks show.
+operating system and of HTTP, and the names of the functions and classes that tracebacks show.
 """
 import ast
 import calendar
@@ -37,7 +37,7 @@ def of_packages(folder):
         for node in nodes:
             if isinstance(node, ast.Constant) and isinstance(node.value, str) and id(node) not in documentation:
                 yield re.sub(r'%[-\d.]*[a-z]', ' ', node.value)
-            elif isinstance(node, (ast.FunctionDef, ast.ClassDef)) and file.is_relative_to(folder / 'patroni'):
+            elif isinstance(node, ast.ClassDef) or isinstance(node, ast.FunctionDef) and file.is_relative_to(folder / 'patroni'):
                 yield node.name
 
 
@@ -45,7 +45,7 @@ def main(programs, packages):
     texts = [*of_programs(pathlib.Path(programs)), *of_packages(pathlib.Path(packages)), *map(os.strerror, errno.errorcode),
              *(status.phrase for status in http.HTTPStatus), *calendar.month_abbr, *calendar.day_abbr, OTHERS]
     words = {word.strip('-').lower() for text in texts for word in re.findall(r'[\w-]+', text, re.ASCII)}
-    print(*sorted(word for word in words if re.fullmatch(r'[a-z_][a-z_-]{0,48}\d?', word)), sep='\n')
+    print(*sorted(word for word in words if re.fullmatch(r'[a-z_][a-z_-]{0,48}(\d[a-z]{4,}|\d)?', word)), sep='\n')
 
 
 if __name__ == '__main__':
