@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 
-use crate::input::source_map::SourceId;
+use crate::input::source_map::{SourceId, is_steering};
 use crate::parse::tree::{Node, Value};
 use crate::parse::{python, yaml};
 
@@ -57,8 +57,7 @@ pub fn scalar(value: &Value) -> String {
 /// Whether a text is read as itself where a key or a value stands, with a comment behind it.
 fn is_plain(text: &str) -> bool {
     let line = format!("{text}: {text} # x");
-    let is_simple =
-        text.chars().all(|character| !character.is_control()) && text.trim() == text && !text.contains(": ");
+    let is_simple = !text.contains(is_steering) && text.trim() == text && !text.contains(": ");
     is_simple
         && yaml::parse(SourceId(u32::MAX), &line).is_ok_and(|tree| {
             let entry = tree.as_mapping().and_then(|mapping| mapping.entries.first());
@@ -75,7 +74,9 @@ fn quoted(text: &str) -> String {
             '"' | '\\' => quoted.extend(['\\', character]),
             '\n' => quoted.push_str("\\n"),
             '\t' => quoted.push_str("\\t"),
-            ' '..='~' | '\u{a1}'..='\u{2027}' | '\u{2030}'..='\u{d7ff}' | '\u{10000}'..='\u{10ffff}' => {
+            ' '..='~' | '\u{a1}'..='\u{2027}' | '\u{2030}'..='\u{d7ff}' | '\u{10000}'..='\u{10ffff}'
+                if !is_steering(character) =>
+            {
                 quoted.push(character);
             }
             _ => quoted.push_str(&match u32::from(character) {
@@ -113,6 +114,8 @@ mod tests {
             "a\nb",
             "é",
             "\u{2028}",
+            "a\u{202e}b",
+            "a\u{2066}b",
             "\u{feff}",
             "\u{e000}",
             "~",
@@ -132,6 +135,7 @@ mod tests {
                 let line = format!("k: {written}  # x\n");
                 let tree = yaml::parse(SourceId(0), &line).unwrap_or_else(|error| panic!("{line}: {}", error.message));
                 assert_eq!(tree.get("k").and_then(Node::as_str), Some(text), "{line}");
+                assert!(!written.contains(is_steering), "{line:?}");
             }
         }
     }
