@@ -295,6 +295,16 @@ fn no_secret_in_a_configuration_appears_in_any_output() {
 }
 
 #[test]
+fn no_secret_inside_of_a_text_appears_in_any_output() {
+    let registry = Registry::builtin();
+    for (text, special) in TEXTS.iter().flat_map(|text| SPECIAL.map(|special| (text, special))) {
+        let secret = secret(special);
+        let input = file(&Place::Text(text), "§", &secret, "");
+        assert_silent(&outputs(&registry, "patroni.yml", &input), &secret, &input);
+    }
+}
+
+#[test]
 fn a_secret_that_looks_like_a_word_is_masked_by_its_place() {
     let (registry, secret) = (Registry::builtin(), plain_secret(""));
     // Where Patroni expects a word, a word is shown: it may be a misspelt one.

@@ -457,7 +457,13 @@ impl Walk<'_> {
     fn see(&mut self, node: &mut Node, place: Place) {
         let is_secret = matches!(place, Place::Secret);
         match &mut node.value {
-            Value::Sequence(items) => items.iter_mut().for_each(|item| self.see(item, place.item())),
+            Value::Sequence(items) => {
+                for item in items {
+                    // An argument with a colon in it is a mapping.
+                    let is_argument = place.content() == Content::Command && item.as_mapping().is_some();
+                    self.see(item, if is_argument { Place::Secret } else { place.item() });
+                }
+            }
             Value::Mapping(mapping) => self.see_entries(mapping, place),
             Value::Secret(_) => self.hide(node.span),
             Value::Null => self.kept.visible.push(range(node.span)),

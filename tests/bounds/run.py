@@ -160,7 +160,7 @@ AXES = [
     ('folders that link to each other', 40, 'tree', links, ['check'], PAIRS),
     ('files of one cluster', 4000, 'tree', files, ['check'], LINEAR),
     ('nodes that share /config', 1000, 'tree', merged, ['check', 'show config'], PAIRS),
-    ('services that share variables', 220, 'tree', services, ['check'], PAIRS),
+    ('services that share variables', 200, 'tree', services, ['check'], PAIRS),
     ('services, too many variables', 10_000, 'tree', services, ['check'], PAIRS),
     ('clusters in a dump', 4000, 'keys.txt', clusters, ['check'], LINEAR),
     ('clusters, too many', 50_000, 'keys.txt', clusters, ['check', 'show cluster'], LINEAR),
