@@ -1,7 +1,7 @@
 //! What is not known to be harmless appears in no output: secrets planted at every place, under right, misspelt and unknown
 //! names, in every form of writing, with characters that mean something to a parser.
 //!
-//! `cargo test` tries a part of the combinations. `PATROLINT_LEAKS=all` tries all of them, which takes a quarter of an hour, and
+//! `cargo test` tries a part of the combinations. `PATROLINT_LEAKS=all` tries all of them, which takes a long time, and
 //! `PATROLINT_LEAKS=5000` so many.
 
 use std::path::PathBuf;
