@@ -21,7 +21,7 @@ use patrolint::decision::ctl::do_failover_or_switchover;
 use patrolint::decision::leader::process_manual_failover_from_leader;
 use patrolint::decision::prediction::{Question, Via, predict};
 use patrolint::decision::quorum;
-use patrolint::decision::race::is_healthiest_node;
+use patrolint::decision::race::{Field, is_healthiest_node};
 use patrolint::decision::shutdown::demote;
 use patrolint::decision::view::View;
 use patrolint::evidence::node::Given;
@@ -140,14 +140,14 @@ fn gates() {
         ("api", nanoseconds(|| do_post_failover(&leader, kind, &request))),
         ("leader", nanoseconds(|| process_manual_failover_from_leader(&leader))),
         ("shutdown", nanoseconds(|| demote(&leader, LSN))),
-        ("race", nanoseconds(|| is_healthiest_node(&racer))),
+        ("race", nanoseconds(|| is_healthiest_node(&racer, &Field::default()))),
     ];
     for (gate, figure) in figures {
         row(&format!("gate {gate}, five nodes"), figure, " ns", None);
     }
     let all: f64 = figures.iter().map(|(_, figure)| figure).sum();
     row("all gates of a switchover, five nodes", all / 1000.0, " µs", Some(2.0));
-    let crash = nanoseconds(|| is_healthiest_node(&survivor));
+    let crash = nanoseconds(|| is_healthiest_node(&survivor, &Field::default()));
     row("the race of one node after a crash, five nodes", crash, " ns", None);
 }
 

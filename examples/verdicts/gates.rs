@@ -3,7 +3,7 @@
 use patrolint::decision::api::{self, ApiOutcome, Kind, Request, do_post_failover};
 use patrolint::decision::ctl::{CtlOutcome, do_failover_or_switchover};
 use patrolint::decision::leader::{LeaderOutcome, process_manual_failover_from_leader};
-use patrolint::decision::race::is_healthiest_node;
+use patrolint::decision::race::{Field, is_healthiest_node};
 use patrolint::decision::shutdown::{ShutdownOutcome, demote};
 use patrolint::decision::step::{Level, Step};
 use patrolint::decision::view::View;
@@ -332,7 +332,7 @@ fn race_phase(scenario: &Scenario<'_>, before: &World, phase: Phase<'_>, out: &m
 }
 
 fn racer(view: &View<'_>, out: &mut Json) {
-    let decision = is_healthiest_node(view);
+    let decision = is_healthiest_node(view, &Field::default());
     if let Err(raised) = &decision.takes_lock {
         out.text_field("exception", &raised.to_string());
     }

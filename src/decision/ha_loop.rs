@@ -2,17 +2,15 @@
 //!
 //! Every loop begins with the replication slots of its node, which depend on who replicates from whom.
 
-use std::collections::HashSet;
-
 use crate::decision::leader::{LeaderDecision, LeaderOutcome, process_manual_failover_from_leader};
 use crate::decision::loop_failure::LoopFailure;
-use crate::decision::race::{self, Entry, RaceDecision};
+use crate::decision::race::{self, Entry, Field, RaceDecision};
 use crate::decision::step::Step;
 use crate::decision::view::View;
 use crate::evidence::world::World;
 use crate::input::bounds::MAX_CASCADE;
 use crate::model::behaviour::Behaviour;
-use crate::model::cluster::{Raised, Tags, slot_name_from_member_name};
+use crate::model::cluster::{Member, Members, Raised, Tags, WayUp};
 use crate::model::config::slots::SlotSettings;
 
 /// The first `server_version` of PostgreSQL with slots that can be advanced: earlier ones have no permanent logical slots.
@@ -51,13 +49,18 @@ pub fn process_healthy_cluster<'a>(view: &View<'a>) -> LeaderDecision<'a> {
 ///
 /// Source: patroni/ha.py, `Ha._run_cycle`, `Ha.process_unhealthy_cluster`, `Ha.acquire_lock`, 2.0.0 to 4.1.5.
 pub fn process_unhealthy_cluster<'a>(view: &View<'a>) -> RaceDecision<'a> {
+    process_unhealthy_cluster_in(view, &Field::default())
+}
+
+/// The same for one of many nodes that have read the same.
+pub fn process_unhealthy_cluster_in<'a>(view: &View<'a>, field: &Field<'a>) -> RaceDecision<'a> {
     if let Err(failure) = begin(view) {
         return RaceDecision { takes_lock: Ok(false), steps: vec![Step::LoopFails(failure)] };
     }
     if follows_in_failsafe(view) {
         return RaceDecision { takes_lock: Ok(false), steps: vec![Step::FollowsInFailsafe] };
     }
-    let mut decision = race::is_healthiest_node(view);
+    let mut decision = race::is_healthiest_node(view, field);
     if decision.takes_lock == Ok(true)
         && let Err(failure) = acquire_lock(view)
     {
@@ -81,7 +84,7 @@ pub fn enter<'a>(view: &View<'a>, steps: &mut Vec<Step<'a>>) -> Result<Entry<'a>
         steps.push(Step::FollowsInFailsafe);
         return Ok(Entry::Decided(false));
     }
-    race::enter(view, steps)
+    race::enter(view, &Field::default(), steps)
 }
 
 /// Whether a primary without the DCS leads for this node, so that it sees a leader although nobody has the lock.
@@ -109,8 +112,7 @@ pub fn begin<'a>(view: &View<'a>) -> Result<(), LoopFailure<'a>> {
     if can_advance && !is_standby_cluster {
         return slots.should_enforce_hot_standby_feedback(me, 0).map(drop);
     }
-    let keeps_all = settings.keeps_member_slots && view.has(Behaviour::MemberSlotsAreKept);
-    if keeps_all || !view.has(Behaviour::PhysicalSlotsArePermanent) {
+    if slots.keeps_member_slots() || !view.has(Behaviour::PhysicalSlotsArePermanent) {
         return Ok(());
     }
     slots.has_permanent_slots(me, can_advance)
@@ -136,6 +138,13 @@ struct Node<'a> {
     tags: &'a Tags,
 }
 
+impl<'a> Node<'a> {
+    /// `None`: its tags are malformed.
+    fn of(member: &'a Member) -> Option<Self> {
+        Some(Self { name: &member.name, tags: member.tags.as_ref().ok()? })
+    }
+}
+
 /// The replication slots as one process works them out.
 struct Slots<'v, 'a> {
     view: &'v View<'a>,
@@ -158,7 +167,7 @@ impl<'a> Slots<'_, 'a> {
         if !self.use_slots()? || !looks_down {
             return Ok(false);
         }
-        for downstream in self.members()? {
+        for downstream in self.members()?.downstream(node.name).filter_map(Node::of) {
             if self.cascades(downstream, node) && self.should_enforce_hot_standby_feedback(downstream, depth + 1)? {
                 return Ok(true);
             }
@@ -170,24 +179,20 @@ impl<'a> Slots<'_, 'a> {
     ///
     /// Source: patroni/dcs/__init__.py, `Cluster.get_replication_slots`, 2.1.0 to 4.1.5.
     fn has_logical_slots(&self, node: Node<'a>) -> Result<bool, LoopFailure<'a>> {
-        let use_slots = self.use_slots()?;
-        let members = use_slots.then(|| self.members()).transpose()?;
-        let of_members = members.into_iter().flatten().filter(|member| self.has_slot(*member, node));
+        let members = self.use_slots()?.then(|| self.members()).transpose()?;
         if self.view.cluster.leader_name().is_none()
             && self.view.has(Behaviour::SlotsNeedLeader)
-            && let Some(member) = of_members.clone().next()
+            && let Some(member) = members.and_then(|members| self.first_with_slot(members, node))
         {
             return Err(LoopFailure::NoLeader { downstream: member.name });
         }
         let mut is_logical = false;
-        if use_slots && !node.tags.nofailover() {
+        if let Some(members) = members.filter(|_| !node.tags.nofailover()) {
             let streams = !self.view.has(Behaviour::SlotsFollowUpstreams)
                 || self.streams_from_primary(self.view.name, node.tags)?;
             let logical = self.logical()?;
-            if streams && !logical.is_empty() {
-                let taken: HashSet<_> = of_members.map(|it| slot_name_from_member_name(it.name)).collect();
-                is_logical = logical.iter().any(|slot| !taken.contains(slot));
-            }
+            let is_taken = |slot: &str| members.with_slot(slot).filter_map(Node::of).any(|it| self.has_slot(it, node));
+            is_logical = streams && logical.iter().any(|slot| !is_taken(slot));
         }
         self.look_at_upstreams()?;
         Ok(is_logical)
@@ -209,6 +214,18 @@ impl<'a> Slots<'_, 'a> {
         self.look_at_upstreams()
     }
 
+    fn first_with_slot(&self, members: &'a Members, node: Node<'a>) -> Option<Node<'a>> {
+        let with_slot = |member: &'a Member| Node::of(member).filter(|member| self.has_slot(*member, node));
+        match self.keeps_member_slots() && !node.tags.nofailover() {
+            true => members.iter().find_map(with_slot),
+            false => members.downstream(node.name).find_map(with_slot),
+        }
+    }
+
+    fn keeps_member_slots(&self) -> bool {
+        self.settings.keeps_member_slots && self.view.has(Behaviour::MemberSlotsAreKept)
+    }
+
     /// Whether `member` has a slot on `node`.
     ///
     /// Source: patroni/dcs/__init__.py, `Cluster._get_members_slots`, 2.1.0 to 4.1.5.
@@ -219,7 +236,7 @@ impl<'a> Slots<'_, 'a> {
         {
             return false;
         }
-        if self.settings.keeps_member_slots && view.has(Behaviour::MemberSlotsAreKept) {
+        if self.keeps_member_slots() {
             return !node.tags.nofailover() || member.tags.replicatefrom.as_deref() == Some(node.name);
         }
         self.cascades(member, node)
@@ -235,23 +252,33 @@ impl<'a> Slots<'_, 'a> {
     /// Source: patroni/dcs/__init__.py, `Cluster.get_slot_name_on_primary`, 3.3.0 to 4.1.5.
     fn streams_from_primary(&self, name: &'a str, tags: &'a Tags) -> Result<bool, LoopFailure<'a>> {
         let notices = self.view.has(Behaviour::ReplicationCirclesAreNoticed);
-        let mut seen = Vec::new();
-        let mut node = Node { name, tags };
-        loop {
-            seen.push(node.name);
-            if node.tags.nostream {
-                return Ok(false);
-            }
-            let upstream = node.tags.replicatefrom.as_deref().filter(|name| !notices || *name != node.name);
-            let Some(member) = upstream.and_then(|name| self.view.cluster.member(name)) else { return Ok(true) };
-            if notices && seen.contains(&member.name.as_str()) {
-                return Ok(false);
-            }
-            if self.longest_cascade() < seen.len() {
-                return Err(circle(node));
-            }
-            node = Node { name: &member.name, tags: tags_of(&member.name, &member.tags)? };
+        if tags.nostream {
+            return Ok(false);
         }
+        let members = &self.view.cluster.members;
+        let upstream = tags.replicatefrom.as_deref().filter(|upstream| !notices || *upstream != name);
+        let Some((upstream, end)) = upstream.and_then(|it| Some((it, members.way_up(it)?))) else { return Ok(true) };
+        match end {
+            _ if notices && members.leads_through(upstream, name) => Ok(false),
+            WayUp::Primary => Ok(true),
+            WayUp::NoStream => Ok(false),
+            WayUp::Itself if notices => Ok(true),
+            WayUp::Circle if notices => Ok(false),
+            WayUp::Itself | WayUp::Circle | WayUp::Malformed => Err(self.failure_above(Node { name, tags })),
+        }
+    }
+
+    /// At whom the way up from `node` fails, which ends at malformed tags or goes round.
+    fn failure_above(&self, mut node: Node<'a>) -> LoopFailure<'a> {
+        let cluster = self.view.cluster;
+        for _ in 0..self.longest_cascade() {
+            let Some(member) = node.tags.replicatefrom.as_deref().and_then(|name| cluster.member(name)) else { break };
+            match tags_of(member) {
+                Ok(tags) => node = Node { name: &member.name, tags },
+                Err(failure) => return failure,
+            }
+        }
+        circle(node)
     }
 
     /// A way through more members than this is a circle.
@@ -259,19 +286,19 @@ impl<'a> Slots<'_, 'a> {
         self.view.cluster.members.len().min(MAX_CASCADE) + 1
     }
 
-    /// The members with their tags.
-    fn members(&self) -> Result<impl Iterator<Item = Node<'a>> + Clone + use<'a>, LoopFailure<'a>> {
-        let members = self.view.cluster.members.iter();
-        members.clone().try_for_each(|member| tags_of(&member.name, &member.tags).map(drop))?;
-        Ok(members.filter_map(|member| Some(Node { name: &member.name, tags: member.tags.as_ref().ok()? })))
+    /// The members, once the tags of each have been looked at.
+    fn members(&self) -> Result<&'a Members, LoopFailure<'a>> {
+        let members = &self.view.cluster.members;
+        members.with_malformed_tags().map(tags_of).transpose()?;
+        Ok(members)
     }
 
     /// Some releases make a slot's name of every `replicatefrom`.
     fn look_at_upstreams(&self) -> Result<(), LoopFailure<'a>> {
-        if self.view.has(Behaviour::UpstreamsHaveSlotNames) {
-            for member in self.members()? {
-                member.tags.upstream().map_err(|raised| LoopFailure::Upstream { member: member.name, raised })?;
-            }
+        if self.view.has(Behaviour::UpstreamsHaveSlotNames)
+            && let Some(member) = self.members()?.with_unusable_upstream()
+        {
+            tags_of(member)?.upstream().map_err(|raised| LoopFailure::Upstream { member: &member.name, raised })?;
         }
         Ok(())
     }
@@ -289,6 +316,6 @@ fn circle<'a>(node: Node<'a>) -> LoopFailure<'a> {
     LoopFailure::Circle { through: node.name, is_own: node.tags.replicatefrom.as_deref() == Some(node.name) }
 }
 
-fn tags_of<'a>(member: &'a str, tags: &'a Result<Tags, Raised>) -> Result<&'a Tags, LoopFailure<'a>> {
-    tags.as_ref().map_err(|raised| LoopFailure::Tags { member, raised })
+fn tags_of(member: &Member) -> Result<&Tags, LoopFailure<'_>> {
+    member.tags.as_ref().map_err(|raised| LoopFailure::Tags { member: &member.name, raised })
 }

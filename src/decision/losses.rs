@@ -1,5 +1,7 @@
 //! What a change of the leader costs: acknowledged commits, and the time without writes.
 
+use std::collections::HashSet;
+
 use crate::decision::motion;
 use crate::decision::quorum::commits::{CommitQuorum, commit_quorum};
 use crate::decision::quorum::contest::Contest;
@@ -209,7 +211,8 @@ pub fn of_change(world: &World, winners: &[String]) -> Option<Losses> {
         return Some(Losses { commits: Commits::Elsewhere, writes: Gap::Elsewhere });
     }
     let quorum = commit_quorum(&situation);
-    let is_awaited = |name: &str| quorum.names.iter().any(|known| known.to_lowercase() == name.to_lowercase());
+    let awaited: HashSet<String> = quorum.names.iter().map(|name| name.to_lowercase()).collect();
+    let is_awaited = |name: &str| awaited.contains(&name.to_lowercase());
     let are_all_awaited = situation.is_active && quorum.names.len() as i128 <= quorum.least;
     let is_complete = |name: &str| are_all_awaited && is_awaited(name) || world.has_led(name);
     let lacking = winners.iter().filter(|name| !is_complete(name)).map(|name| Behind::of(&situation, name));

@@ -5,7 +5,7 @@
 //! not win then never does. And with these possible winners as far behind as they can be: if one of them wins even so, somebody always
 //! does.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::decision::failsafe::Failsafe;
 use crate::evidence::world::{World, WorldNode};
@@ -86,7 +86,8 @@ pub fn lag_most(after: &mut World, before: &World) {
 /// receives WAL through one of these is never ahead of it.
 pub fn favour_others(after: &mut World, before: &World, winners: &[String]) {
     let farthest = written(before) + 1;
-    let wins = |name: &str| winners.iter().any(|winner| winner == name);
+    let winners: BTreeSet<&str> = winners.iter().map(String::as_str).collect();
+    let wins = |name: &str| winners.contains(name);
     let is_free = |name: &str| !wins(name) && !upstreams(before, name).any(|(upstream, _)| wins(upstream));
     let others = advancing(before).map(|(name, _)| name).filter(|name| is_free(name));
     others.for_each(|name| after.suppose_received(name, farthest));

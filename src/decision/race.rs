@@ -1,5 +1,8 @@
 //! Gate `race`: whether a node would try to take the leader lock once it is free.
 
+use std::cell::OnceCell;
+use std::collections::HashMap;
+
 use crate::decision::candidates::{Occasion, history_unreadable, is_failover_possible};
 use crate::decision::step::Step;
 use crate::decision::view::{View, nofailover};
@@ -29,7 +32,7 @@ pub enum Entry<'a> {
 pub struct Comparison<'a> {
     view: View<'a>,
     /// The members that it queries, in this order.
-    pub asked: Vec<&'a str>,
+    pub asked: Vec<Asked<'a>>,
     former_leader: Option<&'a str>,
 }
 
@@ -62,31 +65,62 @@ pub enum Meaning {
     Vote,
 }
 
+/// The rivals in a race. They are the same for all nodes that have read the same, so these may share them.
+#[derive(Default)]
+pub struct Field<'a> {
+    automatic: OnceCell<Rivals<'a>>,
+    requested: OnceCell<Rivals<'a>>,
+}
+
+/// An exception: `/sync` is malformed.
+type Rivals<'a> = Result<Vec<Rival<'a>>, Raised>;
+
 /// Somebody to compare with in the race: a member, or a node known from `/failsafe` alone.
 struct Rival<'a> {
-    name: &'a str,
+    asked: Asked<'a>,
     has_api_url: bool,
     /// Looked at only in a comparison: until then malformed tags do no harm.
     nofailover: Result<bool, Raised>,
 }
 
 impl<'a> Rival<'a> {
-    fn member(member: &'a Member) -> Self {
-        Self { name: &member.name, has_api_url: member.api_url.is_some(), nofailover: nofailover(member) }
+    fn member(view: &View<'a>, member: &'a Member) -> Self {
+        let asked = Asked::of(view, &member.name);
+        Self { asked, has_api_url: member.api_url.is_some(), nofailover: nofailover(member) }
     }
+}
+
+/// Somebody whom a racing node queries.
+#[derive(Clone, Copy, Debug)]
+pub struct Asked<'a> {
+    /// Its name.
+    pub name: &'a str,
+    is_voter: bool,
+    /// `None`: it depends on who asks.
+    answer: Option<&'a MemberStatus>,
+}
+
+impl<'a> Asked<'a> {
+    fn of(view: &View<'a>, name: &'a str) -> Self {
+        Self { name, is_voter: is_voter(view, name), answer: view.answers.read_by_all(name) }
+    }
+}
+
+fn is_voter(view: &View<'_>, name: &str) -> bool {
+    view.quorum_commit_mode_is_active() && view.cluster.sync.has_vote(name)
 }
 
 /// Decides whether this node is healthy enough to take the lock.
 ///
 /// Source: patroni/ha.py, `Ha.is_healthiest_node`, 2.0.0 to 4.1.5.
-pub fn is_healthiest_node<'a>(view: &View<'a>) -> RaceDecision<'a> {
-    let mut steps = Vec::with_capacity(view.cluster.members.len() + 2);
-    let takes_lock = decide(view, &mut steps);
+pub fn is_healthiest_node<'a>(view: &View<'a>, field: &Field<'a>) -> RaceDecision<'a> {
+    let mut steps = Vec::new();
+    let takes_lock = decide(view, field, &mut steps);
     RaceDecision { takes_lock, steps }
 }
 
-fn decide<'a>(view: &View<'a>, steps: &mut Vec<Step<'a>>) -> Result<bool, Raised> {
-    match enter(view, steps)? {
+fn decide<'a>(view: &View<'a>, field: &Field<'a>, steps: &mut Vec<Step<'a>>) -> Result<bool, Raised> {
+    match enter(view, field, steps)? {
         Entry::Decided(takes_lock) => Ok(takes_lock),
         Entry::Compares(comparison) => comparison.run(steps),
     }
@@ -97,7 +131,7 @@ fn decide<'a>(view: &View<'a>, steps: &mut Vec<Step<'a>>) -> Result<bool, Raised
 /// # Errors
 ///
 /// The node's HA loop fails.
-pub fn enter<'a>(view: &View<'a>, steps: &mut Vec<Step<'a>>) -> Result<Entry<'a>, Raised> {
+pub fn enter<'a>(view: &View<'a>, field: &Field<'a>, steps: &mut Vec<Step<'a>>) -> Result<Entry<'a>, Raised> {
     if !view.local.running {
         steps.push(Step::NotRunning);
         return Ok(Entry::Decided(false));
@@ -106,7 +140,7 @@ pub fn enter<'a>(view: &View<'a>, steps: &mut Vec<Step<'a>>) -> Result<Entry<'a>
     if view.config.paused
         && !view.local.tags.nofailover()
         && let Some(failover) = failover.filter(|failover| failover.scheduled_at.is_none())
-        && let Some(entry) = manual_failover_process_no_leader(view, failover, steps)?
+        && let Some(entry) = manual_failover_process_no_leader(view, field, failover, steps)?
     {
         return Ok(entry);
     }
@@ -130,14 +164,14 @@ pub fn enter<'a>(view: &View<'a>, steps: &mut Vec<Step<'a>>) -> Result<Entry<'a>
             steps.push(Step::NotSync);
             return Ok(Entry::Decided(false));
         }
-        let entry = manual_failover_process_no_leader(view, failover, steps)?;
+        let entry = manual_failover_process_no_leader(view, field, failover, steps)?;
         return Ok(entry.unwrap_or(Entry::Decided(false)));
     }
     if !view.local.watchdog_healthy {
         steps.push(Step::WatchdogUnusable(view.has(Behaviour::WatchdogIsLogged)));
         return Ok(Entry::Decided(false));
     }
-    automatic_race(view, steps)
+    automatic_race(view, field, steps)
 }
 
 /// Whether synchronous mode keeps this node from racing for the lock after a switchover.
@@ -181,63 +215,51 @@ fn primary_may_keep_leading<'a>(view: &View<'a>, steps: &mut Vec<Step<'a>>) -> R
 }
 
 /// The race after the leader was lost without a request.
-fn automatic_race<'a>(view: &View<'a>, steps: &mut Vec<Step<'a>>) -> Result<Entry<'a>, Raised> {
-    let mut rivals: Vec<Rival<'a>> = Vec::new();
-    // The places of the rivals, sorted by their names.
-    let mut places: Vec<usize> = Vec::new();
-    // Most lists are sorted and hold the same members: then one comparison finds each.
-    let mut next = 0;
-    let mut add = |rival: Rival<'a>| {
-        let is_behind_all = places.last().is_none_or(|last| rivals[*last].name < rival.name);
-        let place = match rivals.get(next).is_some_and(|known| known.name == rival.name) {
-            true => Ok(next),
-            false if is_behind_all => Err(places.len()),
-            false => {
-                let found = places.binary_search_by(|place| rivals[*place].name.cmp(rival.name));
-                found.map(|known| places[known])
-            }
-        };
-        match place {
-            Ok(known) => {
-                rivals[known] = rival;
-                next = known + 1;
-            }
-            Err(at) => {
-                places.insert(at, rivals.len());
-                rivals.push(rival);
-            }
-        }
-    };
-    let (first, last) = match view.has(Behaviour::FailsafeRace) {
-        true => (&view.old_cluster.members, &view.cluster.members),
-        false => (&view.cluster.members, &view.old_cluster.members),
-    };
-    first.iter().for_each(|member| add(Rival::member(member)));
+fn automatic_race<'a>(view: &View<'a>, field: &Field<'a>, steps: &mut Vec<Step<'a>>) -> Result<Entry<'a>, Raised> {
+    if failsafe(view).is_some_and(|failsafe| failsafe.iter().all(|(name, _)| name != view.name)) {
+        steps.push(Step::NotInFailsafe);
+        return Ok(Entry::Decided(false));
+    }
+    let is_sync_only = view.sync_mode_is_active() && !view.config.quorum_commit_mode;
+    if is_sync_only && !view.cluster.sync.try_matches_or_leads(view.name)? {
+        steps.push(Step::NotSync);
+        return Ok(Entry::Decided(false));
+    }
+    let rivals = field.automatic.get_or_init(|| automatic_rivals(view)).as_ref().map_err(Clone::clone)?;
+    compare_with_others(view, rivals, true, view.old_cluster.leader_name(), steps)
+}
+
+/// `/failsafe`, if it counts in the race.
+fn failsafe<'a>(view: &View<'a>) -> Option<&'a [(String, Option<String>)]> {
     let is_used = view.config.failsafe_mode && view.has(Behaviour::FailsafeRace);
-    if let Some(failsafe) = view.cluster.failsafe.as_ref().filter(|failsafe| is_used && !failsafe.is_empty()) {
-        if failsafe.iter().all(|(name, _)| name != view.name) {
-            steps.push(Step::NotInFailsafe);
-            return Ok(Entry::Decided(false));
-        }
-        for (name, url) in failsafe {
-            let has_api_url = url.as_deref().is_some_and(|url| !url.is_empty());
-            add(Rival { name, has_api_url, nofailover: Ok(false) });
-        }
-    }
-    last.iter().for_each(|member| add(Rival::member(member)));
-    if view.sync_mode_is_active() {
-        if !view.config.quorum_commit_mode && !view.cluster.sync.try_matches_or_leads(view.name)? {
-            steps.push(Step::NotSync);
-            return Ok(Entry::Decided(false));
-        }
-        for rival in std::mem::take(&mut rivals) {
-            if view.cluster.sync.try_matches_or_leads(rival.name)? {
-                rivals.push(rival);
+    view.cluster.failsafe.as_deref().filter(|failsafe| is_used && !failsafe.is_empty())
+}
+
+/// The members now and under the last leader, and those in `/failsafe`. Of one name the first has the place, and the last counts.
+fn automatic_rivals<'a>(view: &View<'a>) -> Rivals<'a> {
+    let (first, last) = match view.has(Behaviour::FailsafeRace) {
+        true => (view.old_cluster, view.cluster),
+        false => (view.cluster, view.old_cluster),
+    };
+    let member = |member: &'a Member| (member.name.as_str(), member.api_url.is_some(), nofailover(member));
+    let listed = failsafe(view).into_iter().flatten();
+    let listed = listed.map(|(name, url)| (name.as_str(), url.as_deref().is_some_and(|it| !it.is_empty()), Ok(false)));
+    let mut rivals: Vec<Rival<'a>> = Vec::with_capacity(last.members.len());
+    let mut places: HashMap<&str, Option<usize>> = HashMap::with_capacity(last.members.len());
+    for (name, has_api_url, nofailover) in
+        first.members.iter().map(member).chain(listed).chain(last.members.iter().map(member))
+    {
+        match places.get(name) {
+            Some(Some(place)) => rivals[*place] = Rival { asked: rivals[*place].asked, has_api_url, nofailover },
+            Some(None) => {}
+            None => {
+                let counts = !view.sync_mode_is_active() || view.cluster.sync.try_matches_or_leads(name)?;
+                places.insert(name, counts.then_some(rivals.len()));
+                rivals.extend(counts.then(|| Rival { asked: Asked::of(view, name), has_api_url, nofailover }));
             }
         }
     }
-    let former_leader = view.old_cluster.leader_name();
-    compare_with_others(view, &rivals, true, former_leader, steps)
+    Ok(rivals)
 }
 
 /// A requested switchover or failover whose leader has stepped down. `None`: the node removed a request that cannot
@@ -246,6 +268,7 @@ fn automatic_race<'a>(view: &View<'a>, steps: &mut Vec<Step<'a>>) -> Result<Entr
 /// Source: patroni/ha.py, `Ha.manual_failover_process_no_leader`, 2.0.0 to 4.1.5.
 fn manual_failover_process_no_leader<'a>(
     view: &View<'a>,
+    field: &Field<'a>,
     failover: &'a FailoverKey,
     steps: &mut Vec<Step<'a>>,
 ) -> Result<Option<Entry<'a>>, Raised> {
@@ -296,15 +319,21 @@ fn manual_failover_process_no_leader<'a>(
         steps.push(if others { Step::LeftToOthers } else { Step::OnlyMeLeft });
         return Ok(Some(Entry::Decided(!others)));
     }
+    let rivals = field.requested.get_or_init(|| requested_rivals(view, failover)).as_ref().map_err(Clone::clone)?;
+    compare_with_others(view, rivals, false, None, steps).map(Some)
+}
+
+/// The members but for the leader that has stepped down.
+fn requested_rivals<'a>(view: &View<'a>, failover: &FailoverKey) -> Rivals<'a> {
     let among_sync = view.has(Behaviour::ManualRaceAmongSyncStandbys) && view.sync_mode_is_active();
     let mut rivals = Vec::new();
     for member in view.cluster.members.iter() {
         let was_leader = failover.leader.as_deref() == Some(&member.name);
         if !was_leader && (!among_sync || view.cluster.sync.try_matches(&member.name)?) {
-            rivals.push(Rival::member(member));
+            rivals.push(Rival::member(view, member));
         }
     }
-    compare_with_others(view, &rivals, false, None, steps).map(Some)
+    Ok(rivals)
 }
 
 /// Whom this node has to compare itself with; decided already if it is too far behind.
@@ -351,14 +380,14 @@ impl<'a> Comparison<'a> {
         let start = self.start();
         let mut votes = start;
         let mut nodes_ahead = 0;
-        for member in &self.asked {
-            match self.meaning(member, steps)? {
+        for asked in &self.asked {
+            match self.meaning(asked, steps)? {
                 Meaning::Nothing => {}
                 Meaning::Blocks => return Ok(false),
                 Meaning::AheadIgnored => nodes_ahead += 1,
                 Meaning::Vote => {
                     votes += 1;
-                    steps.push(Step::Vote { member, votes });
+                    steps.push(Step::Vote { member: asked.name, votes });
                 }
             }
         }
@@ -379,7 +408,7 @@ impl<'a> Comparison<'a> {
     ///
     /// The tags of a member are malformed.
     pub fn with_members(view: &View<'a>) -> Result<Self, Raised> {
-        let rivals: Vec<Rival<'a>> = view.cluster.members.iter().map(Rival::member).collect();
+        let rivals: Vec<Rival<'a>> = view.cluster.members.iter().map(|member| Rival::member(view, member)).collect();
         Self::with(view, &rivals, None)
     }
 
@@ -389,10 +418,10 @@ impl<'a> Comparison<'a> {
         for rival in rivals {
             // Before 4.0.0 the tags of a member without an API URL were looked at, too.
             let is_looked_at = rival.has_api_url || !view.has(Behaviour::QuorumCommit);
-            if rival.name != view.name && is_looked_at {
-                let is_excluded = rival.nofailover.clone()? && !comparison.is_voter(rival.name);
+            if rival.asked.name != view.name && is_looked_at {
+                let is_excluded = rival.nofailover.clone()? && !rival.asked.is_voter;
                 if rival.has_api_url && !is_excluded {
-                    comparison.asked.push(rival.name);
+                    comparison.asked.push(rival.asked);
                 }
             }
         }
@@ -414,22 +443,23 @@ impl<'a> Comparison<'a> {
     /// The votes before any member is queried: the quorum does not count a candidate that is a voter, and any other one has
     /// to make up for that.
     pub fn start(&self) -> i128 {
-        if self.is_voter(self.view.name) { 0 } else { -1 }
+        if is_voter(&self.view, self.view.name) { 0 } else { -1 }
     }
 
-    /// What the answer of `member` means.
+    /// What the answer of one of [`Self::asked`] means.
     ///
     /// # Errors
     ///
     /// Its tags are malformed: the node's HA loop fails.
     ///
     /// Source: patroni/ha.py, `Ha._is_healthiest_node`, 2.0.0 to 4.1.5, the loop over answers.
-    pub fn meaning(&self, member: &'a str, steps: &mut Vec<Step<'a>>) -> Result<Meaning, Raised> {
+    pub fn meaning(&self, asked: &Asked<'a>, steps: &mut Vec<Step<'a>>) -> Result<Meaning, Raised> {
         let view = &self.view;
         let sync = &view.cluster.sync;
-        let status = view.answer_of(member);
+        let member = asked.name;
+        let status = asked.answer.unwrap_or_else(|| view.answer_of(member));
         if let Some(limitation) = status.limitation()? {
-            if self.is_voter(member) {
+            if asked.is_voter {
                 steps.push(Step::NoVote { member, limitation });
             }
             return Ok(Meaning::Nothing);
@@ -465,15 +495,11 @@ impl<'a> Comparison<'a> {
             };
             if is_former && view.has(Behaviour::FormerLeaderPriorityIgnored) {
                 steps.push(Step::FormerLeaderPriorityIgnored { member, theirs, mine: my_priority });
-            } else if mode_counts_priority || self.is_voter(member) {
+            } else if mode_counts_priority || asked.is_voter {
                 steps.push(Step::HigherPriority { member, theirs, mine: my_priority });
                 return Ok(Meaning::Blocks);
             }
         }
-        Ok(if self.is_voter(member) { Meaning::Vote } else { Meaning::Nothing })
-    }
-
-    fn is_voter(&self, name: &str) -> bool {
-        self.view.quorum_commit_mode_is_active() && self.view.cluster.sync.has_vote(name)
+        Ok(if asked.is_voter { Meaning::Vote } else { Meaning::Nothing })
     }
 }

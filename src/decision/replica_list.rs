@@ -3,7 +3,7 @@
 //! Source: patroni/postgresql/sync.py, `_ReplicaList`, 3.1.0 to 4.1.5; before, it was part of the functions that choose.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use crate::decision::case_insensitive_set::CaseInsensitiveSet;
 use crate::decision::view::View;
@@ -155,7 +155,7 @@ pub fn replica_list<'a>(
         });
     }
     let has_priority = view.has(Behaviour::SyncPriority);
-    candidates.sort_by_cached_key(|candidate| place(&replicas, candidate.index));
+    sort_by_first_rows(&mut candidates, &replicas);
     let rank = |candidate: &Candidate<'a>| {
         let priority = candidate.tags.as_ref().map_or(1, |tags| if has_priority { tags.sync_priority() } else { 1 });
         (priority, candidate.sync_state, candidate.lsn.is_none(), candidate.lsn)
@@ -187,46 +187,40 @@ fn supersede(replicas: &mut [Replica<'_>]) {
     }
 }
 
-/// The place of a row among its like: that of the first of its name.
-fn place(replicas: &[Replica<'_>], index: usize) -> usize {
-    let is_first = |other: &Replica<'_>| other.choice == Choice::Superseded && is_namesake(other, &replicas[index]);
-    replicas.iter().position(is_first).map_or(index, |first| first.min(index))
-}
-
-fn is_namesake(one: &Replica<'_>, two: &Replica<'_>) -> bool {
-    lower(&one.row.application_name) == lower(&two.row.application_name)
+/// A row that has superseded others has the place of the first of them.
+fn sort_by_first_rows(candidates: &mut [Candidate<'_>], replicas: &[Replica<'_>]) {
+    let name = |index: usize| lower(&replicas[index].row.application_name);
+    let superseded = (0..replicas.len()).rev().filter(|index| replicas[*index].choice == Choice::Superseded);
+    let first: BTreeMap<Cow<'_, str>, usize> = superseded.map(|index| (name(index), index)).collect();
+    candidates.sort_by_cached_key(|it| first.get(&name(it.index)).map_or(it.index, |first| it.index.min(*first)));
 }
 
 /// The members that a row can belong to.
 struct Members<'a> {
     /// The last one of several that differ by the case of letters counts.
-    by_name: Vec<(String, &'a Member)>,
+    by_name: HashMap<Cow<'a, str>, &'a Member>,
     has_cascades: bool,
 }
 
 impl<'a> Members<'a> {
     fn of(view: &View<'a>) -> Result<Self, Raised> {
         let has_cascades = view.has(Behaviour::CascadingStandbysAreNotSync);
-        let mut by_name: Vec<(String, &'a Member)> = Vec::new();
+        let mut by_name = HashMap::with_capacity(view.cluster.members.len());
         for member in view.cluster.members.iter() {
             if has_cascades && (!is_running(member) || nosync(view, member)?) {
                 continue;
             }
-            let name = member.name.to_lowercase();
-            if view.has(Behaviour::LeaderIsNoStandby) && name == view.name.to_lowercase() {
+            let name = lower(&member.name);
+            if view.has(Behaviour::LeaderIsNoStandby) && name == lower(view.name) {
                 continue;
             }
-            match by_name.iter_mut().find(|(known, _)| *known == name) {
-                Some((_, known)) => *known = member,
-                None => by_name.push((name, member)),
-            }
+            by_name.insert(name, member);
         }
         Ok(Self { by_name, has_cascades })
     }
 
     fn get(&self, name: &str) -> Option<&'a Member> {
-        let name = name.to_lowercase();
-        self.by_name.iter().find(|(known, _)| *known == name).map(|(_, member)| *member)
+        self.by_name.get(&*lower(name)).copied()
     }
 
     /// The facts in a row itself.

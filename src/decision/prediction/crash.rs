@@ -1,12 +1,16 @@
 //! The race once nodes are lost.
 
+use std::collections::HashMap;
+
 use crate::decision::dcs_loss;
+use crate::decision::ha_loop::process_unhealthy_cluster_in;
 use crate::decision::motion;
 use crate::decision::prediction::gate::{Gate, GateReport, GateVerdict, Racer, Why};
 use crate::decision::prediction::outcome::Evaluation;
 use crate::decision::prediction::standpoint::Standpoint;
-use crate::evidence::world::World;
-use crate::model::cluster::Raised;
+use crate::decision::race::Field;
+use crate::decision::view::View;
+use crate::evidence::world::{Reading, World};
 use crate::model::version::PatroniVersion;
 
 /// Judges the race after these nodes died at once; none: the leader.
@@ -55,7 +59,8 @@ fn race_after_crash(world: &World, after: World, down: &[String]) -> GateReport 
     motion::lag_most(&mut sampled, world);
     if !winners.is_empty() {
         motion::favour_others(&mut sampled, world, &winners);
-        let wins_anyway = |name: &String| takes_lock(&Standpoint::of(&sampled, world, name, world.now));
+        let mut race = Race::new(world, world.now);
+        let wins_anyway = |name: &String| race.takes_lock(name, &sampled);
         if world.receives_enough || winners.iter().any(wins_anyway) {
             return report;
         }
@@ -63,8 +68,29 @@ fn race_after_crash(world: &World, after: World, down: &[String]) -> GateReport 
     GateReport { verdict: GateVerdict::Refuses, ..race_of_nodes(|_| &sampled, world, down, world.now, None) }
 }
 
-fn takes_lock(standpoint: &Result<Standpoint, Raised>) -> bool {
-    standpoint.as_ref().is_ok_and(|standpoint| standpoint.race().takes_lock == Ok(true))
+/// A race of many nodes, which share what they have read alike.
+struct Race<'a> {
+    /// The facts while the lock was held.
+    before: &'a World,
+    now: f64,
+    fields: HashMap<*const Reading, Field<'a>>,
+}
+
+impl<'a> Race<'a> {
+    fn new(before: &'a World, now: f64) -> Self {
+        Self { before, now, fields: HashMap::new() }
+    }
+
+    /// Whether the node `name` tries to take the lock when it sees the facts `after`.
+    fn takes_lock(&mut self, name: &str, after: &'a World) -> bool {
+        let Some((name, node)) = after.nodes.get_key_value(name) else { return false };
+        let reading = after.read_by(node);
+        let (Ok(cluster), Ok(old_cluster)) = (reading.cluster(), self.before.read_by(node).cluster()) else {
+            return false;
+        };
+        let view = View { old_cluster, ..View::of(reading, cluster, name, &node.local, self.now) };
+        process_unhealthy_cluster_in(&view, self.fields.entry(reading).or_default()).takes_lock == Ok(true)
+    }
 }
 
 /// Whether nobody leads once these nodes are lost with their hosts, because the DCS has no majority left.
@@ -88,10 +114,11 @@ pub(super) fn race_of_nodes<'w>(
 ) -> GateReport {
     let takes_part = |name: &&String| excluded != Some(name.as_str()) && !down.contains(name);
     let written = motion::written(before);
+    let mut race = Race::new(before, now);
     let racer = |name: &String| {
         let after = after(name);
         let standpoint = Standpoint::of(after, before, name, now);
-        let takes_lock = takes_lock(&standpoint);
+        let takes_lock = race.takes_lock(name, after);
         let node = &after.nodes[name];
         let reported_lsn = before.nodes[name].local.lsn;
         let reported_lsn = (written < node.local.lsn && reported_lsn < node.local.lsn).then_some(reported_lsn);

@@ -131,7 +131,7 @@ impl Search<'_> {
         let paused = self.world.read_by_leader().config().paused;
         let one = |measure: Option<Measure>| measure.into_iter().collect::<Vec<_>>();
         // Whether the leader outlasts an outage depends on neither `/sync` nor positions.
-        let is_outage = matches!(self.question, Question::Event { event: Event::DcsOutage { .. }, .. });
+        let is_outage = self.is_outage();
         vec![
             one(self.world.leader().filter(|_| !is_outage).map(|_| Measure::AwaitSync)),
             if is_outage { Vec::new() } else { self.await_wal() },
@@ -145,6 +145,10 @@ impl Search<'_> {
             self.restricted(Restriction::NoFailover),
             self.restricted(Restriction::NoSync),
         ]
+    }
+
+    fn is_outage(&self) -> bool {
+        matches!(self.question, Question::Event { event: Event::DcsOutage { .. }, .. })
     }
 
     fn sync(&self) -> Option<&SyncState> {
@@ -188,10 +192,9 @@ impl Search<'_> {
 
     /// With failsafe mode the leader may survive an outage of the DCS.
     fn failsafe(&self) -> Option<Measure> {
-        let is_outage = matches!(self.question, Question::Event { event: Event::DcsOutage { .. }, .. });
         let is_off = !self.world.read_by_leader().config().failsafe_mode;
         let is_known = self.world.read_by_leader().behaviours().has(Behaviour::FailsafeRace);
-        (is_outage && is_off && is_known).then_some(Measure::Set(SupposedSetting::FailsafeMode))
+        (self.is_outage() && is_off && is_known).then_some(Measure::Set(SupposedSetting::FailsafeMode))
     }
 
     /// The REST API wants the leader of a switchover named.
@@ -260,7 +263,7 @@ impl Search<'_> {
 
     /// Settings that keep commits at the price of a leader.
     fn looser_settings(&self) -> Vec<Measure> {
-        if matches!(self.question, Question::Event { event: Event::DcsOutage { .. }, .. }) {
+        if self.is_outage() {
             return Vec::new();
         }
         let reading = self.world.read_by_leader();

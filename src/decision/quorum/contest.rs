@@ -6,7 +6,7 @@
 
 use crate::decision::ha_loop::enter;
 use crate::decision::motion::{self, Favoured};
-use crate::decision::race::{Comparison, Entry, Meaning, Requirement};
+use crate::decision::race::{Asked, Comparison, Entry, Meaning, Requirement};
 use crate::decision::step::Step;
 use crate::decision::view::View;
 use crate::evidence::world::World;
@@ -230,7 +230,7 @@ impl<'a> Contest<'a> {
         let view = View { old_cluster, ..View::of(reading, &cluster, "", &local, self.world.now) };
         let Ok(outsider) = Comparison::with_members(&view) else { return 0 };
         let voters = outsider.asked.iter().filter(|name| outsider.meaning(name, &mut Vec::new()) == Ok(Meaning::Vote));
-        self.nodes_exactly(voters.copied())
+        self.nodes_exactly(voters.map(|voter| voter.name))
     }
 
     /// The nodes that could win with everybody's help once `lost` are gone.
@@ -259,8 +259,8 @@ impl<'a> Contest<'a> {
         let Some(Ok(Entry::Compares(comparison))) = view.map(|view| enter(&view, &mut Vec::new())) else {
             return Vec::new();
         };
-        let is_left = |member: &&str| {
-            let index = self.names.iter().position(|known| known == member);
+        let is_left = |member: &&Asked<'_>| {
+            let index = self.names.iter().position(|known| *known == member.name);
             index.is_some_and(|index| lost & (1 << index) == 0)
         };
         let stops = |member| {
@@ -268,7 +268,7 @@ impl<'a> Contest<'a> {
             let is_blocked = comparison.meaning(member, &mut steps) == Ok(Meaning::Blocks);
             steps.pop().filter(|_| is_blocked)
         };
-        comparison.asked.iter().copied().filter(is_left).filter_map(stops).collect()
+        comparison.asked.iter().filter(is_left).filter_map(stops).collect()
     }
 
     /// Of the nodes that nobody stops: how many votes the one gets that lacks fewest, and how many it needs; `None` if
@@ -352,13 +352,13 @@ fn racer(names: &[&str], view: &View<'_>) -> Racer {
         Err(_) => return Racer::decided(false),
     };
     let with_meaning = |comparison: &Comparison<'_>, wanted: Meaning| {
-        let means = |member: &&str| match comparison.meaning(member, &mut Vec::new()) {
+        let means = |member: &Asked<'_>| match comparison.meaning(member, &mut Vec::new()) {
             Ok(meaning) => meaning == wanted,
             // The HA loop fails: as good as blocked.
             Err(_) => wanted == Meaning::Blocks,
         };
         let asked = comparison.asked.iter().filter(|member| means(member));
-        asked.filter_map(|member| names.iter().position(|known| known == member)).fold(0, add)
+        asked.filter_map(|member| names.iter().position(|known| *known == member.name)).fold(0, add)
     };
     let behind = LocalState { lsn: i128::MIN, ..view.local.clone() };
     let ahead = LocalState { lsn: i128::MAX, ..view.local.clone() };

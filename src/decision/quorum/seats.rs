@@ -1,6 +1,7 @@
 //! Every member with whether it counts in each quorum, and why.
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, HashSet};
 
 use crate::decision::quorum::commits::CommitQuorum;
 use crate::decision::quorum::contest::{Contest, MAXIMUM_NODES, Nodes, Obstacle};
@@ -219,6 +220,9 @@ impl<'a, Summary> Standing<'a, Summary> {
 struct Prospects<'a> {
     /// What the leader decides about its standbys, by their names in lower case.
     choices: BTreeMap<String, Choice<'a>>,
+    /// For whom commits wait, and who streams from the leader, in lower case.
+    named: HashSet<String>,
+    streaming: HashSet<Cow<'a, str>>,
     /// Whose vote would count; none if there are too many members for a set.
     voting: Nodes,
     /// Who could win with everybody's help.
@@ -226,7 +230,7 @@ struct Prospects<'a> {
 }
 
 impl<'a> Prospects<'a> {
-    fn of(situation: &'a Situation<'_>, contest: Option<&Contest<'_>>) -> Self {
+    fn of(situation: &'a Situation<'_>, commits: &CommitQuorum, contest: Option<&Contest<'_>>) -> Self {
         let mut choices = BTreeMap::new();
         let state = situation.current_state().and_then(Result::ok);
         for replica in state.into_iter().flat_map(|state| state.replicas) {
@@ -235,6 +239,8 @@ impl<'a> Prospects<'a> {
         let lost = situation.leader.map_or(0, |leader| situation.bit(leader));
         Self {
             choices,
+            named: commits.names.iter().map(|name| name.to_lowercase()).collect(),
+            streaming: situation.streaming().map(lower).collect(),
             voting: contest.map_or(0, Contest::voting),
             eligible: contest.map_or(0, |contest| contest.eligible(lost)),
         }
@@ -252,21 +258,14 @@ pub fn seats<'a>(
     commits: &CommitQuorum,
     contest: Option<&'a Contest<'_>>,
 ) -> Vec<Seat<'a>> {
-    let prospects = Prospects::of(situation, contest);
+    let prospects = Prospects::of(situation, commits, contest);
     let nodes = situation.world.nodes.iter().enumerate();
     let mut seats: Vec<Seat<'a>> =
         nodes.map(|(index, (name, node))| seat(situation, commits, &prospects, contest, index, name, node)).collect();
     let sync = &situation.cluster.sync;
-    let mut strangers: Vec<&str> = Vec::new();
-    for name in sync.voters().chain(sync.leader()) {
-        let is_same = |known: &str| lower(known) == lower(name);
-        let is_known =
-            situation.world.nodes.keys().any(|known| is_same(known)) || strangers.iter().any(|it| is_same(it));
-        if !is_known && situation.mode != Mode::Asynchronous {
-            strangers.push(name);
-        }
-    }
-    seats.extend(strangers.into_iter().map(|name| {
+    let mut known: HashSet<Cow<'_, str>> = situation.world.nodes.keys().map(|name| lower(name)).collect();
+    let is_stranger = |name: &&'a str| situation.mode != Mode::Asynchronous && known.insert(lower(name));
+    seats.extend(sync.voters().chain(sync.leader()).filter(is_stranger).map(|name| {
         let reason = || vec![Reason { fact: Fact::Stranger, from: Source::Key("sync") }];
         let election = match (sync.leader_matches(name), situation.mode) {
             (true, _) => InElections::StrangeLeader,
@@ -341,12 +340,12 @@ fn commit<'a>(
     if situation.mode == Mode::Asynchronous {
         return Standing::new(false, InCommits::NotAwaited, reason(Fact::Asynchronous, config));
     }
-    let is_named = commits.names.iter().any(|known| lower(known) == lower(name));
+    let is_named = prospects.named.contains(&*lower(name));
     let rows_from = match (situation.rows_are_seen, situation.leader) {
         (true, Some(leader)) => Source::Rest(leader),
         _ => own,
     };
-    let streams = situation.streaming().any(|row| lower(row) == lower(name));
+    let streams = prospects.streaming.contains(&*lower(name));
     if is_named || commits.any_standby && streams {
         let mut reasons = reason(if commits.any_standby { Fact::AnyStandby } else { Fact::InSync }, sync);
         if streams {

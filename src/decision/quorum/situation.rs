@@ -1,5 +1,7 @@
 //! What is known about replication in a cluster now, as its leader sees it.
 
+use std::collections::HashMap;
+
 use crate::decision::quorum::contest::{MAXIMUM_NODES, Nodes};
 use crate::decision::sync_standbys::{CurrentState, ReplicaRow, Replication, current_state};
 use crate::decision::view::View;
@@ -168,8 +170,12 @@ impl<'a> Situation<'a> {
             Some(answer) => answer.replication.iter().flatten().map(seen_row).collect(),
             None => self.supposed_rows(),
         };
+        // Of several spellings of a name the first one counts.
+        let nodes = self.world.nodes.iter().rev();
+        let positions: HashMap<String, i128> =
+            nodes.map(|(name, it)| (name.to_ascii_lowercase(), it.local.lsn)).collect();
         for row in &mut rows {
-            let position = self.lsn_of(&row.application_name);
+            let position = positions.get(&row.application_name.to_ascii_lowercase()).copied();
             (row.write_lsn, row.flush_lsn, row.replay_lsn) = (position, position, position);
         }
         let names: Vec<String> = self.cluster.sync.voters().map(|name| format!("\"{name}\"")).collect();
@@ -223,11 +229,6 @@ impl<'a> Situation<'a> {
             ..ReplicaRow::default()
         };
         names.map(row).collect()
-    }
-
-    fn lsn_of(&self, name: &str) -> Option<i128> {
-        let found = self.world.nodes.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
-        found.map(|(_, node)| node.local.lsn)
     }
 }
 

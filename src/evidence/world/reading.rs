@@ -124,5 +124,7 @@ impl Change {
 }
 
 fn change_member(cluster: &mut Cluster, name: &str, change: impl Fn(&mut Member)) {
-    Arc::make_mut(&mut cluster.members).iter_mut().filter(|member| member.name == name).for_each(change);
+    let mut members = cluster.members.to_vec();
+    members.iter_mut().filter(|member| member.name == name).for_each(change);
+    cluster.members = members.into();
 }

@@ -74,6 +74,11 @@ impl Answers {
         }
     }
 
+    /// The answer that every node gets at the address of `name`; `None`: it may depend on who asks.
+    pub fn read_by_all(&self, name: &str) -> Option<&MemberStatus> {
+        (self.cuts.is_empty() && !self.has_local).then(|| self.of(name))
+    }
+
     /// Whether the address of a member leads another one back to itself.
     pub fn leads_back(&self, name: &str) -> bool {
         self.find(name)

@@ -5,6 +5,7 @@ mod api_address;
 mod failover_key;
 mod local;
 mod member;
+mod members;
 mod slot_name;
 mod status;
 mod sync_state;
@@ -14,6 +15,7 @@ pub use api_address::ApiAddress;
 pub use failover_key::{FailoverKey, ScheduledAt, ScheduledMoment};
 pub use local::LocalState;
 pub use member::{Member, Restriction, Tags};
+pub use members::{Members, WayUp};
 pub use slot_name::slot_name_from_member_name;
 pub use status::{Limitation, MemberStatus, ReportedTimeline, Silence};
 pub use sync_state::{SyncKey, SyncState};
@@ -22,8 +24,6 @@ use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::dcs_key::DcsKey;
 use crate::parse::python;
 use crate::parse::tree::{Mapping, Node, Value};
-
-use std::sync::Arc;
 
 /// An exception that Patroni's code raises on malformed data instead of deciding.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,8 +69,8 @@ pub struct Cluster {
     pub leader: Option<String>,
     /// `optime` of `/status`, or `/optime/leader`: WAL position of the leader in bytes as last written; 0 if unknown.
     pub last_lsn: i128,
-    /// The members in the order of their keys; shared, because the states of a cluster hardly differ in them.
-    pub members: Arc<[Member]>,
+    /// The members in the order of their keys.
+    pub members: Members,
     /// `/failover`
     pub failover: Option<FailoverKey>,
     /// `/sync`
@@ -142,7 +142,7 @@ impl Cluster {
 
     /// The member of exactly this name.
     pub fn member(&self, name: &str) -> Option<&Member> {
-        self.members.iter().find(|member| member.name == name)
+        self.members.named(name)
     }
 }
 
