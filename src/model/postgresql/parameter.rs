@@ -120,7 +120,10 @@ impl Parameter {
         let candidates = PARAMETERS.iter().filter(is_there).filter(|parameter| {
             parameter.name.len().abs_diff(name.len()) <= 2 && parameter.context != Context::Internal
         });
-        let distances = candidates.map(|parameter| {
+        // Each letter that a parameter lacks is a difference, and these are faster to count.
+        let lacks = |parameter: &Self, letter: &u8| !parameter.name.bytes().any(|it| it.eq_ignore_ascii_case(letter));
+        let foreign = |parameter: &Self| name.bytes().filter(|it| it.is_ascii() && lacks(parameter, it)).nth(2);
+        let distances = candidates.filter(|parameter| foreign(parameter).is_none()).map(|parameter| {
             (strsim::damerau_levenshtein(&name, &parameter.name.to_ascii_lowercase()), parameter.name)
         });
         distances.filter(|(distance, name)| *distance <= 2 && 3 * distance < name.len()).min().map(|(_, name)| name)
