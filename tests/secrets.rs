@@ -282,12 +282,16 @@ fn no_secret_in_a_configuration_appears_in_any_output() {
     const TAILS: [&str; 2] = ["", "broken: [\n\t}\n"];
     let registry = Registry::builtin();
     let places = places();
-    let count = places.len() * FORMS.len() * SPECIAL.len() * TAILS.len();
+    // A text has its own form.
+    let forms = |place: &Place| if matches!(place, Place::Text(_)) { &FORMS[..1] } else { &FORMS[..] };
+    let places: Vec<(&Place, &str)> =
+        places.iter().flat_map(|it| forms(it).iter().map(move |form| (it, *form))).collect();
+    let count = places.len() * SPECIAL.len() * TAILS.len();
+    println!("{} of {count} combinations", tried(count).count());
     assert!(100_000 < count, "{count}");
     for number in tried(count) {
-        let (number, place) = (number / places.len(), &places[number % places.len()]);
+        let (number, (place, form)) = (number / places.len(), places[number % places.len()]);
         let (number, special) = (number / SPECIAL.len(), SPECIAL[number % SPECIAL.len()]);
-        let (number, form) = (number / FORMS.len(), FORMS[number % FORMS.len()]);
         let secret = secret(special);
         let input = file(place, form, &secret, TAILS[number % TAILS.len()]);
         assert_silent(&outputs(&registry, "patroni.yml", &input), &secret, &input);
