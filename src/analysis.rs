@@ -382,13 +382,13 @@ impl Analysis {
         options.select(&mut snapshot)?;
         assume(&mut snapshot, facts)?;
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
-        let left_out = reader.left_out();
+        let mut left_out = Vec::from_iter(reader.left_out());
         let mut diagnosis = reader.diagnose(cluster, options.given);
         // What a table shows right after an incident is a part of that.
         if diagnosis.incidents.is_empty() && !snapshot.clusters.is_empty() {
             let registry = Registry::builtin();
             let findings = check::judged(&snapshot, &registry, options.given, &Settings::default()).findings;
-            diagnosis.add_states(symptoms(&registry, findings), &snapshot, options.given);
+            left_out.extend(diagnosis.add_states(symptoms(&registry, findings), &snapshot, options.given));
         }
         let mut report = diagnosis::Report::new(diagnosis, facts);
         report

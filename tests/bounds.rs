@@ -3,6 +3,7 @@
 //! `tests/bounds/run.py` prints what inputs of the largest sizes take, and how the work grows.
 
 use std::fs;
+use std::io::Write as _;
 use std::path::Path;
 use std::process::Command;
 
@@ -120,6 +121,35 @@ fn a_long_cascade_is_a_bound() {
 }
 
 #[test]
+fn many_releases_and_a_long_failsafe_are_bounds() {
+    let names: Vec<String> = (0..200).map(|index| format!("pg{index}")).collect();
+    let mut many = keys(&names.iter().map(String::as_str).collect::<Vec<_>>(), &json!({}));
+    for (index, key) in many.values_mut().enumerate() {
+        *key = key.as_str().expect("it is a text").replace("4.1.5", &format!("5.{index}.0")).into();
+    }
+    let mut long = keys(&["pg1", "pg2"], &json!({}));
+    let failsafe: Map<String, Value> =
+        (0..1501).map(|index| (format!("pg{index}"), json!("http://a:8008/patroni"))).collect();
+    long.insert("/service/demo/failsafe".to_owned(), Value::Object(failsafe).to_string().into());
+    for (keys, expect) in [(many, "its 200 members run more than 75 releases"), (long, "names in /sync or /failsafe")] {
+        let (code, text) = run(&["predict", "crash"], &dump("viewed", &keys));
+        assert!(code == 2 && words(&text).contains(expect), "{code} {text}");
+    }
+}
+
+#[test]
+fn a_diagnosis_names_the_findings_that_it_leaves_out() {
+    let names: Vec<String> = (0..110).map(|index| format!("pg{index}")).collect();
+    let mut keys = keys(&names.iter().map(String::as_str).collect::<Vec<_>>(), &json!({}));
+    for name in &names[1..] {
+        let key = &mut keys[&format!("/service/demo/members/{name}")];
+        *key = key.as_str().expect("it is a text").replace("running", "start failed").into();
+    }
+    let (_, text) = run(&["diagnose"], &dump("symptoms", &keys));
+    assert!(words(&text).contains("only 100 of 109 are explained"), "{text}");
+}
+
+#[test]
 fn a_missing_fact_with_too_many_values_leaves_the_verdict_open() {
     let names: Vec<String> = (0..400).map(|index| format!("pg{index}")).collect();
     let mut keys = keys(&names.iter().map(String::as_str).collect::<Vec<_>>(), &json!({}));
@@ -146,6 +176,43 @@ fn what_is_not_read_of_a_file_is_named() {
             "slots.txt",
             format!(" slot_name | active\n-----------+-------\n{}", repeated(10_000, " s§ | t\n")),
             "only 10000 of its 10002 lines",
+        ),
+        (
+            "check",
+            "slots.txt",
+            format!(" slot_name | active\n-----------+-------\n{}", repeated(1002, " s§ | t\n")),
+            "the last 2 rows and answers are not used",
+        ),
+        (
+            "check",
+            "history.txt",
+            format!(
+                "| TL | LSN | Reason |\n+----+-----+--------+\n{}",
+                repeated(10_003, "| § | 67108864 | no recovery target |\n")
+            ),
+            "only 10000 of its 10003 rows are used",
+        ),
+        (
+            "check",
+            "compose.yml",
+            "services:\n  pg: {image: patroni, extends: pg, environment: {PATRONI_SCOPE: a}}\n".to_owned(),
+            "more than 8 services extend one another",
+        ),
+        ("check", "pods.yml", repeated(201, &pod.replace("{env", "{image: a, env")), "has more than 200 objects"),
+        (
+            "check",
+            "status.txt",
+            format!("| ENDPOINT | VERSION |\n{}", repeated(101, "| 10.0.0.§:2379 | 3.5.9 |\n")),
+            "it lists more than 100 servers",
+        ),
+        (
+            "check",
+            "citus.txt",
+            format!(
+                "| Group | Member | Host | Role | State |\n{}",
+                repeated(1000, "| § | pg§ | a | Leader | running |\n")
+            ),
+            "of its Citus groups are not used",
         ),
         ("check", "ticket.txt", answer, "the part on line 2 is not used"),
         ("diagnose", "ticket.txt", repeated(1003, request), "3 requests after the first 1000 are not used"),
@@ -191,6 +258,66 @@ fn a_rule_that_compares_only_a_part_is_not_judged() {
     let lines: String = (0..501).map(|index| format!("hostssl d{index} u{index} 10.0.0.0/8 scram-sha-256\n")).collect();
     let (_, text) = run(&["check", "--format", "json"], &folder("bounds", "compared", &[("pg_hba.conf", &lines)]));
     assert!(text.contains("more lines of pg_hba than can be compared (1 left out)"), "{text}");
+}
+
+#[test]
+fn a_rule_that_compares_only_a_part_says_so_beside_its_findings() {
+    let line = |index: usize| {
+        format!("hostssl d{} u 10.0.0.0/8 {}\n", index.max(1), ["reject", "scram-sha-256"][index.min(1)])
+    };
+    let lines: String = (0..501).map(line).collect();
+    let (_, text) = run(&["check", "--format", "json"], &folder("bounds", "found", &[("pg_hba.conf", &lines)]));
+    let (_, of_few) =
+        run(&["check", "--format", "json"], &folder("bounds", "few", &[("pg_hba.conf", &(line(0) + &line(1)))]));
+    let codes = |text: &str| {
+        let report: Value = serde_json::from_str(text).expect("it is JSON");
+        report["findings"].as_array().expect("it is a list").iter().map(|it| it["code"].clone()).collect::<Vec<_>>()
+    };
+    assert!(!codes(&of_few).is_empty() && codes(&of_few) == codes(&text), "{text}");
+    assert!(text.contains("more lines of pg_hba than can be compared (1 left out)"), "{text}");
+}
+
+#[test]
+fn manifests_in_other_folders_hide_no_neighbour_of_a_pod() {
+    let pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: p}\nspec: {containers: [{image: a, env: [{name: PATRONI_SCOPE, value: a}]}]}\n";
+    let role = "apiVersion: v1\nkind: Role\nrules: [{verbs: [get]}]\n";
+    let names: Vec<String> = (0..250).map(|index| format!("other/{index}.yml")).collect();
+    let files: Vec<(&str, &str)> = names.iter().map(|name| (name.as_str(), role)).chain([("pod.yml", pod)]).collect();
+    let (code, text) = run(&["check", "--fail-on", "never"], &folder("bounds", "neighbours", &files));
+    assert!(code == 0 && !text.contains("exceeds a bound"), "{text}");
+}
+
+#[test]
+fn what_is_no_regular_file_in_an_archive_is_named() {
+    const NODE: &[u8] = b"scope: demo\nname: pg1\n";
+    let mut tar = tar::Builder::new(Vec::new());
+    for (name, kind) in [
+        ("patroni.yml", tar::EntryType::Regular),
+        ("disk.yml", tar::EntryType::Block),
+        ("holes.yml", tar::EntryType::Regular),
+    ] {
+        if name == "holes.yml" {
+            tar.append_pax_extensions([("GNU.sparse.major", &b"1"[..])]).expect("it is in memory");
+        }
+        let mut header = tar::Header::new_ustar();
+        header.set_entry_type(kind);
+        header.set_size(NODE.len() as u64);
+        tar.append_data(&mut header, name, NODE).expect("it is in memory");
+    }
+    let mut zip = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
+    zip.start_file("patroni.yml", zip::write::SimpleFileOptions::default()).expect("it is in memory");
+    zip.write_all(NODE).expect("it is in memory");
+    zip.add_symlink("link.yml", "/etc/passwd", zip::write::SimpleFileOptions::default()).expect("it is in memory");
+    let path = folder("bounds", "irregular", &[]);
+    fs::write(path.join("a.tar"), tar.into_inner().expect("it is in memory")).expect("the folder is writable");
+    fs::write(path.join("b.zip"), zip.finish().expect("it is in memory").into_inner()).expect("the folder is writable");
+    let text = words(&["a.tar", "b.zip"].map(|name| run(&["check", "--format", "json"], &path.join(name)).1).concat());
+    for (name, reason) in
+        [("disk.yml", "regular file"), ("holes.yml", "sparse file"), ("link.yml", "a link in an archive")]
+    {
+        let said = text.split_once(name).and_then(|(_, rest)| rest.split('}').next());
+        assert!(said.is_some_and(|said| said.contains(reason)), "{name}: {text}");
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@ use crate::input::bounds::MAX_LOGS_BYTES;
 use crate::input::source_map::one_line;
 use crate::input::{RawFile, Unread, offline};
 use crate::parse::encoding;
-use crate::parse::log::Lines;
+use crate::parse::log::{Lines, end_of};
 
 /// The file that lists what is left out.
 const LEFT_OUT: &str = "logs/LEFT-OUT.txt";
@@ -67,12 +67,6 @@ fn text_of_log(file: RawFile) -> Result<String, String> {
     if is_log { Ok(text) } else { Err("it is not a log".to_owned()) }
 }
 
-/// The last whole lines that fit into so many bytes.
-fn end_of(text: &str, bytes: usize) -> &str {
-    let Some(cut) = text.len().checked_sub(bytes + 1) else { return text };
-    memchr::memchr(b'\n', &text.as_bytes()[cut..]).map_or("", |end| &text[cut + end + 1..])
-}
-
 /// Adds the names of nodes, of which the DCS may no longer have a key.
 fn add_names(log: &str, vocabulary: &mut Vocabulary) {
     const BEFORE_NAME: [&str; 9] = [
@@ -90,17 +84,5 @@ fn add_names(log: &str, vocabulary: &mut Vocabulary) {
         let named =
             BEFORE_NAME.iter().filter_map(|before| line.text.split_once(before)?.1.split([';', ':', ')', ' ']).next());
         named.chain(line.node.as_deref().filter(|_| line.text.contains("I am"))).for_each(|name| vocabulary.add(name));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_end_of_a_log_begins_with_a_line() {
-        for (bytes, expect) in [(0, ""), (2, ""), (3, "é\n"), (4, "é\n"), (5, "a\né\n"), (9, "a\né\n")] {
-            assert_eq!(end_of("a\né\n", bytes), expect, "{bytes}");
-        }
     }
 }

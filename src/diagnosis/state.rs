@@ -8,10 +8,8 @@ use crate::evidence::log::material::Place;
 use crate::evidence::node::Given;
 use crate::evidence::world::{ConfigKey, World};
 use crate::evidence::{ClusterSnapshot, Snapshot};
+use crate::input::bounds::MAX_SYMPTOMS;
 use crate::parse::tree::Span;
-
-/// So many findings become incidents, the gravest ones.
-const MAX_SYMPTOMS: usize = 100;
 
 /// So many characters of a line prove one.
 const MAX_PROOF: usize = 300;
@@ -32,8 +30,9 @@ pub struct Symptom {
 }
 
 impl Diagnosis {
-    /// Adds an incident for each kind of failure and member.
-    pub(crate) fn add_states(&mut self, symptoms: Vec<Symptom>, snapshot: &Snapshot, given: Given) {
+    /// Adds an incident for each kind of failure and member; gives back the bound that is reached, in words.
+    pub(crate) fn add_states(&mut self, symptoms: Vec<Symptom>, snapshot: &Snapshot, given: Given) -> Option<String> {
+        let count = symptoms.len();
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
         let members = cluster.map(ClusterSnapshot::member_names).unwrap_or_default();
         for Symptom { action, code, message, help, span } in symptoms.into_iter().take(MAX_SYMPTOMS) {
@@ -61,6 +60,9 @@ impl Diagnosis {
         if let Some(cluster) = cluster {
             self.add_decisions(cluster, given);
         }
+        (MAX_SYMPTOMS < count).then(|| {
+            format!("the findings exceed a bound: only {MAX_SYMPTOMS} of {count} are explained; `patrolint check` lists the others")
+        })
     }
 
     /// Adds why nobody takes the leader key, and commits that wait for good.

@@ -14,7 +14,9 @@ use crate::evidence::{
     RestAnswer, Skipped, Snapshot, views,
 };
 use crate::input::RawFile;
-use crate::input::bounds::{Budget, Load, MAX_CASCADE, MAX_DOCUMENT_BYTES, MAX_MEMBERS, MAX_VIEWED, max_tree_bytes};
+use crate::input::bounds::{
+    Budget, Load, MAX_CASCADE, MAX_DOCUMENT_BYTES, MAX_MEMBERS, MAX_OBSERVATIONS, MAX_VIEWED, max_tree_bytes,
+};
 use crate::input::source_map::{SourceId, one_line};
 use crate::model::config::schema::{self, COMMON_NAMES, names_below};
 use crate::model::dcs_key::DcsKey;
@@ -910,9 +912,21 @@ impl Assembly {
                 }
             };
             let Snapshot { clusters, sources, .. } = &mut self.snapshot;
-            let used =
-                observations.into_iter().map(|observation| clusters[cluster].observe(&file, observation, sources));
-            if used.max() != Some(true) {
+            let (mut is_used, mut left_out) = (false, 0);
+            for observation in observations {
+                match clusters[cluster].sightings.len() < MAX_OBSERVATIONS {
+                    true => is_used |= clusters[cluster].observe(&file, observation, sources),
+                    false => left_out += 1,
+                }
+            }
+            if 0 < left_out {
+                self.exceeds(
+                    &file,
+                    format!(
+                        "the last {left_out} rows and answers are not used: {MAX_OBSERVATIONS} are kept for a cluster"
+                    ),
+                );
+            } else if !is_used {
                 self.snapshot.clusters.truncate(known);
                 self.scopes.values_mut().for_each(|clusters| clusters.retain(|cluster| *cluster < known));
                 self.skip(file, "it adds nothing to what is known of a member");

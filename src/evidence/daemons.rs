@@ -38,12 +38,7 @@ impl Daemons {
     /// Adds the texts that daemons are started with to the snapshot, of which only names and harmless values are shown.
     pub fn add_to(snapshot: &mut Snapshot, files: &Files) -> Self {
         let (daemons, beyond) = files.daemons();
-        snapshot.problems.extend(beyond.map(|file| {
-            DocumentError::exceeds(
-                file,
-                "its daemons, and those of later files, have too many variables and are not used".to_owned(),
-            )
-        }));
+        snapshot.problems.extend(beyond.into_iter().map(|(file, reason)| DocumentError::exceeds(&file, reason)));
         let mut parts: BTreeMap<&str, Parts> = BTreeMap::new();
         for (file, deployment) in files.deployments.iter().filter(|(_, deployment)| !deployment.names.is_empty()) {
             let parts = parts.entry(file).or_default();

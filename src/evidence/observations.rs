@@ -12,9 +12,6 @@ use crate::parse::secrets::Kept;
 use crate::parse::tree::{Span, Value};
 use crate::parse::yaml;
 
-/// So many observations of a cluster are kept.
-const MAX_OBSERVATIONS: usize = 1_000;
-
 /// An observation of a cluster.
 #[derive(Clone, Debug)]
 pub struct Sighting {
@@ -29,7 +26,7 @@ pub struct Sighting {
 impl ClusterSnapshot {
     /// Adds an observation in a file; gives back whether it is used.
     pub fn observe(&mut self, file: &str, observation: Observation, sources: &mut SourceMap) -> bool {
-        if MAX_OBSERVATIONS <= self.sightings.len() || !is_known(&observation) {
+        if !is_known(&observation) {
             return false;
         }
         let member = observation.host.as_deref().and_then(|host| self.member_at(host)).map(str::to_owned);

@@ -40,8 +40,16 @@ pub const MAX_SEARCHED_BYTES: usize = 32 << 20;
 pub const MAX_VARIABLES: usize = 2_500_000;
 /// See [`MAX_VARIABLES`].
 pub const KEPT_VARIABLE: usize = 50;
-/// The most lines of a result of psql.
+/// The most rows of a table of patronictl, and lines of a result of psql.
 pub const MAX_ROWS: usize = 10_000;
+/// The most objects of manifests, and folders, that are looked at beside a pod.
+pub const MAX_NEIGHBOURS: usize = 200;
+/// The most services of Compose that extend one another.
+pub const MAX_EXTENDED: usize = 8;
+/// The most rows and answers of psql, `pg_controldata`, curl and the like that are kept for a cluster.
+pub const MAX_OBSERVATIONS: usize = 1000;
+/// The most findings that `diagnose` makes incidents of, the gravest ones.
+pub const MAX_SYMPTOMS: usize = 100;
 /// The most servers in a status of etcd.
 pub const MAX_SERVERS: usize = 100;
 /// The most parts of a session or a ticket: commands, answers, tables. The last ones are read.

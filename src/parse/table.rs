@@ -5,6 +5,8 @@
 
 use std::ops::Range;
 
+use crate::input::bounds::MAX_ROWS;
+
 /// A cell: its text without the blanks around it, and where it stands.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Cell {
@@ -39,12 +41,11 @@ enum Separator {
 pub struct Rows {
     /// The cells of each row by column; a row that is cut short has fewer.
     pub rows: Vec<Vec<Cell>>,
+    /// How many more there are than [`MAX_ROWS`].
+    pub left_out: usize,
     /// Where the text behind the last row begins.
     pub end: usize,
 }
-
-/// A table has so many rows at most; what follows is not read.
-const MAX_ROWS: usize = 10_000;
 
 /// A row is on so many lines at most, however it is wrapped.
 const MAX_LINES_OF_A_ROW: usize = 12;
@@ -87,9 +88,9 @@ impl Header {
     /// Reads the rows below the header. A row without a cell in the column `key` continues the one above. `of_words` takes a line apart
     /// that has no separators but blanks; `None` ends the table.
     pub fn rows(&self, text: &str, key: usize, of_words: &dyn Fn(&str) -> Option<Vec<Cell>>) -> Rows {
-        let mut rows = Rows { rows: Vec::new(), end: self.place.end };
+        let mut rows = Rows { rows: Vec::new(), left_out: 0, end: self.place.end };
         let mut lines = Lines { text, at: self.place.end };
-        while let Some(line) = lines.peek().filter(|_| rows.rows.len() < MAX_ROWS) {
+        while let Some(line) = lines.peek() {
             let shown = text[line.clone()].trim();
             // The name of the table may stand in the rule below the header.
             let is_title = || rows.rows.is_empty() && shown.starts_with('+') && shown.ends_with('+');
@@ -106,9 +107,15 @@ impl Header {
             }
             for cells in cells {
                 rows.add(cells, key);
+                // The last one is kept for the lines that may continue it.
+                if MAX_ROWS + 1 < rows.rows.len() {
+                    rows.rows.swap_remove(MAX_ROWS);
+                    rows.left_out += 1;
+                }
             }
             (lines.at, rows.end) = (end + 1, end);
         }
+        rows.left_out += rows.rows.drain(MAX_ROWS.min(rows.rows.len())..).count();
         // The rule below the last row belongs to the table.
         while let Some(line) =
             (Lines { text, at: rows.end + 1 }).peek().filter(|line| is_rule(text[line.clone()].trim()))

@@ -237,11 +237,16 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
     if scene.cluster.is_none() && (rule.is_about_clusters || subjects.lack(&rule.keys)) {
         return;
     }
-    let mut lacks = |fact: String| {
-        // A dynamic configuration by itself lacks all the rest, which other inputs may show.
-        let counts = !scene.is_draft || fact.contains(functions::BOUND);
-        if counts && tally.missing.last().is_none_or(|last| (last.0, &last.1) != (index, &fact)) {
+    let mut note = |fact: String| {
+        if tally.missing.last().is_none_or(|last| (last.0, &last.1) != (index, &fact)) {
             tally.missing.push((index, fact));
+        }
+    };
+    let mut left_out = Vec::new();
+    // A dynamic configuration by itself lacks all the rest, which other inputs may show.
+    let mut lacks = |fact: String| {
+        if !scene.is_draft {
+            note(fact);
         }
     };
     let each = &rule.page().each;
@@ -255,9 +260,10 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
                 lacks(format!("{name} cannot be loaded"));
                 continue;
             }
-            match judge_one(rule, subject) {
+            let known = left_out.len();
+            match judge_one(rule, subject, &mut left_out) {
                 Ok(None) => {}
-                Ok(Some(found)) if found.is_empty() => is_checked = true,
+                Ok(Some(found)) if found.is_empty() => is_checked |= left_out.len() == known,
                 Ok(Some(found)) => {
                     is_checked = true;
                     tally.findings.extend(found.into_iter().map(|finding| (index, finding)));
@@ -266,6 +272,7 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
             }
         }
     }
+    left_out.into_iter().for_each(note);
     if is_checked {
         tally.checked.push(index as u32);
     }
@@ -279,12 +286,16 @@ fn unreadable<'a>(rule: &Rule, subject: &Subject<'a>) -> Option<&'a str> {
     (!is_about_that).then(|| subject.scene.snapshot.sources.get(source).name.as_str())
 }
 
-/// The findings of one evaluation; `None`: not applicable.
+/// The findings of one evaluation; `None`: not applicable. What is beyond a bound of the rule is added to `left_out`.
 ///
 /// # Errors
 ///
 /// The facts that are missing.
-fn judge_one(rule: &Rule, subject: &Subject<'_>) -> Result<Option<Vec<Finding>>, Vec<String>> {
+fn judge_one(
+    rule: &Rule,
+    subject: &Subject<'_>,
+    left_out: &mut Vec<String>,
+) -> Result<Option<Vec<Finding>>, Vec<String>> {
     let (page, compiled) = (rule.page(), &rule.compiled);
     if !page.keys.is_empty() && !page.keys.iter().any(|key| subject.has(key)) {
         return Ok(None);
@@ -300,12 +311,16 @@ fn judge_one(rule: &Rule, subject: &Subject<'_>) -> Result<Option<Vec<Finding>>,
     }
     applies?;
     let is_spared = |affects| subject.scene.only_release.is_some_and(|release| !compiled.includes(affects, release));
-    if page.affects.as_ref().is_some_and(is_spared) { Ok(Some(Vec::new())) } else { find(rule, subject).map(Some) }
+    if page.affects.as_ref().is_some_and(is_spared) {
+        Ok(Some(Vec::new()))
+    } else {
+        find(rule, subject, left_out).map(Some)
+    }
 }
 
 /// The same where the rule applies and has what it needs.
 #[inline(never)]
-fn find(rule: &Rule, subject: &Subject<'_>) -> Result<Vec<Finding>, Vec<String>> {
+fn find(rule: &Rule, subject: &Subject<'_>, left_out: &mut Vec<String>) -> Result<Vec<Finding>, Vec<String>> {
     let (page, compiled, values) = (rule.page(), &rule.compiled, &subject.values);
     let fires = |values: &Value| page.when.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
     if let Some(affects) = &page.affects {
@@ -331,7 +346,11 @@ fn find(rule: &Rule, subject: &Subject<'_>) -> Result<Vec<Finding>, Vec<String>>
     };
     let (mut findings, mut more): (Vec<Finding>, usize) = (Vec::new(), 0);
     let most = max_findings(subject.scene.snapshot.configurations.len().max(subject.scene.snapshot.clusters.len()));
-    for Hit { labels, values: own, fix } in hits {
+    for Hit { labels, values: own, fix, left_out: beyond } in hits {
+        if beyond.is_some() {
+            left_out.extend(beyond);
+            continue;
+        }
         if most <= findings.len() && page.when.is_none() {
             more += 1;
             continue;

@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use crate::input::bounds::MAX_EXTENDED;
 use crate::parse::deployment::interpolation::{Variables, interpolated, only_variable, variables};
 use crate::parse::deployment::path::{directory, resolved};
 use crate::parse::deployment::{CONFIGURATIONS, Daemon, Deployment, Files, Mounted, Place, Variable, image};
 use crate::parse::tree::{Mapping, Node};
-
-/// So many services may extend one another.
-const MAX_EXTENDED: usize = 8;
 
 /// What a short line of a file of variables takes, in bytes.
 const LINE_BYTES: usize = 8;
@@ -29,9 +27,14 @@ pub(super) fn daemons(files: &Files, file: &str, deployment: &Deployment) -> Vec
     for entry in services.effective().take_while(|_| files.may_read(0)) {
         let Some(name) = entry.key.as_str() else { continue };
         let mut layers = vec![Layer { file, deployment, node: &entry.value }];
-        while let Some(below) =
-            layers.last().and_then(|layer| layer.extended(files)).filter(|_| layers.len() < MAX_EXTENDED)
-        {
+        while let Some(below) = layers.last().and_then(|layer| layer.extended(files)) {
+            if layers.len() == MAX_EXTENDED {
+                files.exceeds(
+                    file,
+                    format!("more than {MAX_EXTENDED} services extend one another; the deeper ones are not used"),
+                );
+                break;
+            }
             layers.push(below);
         }
         layers.reverse();

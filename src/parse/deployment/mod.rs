@@ -13,8 +13,8 @@ pub mod pod;
 pub mod role;
 mod unit;
 
-use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use crate::input::bounds::{KEPT_VARIABLE, MAX_VARIABLES};
@@ -55,6 +55,8 @@ pub struct Files {
     /// The paths of all configurations of Patroni.
     pub configurations: Vec<String>,
     variables_read: Cell<usize>,
+    /// The bounds that are reached: the file, and what is not used.
+    left_out: RefCell<BTreeSet<(String, String)>>,
 }
 
 /// A place in one of the files.
@@ -114,20 +116,27 @@ impl Daemon {
 }
 
 impl Files {
-    /// The daemons with variables of Patroni that the files start, and the file at which they reach [`MAX_VARIABLES`]: its daemons, and
-    /// those of later files, are left out.
-    pub fn daemons(&self) -> (Vec<Daemon>, Option<&str>) {
+    /// The daemons with variables of Patroni that the files start, and the bounds that these reach: the file, and what is not used.
+    pub fn daemons(&self) -> (Vec<Daemon>, BTreeSet<(String, String)>) {
         let mut all = Vec::new();
         for (file, deployment) in &self.deployments {
             let mut daemons = compose::daemons(self, file, deployment);
             daemons.extend(manifest::daemons(self, file, deployment));
             daemons.extend(unit::daemon(self, file, deployment).filter(|daemon| self.keeps(daemon)));
             if !self.may_read(0) {
-                return (all, Some(file));
+                self.exceeds(
+                    file,
+                    "its daemons, and those of later files, have too many variables and are not used".to_owned(),
+                );
+                break;
             }
             all.extend(daemons);
         }
-        (all, None)
+        (all, self.left_out.take())
+    }
+
+    fn exceeds(&self, file: &str, reason: String) {
+        self.left_out.borrow_mut().insert((file.to_owned(), reason));
     }
 
     /// Counts so many more variables as read; whether all are within the bound. Each daemon may refer to all that the files hold.

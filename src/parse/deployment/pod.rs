@@ -2,7 +2,10 @@
 //!
 //! Source: Kubernetes API, `Probe`, `PolicyRule`, `RoleBinding`, `ServiceSpec`.
 
-use crate::parse::deployment::{Deployment, Files, Place, directory};
+use std::ops::Bound::{Excluded, Included, Unbounded};
+
+use crate::input::bounds::MAX_NEIGHBOURS;
+use crate::parse::deployment::{Deployment, Files, Place};
 use crate::parse::python;
 use crate::parse::tree::Node;
 
@@ -11,9 +14,6 @@ const RESOURCES: [&str; 3] = ["configmaps", "endpoints", "pods"];
 
 /// What Patroni does with them.
 const VERBS: [&str; 5] = ["create", "get", "list", "patch", "watch"];
-
-/// So many objects of a folder are looked at; of more, what an account may do is not known.
-const MAX_NEIGHBOURS: usize = 200;
 
 /// A fact about a pod.
 #[derive(Clone, Debug)]
@@ -43,19 +43,44 @@ pub(super) struct Object<'a> {
 
 /// The facts about a container of a pod's template, each with the place of its key. Only objects of the same folder count.
 pub(super) fn facts(files: &Files, pod: Object<'_>, container: &Node, scope: Option<&str>) -> Vec<(Place, PodFact)> {
-    let folder = directory(pod.file);
-    let below = files.deployments.range(folder.to_owned()..).take(MAX_NEIGHBOURS);
-    let objects = below
-        .filter(|(file, _)| directory(file) == folder)
-        .flat_map(|(file, deployment)| deployment.documents.iter().map(move |node| Object { file, deployment, node }));
-    let objects: Vec<Object<'_>> = objects.take(MAX_NEIGHBOURS).collect();
+    let (objects, are_all) = neighbours(files, pod.file);
+    if !are_all {
+        let reason = format!(
+            "its folder has more than {MAX_NEIGHBOURS} objects; the roles, and the later services, are not used"
+        );
+        files.exceeds(pod.file, reason);
+    }
     let services = objects.iter().filter(|object| object.text(&["kind"]) == Some("Service") && object.is_known());
     let of_services = services.flat_map(|service| [selector(*service, pod), ports(*service, scope)]);
-    [liveness(Object { node: container, ..pod }), rights(pod, &objects).filter(|_| objects.len() < MAX_NEIGHBOURS)]
+    [liveness(Object { node: container, ..pod }), rights(pod, &objects).filter(|_| are_all)]
         .into_iter()
         .chain(of_services)
         .flatten()
         .collect()
+}
+
+/// The objects in the folder of a file, and whether these are all.
+fn neighbours<'a>(files: &'a Files, file: &str) -> (Vec<Object<'a>>, bool) {
+    let folder = &file[..file.rfind('/').map_or(0, |slash| slash + 1)];
+    let (mut objects, mut from) = (Vec::new(), Included(folder.to_owned()));
+    for _ in 0..=MAX_NEIGHBOURS {
+        let next = files.deployments.range((from, Unbounded)).next();
+        let Some((file, deployment)) = next.filter(|(file, _)| file.starts_with(folder)) else {
+            return (objects, true);
+        };
+        if let Some((below, _)) = file[folder.len()..].split_once('/') {
+            // All paths in a folder are before this one, for `0` is next to `/`.
+            from = Included(format!("{folder}{below}0"));
+            continue;
+        }
+        let room = MAX_NEIGHBOURS - objects.len();
+        objects.extend(deployment.documents.iter().take(room).map(|node| Object { file, deployment, node }));
+        if room < deployment.documents.len() {
+            break;
+        }
+        from = Excluded(file.clone());
+    }
+    (objects, false)
 }
 
 fn liveness(container: Object<'_>) -> Option<(Place, PodFact)> {

@@ -5,7 +5,7 @@ use std::io;
 use crate::parse::forms::content::{Content, LoggedText, Passage};
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, Shape, Text};
-use crate::parse::log::{Level, Line, Lines};
+use crate::parse::log::{Level, Line, Lines, end_of};
 
 pub(super) const FORM: Form = Form {
     name: "a log of Patroni",
@@ -49,9 +49,7 @@ fn has_level(text: &str) -> bool {
 
 /// The end of a log, from the beginning of a line on.
 fn passage(text: &str, form: &'static str) -> Passage {
-    let cut = text.len().saturating_sub(MAX_TAIL_BYTES);
-    let line_end = text.as_bytes()[cut..].iter().position(|byte| *byte == b'\n');
-    let start = if cut == 0 { 0 } else { line_end.map_or(text.len(), |length| cut + length + 1) };
+    let start = text.len() - end_of(text, MAX_TAIL_BYTES).len();
     let first_line = text.as_bytes()[..start].iter().filter(|byte| **byte == b'\n').count() + 1;
     Passage { first_line, form, content: Content::Log(LoggedText(text[start..].to_owned())) }
 }

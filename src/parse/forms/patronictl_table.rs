@@ -6,6 +6,7 @@
 
 use std::ops::Range;
 
+use crate::input::bounds::MAX_ROWS;
 use crate::parse::forms::content::{Body, Content, View, ViewKind};
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, NOWHERE, Shape, Text, unbordered};
@@ -27,7 +28,8 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let table = find(text.text, 0)?;
     let is_all = |rest: &str| rest.trim().is_empty();
     (is_all(&text.text[..table.place.start]) && is_all(&text.text[table.place.end..])).then_some(())?;
-    Some(Ok(Content::View(view(table.kind, Body { text: text.text.to_owned(), tree: table.tree }))))
+    let content = Content::View(view(table.kind, Body { text: text.text.to_owned(), tree: table.tree }));
+    Some(Ok(content.within(MAX_ROWS, table.rows, "rows")))
 }
 
 /// A view of the cluster that its title names, or its rows do.
@@ -44,6 +46,8 @@ pub(super) struct Table {
     /// From its title to the lines below it.
     pub place: Range<usize>,
     tree: Node,
+    /// How many there are in the text.
+    rows: usize,
 }
 
 /// The columns of all tables.
@@ -112,17 +116,17 @@ fn table(text: &str, from: usize, header: &Header, kind: ViewKind) -> Table {
         let place = cells.first().map_or(0, |cell| cell.place.start)..cells.last().map_or(0, |cell| cell.place.end);
         node(Value::Mapping(Mapping { entries: entries.collect() }), place)
     };
-    let place = header.place.start..rows.end;
+    let (place, count) = (header.place.start..rows.end, rows.rows.len() + rows.left_out);
     let rows = node(Value::Sequence(rows.rows.iter().map(row).collect()), place.clone());
     if kind == ViewKind::History {
-        return Table { kind, tree: history(&rows), place };
+        return Table { kind, tree: history(&rows), place, rows: count };
     }
     let mut entries = vec![entry("members", rows, header.place.clone())];
     let start = title.as_ref().map_or(header.place.start, |title| title.place.start.min(header.place.start));
     entries.extend(title.into_iter().flat_map(Title::entries));
     let place = start.max(from)..below(text, place.end, &mut entries);
     let tree = node(Value::Mapping(Mapping { entries }), place.clone());
-    Table { kind, place, tree }
+    Table { kind, place, tree, rows: count }
 }
 
 /// The rows of `patronictl history` as `/history` holds them.

@@ -18,6 +18,12 @@ pub use crate::parse::log::stamp::Stamp;
 /// A line is read up to this length, in bytes; the rest of it is passed over.
 const MAX_LINE_BYTES: u64 = 1 << 20;
 
+/// The last whole lines that fit into so many bytes.
+pub fn end_of(text: &str, bytes: usize) -> &str {
+    let Some(cut) = text.len().checked_sub(bytes + 1) else { return text };
+    memchr::memchr(b'\n', &text.as_bytes()[cut..]).map_or("", |end| &text[cut + end + 1..])
+}
+
 /// A line of a log, with the traceback that belongs to it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Line {
@@ -334,5 +340,12 @@ mod tests {
         let text = format!("{}\n2026-11-23 02:59:11,597 INFO: next\n", "x".repeat(3 << 20));
         let lines = read(&text);
         assert_eq!((lines.len(), lines[1].as_str()), (2, "2|2026-11-23 02:59:11||Info|next"));
+    }
+
+    #[test]
+    fn the_end_of_a_log_begins_with_a_line() {
+        for (bytes, expect) in [(0, ""), (2, ""), (3, "é\n"), (4, "é\n"), (5, "a\né\n"), (9, "a\né\n")] {
+            assert_eq!(end_of("a\né\n", bytes), expect, "{bytes}");
+        }
     }
 }

@@ -32,6 +32,8 @@ pub struct Hit {
     pub values: Vec<(&'static str, Value)>,
     /// What removes it, where that is more than the page's own fix can write.
     pub fix: Option<Fix>,
+    /// In the place of all that: the search has stopped at a bound, and this is what it has left out.
+    pub left_out: Option<String>,
 }
 
 /// Looks at one subject; an error names the facts that are missing.
@@ -164,16 +166,12 @@ fn judged_elsewhere(_: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     Ok(Vec::new())
 }
 
-/// What comes of a search that left out so many of `what`: without a hit, the rule is not judged.
-fn unless_left_out(hits: Vec<Hit>, left_out: usize, what: &str) -> Result<Vec<Hit>, Vec<String>> {
-    match left_out {
-        1.. if hits.is_empty() => Err(vec![format!("more {what} {BOUND} ({left_out} left out)")]),
-        _ => Ok(hits),
-    }
+/// What comes of a search that left out so many of `what`.
+fn bounded(mut hits: Vec<Hit>, left_out: usize, what: &str) -> Vec<Hit> {
+    let left_out = (0 < left_out).then(|| format!("more {what} than can be compared ({left_out} left out)"));
+    hits.extend(left_out.map(|left_out| Hit { left_out: Some(left_out), ..Hit::default() }));
+    hits
 }
-
-/// What a missing fact contains if it is in the input, but beyond a bound.
-pub(super) const BOUND: &str = "than can be compared";
 
 impl Hit {
     /// A hit that points at one place.

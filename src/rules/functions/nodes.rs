@@ -19,7 +19,7 @@ use crate::rules::functions::addresses::{advertised, host, is_loopback};
 use crate::rules::functions::keys::replaced_by;
 use crate::rules::functions::schema::values::is_ip;
 use crate::rules::functions::yaml::scalars::template_mark;
-use crate::rules::functions::{Hit, shown, unless_left_out};
+use crate::rules::functions::{Hit, bounded, shown};
 use crate::rules::place;
 
 type Found = Result<Vec<Hit>, Vec<String>>;
@@ -262,7 +262,7 @@ pub fn almost_one_cluster(subject: &Subject<'_>) -> Found {
         }
         left_out += usize::from(alike.next().is_some());
     }
-    unless_left_out(hits, left_out, "clusters")
+    Ok(bounded(hits, left_out, "clusters"))
 }
 
 impl ClusterOfFiles<'_> {
@@ -496,7 +496,7 @@ pub fn different_credentials(subject: &Subject<'_>) -> Found {
 pub fn different_parameters(subject: &Subject<'_>) -> Found {
     let files = nodes(subject.scene);
     let (paths, left_out) = settings(&files, &["postgresql", "parameters"], must_agree);
-    unless_left_out(compare(subject.scene, &files, &paths, Absent::IsDifferent), left_out, "settings")
+    Ok(bounded(compare(subject.scene, &files, &paths, Absent::IsDifferent), left_out, "settings"))
 }
 
 /// Whether a parameter changes what clients see or what is kept when another node is promoted.
@@ -535,7 +535,7 @@ pub fn different_bootstrap(subject: &Subject<'_>) -> Found {
         .filter(|node| node.document.at(&["bootstrap", "dcs"]).is_some_and(|dcs| python::truthy(&dcs.value)))
         .collect();
     let (paths, left_out) = settings(&files, &["bootstrap", "dcs"], |_| true);
-    unless_left_out(compare(subject.scene, &files, &paths, Absent::IsDifferent), left_out, "settings")
+    Ok(bounded(compare(subject.scene, &files, &paths, Absent::IsDifferent), left_out, "settings"))
 }
 
 /// Ways to initialise the cluster that differ.
@@ -611,7 +611,7 @@ pub fn drifting_settings(subject: &Subject<'_>) -> Found {
             hits.extend(hit(subject.scene, &files, &path, &values, &groups));
         }
     }
-    unless_left_out(hits, left_out, "settings")
+    Ok(bounded(hits, left_out, "settings"))
 }
 
 /// Whether another rule compares this setting.

@@ -4,7 +4,7 @@ use crate::input::bounds::max_findings;
 use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Span, Value};
 use crate::rules::facts::Subject;
-use crate::rules::functions::unless_left_out;
+use crate::rules::functions::bounded;
 use crate::rules::functions::{Hit, shown};
 use crate::rules::place;
 
@@ -92,7 +92,7 @@ pub fn refused_options(subject: &Subject<'_>) -> Found {
             let hit = Hit::at(span, "").with("section", section).with("method", method);
             Some(hit.with("program", program))
         });
-    unless_left_out(hits.collect(), left_out, "methods for replicas")
+    Ok(bounded(hits.collect(), left_out, "methods for replicas"))
 }
 
 /// The program that a command runs, without its folder.

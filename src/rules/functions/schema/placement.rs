@@ -16,7 +16,7 @@ use crate::rules::finding::Label;
 use crate::rules::functions::addresses::{advertised, host, is_loopback};
 use crate::rules::functions::keys::{self, Home};
 use crate::rules::functions::schema::values;
-use crate::rules::functions::{Hit, shown, unless_left_out};
+use crate::rules::functions::{Hit, bounded, shown};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 
@@ -44,7 +44,7 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
         let is_free = |nearest: &str| tags.is_some_and(|tags| tags.get(nearest).is_none());
         hits.extend(keys::nearest(name, &known).map(|near| hit(entry.key.span, name, "tags", near, is_free(near))));
     }
-    unless_left_out(hits, left_out, "unknown keys")
+    Ok(bounded(hits, left_out, "unknown keys"))
 }
 
 /// Known keys below a section that does not read them; those of one section that belong to the same place are one finding.
@@ -79,7 +79,7 @@ pub fn misplaced_keys(subject: &Subject<'_>) -> Found {
         let hit = hit.with("keys", keys).with("section", section).with("home", home).with("value", "");
         hits.push(hit.with("is_dynamic", false).with("weighty", weighty).with("knows_dynamic", false));
     }
-    unless_left_out(hits, left_out, "unknown keys")
+    Ok(bounded(hits, left_out, "unknown keys"))
 }
 
 /// The changes that move keys of one section to where they belong.
@@ -206,10 +206,10 @@ pub fn bootstrap_drift(subject: &Subject<'_>) -> Found {
         hit.labels.push(Label { span: entry.key.span, text });
     });
     if keys.is_empty() {
-        return unless_left_out(Vec::new(), left_out, "settings");
+        return Ok(bounded(Vec::new(), left_out, "settings"));
     }
     hit.labels.truncate(8);
-    Ok(vec![hit.with("keys", keys)])
+    Ok(bounded(vec![hit.with("keys", keys)], left_out, "settings"))
 }
 
 /// Returns how many settings are left out.

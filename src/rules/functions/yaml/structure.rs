@@ -7,7 +7,7 @@ use crate::parse::tree::{Entry, Node, Value};
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
 use crate::rules::functions::yaml::scalars::suspicious;
-use crate::rules::functions::{Hit, shown, unless_left_out};
+use crate::rules::functions::{Hit, bounded, shown};
 use crate::rules::place;
 
 /// The file cannot be loaded.
@@ -56,7 +56,7 @@ pub fn empty_sections(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let (mut hits, root) = (Vec::new(), Section { document: Document::Local, path: Vec::new() });
     let documents = files(subject).iter().filter_map(|file| file.document.as_ref());
     let left_out = documents.map(|document| collect_empty_sections(document, &root, "", &mut hits)).sum();
-    unless_left_out(hits, left_out, "empty sections")
+    Ok(bounded(hits, left_out, "empty sections"))
 }
 
 /// A section of the schema.

@@ -5,7 +5,7 @@ use crate::parse::hba::Value;
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
 use crate::rules::functions::security::hba::{Found, is_off, rules};
-use crate::rules::functions::{Hit, documents, unless_left_out};
+use crate::rules::functions::{Hit, bounded, documents};
 
 /// So many lines of a list are compared with one another.
 const MAX_LINES: usize = 500;
@@ -39,7 +39,7 @@ pub fn lines_without_effect(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<Strin
             );
         }
     }
-    unless_left_out(hits, left_out, "lines of pg_hba")
+    Ok(bounded(hits, left_out, "lines of pg_hba"))
 }
 
 fn line(subject: &Subject<'_>, found: &Found) -> usize {

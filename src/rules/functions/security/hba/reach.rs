@@ -14,8 +14,8 @@ use crate::rules::facts::{Scene, Subject, bootstrap};
 use crate::rules::finding::Label;
 use crate::rules::functions::Hit;
 use crate::rules::functions::addresses::{advertised, host};
+use crate::rules::functions::bounded;
 use crate::rules::functions::security::hba::{Lines, is_off};
-use crate::rules::functions::unless_left_out;
 use crate::rules::functions::yaml::scalars::template_mark;
 
 /// The lines of so many nodes are compared with the addresses of all others.
@@ -98,11 +98,7 @@ pub fn refused_members(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
             }
         }
     }
-    unless_left_out(
-        denied.into_iter().map(hit).collect(),
-        scene.configurations.len().saturating_sub(MAX_SERVERS),
-        "nodes",
-    )
+    Ok(bounded(denied.into_iter().map(hit).collect(), scene.configurations.len().saturating_sub(MAX_SERVERS), "nodes"))
 }
 
 fn hit((wanted, mut denials): (Wanted, Vec<Denial>)) -> Hit {
