@@ -23,6 +23,8 @@ import tempfile
 
 SECONDS, MEBIBYTES = 5, 256
 PANIC = 101
+# The smallest size for --growth. With up to 20 members every set of lost ones is tried, which doubles with each member.
+LEAST = 25
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 HEAD = 'name: pg1\nscope: demo\netcd3: {hosts: "a:1"}\n'
 NODE = HEAD.replace('pg1', 'pg@') + 'postgresql:\n parameters:\n'
@@ -231,9 +233,9 @@ def home(path):
 
 def instructions(program, command, path):
     """How many instructions one run takes."""
-    valgrind = ['valgrind', '--tool=callgrind', '--callgrind-out-file=/dev/null', program, *command.split(), path]
+    valgrind = ['valgrind', '--tool=cachegrind', '--cache-sim=no', '--cachegrind-out-file=/dev/null', program, *command.split(), path]
     told = subprocess.run(valgrind, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=False, cwd=home(path)).stderr
-    return int(re.search(r'Collected\s*:\s*(\d+)', told).group(1))
+    return int(re.search(r'I\s+refs:\s*([\d,]+)', told).group(1).replace(',', ''))
 
 
 def bounded(program):
@@ -257,7 +259,7 @@ def grows(program):
     print(f'{"input":32} {"sizes":>16} {"command":20} {"growth":>6} {"at most":>7}')
     is_good = True
     for axis in AXES:
-        small = max(axis[1] // 40, 10)
+        small = max(axis[1] // 40, LEAST)
         for command in axis[4]:
             counts = []
             for size in (small, 2 * small):
