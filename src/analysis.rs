@@ -384,6 +384,7 @@ impl Analysis {
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
         let mut left_out = Vec::from_iter(reader.left_out());
         let mut diagnosis = reader.diagnose(cluster, options.given);
+        left_out.extend(diagnosis.keep_last_incidents());
         // What a table shows right after an incident is a part of that.
         if diagnosis.incidents.is_empty() && !snapshot.clusters.is_empty() {
             let registry = Registry::builtin();

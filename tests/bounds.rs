@@ -279,12 +279,100 @@ fn a_rule_that_compares_only_a_part_says_so_beside_its_findings() {
 
 #[test]
 fn manifests_in_other_folders_hide_no_neighbour_of_a_pod() {
-    let pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: p}\nspec: {containers: [{image: a, env: [{name: PATRONI_SCOPE, value: a}]}]}\n";
+    let pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: demo-0}\nspec:\n  containers:\n  - image: patroni\n    env:\n    \
+               - {name: PATRONI_SCOPE, value: demo}\n    - {name: PATRONI_KUBERNETES_NAMESPACE, value: default}\n    \
+               - {name: PATRONI_KUBERNETES_USE_ENDPOINTS, value: 'true'}\n    \
+               - {name: PATRONI_KUBERNETES_PORTS, value: '[{name: postgresql, port: 5432}]'}\n";
+    let service = "apiVersion: v1\nkind: Service\nmetadata: {name: demo}\nspec: {ports: [{port: 5432}]}\n";
     let role = "apiVersion: v1\nkind: Role\nrules: [{verbs: [get]}]\n";
     let names: Vec<String> = (0..250).map(|index| format!("other/{index}.yml")).collect();
-    let files: Vec<(&str, &str)> = names.iter().map(|name| (name.as_str(), role)).chain([("pod.yml", pod)]).collect();
+    let others = names.iter().map(|name| (name.as_str(), role));
+    let files: Vec<(&str, &str)> = others.chain([("pod.yml", pod), ("service.yml", service)]).collect();
     let (code, text) = run(&["check", "--fail-on", "never"], &folder("bounds", "neighbours", &files));
-    assert!(code == 0 && !text.contains("exceeds a bound"), "{text}");
+    assert!(code == 0 && text.contains("PTL567") && !text.contains("exceeds a bound"), "{text}");
+}
+
+#[test]
+fn a_page_that_compares_each_node_with_all_stops_and_keeps_what_it_has_found() {
+    let check = |count: usize| {
+        let node = |index: usize| {
+            let citus = format!("citus: {{group: 1, database: {}}}", if index == 0 { "other" } else { "app" });
+            (format!("{index:03}.yml"), format!("scope: demo\nname: pg{index}\netcd3: {{host: a}}\n{citus}\n"))
+        };
+        let files: Vec<(String, String)> = (0..count).map(node).collect();
+        let files: Vec<(&str, &str)> = files.iter().map(|(name, text)| (name.as_str(), text.as_str())).collect();
+        run(&["check", "--format", "json"], &folder("bounds", &format!("citus-{count}"), &files)).1
+    };
+    let (of_few, of_many) = (check(120), check(400));
+    let (found, stopped) = ("citus.database is other, on other nodes of demo app", "(the later ones left out)");
+    assert!(of_few.contains(found) && !of_few.contains(stopped), "{of_few}");
+    assert!(of_many.contains(found) && of_many.contains(stopped), "{of_many}");
+}
+
+#[test]
+fn of_a_log_with_long_lines_the_last_are_kept() {
+    let line = |index| format!("2026-01-01 00:00:00,000 INFO: Lock owner: pg1; I am {index}{}\n", "n".repeat(100_000));
+    let log = (0..50).map(line).collect::<String>() + "2026-01-01 00:00:01,000 ERROR: failed to start postgres\n";
+    let (_, text) = run(&["diagnose"], &folder("bounds", "long-lines", &[("patroni.log", &log)]));
+    assert!(
+        words(&text).contains("9 older lines were left out") && text.contains("failed to start postgres"),
+        "{text:.2000}"
+    );
+}
+
+#[test]
+fn of_very_many_incidents_the_last_are_shown() {
+    let lines = "2026-01-01 00:00:00,000 INFO: received switchover request with leader=pg1 candidate=pg@ scheduled_at=None\n\
+                 2026-01-01 00:00:00,000 WARNING: switchover: no healthy members found, switchover is not possible\n";
+    let log: String = (0..10_003).map(|index| lines.replace('@', &index.to_string())).collect();
+    let (_, text) = run(&["diagnose"], &folder("bounds", "incidents", &[("patroni.log", &log)]));
+    assert!(
+        words(&text).contains("3 incidents before the last 10000 are not shown") && text.contains("pg10002"),
+        "{text:.2000}"
+    );
+}
+
+#[test]
+fn long_members_count_several_times_in_a_cascade() {
+    let names: Vec<String> = (0..30).map(|index| format!("pg{index}")).collect();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+    let reasons = ["more than 10 of its 30 members have the tag replicatefrom", "its members take more than 4 MiB"];
+    for (bytes, expected) in [(10, [false, false]), (50_000, [true, false]), (150_000, [false, true])] {
+        let mut keys = keys(&names, &json!({}));
+        for pair in names.windows(2) {
+            let member = json!({ "state": "s".repeat(bytes), "tags": { "replicatefrom": pair[0] } });
+            keys.insert(format!("/service/demo/members/{}", pair[1]), member.to_string().into());
+        }
+        let (_, text) = run(&["check"], &dump("long-members", &keys));
+        assert_eq!(reasons.map(|reason| words(&text).contains(reason)), expected, "{text:.2000}");
+    }
+}
+
+#[test]
+fn the_strongest_of_many_members_wins_and_every_vote_counts() {
+    let names: Vec<String> = (0..60).map(|index| format!("pg{index}")).collect();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+    // With the quorum of 58 the winner needs the vote of each other standby.
+    for (stopped, expected) in [(None, json!(["pg37"])), (Some("pg12"), json!([]))] {
+        let mut keys = keys(&names, &json!({ "synchronous_mode": "quorum" }));
+        keys.remove("/service/demo/leader");
+        keys.remove("/service/demo/members/pg0");
+        for (index, name) in names.iter().enumerate().skip(1) {
+            let key = &mut keys[&format!("/service/demo/members/{name}")];
+            let mut member: Value = serde_json::from_str(key.as_str().expect("it is a text")).expect("it is JSON");
+            member["xlog_location"] = (67_108_864 + index % 5).into();
+            member["tags"] = json!({ "failover_priority": 100 - index.abs_diff(37) });
+            if *name == "pg37" {
+                member["xlog_location"] = (67_108_864 + 4).into();
+            }
+            *key = member.to_string().into();
+        }
+        let mut arguments = vec!["predict", "crash", "--format", "json"];
+        arguments.extend(stopped.into_iter().flat_map(|name| ["--node", name]));
+        let (_, text) = run(&arguments, &dump("strongest", &keys));
+        let report: Value = serde_json::from_str(&text).unwrap_or_else(|_| panic!("{text}"));
+        assert_eq!(report["winners"], expected, "{text}");
+    }
 }
 
 #[test]

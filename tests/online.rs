@@ -179,7 +179,8 @@ impl State {
             _ => {
                 let kind = if path == "/metrics" { "txt" } else { "json" };
                 let file = top().join(CAPTURE).join(format!("rest/pg1{path}.{kind}"));
-                return (200, std::fs::read_to_string(file).expect("the capture holds it"));
+                let more = if path == "/metrics" { &format!("patroni_note{{text=\"{PASSWORD}\"}} 1\n") } else { "" };
+                return (200, std::fs::read_to_string(file).expect("the capture holds it") + more);
             }
         };
         (200, answer.to_string())
@@ -301,7 +302,7 @@ fn a_capture_says_what_the_live_cluster_said() {
     assert_ne!(online.0, json!([]), "the known bug is found at least");
     let files = patrolint::input::offline::read(&[bundle.to_owned()]).expect("it was written");
     let has = |text: &str| files.iter().any(|file| String::from_utf8_lossy(&file.bytes).contains(text));
-    assert!(!has(PASSWORD) && has("sha256:"));
+    assert!(!has(PASSWORD) && has("sha256:") && has("patroni_postgres_running{scope=\"demo\",name=\"pg1\"} 1"));
     assert!(files.iter().any(|file| file.name.ends_with("demo/config/pg1/patroni.yml")));
 }
 

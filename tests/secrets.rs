@@ -20,10 +20,12 @@ use patrolint::parse::secrets::prose;
 use patrolint::report::check::judged;
 use patrolint::report::configuration;
 use patrolint::report::format;
+use patrolint::report::message;
 use patrolint::report::terminal::{Detail, Look};
 use patrolint::rules::registry::Registry;
 use patrolint::rules::settings::Settings;
 use patrolint::{Analysis, File, Options};
+use rayon::prelude::*;
 
 /// How many combinations `cargo test` tries.
 const TRIED: usize = 600;
@@ -289,13 +291,13 @@ fn no_secret_in_a_configuration_appears_in_any_output() {
     let count = places.len() * SPECIAL.len() * TAILS.len();
     println!("{} of {count} combinations", tried(count).count());
     assert!(100_000 < count, "{count}");
-    for number in tried(count) {
+    tried(count).par_bridge().for_each(|number| {
         let (number, (place, form)) = (number / places.len(), places[number % places.len()]);
         let (number, special) = (number / SPECIAL.len(), SPECIAL[number % SPECIAL.len()]);
         let secret = secret(special);
         let input = file(place, form, &secret, TAILS[number % TAILS.len()]);
         assert_silent(&outputs(&registry, "patroni.yml", &input), &secret, &input);
-    }
+    });
 }
 
 #[test]
@@ -407,6 +409,80 @@ const QUOTING: [&str; 8] = [
     "ERROR: Unexpected exception\nTraceback (most recent call last):\n  File \"a\"\nCalledProcessError: Command '['a', '§']' returned non-zero",
 ];
 
+/// Texts in which nothing marks the secret.
+const UNMARKED: [&str; 8] = [
+    "§",
+    "ValueError: invalid literal for int() with base 10: '§'",
+    "ValueError: Port could not be cast to integer value as '§'",
+    "KeyError: '§'",
+    "LocationParseError: Failed to parse: root:§",
+    "could not translate host name \"§@db1\" to address",
+    "invalid integer value \"§\" for connection option \"port\"",
+    "GET http://etcd1:2379/§ failed",
+];
+
+/// Where a log or a ticket has a text of another program.
+const FOREIGN: [&str; 12] = [
+    "@ ERROR: Unexpected exception\nTraceback (most recent call last):\n  File \"a\"\nRuntimeError: ¶",
+    "@ ERROR: Error communicating with DCS\nTraceback (most recent call last):\n  File \"a\"\nRuntimeError: ¶",
+    "@ INFO: Unexpected exception raised, please report it as a BUG DETAIL: '¶'",
+    "@ WARNING: Request failed to pg2: GET http://pg2:8008/patroni (¶)\n@ INFO: Member pg2 is not reachable",
+    "@ INFO: Lock owner: pg1; I am pg1\n@ ERROR: Error communicating with DCS ¶",
+    "@ WARNING: Could not activate Linux watchdog device: ¶\n@ ERROR: Configuration requires watchdog, but watchdog could not be activated",
+    "@ ERROR: failed to bootstrap ¶",
+    "@ ERROR: Failed to get list of machines from http://etcd1:2379/v3: ¶",
+    "@ INFO: running pg_rewind from pg2\npg_rewind: error: ¶",
+    "@ FATAL:  could not load ¶\n@ ERROR: postmaster is not running",
+    "$ patronictl switchover --leader pg1\nError: ¶",
+    "I had ¶ there, and ran `patronictl switchover`\nSwitchover failed, details: 503, ¶",
+];
+
+/// All that `diagnose`, `check` and `explain` write about a log or a ticket.
+fn told_of(text: &str) -> String {
+    let mut out = Vec::new();
+    if let Ok(diagnosis) = Analysis::diagnose([File::new("ticket.txt", text)], Options::default()) {
+        write(&format::Report::Diagnosis(Box::new(diagnosis)), &mut out);
+    }
+    if let Ok(analysis) = Analysis::of([File::new("ticket.txt", text)], Options::default()) {
+        write(&format::Report::Findings(analysis.check()), &mut out);
+    }
+    message::annotate(&mut text.as_bytes(), Look::new(false, None), &mut out).expect("memory takes it");
+    String::from_utf8_lossy(&out).into_owned()
+}
+
+#[test]
+fn a_secret_that_nothing_marks_is_in_no_quoted_line() {
+    for (place, foreign) in FOREIGN.iter().flat_map(|place| UNMARKED.map(|foreign| (place, foreign))) {
+        for secret in ["", "-", "!"].map(plain_secret) {
+            let text = place.replace('@', "2026-11-23 02:59:10,100").replace('¶', &foreign.replace('§', &secret));
+            assert_silent(&told_of(&text), &secret, &text);
+        }
+    }
+}
+
+#[test]
+fn quoted_lines_keep_names_hosts_and_the_words_of_errors() {
+    for error in [
+        "ValueError: invalid literal for int() with base 10: '***'",
+        "AttributeError: 'NoneType' object has no attribute 'get'",
+        "OperationalError: connection to server at \"zebra-db.example.org\" (10.0.0.1), port 5432 failed: Connection refused",
+        "MaxRetryError: HTTPSConnectionPool(host='zebra-etcd', port=2379): Max retries exceeded with url: /v3/kv/range",
+        "SSLError: [SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: self-signed certificate in certificate chain",
+        "gaierror: [Errno -2] Name or service not known",
+        "KeyError: 'zebra-7'",
+        "urllib3.exceptions.ReadTimeoutError: Read timed out. (read timeout=3.33)",
+        "patroni.dcs.etcd3.Etcd3Error: Etcd is not responding properly",
+        "kazoo.exceptions.ConnectionLoss",
+        "psycopg2.OperationalError: server closed the connection unexpectedly",
+    ] {
+        let text = format!(
+            "2026-11-23 02:59:09,100 INFO: Lock owner: zebra-7; I am zebra-7\n2026-11-23 02:59:10,100 ERROR: Unexpected exception\n\
+             Traceback (most recent call last):\n  File \"a\"\n{error}\n"
+        );
+        assert!(told_of(&text).contains(&format!("the HA loop ends with an exception: {error}")), "{}", told_of(&text));
+    }
+}
+
 /// Commands that request a switchover.
 const REQUESTS: [&str; 7] = [
     "sshpass -p § ssh pg1 patronictl switchover --leader pg1",
@@ -468,6 +544,19 @@ fn no_secret_is_in_the_logs_of_a_capture() {
             }
         }
     }
+}
+
+#[cfg(feature = "online")]
+#[test]
+fn a_capture_keeps_the_end_of_a_long_log() {
+    let line = format!("2026-11-23 02:59:10,100 INFO: {}\n", "1".repeat(16_353));
+    let text = line.repeat(1030) + "2026-11-23 02:59:11,100 INFO: done\n";
+    let (files, left_out) = captured_logs(vec![("logs/a.log".into(), text.into_bytes())]);
+    assert_eq!(
+        left_out,
+        ["the first 7 lines of a.log are left out: logs may take 32 MiB, and one of them half of that"]
+    );
+    assert!(files[0].bytes.len() <= 16 << 20 && files[0].bytes.ends_with(b"INFO: done\n"));
 }
 
 #[cfg(feature = "online")]

@@ -333,6 +333,8 @@ fn race_phase(scenario: &Scenario<'_>, before: &World, phase: Phase<'_>, out: &m
 
 fn racer(view: &View<'_>, out: &mut Json) {
     let decision = is_healthiest_node(view, &Field::default());
+    let condensed = is_healthiest_node(view, &Field::condensed());
+    assert_eq!(condensed.takes_lock == Ok(true), decision.takes_lock == Ok(true), "in a condensed field: {view:?}");
     if let Err(raised) = &decision.takes_lock {
         out.text_field("exception", &raised.to_string());
     }

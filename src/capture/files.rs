@@ -8,7 +8,6 @@ use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 
 use crate::capture::members::{Asked, folder};
-use crate::capture::vocabulary::Vocabulary;
 use crate::capture::{Picture, Taken, Target};
 use crate::input::RawFile;
 use crate::input::dcs_server::DcsServer;
@@ -17,6 +16,7 @@ use crate::input::online::settings::Dcs;
 use crate::input::online::{Keys, OnlineError, StoredKey};
 use crate::input::source_map::SourceId;
 use crate::model::disclosure::{self, Origin};
+use crate::model::message::vocabulary::Vocabulary;
 use crate::parse::{json as parse_json, yaml};
 
 /// The source of trees that belong to no source map.

@@ -1,10 +1,10 @@
 //! Logs in a capture.
 
-use crate::capture::vocabulary::Vocabulary;
 use crate::capture::{Picture, file_name};
 use crate::input::bounds::MAX_LOGS_BYTES;
 use crate::input::source_map::one_line;
 use crate::input::{RawFile, Unread, offline};
+use crate::model::message::vocabulary::Vocabulary;
 use crate::parse::encoding;
 use crate::parse::log::{Lines, end_of};
 
@@ -37,7 +37,7 @@ impl Picture {
                 left_out.push(format!("the first {lines} lines of {} are left out: {reason}", one_line(&path)));
             }
             bytes_left -= kept.len();
-            add_names(kept, &mut vocabulary);
+            Lines::new(kept.as_bytes()).flatten().for_each(|line| vocabulary.add_logged(&line));
             let (name, bytes) = (format!("logs/{path}"), vocabulary.redacted(kept).into_bytes());
             self.files.extend((!kept.is_empty()).then(|| RawFile { name, bytes, ..RawFile::default() }));
         }
@@ -65,24 +65,4 @@ fn text_of_log(file: RawFile) -> Result<String, String> {
     let is_log =
         Lines::new(text.as_bytes()).take(FIRST_LINES).flatten().any(|it| it.time.is_some() || it.level.is_some());
     if is_log { Ok(text) } else { Err("it is not a log".to_owned()) }
-}
-
-/// Adds the names of nodes, of which the DCS may no longer have a key.
-fn add_names(log: &str, vocabulary: &mut Vocabulary) {
-    const BEFORE_NAME: [&str; 9] = [
-        "Lock owner: ",
-        "; I am ",
-        "I am (",
-        "leader (",
-        "leader=",
-        "candidate=",
-        "Member ",
-        "Got response from ",
-        "Request failed to ",
-    ];
-    for line in Lines::new(log.as_bytes()).flatten().filter(|line| line.time.is_some() || line.level.is_some()) {
-        let named =
-            BEFORE_NAME.iter().filter_map(|before| line.text.split_once(before)?.1.split([';', ':', ')', ' ']).next());
-        named.chain(line.node.as_deref().filter(|_| line.text.contains("I am"))).for_each(|name| vocabulary.add(name));
-    }
 }

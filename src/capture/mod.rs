@@ -9,7 +9,6 @@ mod files;
 mod kubernetes;
 mod logs;
 mod members;
-mod vocabulary;
 
 use std::collections::BTreeMap;
 

@@ -62,8 +62,8 @@ pub enum Commits {
 impl Commits {
     /// Where `/sync` promises that each of `winners` has all commits.
     pub(crate) fn promised(situation: &Situation<'_>, quorum: &CommitQuorum, winners: &[impl AsRef<str>]) -> Self {
-        let behind = quorum.behind().iter().filter(|name| winners.iter().any(|winner| winner.as_ref() == *name));
-        let behind: Vec<Behind> = behind.map(|name| Behind::of(situation, name)).collect();
+        let winners: HashSet<&str> = winners.iter().map(AsRef::as_ref).collect();
+        let behind = Behind::of(situation, quorum.behind().iter().filter(|name| winners.contains(name.as_str())));
         if behind.is_empty() { Self::Kept } else { Self::KeptUnlessShrunk(behind) }
     }
 
@@ -215,8 +215,7 @@ pub fn of_change(world: &World, winners: &[String]) -> Option<Losses> {
     let is_awaited = |name: &str| awaited.contains(&name.to_lowercase());
     let are_all_awaited = situation.is_active && quorum.names.len() as i128 <= quorum.least;
     let is_complete = |name: &str| are_all_awaited && is_awaited(name) || world.has_led(name);
-    let lacking = winners.iter().filter(|name| !is_complete(name)).map(|name| Behind::of(&situation, name));
-    let lacking: Vec<Behind> = lacking.collect();
+    let lacking = Behind::of(&situation, winners.iter().filter(|name| !is_complete(name)));
     // Right after a promotion a replica still follows the former leader.
     let timeline = leader.as_ref().and_then(|leader| world.nodes[leader].local.timeline);
     let follows_former = |node: &WorldNode| node.local.timeline.is_some() && node.local.timeline < timeline;
@@ -262,7 +261,7 @@ pub fn of_crash<'n>(world: &World, lost: impl Iterator<Item = &'n str>) -> Optio
         (false, []) if is_vacant => Commits::Vacant,
         (false, []) => Commits::promised(&situation, &quorum, &contest.names_of(outcome.winners)),
         (false, members) => Commits::AtRisk {
-            members: members.iter().map(|name| Behind::of(&situation, name)).collect(),
+            members: Behind::of(&situation, members),
             limit: (situation.mode == Mode::Asynchronous).then(|| Limit::of(config)),
         },
     };
@@ -287,15 +286,18 @@ pub fn of_crash<'n>(world: &World, lost: impl Iterator<Item = &'n str>) -> Optio
 }
 
 impl Behind {
-    /// By the highest position that the input shows.
-    pub(crate) fn of(situation: &Situation<'_>, name: &str) -> Self {
+    /// Each of these members, by the highest position that the input shows.
+    pub(crate) fn of(situation: &Situation<'_>, names: impl IntoIterator<Item = impl AsRef<str>>) -> Vec<Self> {
         let nodes = &situation.world.nodes;
         let running = nodes.values().filter(|node| node.local.running || node.local.primary);
         let highest = running.map(|node| node.local.lsn).max().unwrap_or(0).max(situation.cluster.last_lsn);
-        let bytes = nodes.get(name).map_or(0, |node| highest.saturating_sub(node.local.lsn).max(0));
-        let mut advancing = motion::advancing(situation.world).filter(|(_, node)| node.streaming != Some(false));
-        let still_grows = advancing.any(|(advancing, _)| advancing == name);
-        let bytes = if still_grows { bytes - bytes % MEBIBYTE } else { bytes };
-        Self { name: name.to_owned(), bytes }
+        let advancing = motion::advancing(situation.world).filter(|(_, node)| node.streaming != Some(false));
+        let growing: HashSet<&str> = advancing.map(|(name, _)| name).collect();
+        let behind = |name: &str| {
+            let bytes = nodes.get(name).map_or(0, |node| highest.saturating_sub(node.local.lsn).max(0));
+            let bytes = if growing.contains(name) { bytes - bytes % MEBIBYTE } else { bytes };
+            Self { name: name.to_owned(), bytes }
+        };
+        names.into_iter().map(|name| behind(name.as_ref())).collect()
     }
 }

@@ -1,13 +1,14 @@
 //! Gate `race`: whether a node would try to take the leader lock once it is free.
 
 use std::cell::OnceCell;
-use std::collections::HashMap;
+use std::cmp::Reverse;
+use std::collections::{HashMap, HashSet};
 
 use crate::decision::candidates::{Occasion, history_unreadable, is_failover_possible};
 use crate::decision::step::Step;
 use crate::decision::view::{View, nofailover};
 use crate::model::behaviour::Behaviour;
-use crate::model::cluster::{FailoverKey, Limitation, Member, MemberStatus, Raised};
+use crate::model::cluster::{FailoverKey, Limitation, Member, MemberStatus, Raised, Tags};
 
 /// What a node does when there is no leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,14 +69,115 @@ pub enum Meaning {
 /// The rivals in a race. They are the same for all nodes that have read the same, so these may share them.
 #[derive(Default)]
 pub struct Field<'a> {
-    automatic: OnceCell<Rivals<'a>>,
-    requested: OnceCell<Rivals<'a>>,
+    is_condensed: bool,
+    /// An exception: `/sync` is malformed.
+    automatic: OnceCell<Result<Rivals<'a>, Raised>>,
+    requested: OnceCell<Result<Rivals<'a>, Raised>>,
+    failsafe: OnceCell<HashSet<&'a str>>,
 }
 
-/// An exception: `/sync` is malformed.
-type Rivals<'a> = Result<Vec<Rival<'a>>, Raised>;
+impl<'a> Field<'a> {
+    /// A field in which a node compares itself with a few rivals, however many there are. The same nodes take the lock, but the steps
+    /// and the exception of the others are not Patroni's.
+    pub fn condensed() -> Self {
+        Self { is_condensed: true, ..Self::default() }
+    }
+
+    fn rivals(&self, view: &View<'a>, mut all: Vec<Rival<'a>>) -> Rivals<'a> {
+        if !self.is_condensed {
+            return Rivals::All(all);
+        }
+        all.sort_by_cached_key(|rival| match view.answers.of(rival.asked.name) {
+            MemberStatus::Reachable { wal_position, tags, .. } => {
+                Reverse(Some((*wal_position, tags.as_ref().ok().map(Tags::failover_priority))))
+            }
+            MemberStatus::Unreachable(_) => Reverse(None),
+        });
+        let (mut kinds, mut places) = (Vec::new(), HashMap::new());
+        for rival in all {
+            let place = *places.entry(Kind::of(view, &rival)).or_insert(kinds.len());
+            kinds.resize_with(kinds.len().max(place + 1), Alike::default);
+            kinds[place].add(view.answers.echoing_port(rival.asked.name), rival);
+        }
+        Rivals::ByKind(kinds)
+    }
+}
+
+enum Rivals<'a> {
+    All(Vec<Rival<'a>>),
+    ByKind(Vec<Alike<'a>>),
+}
+
+/// The rivals of one [`Kind`]. Unless the strongest of them blocks a node, none does, and each gives a vote if it does.
+#[derive(Default)]
+struct Alike<'a> {
+    /// Those whose addresses lead the same nodes back to themselves, usually none; the strongest first, in each group and among them.
+    groups: Vec<Vec<Rival<'a>>>,
+    by_echoing_port: HashMap<Option<u16>, usize>,
+    by_name: HashMap<&'a str, usize>,
+}
+
+impl<'a> Alike<'a> {
+    /// Adds one that is no stronger than the others.
+    fn add(&mut self, echoing_port: Option<u16>, rival: Rival<'a>) {
+        let place = *self.by_echoing_port.entry(echoing_port).or_insert(self.groups.len());
+        self.groups.resize_with(self.groups.len().max(place + 1), Vec::new);
+        self.by_name.insert(rival.asked.name, place);
+        self.groups[place].push(rival);
+    }
+
+    /// At most three that stand for all but the node of this name and port.
+    fn strongest(&self, name: &str, port: Option<u16>) -> impl Iterator<Item = Rival<'a>> {
+        let (own, echo) =
+            (self.by_name.get(name).copied(), port.and_then(|_| self.by_echoing_port.get(&port).copied()));
+        let echoing = echo.map_or(0, |place| self.groups[place].len() - usize::from(own == echo));
+        let mut rest = self.by_name.len() - usize::from(own.is_some()) - echoing;
+        // The node itself may head the first group.
+        let others = (0..self.groups.len()).filter(move |place| Some(*place) != echo).take(2);
+        others.chain(echo).filter_map(move |place| {
+            let rival = self.groups[place].iter().find(|rival| rival.asked.name != name)?;
+            let count = if Some(place) == echo { echoing } else { std::mem::take(&mut rest) };
+            Some(Rival { asked: Asked { count, ..rival.asked }, ..rival.clone() })
+        })
+    }
+}
+
+/// All that [`Comparison`] reads of a rival, but for its position, its priority and its address.
+#[derive(PartialEq, Eq, Hash)]
+struct Kind<'a> {
+    /// Of one that is like no other: a former leader, or one that some node does not reach.
+    name: Option<&'a str>,
+    is_voter: bool,
+    has_api_url: bool,
+    /// `None`: an exception.
+    nofailover: Option<bool>,
+    is_limited: Option<bool>,
+    /// Whether it is in recovery, has a position, and has tags that can be read.
+    answer: Option<[bool; 3]>,
+}
+
+impl<'a> Kind<'a> {
+    fn of(view: &View<'a>, rival: &Rival<'a>) -> Self {
+        let (name, status) = (rival.asked.name, view.answers.of(rival.asked.name));
+        let has_led = view.old_cluster.leader_name() == Some(name) || view.cluster.sync.leader_matches(name);
+        Self {
+            name: Some(name).filter(|_| has_led || view.answers.is_cut_off(name)),
+            is_voter: rival.asked.is_voter,
+            has_api_url: rival.has_api_url,
+            nofailover: rival.nofailover.as_ref().ok().copied(),
+            is_limited: status.limitation().ok().map(|limitation| limitation.is_some()),
+            answer: match status {
+                MemberStatus::Reachable { in_recovery, wal_position, tags, .. } => {
+                    Some([*in_recovery, 0 < *wal_position, tags.is_ok()])
+                }
+                MemberStatus::Unreachable(_) => None,
+            },
+        }
+    }
+}
 
 /// Somebody to compare with in the race: a member, or a node known from `/failsafe` alone.
+#[derive(Clone)]
 struct Rival<'a> {
     asked: Asked<'a>,
     has_api_url: bool,
@@ -98,11 +200,13 @@ pub struct Asked<'a> {
     is_voter: bool,
     /// `None`: it depends on who asks.
     answer: Option<&'a MemberStatus>,
+    /// For how many it stands.
+    count: usize,
 }
 
 impl<'a> Asked<'a> {
     fn of(view: &View<'a>, name: &'a str) -> Self {
-        Self { name, is_voter: is_voter(view, name), answer: view.answers.read_by_all(name) }
+        Self { name, is_voter: is_voter(view, name), answer: view.answers.read_by_all(name), count: 1 }
     }
 }
 
@@ -216,7 +320,10 @@ fn primary_may_keep_leading<'a>(view: &View<'a>, steps: &mut Vec<Step<'a>>) -> R
 
 /// The race after the leader was lost without a request.
 fn automatic_race<'a>(view: &View<'a>, field: &Field<'a>, steps: &mut Vec<Step<'a>>) -> Result<Entry<'a>, Raised> {
-    if failsafe(view).is_some_and(|failsafe| failsafe.iter().all(|(name, _)| name != view.name)) {
+    let names = |listed: &'a [(String, _)]| {
+        field.failsafe.get_or_init(|| listed.iter().map(|(name, _)| name.as_str()).collect())
+    };
+    if failsafe(view).is_some_and(|listed| !names(listed).contains(view.name)) {
         steps.push(Step::NotInFailsafe);
         return Ok(Entry::Decided(false));
     }
@@ -225,7 +332,8 @@ fn automatic_race<'a>(view: &View<'a>, field: &Field<'a>, steps: &mut Vec<Step<'
         steps.push(Step::NotSync);
         return Ok(Entry::Decided(false));
     }
-    let rivals = field.automatic.get_or_init(|| automatic_rivals(view)).as_ref().map_err(Clone::clone)?;
+    let rivals = field.automatic.get_or_init(|| Ok(field.rivals(view, automatic_rivals(view)?)));
+    let rivals = rivals.as_ref().map_err(Clone::clone)?;
     compare_with_others(view, rivals, true, view.old_cluster.leader_name(), steps)
 }
 
@@ -236,7 +344,7 @@ fn failsafe<'a>(view: &View<'a>) -> Option<&'a [(String, Option<String>)]> {
 }
 
 /// The members now and under the last leader, and those in `/failsafe`. Of one name the first has the place, and the last counts.
-fn automatic_rivals<'a>(view: &View<'a>) -> Rivals<'a> {
+fn automatic_rivals<'a>(view: &View<'a>) -> Result<Vec<Rival<'a>>, Raised> {
     let (first, last) = match view.has(Behaviour::FailsafeRace) {
         true => (view.old_cluster, view.cluster),
         false => (view.cluster, view.old_cluster),
@@ -319,12 +427,13 @@ fn manual_failover_process_no_leader<'a>(
         steps.push(if others { Step::LeftToOthers } else { Step::OnlyMeLeft });
         return Ok(Some(Entry::Decided(!others)));
     }
-    let rivals = field.requested.get_or_init(|| requested_rivals(view, failover)).as_ref().map_err(Clone::clone)?;
+    let rivals = field.requested.get_or_init(|| Ok(field.rivals(view, requested_rivals(view, failover)?)));
+    let rivals = rivals.as_ref().map_err(Clone::clone)?;
     compare_with_others(view, rivals, false, None, steps).map(Some)
 }
 
 /// The members but for the leader that has stepped down.
-fn requested_rivals<'a>(view: &View<'a>, failover: &FailoverKey) -> Rivals<'a> {
+fn requested_rivals<'a>(view: &View<'a>, failover: &FailoverKey) -> Result<Vec<Rival<'a>>, Raised> {
     let among_sync = view.has(Behaviour::ManualRaceAmongSyncStandbys) && view.sync_mode_is_active();
     let mut rivals = Vec::new();
     for member in view.cluster.members.iter() {
@@ -341,7 +450,7 @@ fn requested_rivals<'a>(view: &View<'a>, failover: &FailoverKey) -> Rivals<'a> {
 /// Source: patroni/ha.py, `Ha._is_healthiest_node`, 2.0.0 to 4.1.5, up to the answers of others.
 fn compare_with_others<'a>(
     view: &View<'a>,
-    rivals: &[Rival<'a>],
+    rivals: &Rivals<'a>,
     check_replication_lag: bool,
     former_leader: Option<&'a str>,
     steps: &mut Vec<Step<'a>>,
@@ -371,7 +480,15 @@ fn compare_with_others<'a>(
     if view.quorum_commit_mode_is_active() {
         view.cluster.sync.try_members()?;
     }
-    Comparison::with(view, rivals, former_leader).map(Entry::Compares)
+    let comparison = match rivals {
+        Rivals::All(all) => Comparison::with(view, all, former_leader),
+        Rivals::ByKind(kinds) => {
+            let port = view.answers.port(view.name);
+            let strongest: Vec<_> = kinds.iter().flat_map(|alike| alike.strongest(view.name, port)).collect();
+            Comparison::with(view, &strongest, former_leader)
+        }
+    };
+    comparison.map(Entry::Compares)
 }
 
 impl<'a> Comparison<'a> {
@@ -386,7 +503,7 @@ impl<'a> Comparison<'a> {
                 Meaning::Blocks => return Ok(false),
                 Meaning::AheadIgnored => nodes_ahead += 1,
                 Meaning::Vote => {
-                    votes += 1;
+                    votes += asked.count as i128;
                     steps.push(Step::Vote { member: asked.name, votes });
                 }
             }
@@ -453,6 +570,7 @@ impl<'a> Comparison<'a> {
     /// Its tags are malformed: the node's HA loop fails.
     ///
     /// Source: patroni/ha.py, `Ha._is_healthiest_node`, 2.0.0 to 4.1.5, the loop over answers.
+    // What else this comes to read of a rival belongs in `Kind`, too.
     pub fn meaning(&self, asked: &Asked<'a>, steps: &mut Vec<Step<'a>>) -> Result<Meaning, Raised> {
         let view = &self.view;
         let sync = &view.cluster.sync;

@@ -1,5 +1,7 @@
 //! Who can be a synchronous standby, and who is chosen, as the leader sees it.
 
+use std::collections::HashMap;
+
 use crate::decision::case_insensitive_set::CaseInsensitiveSet;
 use crate::decision::replica_list::{Candidate, replica_list};
 use crate::decision::standby_names::{FIRST_WITH_MULTIPLE_SYNC, FIRST_WITH_QUORUM_COMMIT, StandbyNames};
@@ -104,8 +106,8 @@ impl SyncHandler {
         Ok(CurrentState {
             numsync: self.names.num,
             sync: self.names.listed(),
-            confirmed: selection.confirmed,
-            active: selection.active,
+            confirmed: selection.confirmed.list,
+            active: selection.active.list,
             replicas,
         })
     }
@@ -152,7 +154,7 @@ impl SyncHandler {
             view.cluster.sync.try_is_standby(candidate.name)? || candidate.sync_state == "sync" && has_caught_up
         };
         if is_ready {
-            self.ready = self.ready.with(candidate.name);
+            self.ready.add(candidate.name);
         }
         Ok(())
     }
@@ -163,8 +165,8 @@ struct Selection<'a> {
     view: View<'a>,
     wanted: i128,
     lag_limit: LagLimit,
-    active: Vec<String>,
-    confirmed: Vec<String>,
+    active: Names,
+    confirmed: Names,
     /// Whether nobody else is looked at.
     is_complete: bool,
 }
@@ -176,8 +178,8 @@ impl<'a> Selection<'a> {
             view: *view,
             wanted: if has_multiple_sync { view.config.synchronous_node_count } else { 1 },
             lag_limit: LagLimit::of(view, candidates)?,
-            active: Vec::new(),
-            confirmed: Vec::new(),
+            active: Names::default(),
+            confirmed: Names::default(),
             is_complete: false,
         })
     }
@@ -192,21 +194,21 @@ impl<'a> Selection<'a> {
         let is_quorum = self.view.config.quorum_commit_mode;
         let choice = match self.lag_limit.exceeded_by(candidate.lsn)? {
             Some(lagging) => lagging,
-            None if is_quorum && tags.nofailover() && wanted <= self.active.len() as i128 => Choice::NoFailover,
+            None if is_quorum && tags.nofailover() && wanted <= self.active.list.len() as i128 => Choice::NoFailover,
             None => self.choose(candidate, is_ready && (is_quorum || candidate.sync_state == "sync")),
         };
         // Before 4.0.0 a lagging standby, too, ends the search if none is wanted.
         let may_end = !matches!(choice, Choice::Lagging { .. }) || !self.view.has(Behaviour::QuorumCommit);
-        self.is_complete = may_end && !is_quorum && wanted <= self.active.len() as i128;
+        self.is_complete = may_end && !is_quorum && wanted <= self.active.list.len() as i128;
         Ok(choice)
     }
 
     fn choose(&mut self, candidate: &Candidate<'a>, confirmed: bool) -> Choice<'a> {
-        add(&self.view, &mut self.active, candidate.name);
+        self.active.add(&self.view, candidate.name);
         match (confirmed, self.view.config.quorum_commit_mode) {
             // In quorum mode connections are counted, not names.
-            (true, true) => self.confirmed.push(candidate.name.to_owned()),
-            (true, false) => add(&self.view, &mut self.confirmed, candidate.name),
+            (true, true) => self.confirmed.list.push(candidate.name.to_owned()),
+            (true, false) => self.confirmed.add(&self.view, candidate.name),
             (false, _) => {}
         }
         Choice::Chosen { confirmed }
@@ -266,11 +268,23 @@ fn type_name(lsn: Option<i128>) -> &'static str {
     if lsn.is_some() { "int" } else { "NoneType" }
 }
 
-/// Adds a name as the release does: to a list, or since 3.0.3 to a set that ignores the case of letters.
-fn add(view: &View<'_>, names: &mut Vec<String>, name: &str) {
-    let is_set = view.has(Behaviour::SyncNamesIgnoreCase);
-    match names.iter_mut().find(|known| is_set && lower(known) == lower(name)) {
-        Some(known) => name.clone_into(known),
-        None => names.push(name.to_owned()),
+/// Names in the order in which they were chosen.
+#[derive(Default)]
+struct Names {
+    list: Vec<String>,
+    /// By the name in lower case.
+    places: HashMap<String, usize>,
+}
+
+impl Names {
+    /// Adds a name as the release does: to a list, or since 3.0.3 to a set that ignores the case of letters.
+    fn add(&mut self, view: &View<'_>, name: &str) {
+        let end = self.list.len();
+        let is_set = view.has(Behaviour::SyncNamesIgnoreCase);
+        let place = if is_set { *self.places.entry(lower(name).into_owned()).or_insert(end) } else { end };
+        match self.list.get_mut(place) {
+            Some(known) => name.clone_into(known),
+            None => self.list.push(name.to_owned()),
+        }
     }
 }

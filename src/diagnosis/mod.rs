@@ -30,7 +30,7 @@ use crate::evidence::log::material::{Entry, Material, Place, in_order_of_time};
 use crate::evidence::log::moment::Moment;
 use crate::evidence::log::sign::Sign;
 use crate::evidence::node::Given;
-use crate::input::bounds::MAX_ATTEMPTS;
+use crate::input::bounds::{MAX_ATTEMPTS, MAX_INCIDENTS};
 use crate::model::cluster::Limitation;
 use crate::model::config::global::DEFAULT_LOOP_WAIT;
 use crate::model::version::PatroniVersion;
@@ -252,6 +252,16 @@ impl Reader {
         let leader = last.leader.or_else(|| facts.leader().map(str::to_owned));
         let scope = facts.scope().map(str::to_owned);
         Diagnosis { incidents, leader, scope, material }
+    }
+}
+
+impl Diagnosis {
+    /// Drops the incidents beyond the bound; returns that in words.
+    pub(crate) fn keep_last_incidents(&mut self) -> Option<String> {
+        let dropped = self.incidents.drain(..self.incidents.len().saturating_sub(MAX_INCIDENTS)).count();
+        (0 < dropped).then(|| {
+            format!("the logs exceed a bound: {dropped} incidents before the last {MAX_INCIDENTS} are not shown")
+        })
     }
 }
 

@@ -2,8 +2,10 @@
 
 use crate::decision::api::{Kind, Request};
 use crate::diagnosis::Evidence;
-use crate::evidence::log::material::Place;
+use crate::evidence::log::material::{Place, cut};
 use crate::input::bounds::MAX_ATTEMPTS;
+use crate::model::dcs_key::RawValue;
+use crate::model::message::vocabulary::Vocabulary;
 use crate::parse::secrets::{self, Content, prose};
 
 /// A switchover or failover that somebody tried by hand.
@@ -79,6 +81,10 @@ pub struct Session {
     /// How many more there were behind them.
     pub dropped: usize,
     open: Option<Tried>,
+    /// The line that began it.
+    command: Option<(Place, RawValue)>,
+    /// With the names that commands and answers contain.
+    vocabulary: Vocabulary,
     /// Whether the last line ends with a backslash.
     continues: bool,
 }
@@ -86,20 +92,17 @@ pub struct Session {
 impl Session {
     /// Reads the next line.
     pub fn read(&mut self, place: Place, line: &str) {
-        let line = line.trim();
+        let line = &cut(line.trim());
         if let Some(begun) = begun(line) {
-            self.open = Some(Tried { lines: vec![evidence(place, line)], ..begun });
+            (self.open, self.command) = (Some(begun), Some((place, RawValue(line.clone()))));
         } else if self.continues
             && let Some(open) = &mut self.open
         {
             open.take_options(line);
         } else if let Some(answer) = self.answer(line) {
-            let mut tried = self.open.take().unwrap_or_default();
-            tried.kind = tried.kind.or_else(|| kind_in(line));
-            tried.answer = Some(answer);
-            tried.lines.push(evidence(place, line));
+            let tried = self.open.take().unwrap_or_default();
             match self.tried.len() < MAX_ATTEMPTS {
-                true => self.tried.push(tried),
+                true => self.keep(tried, answer, place, line),
                 false => self.dropped += 1,
             }
         } else if let Some(open) = &mut self.open {
@@ -108,23 +111,40 @@ impl Session {
         self.continues = line.ends_with('\\');
     }
 
+    /// Adds an attempt with the answer on a line, without secrets.
+    fn keep(&mut self, mut tried: Tried, mut answer: Answer, place: Place, line: &str) {
+        if let Some((place, RawValue(command))) = self.command.take() {
+            let command = shown(&command, &self.vocabulary);
+            self.vocabulary.add(&command);
+            tried.lines.push(evidence(place, command));
+        }
+        let (names, masked) =
+            ([&tried.request.leader, &tried.request.candidate, &tried.shown_leader], prose::mask(line));
+        names.into_iter().flatten().for_each(|name| self.vocabulary.add(name));
+        self.vocabulary.add_named(&masked);
+        let (Answer::Patronictl(text) | Answer::Rest(_, text)) = &mut answer;
+        *text = self.vocabulary.known(&prose::mask(text));
+        tried.lines.push(evidence(place, self.vocabulary.known(&masked)));
+        self.tried.push(Tried { kind: tried.kind.or_else(|| kind_in(line)), answer: Some(answer), ..tried });
+    }
+
     /// The answer on a line. Words of a person may contain one as well: only behind a command they count, or as patronictl prints them.
     fn answer(&self, line: &str) -> Option<Answer> {
         if let Some((_, details)) = line.split_once(" failed, details: ")
             && let Some((status, body)) = details.split_once(", ")
             && let Ok(status) = status.trim().parse()
         {
-            return Some(Answer::Rest(status, prose::mask(body.trim().trim_end_matches(['*', '`', '_']))));
+            return Some(Answer::Rest(status, body.trim().trim_end_matches(['*', '`', '_']).to_owned()));
         }
         let open = self.open.as_ref()?;
         if let Some(message) = line.strip_prefix("Error: ").filter(|_| open.by_patronictl) {
-            return Some(Answer::Patronictl(prose::mask(message)));
+            return Some(Answer::Patronictl(message.to_owned()));
         }
         let (status, body) = ANSWERS.iter().find(|(_, body)| line.contains(body))?;
         let start = line.find(body).filter(|start| *start == 0 || !body.starts_with("is not")).unwrap_or(0);
         let behind = &line[start..];
         let end = [" [", " HTTP", "\" 4"].iter().filter_map(|mark| behind.find(mark)).min().unwrap_or(behind.len());
-        Some(Answer::Rest(*status, prose::mask(behind[..end].trim())))
+        Some(Answer::Rest(*status, behind[..end].trim().to_owned()))
     }
 }
 
@@ -147,14 +167,14 @@ fn begun(line: &str) -> Option<Tried> {
     Some(tried)
 }
 
-fn evidence(place: Place, line: &str) -> Evidence {
-    Evidence { place, time: None, node: None, text: shown(line) }
+fn evidence(place: Place, text: String) -> Evidence {
+    Evidence { place, time: None, node: None, text }
 }
 
-/// A line without its secrets: of a command, only the request and what is harmless in any command.
-fn shown(line: &str) -> String {
+/// A command without its secrets: only the request and what is harmless in any command.
+fn shown(line: &str, vocabulary: &Vocabulary) -> String {
     let program = ["patronictl", "curl", "wget", "http "].iter().filter_map(|program| line.find(program)).min();
-    let Some(program) = program else { return prose::mask(line) };
+    let program = program.unwrap_or_default();
     let start = ["$ ", "# ", "> ", "% ", "`"].iter().filter_map(|it| Some(line[..program].find(it)? + it.len())).min();
     let (prompt, command) = line.split_at(start.unwrap_or(0));
     // No option of patronictl takes a password, but a quote may have been opened before it.
@@ -174,6 +194,9 @@ fn shown(line: &str) -> String {
         Some((user, host)) if user.contains(':') && !user.contains("://") => format!("***@{host}"),
         _ => word.to_owned(),
     });
+    // More words than `[user@host folder]$ ` has are those of a person.
+    let is_prose = prompt.ends_with('`') || 2 < prompt.split_whitespace().count();
+    let prompt = if is_prose { &vocabulary.known(prompt) } else { prompt };
     prose::mask(&[prompt, &words.collect::<Vec<_>>().join(" ")].concat())
 }
 

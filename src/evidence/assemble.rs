@@ -15,7 +15,8 @@ use crate::evidence::{
 };
 use crate::input::RawFile;
 use crate::input::bounds::{
-    Budget, Load, MAX_CASCADE, MAX_DOCUMENT_BYTES, MAX_MEMBERS, MAX_OBSERVATIONS, MAX_VIEWED, max_tree_bytes,
+    Budget, Load, MAX_CASCADE, MAX_DOCUMENT_BYTES, MAX_MEMBERS, MAX_MEMBERS_BYTES, MAX_OBSERVATIONS, MAX_VIEWED,
+    MEMBER_BYTES, max_tree_bytes,
 };
 use crate::input::source_map::{SourceId, one_line};
 use crate::model::config::schema::{self, COMMON_NAMES, names_below};
@@ -170,10 +171,18 @@ impl ClusterSnapshot {
         let key = |name: &str| keys?.get(name)?.json.as_deref();
         let standbys = key("sync").and_then(|sync| sync.get("sync_standby")?.as_str()).unwrap_or_default();
         let in_failsafe = key("failsafe").and_then(Node::as_mapping).map_or(0, |names| names.entries.len());
-        let are_many = MAX_CASCADE < keys.map_or(0, BTreeMap::len) + self.rest.len();
+        let of_keys = keys.into_iter().flatten().filter(|(name, _)| name.starts_with("members/"));
+        let of_answers = self.rest.iter().filter_map(|(name, answer)| answer.own(name));
+        let bytes = of_keys.map(|(name, key)| name.len() + key.value.0.len());
+        let bytes: usize =
+            bytes.chain(of_answers.map(|answer| answer.span.end.saturating_sub(answer.span.start))).sum();
+        let are_many = MAX_CASCADE < (keys.map_or(0, BTreeMap::len) + self.rest.len()).max(bytes / MEMBER_BYTES);
         let members = if are_many { self.member_names() } else { BTreeSet::new() };
         if MAX_MEMBERS < members.len().max(standbys.split(',').count()).max(in_failsafe) {
             return Some(format!("it has more than {MAX_MEMBERS} members, or names in /sync or /failsafe"));
+        }
+        if MAX_MEMBERS_BYTES < bytes {
+            return Some(format!("the keys and answers of its members take more than {} MiB", MAX_MEMBERS_BYTES >> 20));
         }
         let (mut cascading, mut releases) = (0, BTreeSet::new());
         for name in &members {
@@ -182,7 +191,8 @@ impl ClusterSnapshot {
             cascading += usize::from(text(&["tags", "replicatefrom"]).is_some());
             releases.extend(text(&["patroni", "version"]).or_else(|| text(&["version"])));
         }
-        let (count, most) = (members.len(), MAX_VIEWED.checked_div(members.len())?);
+        let count = members.len();
+        let most = MAX_VIEWED.checked_div(count.max(bytes / MEMBER_BYTES))?.max(1);
         if most < cascading {
             return Some(format!("more than {most} of its {count} members have the tag replicatefrom"));
         }

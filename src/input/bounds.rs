@@ -23,15 +23,21 @@ pub const MAX_TREE_BYTES: usize = 112 << 20;
 pub const MAX_DOCUMENT_BYTES: usize = 16 << 20;
 /// The most keys of a dump that is read as a whole.
 pub const MAX_KEYS: usize = 100_000;
-/// The most members of a cluster, and names in its `/sync`: in a race each looks at each other one.
+/// The most members of a cluster, and names in its `/sync`.
 pub const MAX_MEMBERS: usize = 1500;
+/// The most that their keys and answers may take together, in bytes: a prediction holds many states of them.
+pub const MAX_MEMBERS_BYTES: usize = 4 << 20;
 /// The most members of a cluster times its releases, or times those with `replicatefrom`: each release and each upstream has its own
 /// view of all members.
 pub const MAX_VIEWED: usize = 15_000;
+/// Where key and answer of the members are longer than this, in bytes, each counts several times there.
+pub const MEMBER_BYTES: usize = 1000;
 /// The longest cascade of replicas, therefore.
 pub const MAX_CASCADE: usize = MAX_VIEWED.isqrt();
 /// The most pairs of members that are compared while the values of missing facts are tried; each value is a race.
 pub const MAX_COMPARISONS: usize = 2_000_000;
+/// The most members and configurations that the expressions of one rule look at in one cluster; each counts as often as it is looked at.
+pub const MAX_LOOKS: usize = 100_000;
 /// The most documents of a manifest, and objects that `kubectl describe` shows.
 pub const MAX_OBJECTS: usize = 1000;
 /// The most that is searched for configurations in the blocks of another tool's file, and copied for those found, in bytes.
@@ -48,6 +54,8 @@ pub const MAX_NEIGHBOURS: usize = 200;
 pub const MAX_EXTENDED: usize = 8;
 /// The most rows and answers of psql, `pg_controldata`, curl and the like that are kept for a cluster.
 pub const MAX_OBSERVATIONS: usize = 1000;
+/// The most incidents that are reported, the last ones.
+pub const MAX_INCIDENTS: usize = 10_000;
 /// The most findings that `diagnose` makes incidents of, the gravest ones.
 pub const MAX_SYMPTOMS: usize = 100;
 /// The most servers in a status of etcd.

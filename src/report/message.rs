@@ -3,7 +3,10 @@
 use std::collections::HashSet;
 use std::io::{self, BufRead, Read, Write};
 
+use crate::evidence::log::sign;
+use crate::model::message::vocabulary::Vocabulary;
 use crate::model::message::{BLANK, Explanation, Match, Message, Speaker};
+use crate::parse::log::Lines;
 use crate::parse::secrets::prose;
 use crate::report::terminal::{Look, printable};
 
@@ -36,21 +39,28 @@ pub fn write(found: &[Match], look: Look, out: &mut impl Write) -> io::Result<()
 /// Of a line so much is read, in bytes; the rest of it is passed over.
 const MAX_LINE_BYTES: u64 = 1 << 20;
 
-/// Writes a log with an explanation below each message that occurs for the first time, line by line as they arrive. Secrets are hidden.
+/// Writes a log with an explanation below each message that occurs for the first time, line by line as they arrive. Only known words and names are shown.
 ///
 /// # Errors
 ///
 /// The log cannot be read on, or the writer fails.
 pub fn annotate(log: &mut impl BufRead, look: Look, out: &mut impl Write) -> io::Result<()> {
     let mut explained: HashSet<*const Explanation> = HashSet::new();
-    let mut bytes = Vec::new();
+    let (mut bytes, mut vocabulary) = (Vec::new(), Vocabulary::default());
     while 0 < log.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut bytes)? {
         if !bytes.ends_with(b"\n") && bytes.len() as u64 == MAX_LINE_BYTES {
             log.skip_until(b'\n')?;
         }
         let line = String::from_utf8_lossy(&bytes).trim_end_matches(['\n', '\r']).to_owned();
         bytes.clear();
-        writeln!(out, "{}", printable(&prose::mask(&line)))?;
+        let masked = prose::mask(&line);
+        vocabulary.add_named(&masked);
+        for read in Lines::new(masked.as_bytes()).flatten().filter(|it| it.time.is_some() || it.level.is_some()) {
+            let named =
+                sign::of_line(&read).into_iter().flat_map(|(sign, fields)| fields.into_iter().take(sign.names()));
+            named.chain(read.node.as_deref()).for_each(|name| vocabulary.add(name));
+        }
+        writeln!(out, "{}", printable(&vocabulary.known(&masked)))?;
         let found = Message::within(&line).into_iter().find_map(Message::explanation);
         if let Some(explanation) = found.filter(|explanation| explained.insert(std::ptr::from_ref(*explanation))) {
             write_explanation(explanation, look, "    ", out)?;

@@ -11,7 +11,7 @@ use crate::rules::page::{Each, Page, Text};
 use crate::rules::place;
 
 /// Names that exist on whatever a page is evaluated.
-const EVERYWHERE: [&str; 25] = [
+const EVERYWHERE: [&str; 26] = [
     "answers",
     "configurations",
     "dcs_doubts",
@@ -29,6 +29,7 @@ const EVERYWHERE: [&str; 25] = [
     "leader",
     "leader_timeline",
     "members",
+    "members_by_name",
     "observed",
     "patroni",
     "postgres",

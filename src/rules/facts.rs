@@ -1,5 +1,6 @@
 //! What rules look at: the input put together cluster by cluster, for Rust functions and for Jinja expressions.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
@@ -66,6 +67,8 @@ pub struct Scene<'a> {
     pub slots: OnceLock<HashMap<String, (&'a str, Span)>>,
     /// The version of PostgreSQL in the cluster; found at first use.
     postgres: OnceLock<Option<PostgresVersion>>,
+    /// How many members have a name, in lower case; filled in by the rule that reads it.
+    pub namesakes: OnceLock<HashMap<Cow<'a, str>, usize>>,
     /// Whether it is a trial on one machine; filled in by the rule that reads it.
     pub lives_on_one_host: OnceLock<bool>,
     /// The dynamic configuration in the DCS, as expressions see it, and as Patroni reads it.
@@ -271,6 +274,7 @@ impl<'a> Scene<'a> {
             files: Vec::new(),
             effective,
             slots: OnceLock::new(),
+            namesakes: OnceLock::new(),
             postgres: OnceLock::new(),
             lives_on_one_host: OnceLock::new(),
             dynamic: None,
@@ -511,6 +515,7 @@ impl<'a> Scene<'a> {
         if dcs.settles_state() {
             put("leader", self.leader().map_or(Value::from(()), Value::from));
             put("members", self.members.values().cloned().collect());
+            put("members_by_name", Value::from_object(self.members.clone()));
         }
         for key in ["status", "history", "failover", "failsafe"] {
             if let Some(node) = self.key_json(key) {
@@ -838,7 +843,7 @@ pub(super) const MEMBER: [&str; 23] = [
 ];
 
 /// The names of [`effective_value`].
-pub(super) const EFFECTIVE: [&str; 13] = [
+pub(super) const EFFECTIVE: [&str; 14] = [
     "paused",
     "synchronous_mode",
     "quorum_commit_mode",
@@ -849,6 +854,7 @@ pub(super) const EFFECTIVE: [&str; 13] = [
     "check_timeline",
     "failsafe_mode",
     "standby_cluster",
+    "has_logical_slots",
     "ttl",
     "loop_wait",
     "retry_timeout",
@@ -867,6 +873,10 @@ fn effective_value(global: &GlobalConfig) -> Value {
         ("check_timeline", global.check_timeline.into()),
         ("failsafe_mode", global.failsafe_mode.into()),
         ("standby_cluster", global.standby_cluster.into()),
+        (
+            "has_logical_slots",
+            global.slots.as_ref().is_some_and(|it| it.logical.as_ref().is_ok_and(|it| !it.is_empty())).into(),
+        ),
         ("ttl", global.ttl_seconds.into()),
         ("loop_wait", global.loop_wait_seconds.into()),
         ("retry_timeout", global.retry_timeout_seconds.into()),

@@ -16,6 +16,7 @@ pub mod finding;
 pub mod fingerprint;
 pub mod functions;
 pub mod known_bugs;
+mod meter;
 pub mod order;
 pub mod page;
 pub mod place;
@@ -43,6 +44,7 @@ use crate::rules::expression::Compiled;
 use crate::rules::facts::{Outline, Scene, Subject, Subjects};
 use crate::rules::finding::{Cause, Finding, Label, Outcome, Severity};
 use crate::rules::functions::Hit;
+use crate::rules::meter::Meter;
 use crate::rules::page::{Affects, Each};
 use crate::rules::record::Record;
 use crate::rules::registry::{Registry, Rule};
@@ -249,7 +251,7 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
             note(fact);
         }
     };
-    let each = &rule.page().each;
+    let (each, meter) = (&rule.page().each, Meter::of(subjects));
     for kind in each.iter() {
         if let Some(cluster) = scene.cluster.filter(|_| *kind == Each::Members && !scene.settles_state()) {
             let what = if cluster.dcs.is_none() { "DCS snapshot" } else { "leader and member keys" };
@@ -260,8 +262,11 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
                 lacks(format!("{name} cannot be loaded"));
                 continue;
             }
+            if is_spent(meter.as_ref(), &mut left_out) {
+                break;
+            }
             let known = left_out.len();
-            match judge_one(rule, subject, &mut left_out) {
+            match judge_one(rule, subject, meter.as_ref(), &mut left_out) {
                 Ok(None) => {}
                 Ok(Some(found)) if found.is_empty() => is_checked |= left_out.len() == known,
                 Ok(Some(found)) => {
@@ -276,6 +281,13 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
     if is_checked {
         tally.checked.push(index as u32);
     }
+}
+
+/// Whether a rule has looked at so much that it stops; then that is added to `left_out`.
+fn is_spent(meter: Option<&Meter>, left_out: &mut Vec<String>) -> bool {
+    let is_spent = meter.is_some_and(Meter::is_spent);
+    left_out.extend(is_spent.then(|| functions::beyond("nodes", "the later ones")));
+    is_spent
 }
 
 /// The name of the subject's file, if that cannot be loaded; nothing in it can be judged but the reason for that.
@@ -294,13 +306,15 @@ fn unreadable<'a>(rule: &Rule, subject: &Subject<'a>) -> Option<&'a str> {
 fn judge_one(
     rule: &Rule,
     subject: &Subject<'_>,
+    meter: Option<&Meter>,
     left_out: &mut Vec<String>,
 ) -> Result<Option<Vec<Finding>>, Vec<String>> {
     let (page, compiled) = (rule.page(), &rule.compiled);
     if !page.keys.is_empty() && !page.keys.iter().any(|key| subject.has(key)) {
         return Ok(None);
     }
-    let values = &subject.values;
+    let counted = meter.map(|meter| meter.around(&subject.values));
+    let values = counted.as_ref().unwrap_or(&subject.values);
     let applies = page.applies.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
     if matches!(applies, Ok(false)) {
         return Ok(None);
@@ -314,14 +328,20 @@ fn judge_one(
     if page.affects.as_ref().is_some_and(is_spared) {
         Ok(Some(Vec::new()))
     } else {
-        find(rule, subject, left_out).map(Some)
+        find(rule, subject, values, meter, left_out).map(Some)
     }
 }
 
 /// The same where the rule applies and has what it needs.
 #[inline(never)]
-fn find(rule: &Rule, subject: &Subject<'_>, left_out: &mut Vec<String>) -> Result<Vec<Finding>, Vec<String>> {
-    let (page, compiled, values) = (rule.page(), &rule.compiled, &subject.values);
+fn find(
+    rule: &Rule,
+    subject: &Subject<'_>,
+    values: &Value,
+    meter: Option<&Meter>,
+    left_out: &mut Vec<String>,
+) -> Result<Vec<Finding>, Vec<String>> {
+    let (page, compiled) = (rule.page(), &rule.compiled);
     let fires = |values: &Value| page.when.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
     if let Some(affects) = &page.affects {
         let affected = affected(compiled, subject, affects)?;
@@ -350,6 +370,9 @@ fn find(rule: &Rule, subject: &Subject<'_>, left_out: &mut Vec<String>) -> Resul
         if beyond.is_some() {
             left_out.extend(beyond);
             continue;
+        }
+        if is_spent(meter, left_out) {
+            break;
         }
         if most <= findings.len() && page.when.is_none() {
             more += 1;

@@ -7,8 +7,8 @@ PATROLINT is the program, by default target/dist/patrolint. One line an input: i
 exit code. The exit code is 1 if an input takes more than 5 s or 256 MiB, or ends in a panic.
 
 With --growth every input is made in two sizes, one twice the other, and the processor's instructions are counted with
-valgrind, which gives the same number in every run. The exit code is 1 if they grow faster than n log n (members: than
-the pairs of them, for in a race each looks at each other one).
+valgrind, which gives the same number in every run. The exit code is 1 if they grow faster than n log n; where two things of an input
+grow, such as members and the cascade that they form, than their product.
 """
 import argparse
 import base64
@@ -38,8 +38,11 @@ def dump(keys):
     return json.dumps({'header': {'cluster_id': 1, 'revision': 29}, 'kvs': items, 'count': len(items)})
 
 
-def cluster(count, cascade=0, version=lambda index: '4.0.5', **keys):
-    """A cluster in quorum mode with this number of members, of which the last `cascade` each replicate from the one before."""
+def cluster(count, cascade=0, version=lambda index: '4.0.5', own=lambda index: {}, **keys):
+    """A cluster in quorum mode with this number of members, of which the last `cascade` each replicate from the one before.
+
+    `own` makes further fields of a member.
+    """
     names = [f'pg{index}' for index in range(1, count + 1)]
     settings = {'ttl': 30, 'loop_wait': 10, 'retry_timeout': 10, 'synchronous_mode': 'quorum', 'synchronous_node_count': 1}
     keys = {'config': json.dumps(settings), 'initialize': '7', 'leader': 'pg1', 'status': '{"optime": 67108864}',
@@ -49,7 +52,7 @@ def cluster(count, cascade=0, version=lambda index: '4.0.5', **keys):
         keys['members/' + name] = json.dumps({
             'conn_url': f'postgres://{address}:5432/postgres', 'api_url': f'http://{address}:8008/patroni', 'state': 'running',
             'role': 'replica' if index else 'primary', 'version': version(index), 'xlog_location': 67108864, 'timeline': 1,
-            **({'tags': {'replicatefrom': names[index - 1]}} if count - cascade <= index else {})})
+            **({'tags': {'replicatefrom': names[index - 1]}} if count - cascade <= index else {}), **own(index)})
     return dump(keys)
 
 
@@ -80,6 +83,11 @@ def clusters(count):
 
 def lines(template, count):
     return ''.join(template.format(index) for index in range(count))
+
+
+def logged(message, prefix=''):
+    """Makes a log with this message so many times; `@` is the number of each."""
+    return lambda count: ''.join(f'{prefix}2026-01-01 00:00:00,000 {message}\n'.replace('@', str(index)) for index in range(count))
 
 
 def folder_of(name, text):
@@ -131,6 +139,22 @@ def recorded(count):
     return json.dumps(one | {'kvs': items, 'count': len(items)})
 
 
+def replicating(count, folder):
+    """A cluster whose leader reports a connection of each member."""
+    rows = [{'application_name': f'pg{index}', 'client_addr': '10.0.0.2', 'state': 'streaming', 'sync_state': 'quorum'} for index in range(2, count + 1)]
+    answer = {'state': 'running', 'role': 'primary', 'replication': rows, 'patroni': {'version': '4.0.5', 'scope': 'demo', 'name': 'pg1'}}
+    folder_of('dump.json', cluster(count))(1, folder)
+    with open(f'{folder}/pg1.json', 'w', encoding='utf-8') as file:
+        json.dump(answer, file)
+
+
+def allowing(count, folder):
+    """The files of all members of a cluster in failsafe mode, which admit none of them."""
+    folder_of('@.yml', HEAD.replace('pg1', 'pg@') + 'restapi: {allowlist: [10.9.0.0/16]}\n')(count, folder)
+    with open(f'{folder}/dump.json', 'w', encoding='utf-8') as file:
+        file.write(cluster(count, config='{"failsafe_mode": true}'))
+
+
 def slots(count):
     return cluster(3, config=json.dumps({'slots': {f's{index}': {'type': 'physical'} for index in range(count)}}),
                    status=json.dumps({'optime': 67108864, 'slots': {f's{index}': 1 for index in range(count)}}))
@@ -139,13 +163,14 @@ def slots(count):
 # What grows, its size, how it is made, the commands, and by how much the work may grow when the size is doubled.
 PAIRS, LINEAR = 4.4, 2.4
 DECISIONS = ['predict switchover', 'predict crash', 'quorum', 'check']
+LOGS = ['check', 'diagnose']
 AXES = [
-    ('members', 1000, 'dump.json', cluster, [*DECISIONS, 'predict failover --candidate pg2', 'predict dcs-outage', 'report'], PAIRS),
+    ('members', 1000, 'dump.json', cluster, [*DECISIONS, 'predict failover --candidate pg2', 'predict dcs-outage', 'report'], LINEAR),
     ('members in one cascade', 122, 'dump.json', lambda n: cluster(n, n - 2), DECISIONS, PAIRS),
-    ('members, the most in a cascade', 1500, 'dump.json', lambda n: cluster(n, 10), DECISIONS, PAIRS),
+    ('members, the most in a cascade', 1500, 'dump.json', lambda n: cluster(n, 10), DECISIONS, LINEAR),
     ('members, too many in a cascade', 1000, 'dump.json', lambda n: cluster(n, n - 2), ['check'], PAIRS),
-    ('members without a release', 1000, 'dump.json', lambda n: cluster(n, version=lambda _: None), ['predict crash', 'check'], PAIRS),
-    ('members, each another release', 1000, 'dump.json', lambda n: cluster(n, version=lambda index: f'5.{index % 200}.0'), ['check'], PAIRS),
+    ('members without a release', 1000, 'dump.json', lambda n: cluster(n, version=lambda _: None), ['predict crash', 'check'], LINEAR),
+    ('members, each another release', 1000, 'dump.json', lambda n: cluster(n, version=lambda index: f'5.{index % 200}.0'), ['check'], LINEAR),
     ('members with logical slots', 1000, 'dump.json', lambda n: cluster(n, config=json.dumps(
         {'slots': {f'pg{index}': {'type': 'logical', 'database': 'a', 'plugin': 'b'} for index in range(2, n)}})), DECISIONS, PAIRS),
     ('keys on one line', 80_000, 'patroni.yml',
@@ -170,8 +195,25 @@ AXES = [
     ('recorded clusters', 4000, 'dump.json', recorded, ['check', 'check --format json', 'check --format html'], LINEAR),
     ('recorded clusters, too many', 10_000, 'dump.json', recorded, ['check'], LINEAR),
     ('recorded clusters, far too many', 20_000, 'dump.json', recorded, ['check'], LINEAR),
-    ('members, the most', 1500, 'dump.json', cluster, DECISIONS, PAIRS),
-    ('members, too many', 8000, 'dump.json', cluster, ['predict crash', 'quorum', 'check'], PAIRS),
+    ('members, the most', 1500, 'dump.json', cluster, DECISIONS, LINEAR),
+    ('members that lag', 1500, 'dump.json', lambda n: cluster(n, own=lambda index: {
+        'xlog_location': 67108864 - (1 < index) * (20_000_000 + index), 'replication_state': 'streaming'}), DECISIONS, LINEAR),
+    ('members with priorities', 1500, 'dump.json', lambda n: cluster(n, own=lambda index: {'tags': {'failover_priority': index + 1}}), DECISIONS, LINEAR),
+    ('members with nofailover', 1500, 'dump.json', lambda n: cluster(n, own=lambda index: {'tags': {'nofailover': 1 < index}}), DECISIONS, LINEAR),
+    ('members at loopback', 1500, 'dump.json', lambda n: cluster(n, own=lambda _: {'api_url': 'http://127.0.0.1:8008/patroni'}), DECISIONS, LINEAR),
+    ('members at loopback, in pairs', 1500, 'dump.json',
+     lambda n: cluster(n, own=lambda index: {'api_url': f'http://127.0.0.1:{1000 + index // 2}/patroni'}), DECISIONS, LINEAR),
+    ('long members', 1500, 'dump.json', lambda n: cluster(n, own=lambda _: {'state': 's' * 2500}), [*DECISIONS, 'report'], LINEAR),
+    ('long members, too long', 1500, 'dump.json', lambda n: cluster(n, own=lambda _: {'state': 's' * 8000}), ['report'], LINEAR),
+    ('long members in a cascade', 1500, 'dump.json', lambda n: cluster(n, 10, own=lambda _: {'state': 's' * 750}), [*DECISIONS, 'report'], LINEAR),
+    ('long members, too many in a cascade', 120, 'dump.json', lambda n: cluster(n, n - 2, own=lambda _: {'state': 's' * 30_000}), ['check'], PAIRS),
+    ('members in /failsafe', 1500, 'dump.json', lambda n: cluster(n, config='{"failsafe_mode": true}', failsafe=json.dumps(
+        {f'pg{index + 1}': 'http://a' for index in range(n)})), [*DECISIONS, 'predict dcs-outage'], LINEAR),
+    ('members that the leader lists', 1500, 'tree', replicating, DECISIONS, LINEAR),
+    ('members and their allowlists', 1500, 'tree', allowing, ['check'], PAIRS),
+    ('files of Citus', 4000, 'tree', folder_of('@.yml', HEAD.replace('pg1', 'pg@') + 'citus: {group: 1, database: d@}\n'), ['check'], PAIRS),
+    ('files for Kubernetes', 4000, 'tree', folder_of('@.yml', 'name: pg@\nscope: demo\nkubernetes: {use_endpoints: false}\n'), ['check'], PAIRS),
+    ('members, too many', 8000, 'dump.json', cluster, ['predict crash', 'quorum', 'check'], LINEAR),
     ('names in /sync', 1499, 'dump.json',
      lambda n: cluster(3, sync=json.dumps({'leader': 'pg1', 'sync_standby': lines('n{},', n) + 'pg2', 'quorum': 1})), DECISIONS, LINEAR),
     ('slots', 20_000, 'dump.json', slots, DECISIONS, LINEAR),
@@ -194,11 +236,23 @@ AXES = [
     ('allowances in comments', 40_000, 'patroni.yml', lambda n: HEAD + lines('k{}: 1  # patrolint: allow[PTL101] known\n', n), ['check'], LINEAR),
     ('allowances in patrolint.yml', 4000, 'tree', allowances, ['check'], LINEAR),
     ('lines of a log', 600_000, 'patroni.log', lambda n: lines('2026-01-01 00:00:00,000 INFO: Lock owner: pg{}; I am pg1\n', n), ['check', 'diagnose'], LINEAR),
+    ('words of exceptions', 30_000, 'patroni.log', logged('ERROR: Unexpected exception DETAIL: ' + 'host=h@ Zebra@ the ' * 70), LOGS, LINEAR),
+    ('incidents', 25_000, 'patroni.log', lambda n: lines(
+        '2026-01-01 00:00:00,000 INFO: received switchover request with leader=pg1 candidate=pg{} scheduled_at=None\n'
+        '2026-01-01 00:00:00,000 WARNING: switchover: no healthy members found, switchover is not possible\n', n), ['diagnose', 'report --format html'], LINEAR),
+    ('long exceptions', 600, 'patroni.log', logged('ERROR: Unexpected exception\nTraceback (most recent call last):\nKeyError: @' + ' word' * 20_000), LOGS, LINEAR),
+    ('long messages', 600, 'patroni.log', logged('ERROR: failed to bootstrap @' + ' word' * 20_000), LOGS, LINEAR),
+    ('long names in a log', 600, 'patroni.log', logged('INFO: Lock owner: a; I am @' + 'n' * 100_000), LOGS, LINEAR),
+    ('long prefixes in a log', 600, 'patroni.log', logged('INFO: Lock owner: a; I am b', '@' + 'n' * 100_000 + ' | '), LOGS, LINEAR),
+    ('long lists in a log', 600, 'patroni.log', logged('INFO: Synchronous standby status assigned to [' + "'n@', " * 10_000 + "'a']"), LOGS, LINEAR),
+    ('long answers in a log', 1000, 'patroni.log',
+     logged('INFO: Got response from pg@ http://a:8008/patroni: {"state":"running","x":[' + '1234,' * 12_000 + '1]}'), LOGS, LINEAR),
+    ('long commands', 500, 'ticket.txt', lambda n: lines('$ patronictl switchover --leader pg{} ' + '--x y ' * 10_000 + '\nError: ' + 'word ' * 10_000 + '\n', n), LOGS, LINEAR),
     ('empty lines', 1_999_990, 'ticket.txt', lambda n: '$ patronictl list\n' + '\n' * n + 'x', ['check', 'diagnose'], LINEAR),
     ('files, each a cluster', 40_000, 'tree', folder_of('@.yml', NODE.replace('demo', 'demo@')), ['check', 'show config'], LINEAR),
     ('files with many keys', 400, 'tree', folder_of('@.yml', NODE + lines('  k{}: 1\n', 5000)), ['check', 'show config'], LINEAR),
     ('files with many findings', 4000, 'tree', folder_of('@.yml', NODE + lines('  k{}: 1\n', 100)), ['check'], LINEAR),
-    ('REST answers', 20_000, 'tree', folder_of('@.json', json.dumps({'state': 'running', 'role': 'replica', 'patroni': {'version': '4.1.5', 'scope': 'demo', 'name': 'pg@'}})), ['check', 'predict crash'], PAIRS),
+    ('REST answers', 20_000, 'tree', folder_of('@.json', json.dumps({'state': 'running', 'role': 'replica', 'patroni': {'version': '4.1.5', 'scope': 'demo', 'name': 'pg@'}})), ['check', 'predict crash'], LINEAR),
 ]
 
 
@@ -259,7 +313,8 @@ def grows(program):
     print(f'{"input":32} {"sizes":>16} {"command":20} {"growth":>6} {"at most":>7}')
     is_good = True
     for axis in AXES:
-        small = max(axis[1] // 40, LEAST)
+        # What grows with the pairs of members would be hidden by the start among fewer.
+        small = max(axis[1] // (5 if axis[0].startswith('members') else 40), LEAST)
         for command in axis[4]:
             counts = []
             for size in (small, 2 * small):

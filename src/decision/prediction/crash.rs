@@ -7,6 +7,7 @@ use crate::decision::ha_loop::process_unhealthy_cluster_in;
 use crate::decision::motion;
 use crate::decision::prediction::gate::{Gate, GateReport, GateVerdict, Racer, Why};
 use crate::decision::prediction::outcome::Evaluation;
+use crate::decision::prediction::question::MAXIMUM_TRIED;
 use crate::decision::prediction::standpoint::Standpoint;
 use crate::decision::race::Field;
 use crate::decision::view::View;
@@ -89,7 +90,13 @@ impl<'a> Race<'a> {
             return false;
         };
         let view = View { old_cluster, ..View::of(reading, cluster, name, &node.local, self.now) };
-        process_unhealthy_cluster_in(&view, self.fields.entry(reading).or_default()).takes_lock == Ok(true)
+        let field = self.fields.entry(reading).or_insert_with(Field::condensed);
+        let takes_lock = |field: &Field<'a>| process_unhealthy_cluster_in(&view, field).takes_lock == Ok(true);
+        debug_assert!(
+            MAXIMUM_TRIED < cluster.members.len() || takes_lock(field) == takes_lock(&Field::default()),
+            "{name}"
+        );
+        takes_lock(field)
     }
 }
 

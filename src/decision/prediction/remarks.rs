@@ -127,7 +127,7 @@ fn misleading_addresses(world: &World) -> Vec<Remark> {
     let remark = |member: &Member| {
         let url = member.api_url.clone()?;
         let answered_by = world.nodes.get(&member.name)?.answered_by().filter(|other| *other != member.name);
-        let is_misleading = answered_by.is_some() || reading.answers().leads_back(&member.name);
+        let is_misleading = answered_by.is_some() || reading.answers().echoing_port(&member.name).is_some();
         let answered_by = answered_by.map(str::to_owned);
         is_misleading.then(|| Remark::Misled { member: member.name.clone(), url, answered_by })
     };

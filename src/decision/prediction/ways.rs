@@ -1,5 +1,7 @@
 //! Ways out: what can be done about a refusal, each predicted by the same decisions.
 
+use std::collections::HashSet;
+
 use crate::decision::api::Kind;
 use crate::decision::losses::{Commits, Gap, Losses};
 use crate::decision::motion;
@@ -44,7 +46,7 @@ impl Way {
     pub(super) fn open(world: &World, question: &Question, measure: Measure) -> Option<Self> {
         let (outcome, winners) = (Outcome::TakenOver(Vec::new()), Vec::new());
         let mut way = Self { measure, awaited_sync: None, outcome, winners, losses: None };
-        let present = standbys(world);
+        let (present, mut known) = (standbys(world), HashSet::new());
         for (world, question) in way.measure.applied(world, question) {
             way.awaited_sync = standbys(&world).filter(|key| Some(key) != present.as_ref());
             let evaluation = evaluate(&world, &question);
@@ -53,9 +55,7 @@ impl Way {
             }
             way.losses = cost(&world, &question, &evaluation);
             way.outcome = evaluation.outcome();
-            let added = evaluation.winners.into_iter().filter(|winner| !way.winners.contains(winner));
-            let added: Vec<String> = added.collect();
-            way.winners.extend(added);
+            way.winners.extend(evaluation.winners.into_iter().filter(|winner| known.insert(winner.clone())));
         }
         if let Outcome::TakenOver(winners) | Outcome::Accepted(winners) = &mut way.outcome {
             winners.clone_from(&way.winners);

@@ -1,7 +1,7 @@
 //! Every member with whether it counts in each quorum, and why.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use crate::decision::quorum::commits::CommitQuorum;
 use crate::decision::quorum::contest::{Contest, MAXIMUM_NODES, Nodes, Obstacle};
@@ -223,6 +223,8 @@ struct Prospects<'a> {
     /// For whom commits wait, and who streams from the leader, in lower case.
     named: HashSet<String>,
     streaming: HashSet<Cow<'a, str>>,
+    /// How `/sync` writes its names, by these in lower case.
+    spellings: HashMap<Cow<'a, str>, Vec<&'a str>>,
     /// Whose vote would count; none if there are too many members for a set.
     voting: Nodes,
     /// Who could win with everybody's help.
@@ -237,8 +239,11 @@ impl<'a> Prospects<'a> {
             choices.entry(lower(&replica.row.application_name).into_owned()).or_insert(replica.choice);
         }
         let lost = situation.leader.map_or(0, |leader| situation.bit(leader));
+        let mut spellings: HashMap<_, Vec<_>> = HashMap::new();
+        situation.cluster.sync.voters().for_each(|voter| spellings.entry(lower(voter)).or_default().push(voter));
         Self {
             choices,
+            spellings,
             named: commits.names.iter().map(|name| name.to_lowercase()).collect(),
             streaming: situation.streaming().map(lower).collect(),
             voting: contest.map_or(0, Contest::voting),
@@ -312,7 +317,7 @@ fn seat<'a>(
             (false, false, _) => Role::Keyless,
         },
         commit: commit(situation, commits, prospects, name, node, has_key),
-        election: election(situation, contest, index, name, node, is_voting, may_win),
+        election: election(situation, prospects, contest, index, name, node, may_win),
         has_seat: situation.is_active && cluster.sync.has_vote(name),
         votes: is_voting,
         may_win,
@@ -400,14 +405,14 @@ fn absence(node: &WorldNode, has_key: bool) -> Absence<'_> {
 
 fn election<'a>(
     situation: &'a Situation<'_>,
+    prospects: &Prospects<'a>,
     contest: Option<&'a Contest<'_>>,
     index: usize,
     name: &'a str,
     node: &'a WorldNode,
-    is_voting: bool,
     may_win: bool,
 ) -> Standing<'a, InElections<'a>> {
-    let sync = &situation.cluster.sync;
+    let (sync, is_voting) = (&situation.cluster.sync, has(prospects.voting, index));
     let from_node = match node.status_origin {
         Origin::Rest => Source::Rest(name),
         _ => Source::Member(name),
@@ -423,7 +428,7 @@ fn election<'a>(
             (false, false) => Fact::NotInSync,
         };
         reasons.push(Reason { fact, from: Source::Key("sync") });
-        let spelled = sync.voters().find(|voter| lower(voter) == lower(name) && *voter != name);
+        let spelled = prospects.spellings.get(&*lower(name)).into_iter().flatten().find(|voter| **voter != name);
         reasons.extend(spelled.map(|spelled| Reason { fact: Fact::Spelled(spelled), from: Source::Key("sync") }));
     }
     if situation.leader == Some(name) {

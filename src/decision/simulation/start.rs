@@ -132,7 +132,7 @@ impl Simulation {
             (false, true) => Postgres::Crashed,
             (false, false) => Postgres::Stopped,
         };
-        node.address_of = address_of.filter(|_| (seen.serves_api || !runs) && !answers.leads_back(&name));
+        node.address_of = address_of.filter(|_| (seen.serves_api || !runs) && answers.echoing_port(&name).is_none());
         node.faults = Faults { patroni_hangs: seen.stalled_seconds.is_some(), unreached, ..Faults::default() };
         node.watchdog = match (seen.local.watchdog_healthy, node.upkeep.requires_watchdog) {
             (false, _) => Watchdog::Missing,

@@ -1,6 +1,6 @@
 //! What a diagnosis is made from: the lines that count, of all files, in order of time.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, BufRead};
 
 use serde::de::IgnoredAny;
@@ -9,15 +9,17 @@ use serde_json::Value;
 use crate::evidence::log::sign::{self, Sign};
 use crate::input::source_map::SourceId;
 use crate::model::message::Message;
+use crate::model::message::vocabulary::Vocabulary;
 use crate::parse::forms::content::Body;
 use crate::parse::json;
 use crate::parse::log::{Level, Line, Lines, Stamp};
 use crate::parse::secrets::{self, Content, prose};
 
-/// So many lines that count are kept, the last ones.
+/// So many lines that count are kept, the last ones; and no more than take so many bytes.
 const MAX_ENTRIES: usize = 50_000;
+const MAX_KEPT_BYTES: usize = 16 << 20;
 
-/// Of a line that counts so much is kept, in bytes.
+/// Of a line that counts, and of its exception, so much is kept, in bytes.
 const MAX_TEXT_BYTES: usize = 2_000;
 
 /// So many kinds of other errors are counted.
@@ -26,12 +28,13 @@ const MAX_ERRORS: usize = 20;
 /// So many beginnings of errors are remembered with what they are.
 const MAX_BEGINNINGS: usize = 1_000;
 
-/// The last answers of so many members are kept, if they are no longer than this, in bytes.
+/// The last answers of so many members are kept, if each, and all, are no longer than this, in bytes.
 const MAX_ANSWERS: usize = 1_000;
 const MAX_ANSWER_BYTES: usize = 64 << 10;
+const MAX_ANSWERS_BYTES: usize = 2 << 20;
 
-/// A field that is longer is no name, in bytes.
-const MAX_NAME_BYTES: usize = 100;
+/// What is longer is no name of a node, in bytes.
+const MAX_NAME_BYTES: usize = 255;
 
 /// So many equal lines of healthy loops are looked for.
 const MAX_QUIET_LINES: usize = 10;
@@ -143,9 +146,51 @@ struct LastAnswer {
     body: String,
 }
 
-impl std::fmt::Debug for LastAnswer {
+/// What is kept while lines are read, with its secrets: most of a long log is dropped, and is never masked.
+#[derive(Clone, Default)]
+struct Kept {
+    entries: VecDeque<Entry>,
+    entries_bytes: usize,
+    /// The last one of each member.
+    answers: BTreeMap<String, LastAnswer>,
+    answers_bytes: usize,
+}
+
+impl std::fmt::Debug for Kept {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(formatter, "LastAnswer({} bytes)", self.body.len())
+        write!(formatter, "Kept({} lines)", self.entries.len())
+    }
+}
+
+impl Kept {
+    /// Adds a line; returns how many older ones make room for it.
+    fn add(&mut self, entry: Entry) -> usize {
+        let bytes = |entry: &Entry| {
+            let reported = entry.reported.iter().flat_map(|it| [&it.name, &it.scope, &it.version]).flatten();
+            let texts = entry.exception.iter().chain([&entry.text]).map(String::len);
+            // Names are taken apart, and copied.
+            texts.chain(entry.fields.iter().chain(reported).map(|field| 4 * field.len())).sum::<usize>()
+        };
+        let before = self.entries.len();
+        self.entries_bytes += bytes(&entry);
+        while (MAX_ENTRIES <= self.entries.len() || MAX_KEPT_BYTES < self.entries_bytes)
+            && let Some(oldest) = self.entries.pop_front()
+        {
+            self.entries_bytes -= bytes(&oldest);
+        }
+        self.entries.push_back(entry);
+        before + 1 - self.entries.len()
+    }
+
+    /// Replaces the answer of a member; if the new one has no room, none is known.
+    fn answer(&mut self, member: &str, answer: LastAnswer) {
+        let bytes = |answer: &LastAnswer| member.len() + answer.url.len() + answer.body.len();
+        self.answers_bytes -= self.answers.remove(member).as_ref().map_or(0, bytes);
+        let has_room = self.answers.len() < MAX_ANSWERS && self.answers_bytes + bytes(&answer) <= MAX_ANSWERS_BYTES;
+        if has_room && bytes(&answer) <= MAX_ANSWER_BYTES {
+            self.answers_bytes += bytes(&answer);
+            self.answers.insert(member.to_owned(), answer);
+        }
     }
 }
 
@@ -169,13 +214,9 @@ pub struct Material {
     pub errors: Vec<RepeatedError>,
     /// The last answer of each member, by its name.
     pub(crate) answers: BTreeMap<String, LoggedAnswer>,
-    /// The same as they were logged, while lines are read.
-    last_answers: BTreeMap<String, LastAnswer>,
-    /// Fields without secrets, which are names for the most part.
-    harmless_fields: HashSet<String>,
     /// What errors with this beginning are.
     known_errors: BTreeMap<String, Option<&'static str>>,
-    kept: VecDeque<Entry>,
+    kept: Kept,
     /// The names under which processes call themselves.
     names: BTreeMap<Stream, BTreeSet<String>>,
 }
@@ -196,6 +237,7 @@ impl Material {
         let mut fatal: Option<Line> = None;
         for line in Lines::new(source) {
             let mut line = line?;
+            line.node = line.node.filter(|node| node.len() <= MAX_NAME_BYTES);
             let place = Place { file, line: line.number };
             // The output of PostgreSQL's tools follows the line of Patroni that begins it.
             let is_of_tool = line.text.starts_with("pg_rewind: ") || line.text.starts_with("pg_basebackup: ");
@@ -227,7 +269,9 @@ impl Material {
                 None if line.level == Some(Level::Fatal) && !sign::is_of_session(&line.text) => fatal = Some(line),
                 // patronictl puts the time before some of its answers.
                 None if line.level.is_none() => other(place, &line.text),
-                None if matches!(line.level, Some(Level::Error | Level::Critical)) => self.count(place, &line.text),
+                None if matches!(line.level, Some(Level::Error | Level::Critical)) => {
+                    self.count(place, &cut(&line.text))
+                }
                 None => {}
             }
         }
@@ -260,7 +304,7 @@ impl Material {
 
     /// Whether a line is one of a healthy loop, which writes the same one or two over and over; then it is only counted.
     fn repeats(&mut self, file: usize, block: usize, line: &Line) -> bool {
-        let quiet = self.kept.iter_mut().rev().take(MAX_QUIET_LINES).take_while(|entry| entry.sign.is_quiet());
+        let quiet = self.kept.entries.iter_mut().rev().take(MAX_QUIET_LINES).take_while(|entry| entry.sign.is_quiet());
         let mut same = quiet.filter(|entry| {
             let Stream { file: of_file, label, block: of_block } = &entry.stream;
             entry.text == line.text && *of_file == file && *of_block == Some(block) && *label == line.node
@@ -275,7 +319,9 @@ impl Material {
         let stream = Stream { file: place.file, label: line.node.take(), block: Some(block) };
         if let Some(name) = own_name(sign, &fields).filter(|_| self.names.len() < MAX_ENTRIES) {
             for wider in stream.wider() {
-                self.names.entry(wider).or_default().insert(name.to_owned());
+                // Only a single name counts.
+                let names = self.names.entry(wider).or_default();
+                names.extend((names.len() < 2).then(|| name.to_owned()));
             }
         }
         // `invalid value for parameter "name": "value"`
@@ -285,72 +331,74 @@ impl Material {
         let mut reported = None;
         if let (Sign::Responded, [member, url, body]) = (sign, fields.as_slice()) {
             reported = Reported::read(body).map(Box::new);
-            let is_kept = self.last_answers.len() < MAX_ANSWERS || self.last_answers.contains_key(member);
-            if reported.is_some() && is_kept && body.len() <= MAX_ANSWER_BYTES && url.ends_with("/patroni") {
-                let answer = LastAnswer { time: line.time, place, url: url.clone(), body: body.clone() };
-                self.last_answers.insert(member.clone(), answer);
+            if reported.is_some() && url.ends_with("/patroni") {
+                self.kept.answer(member, LastAnswer { time: line.time, place, url: url.clone(), body: body.clone() });
             }
             // Any other server may have answered, with anything; in failsafe mode a member answers in a word.
             let other = || secrets::text_of(Content::Word, body);
             let essence = essence(body).filter(|_| reported.is_some()).unwrap_or_else(other);
             line.text = format!("Got response from {member} {url}: {essence}");
         }
-        let end = line.text.char_indices().map(|(at, _)| at).take_while(|at| *at <= MAX_TEXT_BYTES).last();
-        if MAX_TEXT_BYTES < line.text.len() {
-            line.text.truncate(end.unwrap_or(0));
-        }
-        if self.kept.len() == MAX_ENTRIES {
-            self.kept.pop_front();
-            self.dropped += 1;
-        }
         let fields = if reported.is_some() { &fields[..2] } else { &fields[..] };
-        let fields = fields.iter().map(|field| self.masked(field)).collect();
-        self.kept.push_back(Entry {
+        let field = |(index, field): (usize, &String)| if index < sign.names() { field.clone() } else { cut(field) };
+        self.dropped += self.kept.add(Entry {
             time: line.time,
             until: line.time,
             node: None,
             place,
             sign,
-            fields,
+            fields: fields.iter().enumerate().map(field).collect(),
             reported,
-            exception: line.exception.map(|exception| prose::mask(&exception)),
+            exception: line.exception.as_deref().map(cut),
             paused: line.text.starts_with("PAUSE: "),
-            text: prose::mask(&line.text),
+            text: cut(&line.text),
             stream,
         });
     }
 
-    /// A field without secrets.
-    fn masked(&mut self, field: &str) -> String {
-        if self.harmless_fields.contains(field) {
-            return field.to_owned();
-        }
-        let masked = prose::mask_named(field);
-        if masked == field && self.harmless_fields.len() < MAX_BEGINNINGS && field.len() <= MAX_NAME_BYTES {
-            self.harmless_fields.insert(masked.clone());
-        }
-        masked
-    }
-
     /// Whether no line read so far counts.
     pub fn is_empty(&self) -> bool {
-        self.kept.is_empty() && self.errors.is_empty()
+        self.kept.entries.is_empty() && self.errors.is_empty()
     }
 
     /// Puts the lines in order, and names the nodes that wrote them.
     pub fn finish(&mut self) {
-        let mut entries: Vec<Entry> = std::mem::take(&mut self.kept).into();
+        let Kept { entries, answers, .. } = std::mem::take(&mut self.kept);
+        let mut entries = Vec::from(entries);
+        self.mask(&mut entries);
         let mentioned: BTreeSet<String> = entries.iter().flat_map(|entry| entry.fields.iter().cloned()).collect();
         let named: Vec<Option<String>> = self.files.iter().map(|file| node_of_file(file, &mentioned)).collect();
         for entry in &mut entries {
             entry.node = self.node(&entry.stream).or_else(|| named[entry.stream.file].clone());
         }
         self.entries = in_order_of_time(entries, |entry| entry.time);
-        let answers = std::mem::take(&mut self.last_answers).into_iter().filter_map(|(member, answer)| {
+        let answers = answers.into_iter().filter_map(|(member, answer)| {
             let LastAnswer { time, place, url, body } = answer;
             Some((member, LoggedAnswer { time, place, url: prose::mask(&url), body: document(&body)? }))
         });
         self.answers = answers.collect();
+    }
+
+    /// Masks what looks like a secret, and every word that is neither one of a program nor a name.
+    fn mask(&mut self, entries: &mut [Entry]) {
+        let mut vocabulary = Vocabulary::default();
+        for entry in &mut *entries {
+            entry.fields.iter_mut().for_each(|field| *field = prose::mask_named(field));
+            entry.exception.iter_mut().chain([&mut entry.text]).for_each(|text| *text = prose::mask(text));
+            let reported = entry.reported.iter().flat_map(|it| [&it.name, &it.scope, &it.version]).flatten();
+            let names = entry.fields.iter().take(entry.sign.names()).chain(reported).chain(&entry.stream.label);
+            // The role that a primary does not admit is what has to be put right.
+            let role = entry.fields.last().filter(|_| entry.sign == Sign::NotAdmitted);
+            names.chain(role).for_each(|name| vocabulary.add(name));
+            entry.exception.iter().chain([&entry.text]).for_each(|text| vocabulary.add_named(text));
+        }
+        self.errors.iter().for_each(|error| vocabulary.add_named(&error.text));
+        let of_entries = entries.iter_mut().flat_map(|Entry { sign, fields, exception, text, .. }| {
+            fields.iter_mut().skip(sign.names()).chain(exception).chain([text])
+        });
+        for text in of_entries.chain(self.errors.iter_mut().map(|error| &mut error.text)) {
+            *text = vocabulary.known(text);
+        }
     }
 
     /// The node that wrote a stream: as it calls itself there, elsewhere under the same prefix, or elsewhere in the file.
@@ -360,6 +408,12 @@ impl Material {
         let by_name = known(&own).or_else(|| known(&of_label)).or_else(|| stream.label.clone());
         by_name.or_else(|| known(&of_file))
     }
+}
+
+/// The first words of a text, as far as it is kept: a part of a word could lack what marks it as a secret.
+pub fn cut(text: &str) -> String {
+    let start = &text[..text.floor_char_boundary(MAX_TEXT_BYTES)];
+    if start.len() == text.len() { start } else { start.rsplit_once(' ').map_or("…", |(words, _)| words) }.to_owned()
 }
 
 /// The node that a file is named after, if some line mentions it: `pg1.log`, `logs/pg1.log.1`.
@@ -386,7 +440,7 @@ fn own_name(sign: Sign, fields: &[String]) -> Option<&str> {
         (Sign::Leads | Sign::Follows | Sign::Leaderless | Sign::OtherSystem, [me, ..]) => me,
         _ => return None,
     };
-    Some(name.as_str()).filter(|name| !name.is_empty())
+    Some(name.as_str()).filter(|name| (1..=MAX_NAME_BYTES).contains(&name.len()))
 }
 
 impl Reported {

@@ -1,6 +1,6 @@
 //! What the members' REST APIs would answer.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use crate::model::cluster::{ApiAddress, MemberStatus, Silence};
 
@@ -10,6 +10,8 @@ pub struct Answers {
     answers: HashMap<String, Answer>,
     /// Whether an address leads back to whoever connects.
     has_local: bool,
+    /// If so: the ports that several members have.
+    shared_ports: HashSet<u16>,
     /// Nodes, each with one whose REST API it does not reach.
     cuts: Vec<[String; 2]>,
 }
@@ -36,6 +38,11 @@ impl Answers {
         self.cuts.iter().any(|pair| *pair == [reader, name])
     }
 
+    /// Whether any node does not reach `name`, though others may.
+    pub fn is_cut_off(&self, name: &str) -> bool {
+        self.cuts.iter().any(|[_, other]| other == name)
+    }
+
     /// Sets the answer of a member.
     pub fn set(&mut self, name: &str, status: MemberStatus) {
         match self.answers.get_mut(name) {
@@ -57,6 +64,9 @@ impl Answers {
                 answer.address = Some(address);
             }
         }
+        let mut known = HashSet::new();
+        let ports = self.answers.values().filter_map(|answer| Some(answer.address?.port));
+        self.shared_ports = ports.filter(|port| !known.insert(*port)).collect();
     }
 
     /// The answer of a member; one without an entry does not answer.
@@ -79,10 +89,15 @@ impl Answers {
         (self.cuts.is_empty() && !self.has_local).then(|| self.of(name))
     }
 
-    /// Whether the address of a member leads another one back to itself.
-    pub fn leads_back(&self, name: &str) -> bool {
-        self.find(name)
-            .is_some_and(|answer| self.has_local && self.answers.values().any(|other| answer.leads_to(other)))
+    /// The port of a member, if the address of any leads back to whoever connects.
+    pub fn port(&self, name: &str) -> Option<u16> {
+        Some(self.has_local.then(|| self.find(name)?.address)??.port)
+    }
+
+    /// The port of a member whose address leads the others with this port back to themselves.
+    pub fn echoing_port(&self, name: &str) -> Option<u16> {
+        let address = self.has_local.then(|| self.find(name)?.address)??;
+        (address.is_local && self.shared_ports.contains(&address.port)).then_some(address.port)
     }
 
     fn find(&self, name: &str) -> Option<&Answer> {

@@ -2,6 +2,8 @@
 //!
 //! `recorded.tsv` is what `tests/python/record_messages.py` found in the released code, `explained.md` what we know of it.
 
+pub mod vocabulary;
+
 use std::collections::{BTreeSet, HashMap};
 use std::sync::LazyLock;
 
@@ -108,12 +110,6 @@ static EXPLANATIONS: LazyLock<Vec<Explanation>> = LazyLock::new(|| {
 });
 
 impl Message {
-    /// The messages of all releases.
-    #[cfg(feature = "online")]
-    pub(crate) fn all() -> &'static [Self] {
-        &MESSAGES
-    }
-
     /// What it means; `None`: nobody has written that yet.
     pub fn explanation(&self) -> Option<&'static Explanation> {
         EXPLANATIONS.iter().find(|known| known.messages.contains(&self.text))

@@ -21,13 +21,14 @@ pub(super) const FORM: Form = Form {
 };
 
 /// What makes a closer look worth it.
-const MARKS: [&str; 11] = [
+const MARKS: [&str; 12] = [
     PREFIX,
     "EnvironmentFile=",
     "SPILO_CONFIGURATION",
     "configMapGenerator:",
     "envFrom:",
     "env_file:",
+    "kind: Service",
     "postgresql:",
     "role: master",
     "roleRef:",

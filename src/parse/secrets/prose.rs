@@ -14,7 +14,6 @@ pub fn mask(text: &str) -> String {
 }
 
 /// The text with `***` in place of what the words around it call a secret, and in the commands, settings and SQL that it quotes.
-#[cfg(feature = "online")]
 pub fn mask_marked(text: &str) -> String {
     shown(text, &merged(marked(text)))
 }

@@ -295,7 +295,7 @@ impl<'a> Text<'a, '_> {
             };
         }
         let names = margins.names_of(outcome.may_lack_commit);
-        let behind = names.iter().map(|name| Behind::of(situation, name).bytes);
+        let behind = Behind::of(situation, names).into_iter().map(|behind| behind.bytes);
         let bytes =
             behind.max().filter(|bytes| *bytes != 0).map(|bytes| format!(" (now {bytes} bytes)")).unwrap_or_default();
         Tone::Open.of(format!("MAY BE LOST{bytes}"))

@@ -1,5 +1,7 @@
 //! What the decisions show about the cluster in its current state.
 
+use std::collections::HashMap;
+
 use crate::decision::api::polled_seconds;
 use crate::decision::failsafe::Failsafe;
 use crate::decision::ha_loop::{FailingLoop, outlook};
@@ -33,11 +35,12 @@ const DEFAULT_LOOP_WAIT_SECONDS: i128 = 10;
 /// Whether another member has the same name but for upper and lower case.
 pub fn name_in_other_case(subject: &Subject<'_>) -> Found {
     let Some(name) = subject.member else { return Ok(Vec::new()) };
-    let is_alike = |other: &str| match name.is_ascii() && other.is_ascii() {
-        true => name.eq_ignore_ascii_case(other),
-        false => python::lower(name) == python::lower(other),
-    };
-    let has_namesake = subject.scene.member_names().into_iter().any(|other| is_alike(other) && other != name);
+    let namesakes = subject.scene.namesakes.get_or_init(|| {
+        let mut counts = HashMap::new();
+        subject.scene.releases().iter().for_each(|(name, _)| *counts.entry(python::lower(name)).or_default() += 1);
+        counts
+    });
+    let has_namesake = namesakes.get(&*python::lower(name)).is_some_and(|count| 1 < *count);
     Ok(Vec::from_iter(has_namesake.then(Hit::default)))
 }
 
@@ -101,7 +104,7 @@ pub fn failing_loops(subject: &Subject<'_>) -> Found {
 pub fn echoing_addresses(subject: &Subject<'_>) -> Found {
     let Some(world) = subject.scene.world() else { return Ok(Vec::new()) };
     let answers = world.read_by_leader().answers();
-    let echoing = world.nodes.keys().filter(|name| answers.leads_back(name));
+    let echoing = world.nodes.keys().filter(|name| answers.echoing_port(name).is_some());
     let hit = |name: &String| {
         let span = place::key(subject.scene, &format!("members/{name}"), &["api_url"])?;
         Some(Hit::at(span, "").with("name", name.clone()))

@@ -168,9 +168,14 @@ fn judged_elsewhere(_: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
 
 /// What comes of a search that left out so many of `what`.
 fn bounded(mut hits: Vec<Hit>, left_out: usize, what: &str) -> Vec<Hit> {
-    let left_out = (0 < left_out).then(|| format!("more {what} than can be compared ({left_out} left out)"));
+    let left_out = (0 < left_out).then(|| beyond(what, left_out));
     hits.extend(left_out.map(|left_out| Hit { left_out: Some(left_out), ..Hit::default() }));
     hits
+}
+
+/// That a comparison has stopped, and how many it has left out.
+pub(super) fn beyond(what: &str, left_out: impl std::fmt::Display) -> String {
+    format!("more {what} than can be compared ({left_out} left out)")
 }
 
 impl Hit {

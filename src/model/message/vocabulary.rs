@@ -1,4 +1,4 @@
-//! The words that a capture keeps of a text without a schema, such as a log: those of the messages of Patroni and PostgreSQL, known names,
+//! The words that are shown of a text without a schema, such as a log: those of the messages of Patroni and PostgreSQL, known names,
 //! numbers and paths. All others are masked.
 //!
 //! `words.txt` is what `tests/python/record_words.py` found in these programs.
@@ -6,27 +6,69 @@
 use std::collections::HashSet;
 use std::sync::LazyLock;
 
+use aho_corasick::AhoCorasick;
+
 use crate::model::config::schema;
-use crate::model::message::Message;
+use crate::model::message::MESSAGES;
 use crate::model::postgresql::parameter::Parameter;
-use crate::parse::pasted;
+use crate::parse::log::Line;
+use crate::parse::python;
 use crate::parse::secrets::{self, Content, prose};
 
 /// In lower case.
 static WORDS: LazyLock<HashSet<String>> = LazyLock::new(|| {
-    let messages = Message::all().iter().map(|message| message.text);
+    let messages = MESSAGES.iter().map(|message| message.text);
     let texts = messages.chain(schema::keys().map(|key| key.path)).chain([include_str!("words.txt")]);
     texts.flat_map(words).map(str::to_lowercase).collect()
 });
 
-/// The words of programs, and the names of one capture.
-#[derive(Debug, Default)]
+/// What stands before the name of a member, a cluster, a host or a slot in the messages of Patroni, PostgreSQL and their clients.
+const BEFORE_NAME: [&str; 30] = [
+    "Lock owner: ",
+    "; I am ",
+    "I am (",
+    "leader (",
+    "leader '",
+    "leader=",
+    "candidate=",
+    "Member ",
+    "Got response from ",
+    "Request failed to ",
+    "Wal position of ",
+    "vote from ",
+    "former leader ",
+    "pg_rewind from ",
+    "using method ",
+    "over to \"",
+    " of cluster ",
+    " in cluster ",
+    "http://",
+    "https://",
+    "***@",
+    "host='",
+    "host=",
+    "server at \"",
+    "host name \"",
+    "on host \"",
+    "slot \"",
+    "slot '",
+    "standby \"",
+    "Container ",
+];
+
+/// So many names are kept, of at most so many bytes.
+const MAX_NAMES: usize = 100_000;
+const MAX_NAME_BYTES: usize = 100;
+
+/// The words of programs, and the names of one input.
+#[derive(Clone, Debug, Default)]
 pub struct Vocabulary {
     names: HashSet<String>,
 }
 
 impl Vocabulary {
     /// With the words of texts that are shown anyway.
+    #[cfg(feature = "online")]
     pub fn with<'t>(texts: impl IntoIterator<Item = &'t str>) -> Self {
         let mut vocabulary = Self::default();
         texts.into_iter().for_each(|text| vocabulary.add(text));
@@ -35,29 +77,65 @@ impl Vocabulary {
 
     /// Adds the words of a text that is shown anyway.
     pub fn add(&mut self, text: &str) {
-        self.names.extend(words(text).map(str::to_owned));
+        for word in words(text).filter(|word| word.len() <= MAX_NAME_BYTES) {
+            if self.names.len() < MAX_NAMES && !self.names.contains(word) {
+                self.names.insert(word.to_owned());
+            }
+        }
+    }
+
+    /// Adds the names in a message, which is masked already by the words around its secrets.
+    pub fn add_named(&mut self, message: &str) {
+        static MARKS: LazyLock<AhoCorasick> =
+            LazyLock::new(|| AhoCorasick::new(BEFORE_NAME).expect("a few short texts are within its limits"));
+        for mark in MARKS.find_overlapping_iter(message) {
+            let rest = &message[mark.end()..];
+            let is_of_name =
+                |letter: &u8| letter.is_ascii_alphanumeric() || b"._-".contains(letter) || !letter.is_ascii();
+            let length = rest.bytes().take(MAX_NAME_BYTES + 1).take_while(is_of_name).count();
+            // With another sign behind it, it may be the end of a password that was taken for a host.
+            let is_whole = |_: &&str| !rest[length..].starts_with(|next| !is_separator(next) && !":/".contains(next));
+            self.add(
+                rest.get(..length).filter(|name| name.len() <= MAX_NAME_BYTES).filter(is_whole).unwrap_or_default(),
+            );
+        }
+    }
+
+    /// Adds the names in a line of a log, and that of its writer if this is Patroni.
+    pub fn add_logged(&mut self, line: &Line) {
+        if line.time.is_some() || line.level.is_some() {
+            line.exception.iter().chain([&line.text]).for_each(|text| self.add_named(&prose::mask_marked(text)));
+            self.add(line.node.as_deref().filter(|_| line.text.contains("I am")).unwrap_or_default());
+        }
     }
 
     /// The text, line for line, with `***` in place of every other word, and of what the words around it mark as a secret.
+    #[cfg(feature = "online")]
     pub fn redacted(&self, text: &str) -> String {
         let mut redacted = String::with_capacity(text.len());
-        for line in pasted::clean(text).lines() {
+        for line in crate::parse::pasted::clean(text).lines() {
             // PostgreSQL indents the further lines of a statement.
             let is_continued = line.starts_with('\t') && redacted.ends_with("***\n");
-            let line = if is_continued { "\t***".to_owned() } else { prose::mask_marked(line.trim_end()) };
-            let mut is_escaped = false;
-            for part in line.split_inclusive(is_separator) {
-                let term = part.trim_end_matches(is_separator);
-                // In JSON, `\n` stands right before a word.
-                let escape = usize::from(is_escaped && term.starts_with(['n', 'r', 't']));
-                let bare = term[escape..].trim_end_matches(['.', ':']);
-                let shown = if self.is_harmless(bare) { bare } else { "***" };
-                redacted.extend([&term[..escape], shown, &part[escape + bare.len()..]]);
-                is_escaped = part.ends_with('\\');
-            }
+            redacted +=
+                &if is_continued { "\t***".to_owned() } else { self.known(&prose::mask_marked(line.trim_end())) };
             redacted.push('\n');
         }
         redacted
+    }
+
+    /// The text with `***` in place of every other word.
+    pub fn known(&self, text: &str) -> String {
+        let (mut known, mut is_escaped) = (String::with_capacity(text.len()), false);
+        for part in text.split_inclusive(is_separator) {
+            let term = part.trim_end_matches(is_separator);
+            // In JSON, `\n` stands right before a word.
+            let escape = usize::from(is_escaped && term.starts_with(['n', 'r', 't']));
+            let bare = term[escape..].trim_end_matches(['.', ':']);
+            let shown = if self.is_harmless(bare) { bare } else { "***" };
+            known.extend([&term[..escape], shown, &part[escape + bare.len()..]]);
+            is_escaped = part.ends_with('\\');
+        }
+        known
     }
 
     /// A term is shown as a whole or not at all: the signs in it may belong to a password.
@@ -76,7 +154,7 @@ impl Vocabulary {
         };
         is_number(word)
             || self.names.contains(word)
-            || WORDS.contains(&word.to_lowercase())
+            || WORDS.contains(&*python::lower(word))
             || !Parameter::definitions(word).is_empty()
             || is_exception()
     }
@@ -102,7 +180,7 @@ fn is_number(word: &str) -> bool {
     word.starts_with(|first: char| first.is_ascii_digit()) && UNITS.contains(&unit) || is_wal_file
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "online"))]
 mod tests {
     use super::*;
 
