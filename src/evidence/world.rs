@@ -184,6 +184,8 @@ impl World {
         let (config_key, config) = config_in(keys.remove("config"));
         let stored = config.clone();
         let timing = LazyCell::new(|| GlobalConfig::read(stored.as_deref(), newest));
+        let streaming = leading.as_ref().and_then(streaming_from);
+        let streams = |name: &str| Some(streaming.as_ref()?.contains(&name.to_ascii_lowercase()));
         let nodes: BTreeMap<String, WorldNode> = snapshot
             .member_names()
             .into_iter()
@@ -199,7 +201,7 @@ impl World {
                 let unreached = match (stated.rest, member) {
                     _ if is_down || is_silent => None,
                     (Some(RestAnswer::Unreachable { reason }), Some((member, key))) => {
-                        let is_listed = leading.as_ref().and_then(|leading| streams_from(leading, name));
+                        let is_listed = streams(name);
                         let is_gone = snapshot.leader() == Some(name) && reachability::feeds_nobody(snapshot);
                         Unreached::judge(reason, member, key, is_listed, &timing).filter(|_| !is_gone)
                     }
@@ -217,7 +219,7 @@ impl World {
                         .replicatefrom
                         .as_deref()
                         .is_some_and(|it| it != name && snapshot.leader() != Some(it));
-                    let listed = leading.as_ref().and_then(|leading| streams_from(leading, name));
+                    let listed = streams(name);
                     node.streaming = listed.filter(|is_listed| *is_listed || !cascades);
                 }
                 node.stalled_seconds =
@@ -774,8 +776,8 @@ fn primary_answer(json: &Node) -> PrimaryAnswer {
     }
 }
 
-/// Whether the leader's REST answer lists `name` among those that stream from it; `None` without such a list.
-fn streams_from(leading: &PrimaryAnswer, name: &str) -> Option<bool> {
-    let streams = |row: &ReplicationRow| row.application_name.eq_ignore_ascii_case(name) && row.state == "streaming";
-    leading.replication.as_ref().map(|rows| rows.iter().any(streams))
+/// The names, in lower case, that the leader's REST answer lists as streaming from it; `None` without such a list.
+fn streaming_from(leading: &PrimaryAnswer) -> Option<BTreeSet<String>> {
+    let rows = leading.replication.as_ref()?.iter().filter(|row| row.state == "streaming");
+    Some(rows.map(|row| row.application_name.to_ascii_lowercase()).collect())
 }

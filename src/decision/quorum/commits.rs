@@ -1,5 +1,7 @@
 //! What a commit waits for now.
 
+use std::collections::HashMap;
+
 use crate::decision::quorum::situation::{Mode, Situation};
 use crate::parse::python::lower;
 
@@ -115,20 +117,24 @@ fn behind(situation: &Situation<'_>, needed: i128) -> Option<Vec<String>> {
 
 /// Takes out whom the leader calls asynchronous, and adds whom it calls synchronous though `/sync` does not.
 fn compare(situation: &Situation<'_>, names: &mut Vec<String>, contradictions: &mut Vec<Contradiction>) {
+    // Of each name in lower case that is listed: from which place on it counts.
+    let mut listed: HashMap<String, usize> = names.iter().map(|name| (lower(name).into_owned(), 0)).collect();
     for row in &situation.replication.rows {
-        let name = &row.application_name;
-        let is_named = |known: &String| lower(known) == lower(name);
-        let is_listed = names.iter().any(is_named);
+        let (name, folded) = (&row.application_name, lower(&row.application_name));
+        let is_listed = listed.contains_key(&*folded);
         match row.sync_state.as_str() {
             "async" if is_listed => {
                 contradictions.push(Contradiction::Asynchronous(name.clone()));
-                names.retain(|known| !is_named(known));
+                listed.remove(&*folded);
             }
-            "sync" | "quorum" if !is_listed && situation.bit(name) != 0 && !names.is_empty() => {
+            "sync" | "quorum" if !is_listed && situation.bit(name) != 0 && !listed.is_empty() => {
                 contradictions.push(Contradiction::NotInSync(name.clone()));
+                listed.insert(folded.into_owned(), names.len());
                 names.push(name.clone());
             }
             _ => {}
         }
     }
+    let counts = |(place, name): &(usize, String)| listed.get(&*lower(name)).is_some_and(|from| from <= place);
+    *names = std::mem::take(names).into_iter().enumerate().filter(counts).map(|(_, name)| name).collect();
 }
