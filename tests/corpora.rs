@@ -3,7 +3,10 @@
 #[path = "fuzz/inputs.rs"]
 mod inputs;
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::{BufReader, Read};
+
+use lzma_rust2::XzReader;
 
 fn replay(target: &str, read: fn(&[u8], usize)) {
     let folder = format!("{}/tests/fuzz/corpus/{target}", env!("CARGO_MANIFEST_DIR"));
@@ -17,6 +20,22 @@ fn replay(target: &str, read: fn(&[u8], usize)) {
     }
 }
 
+/// What `tests/fuzz/keep` has packed: thousands of inputs, so each has only the turn that the fuzzer gave it.
+fn replay_packed(target: &str, read: fn(&[u8], usize)) {
+    let path = format!("{}/tests/fuzz/corpus/{target}.tar.xz", env!("CARGO_MANIFEST_DIR"));
+    let file = BufReader::new(File::open(&path).expect("the archive is there"));
+    let mut archive = tar::Archive::new(XzReader::new(file, false));
+    let mut count = 0;
+    for entry in archive.entries().expect("it is an archive") {
+        let (mut entry, mut bytes) = (entry.expect("the entry can be read"), Vec::new());
+        println!("{path}: {}", String::from_utf8_lossy(&entry.path_bytes()));
+        entry.read_to_end(&mut bytes).expect("the input can be read");
+        read(&bytes, bytes.len());
+        count += 1;
+    }
+    assert!(1000 < count, "{path} has only {count} inputs");
+}
+
 #[test]
 fn parsers_accept_what_a_fuzzer_kept() {
     replay("parsers", inputs::parse);
@@ -25,4 +44,14 @@ fn parsers_accept_what_a_fuzzer_kept() {
 #[test]
 fn every_command_answers_what_a_fuzzer_kept() {
     replay("answers", inputs::answer);
+}
+
+#[test]
+fn parsers_accept_what_reached_new_code() {
+    replay_packed("parsers", inputs::parse);
+}
+
+#[test]
+fn every_command_answers_what_reached_new_code() {
+    replay_packed("answers", inputs::answer);
 }
