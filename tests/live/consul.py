@@ -11,7 +11,6 @@ import base64
 import http.server
 import json
 import os
-import threading
 import unittest
 import urllib.parse
 import urllib.request
@@ -53,9 +52,7 @@ class StandIn:
         server = http.server.ThreadingHTTPServer((HOST, 0), Handler)
         server.daemon_threads = True
         self.url = f'http://{HOST}:{server.server_address[1]}'
-        servers.ends.callback(server.server_close)
-        servers.ends.callback(server.shutdown)
-        threading.Thread(target=server.serve_forever, args=(.05,), daemon=True).start()
+        servers.run(server)
 
     def answer(self, path, token):
         parts = urllib.parse.urlsplit(path)

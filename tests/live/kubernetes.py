@@ -17,7 +17,6 @@ import pathlib
 import shutil
 import subprocess
 import tempfile
-import threading
 import time
 import unittest
 import urllib.parse
@@ -98,9 +97,7 @@ class StandIn:
         if certificates:
             server.socket = certificates.context().wrap_socket(server.socket, server_side=True)
         self.url = f'{"https" if certificates else "http"}://{HOST}:{server.server_address[1]}'
-        servers.ends.callback(server.server_close)
-        servers.ends.callback(server.shutdown)
-        threading.Thread(target=server.serve_forever, args=(.05,), daemon=True).start()
+        servers.run(server)
 
     @staticmethod
     def failure(status, message):

@@ -183,7 +183,12 @@ class Servers:
 
     def serve(self, behave, tls=None):
         """Starts a server of this process that treats its connections as `behave` does; see `Server`."""
-        server = Server(behave, tls)
+        return self.run(Server(behave, tls))
+
+    def run(self, server):
+        """Lets a server of `socketserver` answer, in a thread of this process."""
+        # A connection may be gone between poll and accept; `shutdown` would wait for that accept without end.
+        server.socket.settimeout(1)
         self.ends.callback(server.server_close)
         self.ends.callback(server.shutdown)
         threading.Thread(target=server.serve_forever, args=(.05,), daemon=True).start()

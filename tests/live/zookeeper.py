@@ -232,6 +232,8 @@ class ZooKeeperTest(unittest.TestCase):
     def test_an_endless_answer(self):
         """`patrolint` sees to it that little of it is held."""
         listener = self.enterContext(socket.create_server((HOST, 0)))
+        # Closing does not end an accept, which may then take a connection of the next server with this descriptor.
+        self.addCleanup(listener.shutdown, socket.SHUT_RDWR)
 
         def flood():
             with contextlib.suppress(OSError):
