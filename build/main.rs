@@ -1,4 +1,4 @@
-//! Makes the rule pages a part of the program: reads them as a user's own pages are read, and packs them into one text. A page
+//! Makes the rule pages a part of the program: reads them as a user's own pages are read, and encodes them into one file. A page
 //! that is malformed breaks the build.
 
 #[path = "../src/input"]
@@ -38,8 +38,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use rules::known_bugs;
-use rules::page::Page;
-use rules::page::packed::{Entry, Packed};
+use rules::page::{IndexEntry, Page};
 
 fn main() {
     let root = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"));
@@ -54,10 +53,22 @@ fn main() {
     if let Some(twice) = names.windows(2).find(|pair| pair[0] == pair[1]) {
         panic!("two rules are called {}", twice[0]);
     }
-    let (mut index, mut packed) = (String::new(), String::new());
-    let entries: Vec<Entry> = pages.iter().map(|page| Entry::packed(page, &mut packed)).collect();
-    entries.write(&mut index);
-    fs::write(out.join("pages"), index + &packed).expect("the output directory can be written");
+    let encoded: Vec<Vec<u8>> =
+        pages.iter().map(|page| postcard::to_stdvec(page).expect("a page is plain data")).collect();
+    let index: Vec<IndexEntry<'_>> =
+        pages.iter().zip(&encoded).map(|(page, encoded)| index_entry(page, encoded)).collect();
+    let index = postcard::to_stdvec(&index).expect("the index is plain data");
+    fs::write(out.join("pages"), index).expect("the output directory can be written");
+}
+
+fn index_entry<'a>(page: &'a Page, encoded: &'a [u8]) -> IndexEntry<'a> {
+    IndexEntry {
+        code: &page.code,
+        slug: &page.slug,
+        is_about_clusters: page.is_about_clusters(),
+        keys: page.keys.iter().map(AsRef::as_ref).collect(),
+        page: encoded,
+    }
 }
 
 /// The pages below a folder.

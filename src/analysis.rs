@@ -21,11 +21,13 @@ use crate::evidence::node_configuration::nodes;
 use crate::evidence::overview::Overview;
 use crate::evidence::upkeep::Upkeep;
 use crate::evidence::world::World;
-use crate::evidence::{ClusterSnapshot, OverlayError, Snapshot, SnapshotError};
+use crate::evidence::{ClusterSnapshot, OverlayError, Snapshot, SnapshotError, newer_captures};
 use crate::input::RawFile;
 use crate::input::bounds::Budget;
 use crate::input::offline::{self, InputError};
 use crate::input::source_map::one_line;
+use crate::parse::format_version::NewerFormat;
+use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::{encoding, log};
 use crate::report::catalogue::CatalogueEntry;
 use crate::report::prediction::releases;
@@ -364,11 +366,20 @@ impl Analysis {
         facts: &[Assumed],
         budget: Budget,
     ) -> Result<diagnosis::Report, AnalysisError> {
+        let refusal =
+            |newer: &DocumentError| AnalysisError::Nothing { help: format!("{newer}\n{}", NewerFormat::HELP) };
         let mut others = Vec::new();
-        for file in files.into_iter().flat_map(offline::unpacked) {
+        let mut files: Vec<RawFile> = files.into_iter().flat_map(offline::unpacked).collect();
+        if let Some(newer) = newer_captures::remove(&mut files).first() {
+            return Err(refusal(newer));
+        }
+        for file in files {
             let decoded = encoding::utf16(&file.bytes);
             let bytes = decoded.as_ref().map_or(file.bytes.as_slice(), |decoded| decoded.text.as_bytes());
             let is_log = !log::is_document(bytes) && reader.read(&file.name, bytes).expect("memory can be read");
+            if is_log {
+                tracing::debug!("{} is read as a log", file.name);
+            }
             // A ticket may be called README.md: its name is no reason to pass it over.
             others.extend((!is_log).then_some(RawFile { named: true, ..file }));
         }
@@ -379,6 +390,9 @@ impl Analysis {
             }
             Err(SnapshotError::Nothing { .. }) => Snapshot::default(),
         };
+        if let Some(newer) = snapshot.problems.iter().find(|it| matches!(it.problem, Problem::NewerFormat(_))) {
+            return Err(refusal(newer));
+        }
         options.select(&mut snapshot)?;
         assume(&mut snapshot, facts)?;
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);

@@ -17,6 +17,7 @@ use crate::input::online::{Keys, OnlineError, StoredKey};
 use crate::input::source_map::SourceId;
 use crate::model::disclosure::{self, Origin};
 use crate::model::message::vocabulary::Vocabulary;
+use crate::parse::format_version::CAPTURE_VERSION;
 use crate::parse::{json as parse_json, yaml};
 
 /// The source of trees that belong to no source map.
@@ -75,7 +76,7 @@ impl Writer<'_> {
         }
         if !taken.servers.is_empty() {
             let servers: Vec<Value> = taken.servers.iter().map(server).collect();
-            add("dcs/servers.json", pretty(&json!({ "patrolint_servers": 1, "servers": servers })));
+            add("dcs/servers.json", pretty(&json!({ "patrolint_servers": CAPTURE_VERSION, "servers": servers })));
         }
         let mut statuses = Map::new();
         for asked in &cluster.asked {
@@ -123,7 +124,7 @@ impl Writer<'_> {
             (key.path.clone(), Value::Object(told))
         };
         json!({
-            "patrolint_keys": 1,
+            "patrolint_keys": CAPTURE_VERSION,
             "dcs": section(&self.target.dcs),
             "revision": keys.revision,
             "doubts": doubts,
@@ -151,7 +152,7 @@ impl Writer<'_> {
             }
         }
         json!({
-            "patrolint_capture": 1,
+            "patrolint_capture": CAPTURE_VERSION,
             "patrolint_version": env!("CARGO_PKG_VERSION"),
             "scope": scope,
             "namespace": self.target.namespace,

@@ -6,6 +6,7 @@ mod capture;
 mod check;
 mod completions;
 mod configuration_options;
+mod debug_log;
 mod diagnose;
 mod diff;
 mod explain;
@@ -65,6 +66,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
             return if is_answer { Exit::Clean } else { Exit::Failed };
         }
     };
+    debug_log::start();
     arguments.command.run().unwrap_or_else(|failure| {
         failure.print();
         arguments.command.output().map_or(failure.exit, |output| output.fail(&failure))

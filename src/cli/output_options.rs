@@ -8,11 +8,13 @@ use std::path::Path;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args, ValueEnum};
+use serde_json::Value;
 
 use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
 use crate::report::format::{Format, Report, write_failure};
 use crate::report::monitoring::{self, State};
+use crate::report::schema_v1;
 use crate::report::terminal::{Detail, Look};
 
 /// Options of every command that prints a report.
@@ -26,6 +28,10 @@ pub struct OutputOptions {
     /// Write the report to this file instead of standard output; with FORMAT= a further report in that format, - is standard output
     #[arg(short, long = "output", value_name = "[FORMAT=]FILE", value_parser = Destination::parse)]
     outputs: Vec<Destination>,
+
+    /// Write JSON in this schema version, or fail; check, diff and rules have 1 and 2, the other commands 1
+    #[arg(long, value_name = "NUMBER", hide_short_help = true)]
+    schema_version: Option<u64>,
 
     #[command(flatten)]
     color: ColorOption,
@@ -217,7 +223,7 @@ impl OutputOptions {
     ///
     /// The user's: there is no such format of this report, or several are to go to standard output.
     pub fn answer(&self, report: &Report<'_>, detail: Detail, verdict: Exit) -> Result<Answer, Failure> {
-        let written = self.each(|format, look, bytes| Ok(report.write(format, look, detail, bytes)?))?;
+        let written = self.each(|format, look, bytes| self.write(report, format, look, detail, bytes))?;
         let exit = match self.format {
             Format::Nagios => Exit::of_state(report.service(self.format)?.state),
             _ => verdict,
@@ -242,12 +248,11 @@ impl OutputOptions {
         detail: Detail,
         run: impl FnOnce(Option<&mut dyn Write>) -> io::Result<(Report<'static>, Exit)>,
     ) -> Result<Exit, Failure> {
-        let summary =
-            |report: &Report<'_>| {
-                self.each(|format, look, bytes| {
-                    if format == Format::JsonLines { Ok(()) } else { Ok(report.write(format, look, detail, bytes)?) }
-                })
-            };
+        let summary = |report: &Report<'_>| {
+            self.each(|format, look, bytes| {
+                if format == Format::JsonLines { Ok(()) } else { self.write(report, format, look, detail, bytes) }
+            })
+        };
         // A wrong format shows before the work.
         summary(&Report::Fleet(Default::default()))?;
         let lines: Vec<&str> =
@@ -267,6 +272,39 @@ impl OutputOptions {
             // The rest of the fleet is not judged.
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Exit::Unjudged),
             Err(error) => Err(Failure::new(format!("cannot write {}: {error}", lines.concat()))),
+        }
+    }
+
+    /// Writes a report, and its JSON in the version that --schema-version asks for.
+    fn write(
+        &self,
+        report: &Report<'_>,
+        format: Format,
+        look: Look,
+        detail: Detail,
+        bytes: &mut Vec<u8>,
+    ) -> Result<(), Failure> {
+        report.write(format, look, detail, bytes)?;
+        match (self.schema_version, format) {
+            (Some(version), Format::Json) => {
+                let mut document: Value = serde_json::from_slice(bytes)
+                    .map_err(|error| Failure::new(format!("cannot convert the report: {error}")))?;
+                match report {
+                    // Each chapter is a document with a version of its own, and the newest is that of the findings.
+                    Report::Chapters(_) => {
+                        let chapters = document.as_object_mut().into_iter().flat_map(|all| all.values_mut());
+                        for chapter in chapters.filter(|chapter| chapter["schema_version"] != 1) {
+                            convert(chapter, version)?;
+                        }
+                    }
+                    _ => convert(&mut document, version)?,
+                }
+                *bytes = format!("{document:#}\n").into_bytes();
+                Ok(())
+            }
+            (Some(_), Format::JsonLines) => Err(Failure::new("--schema-version does not apply to the format jsonl")
+                .with_help("use --format json, or leave out --schema-version")),
+            _ => Ok(()),
         }
     }
 
@@ -374,6 +412,19 @@ impl FileOption {
     pub fn is_stdout(&self) -> bool {
         self.output.as_deref().is_none_or(|name| name == Destination::STDOUT)
     }
+}
+
+/// Converts a document to another schema version.
+fn convert(document: &mut Value, version: u64) -> Result<(), Failure> {
+    match (document["schema_version"].as_u64().unwrap_or(1), version) {
+        (current, _) if current == version => {}
+        (2, 1) => schema_v1::downgrade(document),
+        (current, _) => {
+            return Err(Failure::new(format!("the JSON of this command has no schema version {version}"))
+                .with_help(format!("its newest version is {current}")));
+        }
+    }
+    Ok(())
 }
 
 fn write_file(name: &str, bytes: &[u8]) -> Result<(), Failure> {

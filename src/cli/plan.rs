@@ -13,6 +13,7 @@ use crate::decision::quorum::situation::Mode;
 use crate::evidence::node::Given;
 use crate::input::offline;
 use crate::model::postgresql::version::PostgresVersion;
+use crate::parse::format_version::NewerFormat;
 use crate::report::format::Report;
 use crate::report::plan::{self, json};
 
@@ -138,13 +139,15 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         let (goal, input) = arguments.goal()?;
         return arguments.answer(&input, |analysis| analysis.plan(&goal).map_err(|error| input.failure(error)));
     };
-    let recorded = offline::read(std::slice::from_ref(name))?
-        .first()
-        .and_then(|file| json::read(&file.bytes))
-        .ok_or_else(|| {
-            Failure::new(format!("{name} cannot be read as a plan with the verdict go"))
-                .with_help("write one with patrolint plan TASK --format json")
-        })?;
+    let files = offline::read(std::slice::from_ref(name))?;
+    if let Some(file) = files.first() {
+        NewerFormat::check_json("a plan", &file.bytes, json::SCHEMA_VERSION)
+            .map_err(|newer| Failure::new(format!("cannot read {name}: {newer}")).with_help(NewerFormat::HELP))?;
+    }
+    let recorded = files.first().and_then(|file| json::read(&file.bytes)).ok_or_else(|| {
+        Failure::new(format!("{name} cannot be read as a plan with the verdict go"))
+            .with_help("write one with patrolint plan TASK --format json")
+    })?;
     let input = &arguments.input;
     arguments.answer(input, |analysis| {
         analysis.check_plan(&recorded, arguments.done.unwrap_or(0)).map_err(|error| input.failure(error))

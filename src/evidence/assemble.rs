@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
+use tracing::debug;
 
 use crate::evidence::daemons::{Daemons, add_objects};
 use crate::evidence::log::Ending;
@@ -11,7 +12,7 @@ use crate::evidence::log::moment::Sync;
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
 use crate::evidence::{
     AccessFile, ClusterSnapshot, Dcs, DcsKind, DcsServer, Extent, LocalConfiguration, MANY, ReadFile, ReadFrom,
-    RestAnswer, Skipped, Snapshot, views,
+    RestAnswer, Skipped, Snapshot, newer_captures, views,
 };
 use crate::input::RawFile;
 use crate::input::bounds::{
@@ -77,12 +78,13 @@ impl Snapshot {
     ///
     /// Those of [`Snapshot::assemble`].
     pub fn assemble_within(
-        files: Vec<RawFile>,
+        mut files: Vec<RawFile>,
         mut budget: Budget,
         wanted: Option<String>,
     ) -> Result<Self, SnapshotError> {
         budget.admits(files.iter().map(|file| file.bytes.len() + Load::Rows(1).bytes()).sum());
         let mut assembly = Assembly { budget, wanted, ..Assembly::default() };
+        assembly.snapshot.problems = newer_captures::remove(&mut files);
         let [local, dynamic] =
             [schema::Document::Local, schema::Document::Dynamic].map(|document| names_below(document, &[]));
         let vocabulary = Vocabulary { local: &local, dynamic: &dynamic, common: &COMMON_NAMES };
@@ -316,10 +318,14 @@ impl Assembly {
     fn take(&mut self, identified: Result<Document, DocumentError>, is_problem: impl Fn(&DocumentError) -> bool) {
         match identified {
             Ok(Document { name, form, content }) => {
+                debug!("{name} is read as {form}");
                 self.snapshot.read.push(ReadFile { name: name.clone(), form });
                 self.sort_in(name, content);
             }
-            Err(error) if is_problem(&error) => self.snapshot.problems.push(error),
+            Err(error) if is_problem(&error) => {
+                debug!("{error}");
+                self.snapshot.problems.push(error);
+            }
             Err(DocumentError { name, problem, .. }) => {
                 self.foreign += 1;
                 let reason = match problem {
@@ -367,6 +373,7 @@ impl Assembly {
             Content::Passages(passages) => {
                 for Passage { first_line, form, content } in passages {
                     let name = self.snapshot.sources.name_part(&name, first_line);
+                    debug!("{name} is read as {form}");
                     self.snapshot.read.push(ReadFile { name: name.clone(), form: form.into() });
                     self.sort_in(name, content);
                 }
@@ -453,7 +460,9 @@ impl Assembly {
     }
 
     fn skip(&mut self, name: String, reason: impl Into<String>) {
-        self.snapshot.skipped.push(Skipped { name, reason: reason.into() });
+        let reason = reason.into();
+        debug!("{name} is not used: {reason}");
+        self.snapshot.skipped.push(Skipped { name, reason });
     }
 
     fn problem(&mut self, name: &str, reason: impl Into<String>) {

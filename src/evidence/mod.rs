@@ -12,6 +12,7 @@ mod assuming;
 mod daemons;
 pub mod dcs_servers;
 pub mod log;
+pub(crate) mod newer_captures;
 pub mod node;
 pub mod node_configuration;
 mod node_files;

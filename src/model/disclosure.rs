@@ -737,7 +737,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_line_takes_linear_time() {
+    fn masking_keeps_the_length_of_a_long_line() {
         for value in ["a b", "http://a", "password=x"] {
             let text = format!("[{}0]", format!("\"{value}\",").repeat(150_000));
             assert_eq!(show(&text, parse(&text).as_mut(), Origin::Patroni).as_str().len(), text.len());

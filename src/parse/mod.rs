@@ -10,6 +10,7 @@ pub mod edit;
 pub mod encoding;
 pub mod environment;
 pub mod fleet;
+pub mod format_version;
 pub mod forms;
 pub mod hba;
 pub mod json;

@@ -23,5 +23,6 @@ pub mod palette;
 pub mod plan;
 pub mod prediction;
 pub mod quorum;
+pub mod schema_v1;
 pub mod terminal;
 pub mod words;

@@ -7,7 +7,7 @@ use crate::model::config::schema::{self, Document};
 use crate::rules::expression;
 use crate::rules::facts;
 use crate::rules::functions::keys::nearest;
-use crate::rules::page::{Each, Page, Text};
+use crate::rules::page::{Each, Page};
 use crate::rules::place;
 
 /// Names that exist on whatever a page is evaluated.
@@ -85,7 +85,7 @@ const MEMBER_KEY: [&str; 18] = [
 pub(super) fn mistakes(page: &Page) -> Vec<(&'static str, String)> {
     let environment = expression::environment();
     let mut found = Vec::new();
-    for (key, condition) in conditions(page) {
+    for (key, condition) in page.conditions() {
         match environment.compile_expression(condition) {
             Ok(expression) => {
                 found.extend(unknown_names(page, expression.undeclared_variables(true)).map(|problem| (key, problem)));
@@ -93,7 +93,7 @@ pub(super) fn mistakes(page: &Page) -> Vec<(&'static str, String)> {
             Err(error) => found.push((key, error.to_string())),
         }
     }
-    for (key, text) in templates(page) {
+    for (key, text) in page.templates() {
         match environment.template_from_named_str(key, text) {
             Ok(template) => {
                 found.extend(unknown_names(page, template.undeclared_variables(true)).map(|problem| (key, problem)));
@@ -132,27 +132,6 @@ pub(super) fn line(text: &str, code: &str, key: &str) -> usize {
         |line: &str| line.split_once(':').is_some_and(|(name, value)| name.ends_with("code") && value.trim() == code);
     let start = text.lines().position(is_start).unwrap_or(0);
     text.lines().skip(start).position(is_key).map_or(start + 1, |index| start + index + 1)
-}
-
-/// The conditions of a page.
-fn conditions(page: &Page) -> impl Iterator<Item = (&'static str, &Text)> {
-    let whole = [("items", page.items.as_ref()), ("when", page.when.as_ref()), ("applies", page.applies.as_ref())];
-    let whole = whole.into_iter().filter_map(|(key, text)| Some((key, text?)));
-    let severities = page.severity.iter().filter_map(|(_, text)| Some(("severity", text.as_ref()?)));
-    whole.chain(severities).chain(page.at.iter().filter_map(|at| Some(("at", at.when.as_ref()?))))
-}
-
-/// The templates of a page.
-fn templates(page: &Page) -> impl Iterator<Item = (&'static str, &Text)> {
-    let notes = page.notes.iter().map(|note| ("notes", note));
-    let labels = page.at.iter().map(|at| ("at", &at.text));
-    [("message", &page.message)]
-        .into_iter()
-        .chain(page.help.iter().map(|help| ("help", help)))
-        .chain(page.fix.iter().map(|fix| ("fix", fix)))
-        .chain(page.unsafe_fix.iter().map(|fix| ("unsafe_fix", fix)))
-        .chain(notes)
-        .chain(labels)
 }
 
 /// What is wrong with the names that an expression uses: `member.nofailover`.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::input::source_map::SourceMap;
+use crate::parse::format_version::NewerFormat;
 use crate::rules::finding::Finding;
 use crate::rules::fingerprint::{Fingerprints, file_name};
 
@@ -60,6 +61,8 @@ impl Baseline {
     ///
     /// The user's: it is no baseline, or one of a newer patrolint; in words.
     pub fn read(name: &str, text: &str) -> Result<Self, String> {
+        NewerFormat::check_json("a baseline", text.as_bytes(), SCHEMA_VERSION)
+            .map_err(|newer| format!("cannot read {name}: {newer}; {}", NewerFormat::HELP))?;
         let read: Self = serde_json::from_str(text).map_err(|_| format!("{name} is not a baseline"))?;
         match read.schema_version {
             SCHEMA_VERSION => Ok(Self { name: Some(name.to_owned()), ..read }),

@@ -24,9 +24,9 @@ use crate::parse::dump::DcsServer;
 use crate::parse::forms::content::ViewKind;
 use crate::parse::python;
 use crate::parse::tree::{self, Mapping, Node as Tree, Span};
+use crate::rules::expression::{extended, mapping};
 use crate::rules::fault::WrongValue;
 use crate::rules::page::{Each, Need};
-use crate::rules::record::{FEW, Record};
 use crate::rules::secret_value;
 use crate::rules::spot::Spot;
 
@@ -60,8 +60,8 @@ pub struct Scene<'a> {
     members: BTreeMap<String, Value>,
     /// The configuration files in the same order, as expressions see them.
     files: Vec<Value>,
-    /// What the daemons use, by the address of the configuration, of which several may share a file; assembled at first use.
-    effective: HashMap<usize, OnceLock<Result<Effective, Raised>>>,
+    /// What the daemons use, by the file of the configuration, which several nodes may share; assembled at first use.
+    effective: HashMap<SourceId, Vec<LazyEffective<'a>>>,
     /// The nodes by the replication slots that Patroni gives them, from files and member keys, each with the place of its name;
     /// filled in by the rule that reads it.
     pub slots: OnceLock<HashMap<String, (&'a str, Span)>>,
@@ -78,6 +78,8 @@ pub struct Scene<'a> {
     /// What decisions start from; collected at first use.
     world: OnceLock<World>,
 }
+
+type LazyEffective<'a> = (&'a LocalConfiguration, OnceLock<Result<Effective, Raised>>);
 
 type Relatives<'a> = HashMap<(&'a str, bool), Vec<(&'a ClusterSnapshot, &'a Tree)>>;
 
@@ -251,7 +253,10 @@ impl<'a> Scene<'a> {
     pub fn of(outline: &Outline<'a>) -> Self {
         let Outline { snapshot, cluster, configurations, given, is_first, is_draft, relatives, access_file } =
             outline.clone();
-        let effective = configurations.iter().map(|file| (std::ptr::from_ref(*file).addr(), OnceLock::new())).collect();
+        let mut effective: HashMap<SourceId, Vec<LazyEffective<'a>>> = HashMap::new();
+        for file in &configurations {
+            effective.entry(file.source).or_default().push((file, OnceLock::new()));
+        }
         let keys = cluster.and_then(|cluster| cluster.dcs.as_ref()).map(|dcs| dcs.keys.keys());
         let names = keys.into_iter().flatten().filter_map(|key| key.strip_prefix("members/"));
         let names = names.filter(|name| !name.is_empty() && !name.contains('/'));
@@ -296,7 +301,7 @@ impl<'a> Scene<'a> {
             scene.configurations.iter().map(|configuration| scene.configuration_value(configuration)).collect();
         scene.dynamic = scene.dynamic().map(|dynamic| scene.dynamic_values(dynamic));
         scene.base =
-            Record::value(scene.base_values().into_iter().chain(scene.dynamic.iter().flat_map(|(it, _)| it.clone())));
+            mapping(scene.base_values().into_iter().chain(scene.dynamic.iter().flat_map(|(it, _)| it.clone())));
         scene
     }
 
@@ -393,7 +398,8 @@ impl<'a> Scene<'a> {
     /// The configuration that the daemon of one of the scene's nodes uses, or why Patroni does not start with it; `None` if the
     /// node is of another scene.
     pub fn effective(&self, configuration: &LocalConfiguration) -> Option<Result<&Effective, &Raised>> {
-        let known = self.effective.get(&std::ptr::from_ref(configuration).addr())?;
+        let sharing_the_file = self.effective.get(&configuration.source)?;
+        let (_, known) = sharing_the_file.iter().find(|(node, _)| std::ptr::eq(*node, configuration))?;
         Some(
             known.get_or_init(|| NodeConfiguration::new(self.snapshot, configuration, self.given).effective()).as_ref(),
         )
@@ -449,7 +455,7 @@ impl<'a> Scene<'a> {
         let of_file = configuration.map(|(_, value)| ("configuration", value.clone()));
         let values = own.into_iter().flat_map(|(values, _)| values).chain(of_member).chain(of_file);
         let configuration = configuration.map(|(file, _)| file);
-        let (values, release) = (Record::within(&self.base, values), OnceLock::new());
+        let (values, release) = (extended(&self.base, values), OnceLock::new());
         let (access_file, wrong_values) = (self.access_file, OnceLock::new());
         Subject {
             scene: self,
@@ -481,7 +487,7 @@ impl<'a> Scene<'a> {
     }
 
     fn base_values(&self) -> Vec<(&'static str, Value)> {
-        let mut base = Vec::with_capacity(FEW / 2);
+        let mut base = Vec::new();
         let mut put = |name, value: Value| base.push((name, value));
         if let Some(version) = self.patroni {
             put("patroni", version.to_string().into());
@@ -531,7 +537,7 @@ impl<'a> Scene<'a> {
             let has_key = |name: &&str| folded.contains(&name.to_lowercase());
             let (known, unknown): (Vec<&str>, Vec<&str>) = sync.voters().partition(has_key);
             if dcs.settles("sync") {
-                let standbys = Record::value([
+                let standbys = mapping([
                     ("known", known.into_iter().map(Value::from).collect()),
                     ("unknown", unknown.into_iter().map(Value::from).collect()),
                     ("active", Value::from(!sync.is_empty())),
@@ -581,7 +587,7 @@ impl<'a> Scene<'a> {
         if let Some(document) = &configuration.document {
             pairs.push(("document", value(document)));
         }
-        Record::value(pairs)
+        mapping(pairs)
     }
 
     fn member_values(&self) -> BTreeMap<String, Value> {
@@ -590,7 +596,7 @@ impl<'a> Scene<'a> {
         let dcs = self.cluster.and_then(|cluster| cluster.dcs.as_ref());
         let members = model.members.iter().map(|member| {
             let key = ["members/", &member.name].concat();
-            let mut pairs: Vec<(&str, Value)> = Vec::with_capacity(MEMBER.len());
+            let mut pairs: Vec<(&'static str, Value)> = Vec::with_capacity(MEMBER.len());
             pairs.extend([
                 ("name", member.name.clone().into()),
                 ("is_leader", (self.leader() == Some(member.name.as_str())).into()),
@@ -640,7 +646,7 @@ impl<'a> Scene<'a> {
                 }
                 None => {}
             }
-            (member.name.clone(), Record::value(pairs))
+            (member.name.clone(), mapping(pairs))
         });
         members.collect()
     }
@@ -862,7 +868,7 @@ pub(super) const EFFECTIVE: [&str; 14] = [
 
 /// The dynamic configuration as Patroni uses it, timings adjusted.
 fn effective_value(global: &GlobalConfig) -> Value {
-    Record::value([
+    mapping([
         ("paused", Value::from(global.paused)),
         ("synchronous_mode", global.synchronous_mode.into()),
         ("quorum_commit_mode", global.quorum_commit_mode.into()),
@@ -895,7 +901,7 @@ fn requested(dynamic: Option<&Mapping>) -> Value {
         };
         Some((name, Value::from(seconds)))
     });
-    Record::value(timings)
+    mapping(timings)
 }
 
 /// A REST answer as expressions see it, also of a member without a key.
@@ -923,11 +929,6 @@ pub fn value(node: &Tree) -> Value {
         tree::Value::Timestamp(text) => Value::from(text.as_str()),
         tree::Value::Binary(bytes) => Value::from(format!("{} bytes", bytes.len())),
         tree::Value::Sequence(items) => items.iter().map(value).collect(),
-        tree::Value::Mapping(mapping)
-            if mapping.entries.len() <= FEW && mapping.entries.iter().all(|it| it.key.as_str().is_some()) =>
-        {
-            Record::value(mapping.effective().filter_map(|entry| Some((entry.key.as_str()?, value(&entry.value)))))
-        }
         tree::Value::Mapping(mapping) => {
             Value::from_pairs(mapping.effective().map(|entry| (value(&entry.key), value(&entry.value))))
         }

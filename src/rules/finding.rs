@@ -1,10 +1,13 @@
 //! What a rule reports: plain data that every report format prints.
 
+use serde::{Deserialize, Serialize};
+
 use crate::parse::edit::Fix;
 use crate::parse::tree::Span;
 
 /// How bad it is if it is true.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Severity {
     /// Information; no action required.
     Note,
@@ -36,7 +39,8 @@ impl Severity {
 }
 
 /// How sure patrolint is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Confidence {
     /// May be intended; a person has to look.
     Low,

@@ -7,9 +7,9 @@ use minijinja::Value;
 use minijinja::value::{Enumerator, Object, ObjectRepr};
 
 use crate::input::bounds::MAX_LOOKS;
+use crate::rules::expression::extended;
 use crate::rules::facts::Subjects;
 use crate::rules::page::Each;
-use crate::rules::record::Record;
 
 /// With fewer members and configurations nothing is counted.
 const LONG: usize = 100;
@@ -38,7 +38,7 @@ impl Meter {
 
     /// The same values, with the lists counted.
     pub(super) fn around(&self, values: &Value) -> Value {
-        Record::within(values, self.lists.iter().cloned())
+        extended(values, self.lists.iter().cloned())
     }
 
     /// Whether the rule has to stop.

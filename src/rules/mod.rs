@@ -21,7 +21,6 @@ pub mod order;
 pub mod page;
 pub mod place;
 pub mod proof;
-mod record;
 pub mod registry;
 mod secret_value;
 pub mod settings;
@@ -33,6 +32,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use minijinja::{ErrorKind, Value};
 use rayon::prelude::*;
+use tracing::{debug, trace};
 
 use crate::evidence::node::Given;
 use crate::evidence::{MANY, Snapshot};
@@ -40,13 +40,12 @@ use crate::input::bounds::max_findings;
 use crate::input::source_map::SourceId;
 use crate::parse::edit::Fix;
 use crate::parse::tree::Span;
-use crate::rules::expression::Compiled;
+use crate::rules::expression::{Compiled, extended};
 use crate::rules::facts::{Outline, Scene, Subject, Subjects};
 use crate::rules::finding::{Cause, Finding, Label, Outcome, Severity};
 use crate::rules::functions::Hit;
 use crate::rules::meter::Meter;
 use crate::rules::page::{Affects, Each};
-use crate::rules::record::Record;
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::settings::Settings;
 
@@ -237,10 +236,13 @@ fn judge_together(rules: &[Rule], outlines: &[&Outline<'_>]) -> Vec<Tally> {
 fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tally) {
     let (scene, mut is_checked) = (subjects.scene, false);
     if scene.cluster.is_none() && (rule.is_about_clusters || subjects.lack(&rule.keys)) {
+        let lacks = if rule.is_about_clusters { "the state of a cluster" } else { "the settings that it is about" };
+        trace!("{} is skipped: the input does not contain {lacks}", rule.code);
         return;
     }
     let mut note = |fact: String| {
         if tally.missing.last().is_none_or(|last| (last.0, &last.1) != (index, &fact)) {
+            debug!("{} is skipped: {fact}", rule.code);
             tally.missing.push((index, fact));
         }
     };
@@ -309,14 +311,16 @@ fn judge_one(
     meter: Option<&Meter>,
     left_out: &mut Vec<String>,
 ) -> Result<Option<Vec<Finding>>, Vec<String>> {
-    let (page, compiled) = (rule.page(), &rule.compiled);
+    let (page, compiled) = (rule.page(), rule.compiled());
     if !page.keys.is_empty() && !page.keys.iter().any(|key| subject.has(key)) {
+        trace!("{} is skipped: none of these is set: {}", rule.code, page.keys.join(", "));
         return Ok(None);
     }
     let counted = meter.map(|meter| meter.around(&subject.values));
     let values = counted.as_ref().unwrap_or(&subject.values);
     let applies = page.applies.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
     if matches!(applies, Ok(false)) {
+        trace!("{} is skipped: its condition `applies` does not hold", rule.code);
         return Ok(None);
     }
     let missing = subject.missing(&page.needs, &page.each);
@@ -324,7 +328,7 @@ fn judge_one(
         return Err(missing);
     }
     applies?;
-    let is_spared = |affects| subject.scene.only_release.is_some_and(|release| !compiled.includes(affects, release));
+    let is_spared = |affects: &Affects| subject.scene.only_release.is_some_and(|release| !affects.includes(release));
     if page.affects.as_ref().is_some_and(is_spared) {
         Ok(Some(Vec::new()))
     } else {
@@ -333,7 +337,6 @@ fn judge_one(
 }
 
 /// The same where the rule applies and has what it needs.
-#[inline(never)]
 fn find(
     rule: &Rule,
     subject: &Subject<'_>,
@@ -341,15 +344,15 @@ fn find(
     meter: Option<&Meter>,
     left_out: &mut Vec<String>,
 ) -> Result<Vec<Finding>, Vec<String>> {
-    let (page, compiled) = (rule.page(), &rule.compiled);
+    let (page, compiled) = (rule.page(), rule.compiled());
     let fires = |values: &Value| page.when.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
     if let Some(affects) = &page.affects {
-        let affected = affected(compiled, subject, affects)?;
+        let affected = affected(subject, affects)?;
         if affected.is_empty() {
             return Ok(Vec::new());
         }
         let members: Value = affected.iter().map(|name| subject.scene.member_value(name)).collect();
-        let values = Record::within(values, [("affected", members)]);
+        let values = extended(values, [("affected", members)]);
         let found = fires(&values)?.then(|| {
             let labels = affected.iter().filter_map(|name| version_label(subject, name)).collect();
             let found = finding(rule, Some(subject), &values, labels);
@@ -380,7 +383,7 @@ fn find(
         }
         let values = match own.is_empty() {
             true => values.clone(),
-            false => Record::within(values, own),
+            false => extended(values, own),
         };
         match fires(&values)? {
             false => {}
@@ -411,7 +414,8 @@ fn each_item(compiled: &Compiled, items: &page::Text, values: &Value) -> Result<
 ///
 /// What is missing: the condition reads a fact that is not there.
 fn holds(compiled: &Compiled, condition: &page::Text, values: &Value) -> Result<bool, Vec<String>> {
-    compiled.holds(condition, values).map_err(|error| lacking(compiled, &error, condition, values))
+    let value = compiled.value(condition, values).map_err(|error| lacking(compiled, &error, condition, values))?;
+    Ok(value.is_true())
 }
 
 /// What an expression lacks that cannot be evaluated.
@@ -427,7 +431,7 @@ fn lacking(compiled: &Compiled, error: &minijinja::Error, expression: &str, valu
 }
 
 /// The members whose release is among the affected ones.
-fn affected(compiled: &Compiled, subject: &Subject<'_>, affects: &Affects) -> Result<Vec<String>, Vec<String>> {
+fn affected(subject: &Subject<'_>, affects: &Affects) -> Result<Vec<String>, Vec<String>> {
     let scene = subject.scene;
     if scene.cluster.is_none() {
         let version = scene.patroni.ok_or_else(|| vec!["the Patroni version is not known".to_owned()])?;
@@ -439,7 +443,7 @@ fn affected(compiled: &Compiled, subject: &Subject<'_>, affects: &Affects) -> Re
         let names = alike.iter().map(|(name, _)| *name);
         match alike[0].1 {
             None => unknown.extend(names.map(|name| format!("no Patroni version of {name}"))),
-            Some(release) if compiled.includes(affects, release) => affected.extend(names.map(str::to_owned)),
+            Some(release) if affects.includes(release) => affected.extend(names.map(str::to_owned)),
             Some(_) => {}
         }
     }
@@ -460,7 +464,7 @@ fn version_label(subject: &Subject<'_>, member: &str) -> Option<Label> {
 
 /// Writes a finding as the rule's page words it.
 pub(crate) fn finding(rule: &Rule, subject: Option<&Subject<'_>>, values: &Value, mut labels: Vec<Label>) -> Finding {
-    let (page, compiled) = (rule.page(), &rule.compiled);
+    let (page, compiled) = (rule.page(), rule.compiled());
     let write = |text: &page::Text| match text.contains('{') {
         true => compiled.text(text, values).ok().map(|text| text.trim().to_owned()),
         false => Some(text.to_string()),

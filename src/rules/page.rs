@@ -1,9 +1,8 @@
 //! A rule's page: YAML front matter that defines when it fires and what it prints, and prose for people.
 
-#[allow(dead_code, reason = "the build writes, the program reads")]
-pub mod packed;
-
 use std::borrow::Cow;
+
+use serde::{Deserialize, Serialize};
 
 use crate::input::source_map::SourceId;
 use crate::model::version::PatroniVersion;
@@ -11,11 +10,11 @@ use crate::parse::tree::{Mapping, Node, Value};
 use crate::parse::{python, yaml};
 use crate::rules::finding::{Confidence, Severity};
 
-/// A text of a page: part of the program in a built-in one.
+/// A text of a page.
 pub type Text = Cow<'static, str>;
 
 /// A rule as its page describes it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Page {
     /// For example `PTL201`; never changes its meaning.
     pub code: Text,
@@ -70,8 +69,25 @@ pub struct Page {
     pub text: Text,
 }
 
+/// What most runs need to know of a page. The build writes one for each built-in page, and the page itself is decoded only when
+/// its rule applies.
+#[derive(Debug, Deserialize, Serialize)]
+pub struct IndexEntry<'a> {
+    /// See [`Page::code`].
+    pub code: &'a str,
+    /// See [`Page::slug`].
+    pub slug: &'a str,
+    /// See [`Page::is_about_clusters`].
+    pub is_about_clusters: bool,
+    /// See [`Page::keys`].
+    #[serde(borrow)]
+    pub keys: Vec<&'a str>,
+    /// The encoded [`Page`].
+    pub page: &'a [u8],
+}
+
 /// Evidence that a rule can need.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub enum Need {
     /// The state of the cluster: who leads, and which members there are.
     Dcs,
@@ -108,7 +124,7 @@ pub enum Need {
 }
 
 /// What a rule is evaluated on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub enum Each {
     /// The cluster as a whole.
     Cluster,
@@ -132,7 +148,7 @@ impl Each {
 }
 
 /// The releases that a rule is about, and whose release counts.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Affects {
     /// The leader alone, or else any member.
     pub leader_only: bool,
@@ -148,7 +164,7 @@ impl Affects {
 }
 
 /// A place to point at.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct At {
     /// `dynamic.ttl`, `member.tags.nofailover`, `sync`, …; a part may be an expression, as in `dynamic.slots[item]`; `@key` at the
     /// end points at the key instead of the value.
@@ -225,6 +241,32 @@ impl Page {
         let title = prose.lines().find_map(|line| line.strip_prefix("# ")).unwrap_or_default().trim();
         let group = name.rsplit('/').nth(1).unwrap_or("user");
         Fields { page: name, head, fields }.page(group, title, prose)
+    }
+
+    /// Whether the rule needs the state of a cluster: it is silent where only files are judged.
+    pub fn is_about_clusters(&self) -> bool {
+        !self.each.iter().any(Each::is_local) && !self.needs.contains(&Need::Configurations)
+    }
+
+    /// The expressions, each with the key of the front matter that holds it.
+    pub fn conditions(&self) -> impl Iterator<Item = (&'static str, &Text)> {
+        let whole = [("items", self.items.as_ref()), ("when", self.when.as_ref()), ("applies", self.applies.as_ref())];
+        let whole = whole.into_iter().filter_map(|(key, text)| Some((key, text?)));
+        let severities = self.severity.iter().filter_map(|(_, text)| Some(("severity", text.as_ref()?)));
+        whole.chain(severities).chain(self.at.iter().filter_map(|at| Some(("at", at.when.as_ref()?))))
+    }
+
+    /// The templates, each with the key of the front matter that holds it.
+    pub fn templates(&self) -> impl Iterator<Item = (&'static str, &Text)> {
+        let notes = self.notes.iter().map(|note| ("notes", note));
+        let labels = self.at.iter().map(|at| ("at", &at.text));
+        [("message", &self.message)]
+            .into_iter()
+            .chain(self.help.iter().map(|help| ("help", help)))
+            .chain(self.fix.iter().map(|fix| ("fix", fix)))
+            .chain(self.unsafe_fix.iter().map(|fix| ("unsafe_fix", fix)))
+            .chain(notes)
+            .chain(labels)
     }
 }
 

@@ -4,12 +4,11 @@ use std::sync::OnceLock;
 
 use crate::rules::expression::Compiled;
 use crate::rules::functions::{self, Function};
-use crate::rules::page::packed::{Entry, Packed};
-use crate::rules::page::{Page, PageError, Text};
+use crate::rules::page::{IndexEntry, Page, PageError, Text};
 use crate::rules::{authoring, known_bugs};
 
-/// The built-in pages, by code; packed.
-const BUILT_IN: &str = include_str!(concat!(env!("OUT_DIR"), "/pages"));
+/// The index of the built-in pages, sorted by code, as the build has encoded it.
+const BUILT_IN: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/pages"));
 
 /// A set of rules, sorted by code.
 pub struct Registry {
@@ -21,38 +20,36 @@ pub struct Registry {
 pub struct Rule {
     pub(super) code: Text,
     pub(super) slug: Text,
-    /// Whether it needs the state of a cluster; where none is, the page is never unpacked.
+    /// Whether it needs the state of a cluster; where none is, the page is never decoded.
     pub(super) is_about_clusters: bool,
-    /// See [`Page::keys`]; where none is set, the page is never unpacked.
+    /// See [`Page::keys`]; where none is set, the page is never decoded.
     pub(super) keys: Vec<Text>,
-    /// Where the page of a built-in rule begins in [`BUILT_IN`].
-    packed_at: usize,
-    /// Its expressions and templates.
-    pub(super) compiled: Compiled,
-    /// Boxed: most runs unpack a third of the pages, and memory costs time when it is first touched.
-    page: OnceLock<Box<(Page, Option<Function>)>>,
+    /// The page of a built-in rule, until it is needed.
+    encoded: &'static [u8],
+    definition: OnceLock<Box<Definition>>,
+}
+
+/// A page that is ready to be evaluated.
+#[derive(Debug)]
+struct Definition {
+    page: Page,
+    function: Option<Function>,
+    compiled: Compiled,
 }
 
 impl Registry {
     /// The rules that come with patrolint. Their conditions are compiled at their first use.
     pub fn builtin() -> Self {
-        let mut pages = BUILT_IN;
-        let entries = Vec::<Entry>::read(&mut pages);
-        let mut next = BUILT_IN.len() - pages.len();
-        let rule = |Entry { code, slug, is_about_clusters, keys, page_bytes }: Entry| {
-            let packed_at = next;
-            next += page_bytes;
-            Rule {
-                code,
-                slug,
-                is_about_clusters,
-                keys,
-                packed_at,
-                compiled: Compiled::default(),
-                page: OnceLock::new(),
-            }
+        let index: Vec<IndexEntry<'static>> = postcard::from_bytes(BUILT_IN).expect("the build has encoded the index");
+        let rule = |entry: IndexEntry<'static>| Rule {
+            code: entry.code.into(),
+            slug: entry.slug.into(),
+            is_about_clusters: entry.is_about_clusters,
+            keys: entry.keys.into_iter().map(Text::from).collect(),
+            encoded: entry.page,
+            definition: OnceLock::new(),
         };
-        Self { rules: entries.into_iter().map(rule).collect() }
+        Self { rules: index.into_iter().map(rule).collect() }
     }
 
     /// These rules and those of more pages, each a file name and its text; a page with the code of another replaces it. A file
@@ -123,30 +120,31 @@ impl Registry {
 
 impl Rule {
     fn new(page: Page) -> Result<Self, String> {
-        let Entry { code, slug, is_about_clusters, keys, .. } = Entry::of(&page);
-        let function = function(&page)?;
         Ok(Self {
-            code,
-            slug,
-            is_about_clusters,
-            keys,
-            packed_at: 0,
-            compiled: Compiled::default(),
-            page: OnceLock::from(Box::new((page, function))),
+            code: page.code.clone(),
+            slug: page.slug.clone(),
+            is_about_clusters: page.is_about_clusters(),
+            keys: page.keys.clone(),
+            encoded: &[],
+            definition: Definition::of(page)?.into(),
         })
     }
 
-    fn unpacked(&self) -> &(Page, Option<Function>) {
-        self.page.get_or_init(|| {
-            let page = <Page as Packed>::read(&mut &BUILT_IN[self.packed_at..]);
-            let function = function(&page).unwrap_or_else(|message| panic!("{message}"));
-            Box::new((page, function))
+    fn definition(&self) -> &Definition {
+        self.definition.get_or_init(|| {
+            let page = postcard::from_bytes(self.encoded).expect("the build has encoded the page");
+            Definition::of(page).expect("the tests evaluate every built-in page")
         })
     }
 
     /// The function that finds what an expression cannot express.
     pub(super) fn function(&self) -> Option<Function> {
-        self.unpacked().1
+        self.definition().function
+    }
+
+    /// Its expressions and templates.
+    pub(super) fn compiled(&self) -> &Compiled {
+        &self.definition().compiled
     }
 
     /// For example `PTL201`.
@@ -187,11 +185,14 @@ impl Rule {
 
     /// All of its page.
     pub fn page(&self) -> &Page {
-        &self.unpacked().0
+        &self.definition().page
     }
 }
 
-fn function(page: &Page) -> Result<Option<Function>, String> {
-    let find = |name: &Text| functions::find(name).ok_or_else(|| format!("there is no function {name}"));
-    page.function.as_ref().map(find).transpose()
+impl Definition {
+    fn of(page: Page) -> Result<Box<Self>, String> {
+        let find = |name: &Text| functions::find(name).ok_or_else(|| format!("there is no function {name}"));
+        let function = page.function.as_ref().map(find).transpose()?;
+        Ok(Box::new(Self { compiled: Compiled::of(&page), page, function }))
+    }
 }

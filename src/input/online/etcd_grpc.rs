@@ -40,6 +40,7 @@ impl EtcdGrpc {
         // Reports why a server does not answer, which the client does not.
         let url = endpoint.url().and_then(|url| Some((url, url.host_str()?, url.port_or_known_default()?)));
         let (url, host, port) = url.ok_or_else(|| endpoint.fails("its address is not a URL"))?;
+        tracing::debug!("asking etcd at {endpoint} over gRPC");
         let connected = TcpStream::connect((host.trim_matches(['[', ']']), port)).await;
         drop(connected.map_err(|error| endpoint.fails(server_words::cause(&error)))?);
         let mut options = self.options.clone();

@@ -7,6 +7,7 @@ use std::rc::Rc;
 
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Client, Method, redirect};
+use tracing::debug;
 
 use crate::input::online::address::{Address, Hidden, Voucher, WITHHELD};
 use crate::input::online::clock::{self, Stopwatch};
@@ -120,18 +121,23 @@ impl Http {
             }
             false => address.fails(reason(&error)),
         };
+        // The query is left out, because it can contain a token.
+        let asked = format!("{method} {address}{}", url.path());
+        debug!("asking {asked}, {} credentials", if address.gets_secrets() { "trusted with" } else { "without" });
         let request = client.request(method, url.clone()).headers(headers);
         let request = match body {
             Some(body) => request.body(body),
             None => request,
         };
-        let mut response = request.send().await.map_err(failed)?;
+        let mut response =
+            request.send().await.map_err(failed).inspect_err(|error| debug!("{asked} failed: {error}"))?;
         let (status, headers) = (response.status().as_u16(), response.headers().clone());
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(failed)? {
             self.add(&mut body, &chunk, address)?;
         }
         self.count_values(&body, address)?;
+        debug!("{asked} answered {status} with {} bytes in {} ms", body.len(), watch.milliseconds());
         let voucher = address.voucher(address.is_https() && self.tls.proves_servers());
         Ok(Answer { status, headers, body, latency_ms: watch.milliseconds(), voucher })
     }

@@ -135,6 +135,7 @@ impl Kubernetes {
         let request = Request::new(path).list(&parameters);
         let request = request.map_err(|error| OnlineError::Settings(format!("it cannot be requested: {error}")))?;
         let Server { address, client, .. } = self.connect().await?;
+        tracing::debug!("asking GET {address}{}", request.uri().path());
         let answer = client.send(request.map(Body::from)).await.map_err(|error| address.fails(words(&error)))?;
         let status = answer.status().as_u16();
         let date = answer.headers().get("date").and_then(|date| date.to_str().ok());

@@ -69,6 +69,7 @@ impl ZooKeeper {
     async fn keys_from(&self, endpoint: &Address, prefix: &str) -> Result<Keys, OnlineError> {
         // Reports why a server does not answer, which the client does not.
         let address = host_and_port(endpoint);
+        tracing::debug!("asking ZooKeeper at {endpoint}");
         let connected = TcpStream::connect(&address).await;
         let connected = connected.map_err(|error| endpoint.fails(server_words::cause(&error)))?;
         if self.has_tls {

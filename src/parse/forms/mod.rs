@@ -61,6 +61,7 @@ use crate::input::source_map::{Position, SourceId, SourceMap};
 use crate::input::{RawFile, Unread};
 use crate::parse::dump::{KeyDump, Malformed};
 use crate::parse::encoding::{self, Decoded};
+use crate::parse::format_version::NewerFormat;
 use crate::parse::forms::content::{Body, Configuration, Content, Document};
 use crate::parse::forms::names::Names;
 use crate::parse::forms::problem::{DocumentError, Problem};
@@ -281,7 +282,7 @@ fn of_other_encoding(
 /// Whether a text that is not understood was one of the forms, before something broke it.
 fn is_of_a_form(file: FileName<'_>, text: &str, problem: &Problem) -> bool {
     match problem {
-        Problem::Malformed { .. } => true,
+        Problem::Malformed { .. } | Problem::NewerFormat(_) => true,
         // A whole document is something else, whatever its file is called; text in place of JSON is not.
         Problem::Unknown(_) => file.is_of_a_form() && !file.is_yaml() && !is_json_like(text),
         Problem::Empty | Problem::CutOff(_) if file.is_of_a_capture() => true,
@@ -318,6 +319,7 @@ fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Res
     if is_json_like(text) {
         match json_documents::documents(plain) {
             Ok(documents) => {
+                documents.iter().try_for_each(NewerFormat::check_capture)?;
                 read.documents = documents;
                 let kind = match read.document().map(|document| &document.value) {
                     None => "a sequence of JSON documents",

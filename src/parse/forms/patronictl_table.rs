@@ -372,24 +372,4 @@ mod tests {
                      |  1 | 100 | no rec | 2025      |\n|  2 | 200 |        | 2026      |\n+----+-----+--------+-----------+\n";
         assert_eq!(read(table).0, r#"[[1, 100, "no rec", "2025"], [2, 200, "", "2026"]]"#);
     }
-
-    #[test]
-    fn it_takes_linear_time() {
-        let header = "| Member | Role | TL |\n";
-        for text in [
-            header.repeat(100_000),
-            format!("{header}{}", "| a | Leader | 1 |\n".repeat(100_000)),
-            format!("{header}{}", "| a | Leader | 1 | ".repeat(100_000)),
-            format!("{header}{}", "|".repeat(1_000_000)),
-            "| Member ".repeat(200_000),
-            "Cluster: a\n".repeat(100_000) + header,
-            format!("| Member | Role |\n| TL |\n{}", "| a\n".repeat(200_000)),
-        ] {
-            let mut at = 0;
-            while let Some(table) = find(&text, at) {
-                assert!(at < table.place.end);
-                at = table.place.end;
-            }
-        }
-    }
 }

@@ -1,6 +1,7 @@
 //! Why a file is not understood.
 
 use crate::input::source_map::Position;
+use crate::parse::format_version::NewerFormat;
 
 /// Why a file cannot be parsed: an error in the file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -35,6 +36,7 @@ impl miette::Diagnostic for DocumentError {
         match self.problem {
             Problem::TooManyValues => Some(Box::new("for a dump of many clusters, add --fleet")),
             Problem::Exceeds(_) | Problem::Unreadable(_) | Problem::Unusable(_) | Problem::Malformed { .. } => None,
+            Problem::NewerFormat(_) => Some(Box::new(NewerFormat::HELP)),
             Problem::Contradiction { .. } => Some(Box::new(ONE_MOMENT)),
             _ => Some(Box::new(EXPECTED)),
         }
@@ -89,6 +91,9 @@ pub enum Problem {
         /// What is wrong.
         reason: String,
     },
+    /// A later release of patrolint wrote it.
+    #[error(transparent)]
+    NewerFormat(#[from] NewerFormat),
     /// Well-formed, but something else; the text names it.
     #[error("it is {0}, which is not a supported form")]
     Unknown(&'static str),
@@ -113,6 +118,7 @@ impl Problem {
     fn of_file(&self, name: &str) -> String {
         match self {
             Self::Unreadable(reason) => format!("cannot read {name}: {reason}"),
+            Self::NewerFormat(newer) => format!("cannot read {name}: {newer}"),
             Self::Contradiction { other, what } => format!("{other} and {name} contradict each other: {what}"),
             Self::Exceeds(reason) => format!("{name} exceeds a bound: {reason}"),
             problem => format!("cannot understand {name}: {problem}"),

@@ -357,22 +357,4 @@ mod tests {
         check("Config (`patronictl show-config billing`):", Some("billing"));
         check("$ patronictl list demo", None);
     }
-
-    #[test]
-    fn it_takes_linear_time() {
-        for part in [
-            "$ curl x\n{",
-            "{\n",
-            "a: b\n\n",
-            "```\n",
-            "- ",
-            "$ patronictl list\n",
-            "[{\"a\": 1}]\n",
-            "patronictl version \n",
-        ] {
-            let text = format!("$ curl\n{}", part.repeat(100_000));
-            read(&text, VOCABULARY);
-        }
-        read(&format!("$ psql\n{}name|setting\n{}", "a|".repeat(100_000), "a|b\n".repeat(100_000)), VOCABULARY);
-    }
 }

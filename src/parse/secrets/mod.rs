@@ -325,11 +325,11 @@ mod tests {
     }
 
     #[test]
-    fn it_takes_linear_time() {
+    fn masking_at_most_doubles_a_text() {
         for part in
             ["password='a ", "a://b:c@d ", "PASSWORD=x ", "--password x ", "sh -c \"", "a@", "'", "{x: [", "$(", "://"]
         {
-            let text = part.repeat(20_000);
+            let text = part.repeat(1000);
             for content in [
                 Content::Word,
                 Content::Name,

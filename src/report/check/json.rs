@@ -68,6 +68,8 @@ struct SummaryObject {
     errors: usize,
     warnings: usize,
     notes: usize,
+    /// The name of `notes` in version 1.
+    infos: usize,
     checked: usize,
     not_applicable: usize,
     unknown: usize,
@@ -192,6 +194,7 @@ fn document<'a>(report: &'a Report<'_>) -> CheckDocument<'a> {
             errors: report.count(Severity::Error),
             warnings: report.count(Severity::Warning),
             notes: report.count(Severity::Note),
+            infos: report.count(Severity::Note),
             checked: report.checked,
             not_applicable: report.not_applicable,
             unknown: report.unknown.len(),

@@ -14,7 +14,7 @@ use crate::report::words::prediction::seen;
 use crate::report::words::simulation::seconds;
 
 /// Version of the form; it grows when a field changes its meaning or goes.
-const SCHEMA_VERSION: u32 = 1;
+pub const SCHEMA_VERSION: u32 = 1;
 
 /// No plan has more steps.
 const MAXIMUM_STEPS: usize = 100;

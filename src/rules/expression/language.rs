@@ -1,17 +1,16 @@
 //! Jinja with the tests and filters that rule pages use.
 
-use std::collections::HashMap;
-use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::sync::LazyLock;
 
 use minijinja::value::ValueKind;
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior, Value};
-use regex_lite::Regex;
 
 use crate::model::cluster::slot_name_from_member_name;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree;
+use crate::rules::expression::pattern;
 use crate::rules::functions::addresses;
 use crate::rules::secret_value::{scalar, shown_scalar};
 
@@ -39,7 +38,10 @@ fn language() -> Environment<'static> {
     environment.add_test("version", is_version);
     environment.add_test("boolean_like", |value: &Value| python::parse_bool(&scalar(value)).is_some());
     environment.add_test("truthy", Value::is_true);
-    environment.add_test("matching", |value: &Value, pattern: &str| Ok(pattern_of(pattern)?.is_match(&text_of(value))));
+    environment.add_test("matching", |value: &Value, pattern: &str| -> Result<bool, Error> {
+        let pattern = pattern::compiled(pattern).map_err(|error| invalid(error.to_string()))?;
+        Ok(pattern.is_match(&text_of(value)))
+    });
     environment.add_test("one_of", |value: &Value, texts: &Value| -> Result<bool, Error> {
         let text = text_of(value);
         Ok(texts.try_iter()?.any(|known| known.as_str().map_or_else(|| text_of(&known) == text, |known| known == text)))
@@ -74,7 +76,7 @@ fn language() -> Environment<'static> {
     environment
 }
 
-pub(super) fn is_version(version: &Value, condition: &str) -> Result<bool, Error> {
+fn is_version(version: &Value, condition: &str) -> Result<bool, Error> {
     let version = version.as_str().ok_or_else(|| Error::new(ErrorKind::UndefinedError, "no release"))?;
     let version = version.parse::<PatroniVersion>().map_err(|error| invalid(error.to_string()))?;
     for alternative in condition.split('|') {
@@ -85,7 +87,7 @@ pub(super) fn is_version(version: &Value, condition: &str) -> Result<bool, Error
     Ok(false)
 }
 
-pub(super) fn at_path(value: &Value, path: &str) -> Value {
+fn at_path(value: &Value, path: &str) -> Value {
     let step = |value: Value, part: &str| match value.kind() {
         ValueKind::Seq => value.get_item_by_index(part.parse().ok()?).ok(),
         _ => value.as_object()?.get_value_by_str(part),
@@ -96,25 +98,6 @@ pub(super) fn at_path(value: &Value, path: &str) -> Value {
 
 /// So many steps an expression or a template may take.
 const MAX_STEPS: u64 = 1_000_000;
-
-/// So many compiled regular expressions are kept.
-const MAX_PATTERNS: usize = 500;
-
-/// A regular expression, compiled at its first use.
-fn pattern_of(pattern: &str) -> Result<Arc<Regex>, Error> {
-    static PATTERNS: LazyLock<Mutex<HashMap<String, Arc<Regex>>>> = LazyLock::new(Mutex::default);
-    let known = || PATTERNS.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(known) = known().get(pattern) {
-        return Ok(known.clone());
-    }
-    let compiled = Arc::new(Regex::new(pattern).map_err(|error| invalid(error.to_string()))?);
-    // Those that contain a name of the input have no end.
-    let mut known = known();
-    if known.len() < MAX_PATTERNS {
-        known.insert(pattern.to_owned(), compiled.clone());
-    }
-    Ok(compiled)
-}
 
 /// A scalar as text, for a test alone.
 fn text_of(value: &Value) -> String {

@@ -1,82 +1,55 @@
 //! The Jinja expressions and templates of rule pages.
 
 mod language;
-mod shortcut;
+mod pattern;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
-use minijinja::{Error, ErrorKind, Expression, Template, Value};
+use minijinja::{Environment, Error, ErrorKind, Expression, Value};
 
 pub use language::{MAX_ITEMS, environment, joined};
 
-use crate::model::version::PatroniVersion;
-use crate::rules::expression::shortcut::Shortcut;
-use crate::rules::page::{Affects, Text};
+use crate::rules::page::{Page, Text};
 
-/// The expressions and templates of one page by the address of their text, each compiled at its first use.
-#[derive(Debug, Default)]
+/// The expressions and templates of one page, each compiled at its first use.
+#[derive(Debug)]
 pub struct Compiled {
-    shortcuts: Memo<usize, Shortcut>,
-    expressions: Memo<usize, Reused<Expression<'static, 'static>>>,
-    templates: Memo<usize, Reused<Template<'static, 'static>>>,
-    /// The facts that each reads.
-    names: Memo<usize, BTreeSet<String>>,
-    /// The releases that the page was compared with, each with whether it is affected.
-    releases: Memo<PatroniVersion, bool>,
+    conditions: BTreeMap<Text, Condition>,
+    /// An environment owns its templates, so each has one of its own.
+    templates: BTreeMap<Text, OnceLock<Environment<'static>>>,
 }
 
+#[derive(Debug, Default)]
+struct Condition {
+    expression: OnceLock<Expression<'static, 'static>>,
+    /// The facts that it reads.
+    names: OnceLock<BTreeSet<String>>,
+}
+
+/// The name of the only template of an environment. Without an extension, nothing is escaped.
+const TEMPLATE: &str = "text";
+
 impl Compiled {
-    /// Whether the page's `affects` includes a release.
-    pub fn includes(&self, affects: &Affects, release: PatroniVersion) -> bool {
-        // An input can make up any number of others.
-        let is_usual = release.major <= 5 && release.minor <= 5 && release.patch <= 15;
-        if is_usual { *self.releases.get(release, || affects.includes(release)) } else { affects.includes(release) }
+    /// Prepares the expressions and templates of a page.
+    pub fn of(page: &Page) -> Self {
+        Self {
+            conditions: page.conditions().map(|(_, text)| (text.clone(), Condition::default())).collect(),
+            templates: page.templates().map(|(_, text)| (text.clone(), OnceLock::new())).collect(),
+        }
     }
 
-    /// The value of an expression.
+    /// The value of one of the page's expressions.
     ///
     /// # Errors
     ///
     /// It reads a value that is not there or is of another type, takes too many steps, or is not written in the language of
     /// rule pages.
-    pub fn value(&self, expression: &Text, values: &Value) -> Result<Value, Error> {
-        let Some(value) = self.shortcut(expression).value(values) else { return self.by_jinja(expression, values) };
-        self.confirm(expression, values, |other| other == *value || format!("{other:?}") == format!("{value:?}"));
-        Ok(value.into_owned())
-    }
-
-    /// Whether a condition holds.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`Self::value`].
-    pub fn holds(&self, condition: &Text, values: &Value) -> Result<bool, Error> {
-        let Some(holds) = self.shortcut(condition).holds(values) else {
-            return Ok(self.by_jinja(condition, values)?.is_true());
-        };
-        self.confirm(condition, values, |other| other.is_true() == holds);
-        Ok(holds)
-    }
-
-    fn shortcut(&self, expression: &Text) -> &Shortcut {
-        self.shortcuts.get(expression.as_ptr().addr(), || Shortcut::of(expression))
-    }
-
-    fn confirm(&self, expression: &Text, values: &Value, is_same: impl FnOnce(Value) -> bool) {
-        debug_assert!(
-            self.by_jinja(expression, values).map_or_else(|error| error.kind() == ErrorKind::OutOfFuel, is_same),
-            "the shortcut differs from Jinja: {expression}"
-        );
-    }
-
-    #[cold]
-    fn by_jinja(&self, expression: &Text, values: &Value) -> Result<Value, Error> {
-        let compile = || match expression {
-            Text::Borrowed(built_in) => environment().compile_expression(built_in),
-            Text::Owned(own) => environment().compile_expression_owned(own.clone()),
-        };
-        let value = self.expressions.get(expression.as_ptr().addr(), Reused::new).run(compile, |it| it.eval(values))?;
+    pub fn value(&self, source: &str, values: &Value) -> Result<Value, Error> {
+        let condition = self.conditions.get(source).expect("the expression is one of this page");
+        let expression =
+            compiled_once(&condition.expression, || environment().compile_expression_owned(source.to_owned()))?;
+        let value = expression.eval(values)?;
         if value.is_undefined() {
             return Err(Error::new(ErrorKind::UndefinedError, "the condition is undefined"));
         }
@@ -84,10 +57,11 @@ impl Compiled {
     }
 
     /// The names that a condition reads and that are not there: `member.tags`.
-    pub fn absent(&self, condition: &str, values: &Value) -> Vec<String> {
-        let names = self.names.get(condition.as_ptr().addr(), || {
-            environment().compile_expression(condition).iter().flat_map(|it| it.undeclared_variables(true)).collect()
-        });
+    pub fn absent(&self, source: &str, values: &Value) -> Vec<String> {
+        let Some(condition) = self.conditions.get(source) else { return Vec::new() };
+        let names = condition
+            .names
+            .get_or_init(|| condition.expression.get().iter().flat_map(|it| it.undeclared_variables(true)).collect());
         let is_absent = |name: &&String| {
             let fact = name.split('.').try_fold(values.clone(), |fact, part| fact.get_attr(part));
             fact.is_ok_and(|fact| fact.is_undefined())
@@ -95,62 +69,38 @@ impl Compiled {
         names.iter().filter(is_absent).cloned().collect()
     }
 
-    /// The text that a template makes.
+    /// The text that one of the page's templates makes.
     ///
     /// # Errors
     ///
     /// Those of [`Self::value`].
-    pub fn text(&self, template: &Text, values: &Value) -> Result<String, Error> {
-        let Text::Borrowed(template) = template else { return environment().render_str(template, values) };
-        let compile = || environment().template_from_str(template);
-        self.templates.get(template.as_ptr().addr(), Reused::new).run(compile, |it| it.render(values))
+    pub fn text(&self, source: &str, values: &Value) -> Result<String, Error> {
+        let template = self.templates.get(source).expect("the template is one of this page");
+        let environment = compiled_once(template, || {
+            let mut environment = environment().clone();
+            environment.add_template_owned(TEMPLATE, source.to_owned())?;
+            Ok(environment)
+        })?;
+        environment.get_template(TEMPLATE)?.render(values)
     }
 }
 
-/// A few values, each made at its first use; threads read them without a lock.
-#[derive(Debug)]
-struct Memo<K, V>(OnceLock<Box<(K, V, Self)>>);
-
-impl<K, V> Default for Memo<K, V> {
-    fn default() -> Self {
-        Self(OnceLock::new())
-    }
+/// The names of `outer` together with some more, which take precedence.
+pub fn extended(outer: &Value, names: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
+    let mut all = outer.downcast_object_ref::<BTreeMap<&str, Value>>().cloned().unwrap_or_default();
+    all.extend(names);
+    Value::from_object(all)
 }
 
-impl<K: Copy + PartialEq, V> Memo<K, V> {
-    fn get(&self, key: K, make: impl Fn() -> V) -> &V {
-        let mut memo = self;
-        loop {
-            let (known, value, rest) = &**memo.0.get_or_init(|| Box::new((key, make(), Self::default())));
-            if *known == key {
-                return value;
-            }
-            memo = rest;
-        }
-    }
+/// A mapping with fixed names, as expressions see it.
+pub fn mapping(names: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
+    Value::from_object(names.into_iter().collect::<BTreeMap<_, _>>())
 }
 
-/// A compiled text, kept from its second use on: it takes some ten thousand bytes, and memory costs time when it is first touched.
-#[derive(Debug)]
-struct Reused<T> {
-    used: OnceLock<()>,
-    kept: OnceLock<Box<T>>,
-}
-
-impl<T> Reused<T> {
-    fn new() -> Self {
-        Self { used: OnceLock::new(), kept: OnceLock::new() }
+fn compiled_once<T>(cell: &OnceLock<T>, compile: impl FnOnce() -> Result<T, Error>) -> Result<&T, Error> {
+    if let Some(compiled) = cell.get() {
+        return Ok(compiled);
     }
-
-    fn run<R>(
-        &self,
-        compile: impl FnOnce() -> Result<T, Error>,
-        run: impl FnOnce(&T) -> Result<R, Error>,
-    ) -> Result<R, Error> {
-        if let Some(kept) = self.kept.get() {
-            return run(kept);
-        }
-        let compiled = compile()?;
-        run(if self.used.set(()).is_ok() { &compiled } else { self.kept.get_or_init(|| Box::new(compiled)) })
-    }
+    let compiled = compile()?;
+    Ok(cell.get_or_init(|| compiled))
 }
