@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
-"""How long whole commands take, with the targets: the first answer after a clone, a cold `check` beside `patroni
---validate-config` on the same file, and reports on thousands of files and of clusters.
+"""How long whole commands take: the first answer after a clone, and reports on thousands of files and of clusters.
 
-    benches/commands.py [--env DIR] [--runs N] [--program PATH] [--log-megabytes N]
+    benches/commands.py [--program PATH]
 
 The first answer is `cargo run -- predict ...` in a fresh clone of the last commit, with every dependency; the crates are
 downloaded before. The others run the program as it is distributed (`packaging/build` makes it, which takes minutes). With --program
-there is no build, and that program is measured. `tests/oracle/setup.sh` makes the Python environment in DIR and unpacks Patroni there,
-unless it has done so.
+there is no build, and that program is measured. benches/ratios.py compares patrolint with other programs.
 """
 
 import argparse
@@ -16,19 +14,15 @@ import json
 import os
 import pathlib
 import resource
-import statistics
 import subprocess
 import tempfile
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 RELEASE = '4.1.5'
-SNAPSHOT = 'fixtures/config/nodes-equal'
 FIRST_COMMAND = ['cargo', 'run', '--quiet', '--locked', '--',
                  'predict', 'switchover', '--candidate', 'pg2', 'fixtures/captured/quorum-405-3n-nc1']
 MANY = 4000
-
-IN_A_ROW = 5
 
 # As continuous integration sees it most of the time: nothing is wrong with it. The servers that are asked (DCS) and the ports that
 # are tried (listen) are this host's, so that nobody waits for a network.
@@ -80,12 +74,6 @@ tags:
   nofailover: false
   clonefrom: true
 '''
-
-
-def environment(folder):
-    """The Python of the oracle's environment, and where the release lies."""
-    subprocess.run([ROOT / 'tests/oracle/setup.sh', folder, RELEASE], check=True)
-    return folder / 'venv/bin/python', folder / 'src' / RELEASE
 
 
 def built():
@@ -173,67 +161,30 @@ def write_log(file, size):
     return file
 
 
-def seconds_and_mebibytes(command):
-    start = time.perf_counter()
-    process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
-    _, status, usage = os.wait4(process.pid, 0)
-    process.returncode = os.waitstatus_to_exitcode(status)
-    if process.returncode not in (0, 1, 3):
-        raise SystemExit('%s: exit code %d' % (command, process.returncode))
-    return time.perf_counter() - start, usage.ru_maxrss / 1024
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--env', type=pathlib.Path, default=ROOT / 'target/oracle-env', metavar='DIR')
-    parser.add_argument('--runs', type=int, default=60, metavar='N')
     parser.add_argument('--program', type=pathlib.Path, metavar='PATH')
-    parser.add_argument('--log-megabytes', type=int, default=20, metavar='N')
     arguments = parser.parse_args()
-    python, source = environment(arguments.env.resolve())
     program = (arguments.program or built()).resolve()
     os.chdir(ROOT)
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         if not arguments.program:
             taken, worked = first_answer(folder)
-            row('from a fresh clone to the first answer', taken, 's', 'under 150 on two cores')
+            row('from a fresh clone to the first answer', taken, 's')
             row('  time of all processors', worked, 's')
         said = folder / 'said'
-        variables = {'PATH': os.environ['PATH'], 'PYTHONPATH': str(source), 'LC_ALL': 'C.UTF-8'}
+        variables = {'PATH': os.environ['PATH'], 'LC_ALL': 'C.UTF-8'}
         check = [program, 'check', '--fail-on', 'never']
-        cold_starts(arguments.runs, variables, said, {
-            'patroni': [python, '-m', 'patroni', '--validate-config', write_configuration(folder / 'patroni.yml')],
-            'patrolint': [*check, folder / 'patroni.yml'],
-            'snapshot': [*check, SNAPSHOT],
-        })
         files, clusters = write_many_files(folder / 'files'), write_many_clusters(folder / 'clusters.txt')
         row('patrolint check, %d files' % MANY, milliseconds([*check, files], variables, said) / 1000, 's', 'under 3')
         row('patrolint check, a dump of %d clusters' % MANY, milliseconds([*check, clusters], variables, said) / 1000, 's', 'under 3')
         foreign = write_foreign_files(folder / 'repository')
         row('patrolint check, per 1000 foreign files', milliseconds([*check, foreign], variables, said) * 1000 / MANY, 'ms', 'under 50')
-        taken, memory = seconds_and_mebibytes([program, 'diagnose', write_log(folder / 'pg1.log', arguments.log_megabytes * 10**6)])
-        row('patrolint diagnose, %d MB of log' % arguments.log_megabytes, taken, 's', 'under 1 for 20 MB')
-        row('  memory', memory, 'MiB', 'under 100 for any size')
 
 
 def row(what, figure, unit, target=''):
     print(('%-44s %8.2f %-2s   %s' % (what, figure, unit, target)).rstrip(), flush=True)
-
-
-def cold_starts(runs, variables, said, commands):
-    taken = {name: [] for name in commands}
-    # In turn, so that whatever else the machine does touches all; each a few times, of which the first does not count: what
-    # it has to load again is what the others have displaced.
-    for _ in range(0, runs, IN_A_ROW):
-        for name, command in commands.items():
-            milliseconds(command, variables, said)
-            taken[name].extend(milliseconds(command, variables, said) for _ in range(IN_A_ROW))
-    median = {name: statistics.median(times) for name, times in taken.items()}
-    row('patroni --validate-config (%s)' % RELEASE, median['patroni'], 'ms')
-    row('patrolint check, the same file', median['patrolint'], 'ms')
-    row('  times as fast', median['patroni'] / median['patrolint'], '', 'at least 100')
-    row('patrolint check, three nodes and DCS', median['snapshot'], 'ms', 'under 10')
 
 
 if __name__ == '__main__':

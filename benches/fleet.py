@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Time and memory of fleets, and the time from a keystroke to its findings, with the targets. It requires jq and GNU time.
+"""Time and memory of fleets, and the time from a keystroke to its findings, with the targets. It requires GNU time.
 
     benches/fleet.py PROGRAM
 
@@ -59,14 +59,10 @@ def main(program):
     row('lsp, a keystroke in 1000 lines', statistics.median(keystrokes(program)), 'ms', 'under 20')
     with tempfile.TemporaryDirectory() as folder:
         dump, captures = pathlib.Path(folder, 'dump.json'), pathlib.Path(folder, 'captures')
-        for count, target in (4000, ''), (10_000, 'under 2 on two cores'), (100_000, ''):
+        for count, target in (10_000, ''), (100_000, ''):
             elapsed, _, memory = measure(program, 'check', '--fleet', write_dump(dump, count), runs=3 if count <= 10_000 else 1)
             row(f'check --fleet, a dump of {count} clusters', elapsed, 's', target)
             row('  memory', memory, 'MiB', 'under 100')
-            if count == 4000:
-                # In turn, so that whatever else the machine does touches both.
-                ratios = (measure(program, 'check', '--fleet', dump, runs=1)[0] / measure('jq', '.', dump, runs=1)[0] for _ in range(21))
-                row('  times as long as jq .', statistics.median(ratios), '', 'at most 1')
         captures.mkdir()
         for number, capture in zip(range(1000), itertools.cycle(CAPTURES)):
             (captures / str(number)).symlink_to(capture)

@@ -14,10 +14,7 @@ const CAPTURE: &str = "fixtures/captured/quorum-405-3n-nc1";
 const ROUNDS: usize = 201;
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    println!(
-        "{:<46} {:>5} {:>10} {:>10} {:>22}",
-        "ms, median", "rules", "compiling", "compiled", "per 300 (target 1.5)"
-    );
+    println!("{:<46} {:>5} {:>10} {:>10} {:>22}", "ms, median", "rules", "compiling", "compiled", "per 300 rules");
     for (what, path) in [
         ("DCS and three configurations", "fixtures/config/nodes-equal"),
         ("a capture: DCS, REST answers, configurations", CAPTURE),
@@ -26,7 +23,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let (mut first, mut later, mut rules) = (Vec::new(), Vec::new(), 0);
         for _ in 0..ROUNDS {
             let analysis = Analysis::of(files.clone(), Options::default())?;
-            // Conditions are compiled for the first check, and kept from the second one on.
+            // Conditions are compiled for the first check, and kept.
             let [one, _, three] = [(); 3].map(|()| {
                 let start = Instant::now();
                 black_box(analysis.check());

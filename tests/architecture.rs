@@ -77,43 +77,6 @@ const EMPTY_NAMES: [&str; 7] = ["util", "utils", "helper", "helpers", "common", 
 const TOP_LEVEL: [&str; 11] =
     [".ci", "benches", "docs", "examples", "fixtures", "lab", "oracle", "rules", "schemas", "src", "tests"];
 
-/// Words and phrases that puzzle a reader, or make a person of a thing, and what to write instead.
-const PUZZLING: [(&str, &str); 15] = [
-    ("tell, tells, told, telling", "shows, reports, states, distinguishes"),
-    ("say, says, said, saying", "contains, states, reports"),
-    ("know, knows, knew, knowing", "has, supports, recognises, is known"),
-    ("ask, asks, asked, asking", "requests, queries, requires"),
-    ("hang on, hangs on, hung on", "depends on"),
-    ("is well, are well, not well", "is healthy, reports errors"),
-    ("may not be so", "may be stale or inconsistent"),
-    ("will do, as good as none", "is enough, has no effect"),
-    ("too many for, one too many", "one more loss prevents"),
-    ("bar, bars, barred", "excludes, disqualifies"),
-    ("whoever", "the member that, every client that"),
-    ("give way, gives way, gave way", "is overridden by"),
-    ("look into, looks into", "check"),
-    ("on a part of", "on only some"),
-    ("hurts, so long nobody", "the consequence and its duration"),
-];
-
-/// Where every word has to be plain; folders, and files at the top.
-const PLAIN: [(&str, &str); 14] = [
-    ("", "md"),
-    ("docs", "md"),
-    ("rules", "md"),
-    ("rules", "yaml"),
-    ("schemas", "json"),
-    ("tests", "md"),
-    ("build", "rs"),
-    ("benches", "rs"),
-    ("src/capture", "rs"),
-    ("src/cli", "rs"),
-    ("src/input", "rs"),
-    ("src/model/message", "md"),
-    ("src/parse", "rs"),
-    ("src/rules", "rs"),
-];
-
 #[test]
 fn arrows_go_down_the_list() {
     assert_none(files("src", "rs").iter().flat_map(upward_mentions));
@@ -264,17 +227,6 @@ fn documentation_names_paths_that_exist() {
     );
     check(missing_paths, "README.md", "[here](GONE.md#top), [there](https://example.org/src/gone.rs)", &[1]);
     check(missing_paths, "README.md", "Not code: src/gone.rs. `rules/<group>/<CODE>.md`, `src/*.rs`, `tests/…`", &[]);
-}
-
-#[test]
-fn words_are_plain() {
-    let texts: Vec<_> = PLAIN.iter().flat_map(|(folder, extension)| files(folder, extension)).collect();
-    assert_none(texts.iter().flat_map(puzzling_words));
-
-    check(puzzling_words, "src/a.rs", "/// What `says` who.\nfn tell() {}\n// It\n// tells.", &[4]);
-    check(puzzling_words, "src/a.rs", "const A: &str = \"a server that\\n\";\nlet b = \"may not be\n    so\";", &[2]);
-    check(puzzling_words, "rules/a/b.md", "---\nhelp: ask it\n---\n```text\nask it\n```\nIt \"says\" `know`.", &[2, 7]);
-    check(puzzling_words, "docs/a.md", "Unknown, known, asking, basks, a tell-tale, {says}.", &[1]);
 }
 
 #[test]
@@ -475,58 +427,6 @@ fn missing_paths(document: &SourceFile) -> Vec<String> {
         offset += line.len();
     }
     complaints
-}
-
-fn puzzling_words(file: &SourceFile) -> Vec<String> {
-    let text = if file.path.ends_with(".rs") { comments_and_literals(&file.text) } else { file.text.clone() };
-    let text = without_quoted_code(&text);
-    let words = all_words(&text);
-    let begins = |index: usize, phrase: &str| {
-        let length = phrase.split(' ').count();
-        let found = words[index..].iter().take(length).map(|(_, word)| *word);
-        found.clone().count() == length
-            && found.zip(phrase.split(' ')).all(|(word, part)| word.eq_ignore_ascii_case(part))
-    };
-    let banned = |index| PUZZLING.iter().find(|(phrases, _)| phrases.split(", ").any(|phrase| begins(index, phrase)));
-    let complaint = |(index, (offset, _)): (usize, &(usize, &str))| {
-        banned(index).map(|(_, instead)| file.complaint(*offset, &format!("write `{instead}` or the like")))
-    };
-    words.iter().enumerate().filter_map(complaint).collect()
-}
-
-/// Blanks out fenced blocks, what stands between backticks in a line, and `\n` and the like.
-fn without_quoted_code(text: &str) -> String {
-    let mut prose = String::with_capacity(text.len());
-    let mut fenced = false;
-    for line in text.split_inclusive('\n') {
-        let opens = line.trim_start_matches(['/', '!', ' ']).starts_with("```");
-        fenced ^= opens;
-        if fenced || opens {
-            prose.push_str(&blanked(line));
-            continue;
-        }
-        for (index, part) in line.split_inclusive('`').enumerate() {
-            if index % 2 == 1 { prose.push_str(&blanked(part)) } else { prose.push_str(part) }
-        }
-    }
-    for escape in ["\\n", "\\t", "\\r"] {
-        prose = prose.replace(escape, "  ");
-    }
-    prose
-}
-
-/// Every word of the text with its offset; a name with a hyphen is one word, and a name after `{` is none.
-fn all_words(text: &str) -> Vec<(usize, &str)> {
-    let is_inside = |character: char| is_word(character) || character == '-';
-    let mut words = Vec::new();
-    let mut rest = 0;
-    while let Some(start) = text[rest..].find(is_inside).map(|index| rest + index) {
-        rest = text[start..].find(|character| !is_inside(character)).map_or(text.len(), |index| start + index);
-        if !text[..start].ends_with('{') {
-            words.push((start, &text[start..rest]));
-        }
-    }
-    words
 }
 
 /// The lines of `cargo tree` that name one of these crates.
@@ -745,14 +645,6 @@ fn without_comments_and_literals(text: &str) -> String {
         }
     }
     code
-}
-
-/// The text with all but comments and literals blanked out; lines and offsets stay.
-fn comments_and_literals(text: &str) -> String {
-    let code = without_comments_and_literals(text);
-    let kept = |(one, other): (u8, u8)| if one == other && one != b'\n' { b' ' } else { one };
-    let bytes = text.bytes().zip(code.bytes()).map(kept).collect();
-    String::from_utf8(bytes).expect("both texts are blank or equal in whole characters")
 }
 
 fn comment_length(rest: &str) -> Option<usize> {

@@ -303,11 +303,11 @@ fn no_secret_in_a_configuration_appears_in_any_output() {
 #[test]
 fn no_secret_inside_of_a_text_appears_in_any_output() {
     let registry = Registry::builtin();
-    for (text, special) in TEXTS.iter().flat_map(|text| SPECIAL.map(|special| (text, special))) {
-        let secret = secret(special);
-        let input = file(&Place::Text(text), "§", &secret, "");
+    tried(TEXTS.len() * SPECIAL.len()).par_bridge().for_each(|number| {
+        let secret = secret(SPECIAL[number / TEXTS.len()]);
+        let input = file(&Place::Text(TEXTS[number % TEXTS.len()]), "§", &secret, "");
         assert_silent(&outputs(&registry, "patroni.yml", &input), &secret, &input);
-    }
+    });
 }
 
 #[test]

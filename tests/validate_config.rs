@@ -17,7 +17,7 @@ const RECORDED: &[u8] = include_bytes!("../fixtures/schema/validate.jsonl.gz");
 /// What patrolint says and the validator does not, with the reasons.
 const DOCUMENT: &str = include_str!("../docs/validate-config.md");
 
-/// Every so many cases are judged, unless `VALIDATE_CONFIG=all` asks for all of them, as `tests/run` does; a prime, so that every
+/// Every so many cases are judged, unless `VALIDATE_CONFIG=all` asks for all of them, as `tests/run --long` does; a prime, so that every
 /// value meets many keys.
 const STEP: usize = 7;
 

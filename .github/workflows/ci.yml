@@ -1,4 +1,4 @@
-# Every change passes `.ci/run`; once a day the dependencies are compared with the database of advisories.
+# Every change passes `.ci/run`. Once a day the slow rounds run, and the dependencies are compared with the database of advisories.
 name: CI
 on:
   push:
@@ -6,19 +6,62 @@ on:
   pull_request:
   schedule:
     - cron: "17 4 * * *"
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
   checks:
-    if: github.event_name != 'schedule'
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
       # As root, it installs the servers that the live tests need.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
+  long:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    # The rounds run as root and install Debian's packages.
+    container:
+      image: rust:1-bookworm
+      # Network namespaces and chroot.
+      options: --privileged
+    timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      # Together these are all rounds. One runner has too little disk space for all builds.
+      matrix:
+        rounds:
+          - features oracle stores clusters clients
+          - api deny web
+          - packaging bounds
+          - fuzz leaks
+          - mutants
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The round api builds the released commit.
+          fetch-depth: 0
+      - run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          rustup component add clippy
+          rustup target add wasm32-unknown-unknown
+          apt-get update -qq && apt-get install -qqy python3-venv iproute2
+      - uses: actions/cache@v4
+        with:
+          path: |
+            /usr/local/cargo/registry
+            target/tools
+            target/oracle
+            target/live
+            target/*/.fingerprint
+            target/*/build
+            target/*/deps
+          key: long-${{ strategy.job-index }}-${{ hashFiles('Cargo.lock', 'tests/long') }}
+          restore-keys: long-${{ strategy.job-index }}-
+      - run: tests/run --long ${{ matrix.rounds }}
   advisories:
-    if: github.event_name == 'schedule'
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5

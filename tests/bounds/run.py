@@ -255,6 +255,27 @@ AXES = [
     ('REST answers', 20_000, 'tree', folder_of('@.json', json.dumps({'state': 'running', 'role': 'replica', 'patroni': {'version': '4.1.5', 'scope': 'demo', 'name': 'pg@'}})), ['check', 'predict crash'], LINEAR),
 ]
 
+# Fragments that make a reader search ahead, again and again: the start of the text, and what is repeated.
+HEADER = '| Member | Role | TL |\n'
+IN_TICKETS = [
+    *(('$ curl\n', part) for part in ['$ curl x\n{', '{\n', 'a: b\n\n', '```\n', '- ', '$ patronictl list\n', '[{"a": 1}]\n', 'patronictl version \n']),
+    ('$ psql\n', 'a|'), ('$ psql\nname|setting\n', 'a|b\n'),
+    *((HEADER, part) for part in [HEADER, '| a | Leader | 1 |\n', '| a | Leader | 1 | ', '|', '| Member ', 'Cluster: a\n']),
+    ('| Member | Role |\n| TL |\n', '| a\n'),
+]
+IN_VALUES = ["password='a ", 'a://b:c@d ', 'PASSWORD=x ', '--password x ', 'sh -c "', 'a@', "'", '{x: [', '$(', '://']
+
+
+def in_every_kind_of_value(text):
+    return HEAD + 'postgresql: ' + json.dumps({
+        'data_dir': text, 'connect_address': text, 'pg_hba': [text], 'parameters': {'archive_command': text, 'primary_conninfo': text}})
+
+
+AXES += [(f'repeated {part[:20]!r}', 100_000, 'ticket.txt', lambda n, start=start, part=part: start + part * n, ['check'], LINEAR)
+         for start, part in IN_TICKETS]
+AXES += [(f'repeated {part!r}', 20_000, 'patroni.yml', lambda n, part=part: in_every_kind_of_value(part * n), ['check'], LINEAR)
+         for part in IN_VALUES]
+
 
 def make(axis, size, folder):
     """Writes an input; gives back its path."""
