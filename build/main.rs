@@ -24,6 +24,7 @@ mod parse {
 #[path = "../src/model"]
 #[allow(dead_code, reason = "pages need a part of it")]
 mod model {
+    pub mod guarantee;
     pub mod version;
 }
 #[path = "../src/rules"]
@@ -66,6 +67,7 @@ fn index_entry<'a>(page: &'a Page, encoded: &'a [u8]) -> IndexEntry<'a> {
         code: &page.code,
         slug: &page.slug,
         is_about_clusters: page.is_about_clusters(),
+        can_void: page.can_void(),
         keys: page.keys.iter().map(AsRef::as_ref).collect(),
         page: encoded,
     }

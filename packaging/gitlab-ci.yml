@@ -3,15 +3,20 @@
 #   include:
 #     - project: GROUP/patrolint
 #       file: packaging/gitlab-ci.yml
+#   variables:
+#     PATROLINT_REPOSITORY: https://gitlab.example.com/GROUP/patrolint.git
+#     PATROLINT_REVISION: v0.1.0
+#
+# The job builds the program from that repository, unless its image already has it.
 
 patrolint:
   stage: test
-  image: python:3-slim
+  image: rust:1
   variables:
     PATROLINT_PATHS: .
     PATROLINT_ARGUMENTS: ""
   script:
-    - pip install --quiet patrolint
+    - command -v patrolint || cargo install --locked --git "${PATROLINT_REPOSITORY:?}" --rev "${PATROLINT_REVISION:?}" patrolint
     - patrolint check --output gitlab=gl-code-quality-report.json $PATROLINT_ARGUMENTS -- $PATROLINT_PATHS
   artifacts:
     when: always

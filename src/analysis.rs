@@ -1,7 +1,7 @@
 //! The library's way in: files in, answers out.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use miette::Diagnostic;
 use thiserror::Error;
@@ -14,25 +14,34 @@ use crate::decision::prediction::trace::Trace;
 use crate::decision::prediction::{self, Prediction, Question, Via};
 use crate::decision::quorum::{self, QuorumReport};
 use crate::decision::simulation::{MAXIMUM_NODES, Simulation, Unfit};
+use crate::diagnosis::Action;
 use crate::diagnosis::Reader;
 use crate::evidence::assumed::Assumed;
+use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
 use crate::evidence::node::Given;
 use crate::evidence::node_configuration::nodes;
 use crate::evidence::overview::Overview;
 use crate::evidence::upkeep::Upkeep;
 use crate::evidence::world::World;
 use crate::evidence::{ClusterSnapshot, OverlayError, Snapshot, SnapshotError, newer_captures};
+use crate::evidence::{Dcs, ReadFrom};
 use crate::input::RawFile;
 use crate::input::bounds::Budget;
 use crate::input::offline::{self, InputError};
 use crate::input::source_map::one_line;
+use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::format_version::NewerFormat;
+use crate::parse::forms::content::ViewKind;
 use crate::parse::forms::problem::{DocumentError, Problem};
+use crate::parse::shell::quoted;
 use crate::parse::{encoding, log};
 use crate::report::catalogue::CatalogueEntry;
+use crate::report::covered::CoveredReport;
+use crate::report::format::Report;
 use crate::report::prediction::releases;
 use crate::report::words::prediction::{how_to_tell, missing};
 use crate::report::{check, configuration, diagnosis, diff, plan};
+use crate::rules;
 use crate::rules::registry::Registry;
 use crate::rules::settings::Settings;
 use crate::rules::symptoms::symptoms;
@@ -156,7 +165,8 @@ pub enum AnalysisError {
 impl AnalysisError {
     fn no_keys(cluster: &ClusterSnapshot) -> Self {
         let scope = cluster.name().to_owned();
-        Self::NoKeys { help: format!("etcdctl get --prefix /{}/{scope}/ -w json", cluster.namespace), scope }
+        let prefix = quoted(&format!("/{}/{scope}/", cluster.namespace));
+        Self::NoKeys { help: format!("etcdctl get --prefix {prefix} -w json"), scope }
     }
 
     /// Refuses the name of a member that the cluster does not have.
@@ -229,6 +239,10 @@ pub struct Analysis {
     world: OnceLock<World>,
     /// What the user decided about rules and findings.
     settings: Settings,
+    /// The guarantees that findings void, once a question needed them.
+    voided: OnceLock<Vec<VoidedGuarantee>>,
+    /// The only cluster with those guarantees, if there are any.
+    judged_cluster: OnceLock<ClusterSnapshot>,
 }
 
 impl Analysis {
@@ -253,12 +267,26 @@ impl Analysis {
     /// The caller's: the files do not hold exactly one cluster, it has no such member, or the value of a setting is no YAML.
     pub fn assuming(mut self, facts: &[Assumed]) -> Result<Self, AnalysisError> {
         assume(&mut self.snapshot, facts)?;
-        Ok(Self { world: OnceLock::new(), ..self })
+        Ok(Self { world: OnceLock::new(), voided: OnceLock::new(), judged_cluster: OnceLock::new(), ..self })
+    }
+
+    /// The inputs of an example on a rule's page.
+    #[cfg(feature = "internals")]
+    pub fn of_example(example: &rules::example::Example) -> Self {
+        Self::on(example.snapshot(), example.given)
     }
 
     /// The same on what is put together already.
     pub(crate) fn on(snapshot: Snapshot, given: Given) -> Self {
-        Self { snapshot, given, registry: OnceLock::new(), world: OnceLock::new(), settings: Settings::default() }
+        Self {
+            snapshot,
+            given,
+            registry: OnceLock::new(),
+            world: OnceLock::new(),
+            settings: Settings::default(),
+            voided: OnceLock::new(),
+            judged_cluster: OnceLock::new(),
+        }
     }
 
     /// Judges by these rules.
@@ -274,6 +302,28 @@ impl Analysis {
     /// Judges everything by every rule: what is wrong, where, and what could not be judged for want of a fact.
     pub fn check(&self) -> check::Report<'_> {
         check::judged(&self.snapshot, self.registry(), self.given, &self.settings)
+    }
+
+    /// The guarantees that the findings void, the gravest first. Predictions, margins and plans take them into account.
+    pub fn voided(&self) -> &[VoidedGuarantee] {
+        self.voided.get_or_init(|| {
+            let input = rules::Input { snapshot: &self.snapshot, given: self.given, settings: &self.settings };
+            rules::voided(self.registry(), input)
+        })
+    }
+
+    /// What the files show, and which of them were not understood. No answer is an all-clear unless this is complete.
+    pub fn coverage(&self) -> Coverage {
+        Coverage::of(&self.snapshot)
+    }
+
+    /// Adds the coverage to an answer on these files, so that every format prints it.
+    pub fn covered<'a>(&self, report: Report<'a>) -> CoveredReport<'a> {
+        let voided = match &report {
+            Report::Overview(_) | Report::Chapters(_) => self.voided(),
+            _ => &[],
+        };
+        CoveredReport::new(report, &self.snapshot, voided)
     }
 
     /// The same for several, by the rules of the first one, in less time than one after another.
@@ -399,13 +449,33 @@ impl Analysis {
         let mut left_out = Vec::from_iter(reader.left_out());
         let mut diagnosis = reader.diagnose(cluster, options.given);
         left_out.extend(diagnosis.keep_last_incidents());
-        // What a table shows right after an incident is a part of that.
-        if diagnosis.incidents.is_empty() && !snapshot.clusters.is_empty() {
+        left_out.extend(diagnosis.keep_first_causes());
+        // The state that a log shows at its end is already a part of its incidents.
+        let has_state = |cluster: &ClusterSnapshot| {
+            cluster.dcs.as_ref().is_none_or(|dcs| !dcs.read_from.contains(&ReadFrom::View(ViewKind::Log)))
+        };
+        let has_incidents = !diagnosis.incidents.is_empty();
+        if snapshot.clusters.iter().any(|cluster| !has_incidents || has_state(cluster)) {
             let registry = Registry::builtin();
-            let findings = check::judged(&snapshot, &registry, options.given, &Settings::default()).findings;
-            left_out.extend(diagnosis.add_states(symptoms(&registry, findings), &snapshot, options.given));
+            let checked = check::judged(&snapshot, &registry, options.given, &Settings::default());
+            let mut symptoms = symptoms(&registry, checked.findings, &checked.voided);
+            // patronictl prints a table at the end of a switchover, while the former leader still starts.
+            let is_table = |cluster: &ClusterSnapshot| cluster.dcs.as_ref().is_some_and(Dcs::is_list_of_members);
+            if has_incidents && cluster.is_some_and(is_table) {
+                symptoms.retain(|symptom| {
+                    symptom.action != Action::Join
+                        || checked.voided.iter().any(|it| it.is_broken_now() && it.message == symptom.message)
+                });
+            }
+            left_out.extend(diagnosis.add_states(symptoms, &snapshot, options.given));
         }
         let mut report = diagnosis::Report::new(diagnosis, facts);
+        // The diagnosis has its own account of errors.
+        snapshot.problems.retain(|it| !matches!(it.problem, Problem::Unexplained(_)));
+        report.cover(&snapshot);
+        report
+            .coverage
+            .add_gaps(left_out.iter().map(|it| CoverageGap::new("the diagnosis", GapKind::LimitReached, it)));
         report
             .left_out
             .extend(snapshot.problems.iter().filter(|it| it.is_bound()).map(ToString::to_string).chain(left_out));
@@ -462,7 +532,8 @@ impl Analysis {
             (0..COURSES).map(|seed| self.simulation(seed, &goal.returning())).collect::<Result<_, _>>()?;
         let mut strangers = goal.members().iter().filter(|name| courses[0].index(name).is_none());
         strangers.try_for_each(|name| AnalysisError::need_member(cluster, name))?;
-        let plan = Plan::of(goal, courses);
+        let mut plan = Plan::of(goal, courses, &cluster.voided);
+        plan.withdraw_guarantees(&self.predict(&Question::crash())?, &cluster.voided);
         // What a change of the leader depends on, a plan depends on.
         let question = match cluster.leader().filter(|_| !goal.is_rescue()) {
             Some(_) => Question::Change { kind: Kind::Switchover, request: Request::default(), via: Via::Ctl },
@@ -470,7 +541,7 @@ impl Analysis {
         };
         let Prediction { scope, mut depends_on, assumptions, seen, .. } = self.predict(&question)?;
         depends_on.retain(|_| cluster.dcs_unreachable.is_none());
-        let hazards = plan::hazards(&plan, &self.snapshot, self.registry(), self.given);
+        let hazards = plan::hazards::of(&plan, &self.snapshot, self.registry(), self.given);
         let configuration = plan::USUAL_CONFIGURATION.to_owned();
         Ok(plan::Report {
             plan,
@@ -562,7 +633,8 @@ impl Analysis {
     }
 
     pub(crate) fn registry(&self) -> &Registry {
-        self.registry.get_or_init(|| Registry::builtin().into())
+        static BUILT_IN: LazyLock<Arc<Registry>> = LazyLock::new(|| Registry::builtin().into());
+        self.registry.get_or_init(|| Arc::clone(&BUILT_IN))
     }
 
     /// What the user decided about rules and findings.
@@ -575,9 +647,15 @@ impl Analysis {
         &self.snapshot
     }
 
-    /// The cluster that a question is about.
+    /// The cluster that a question is about, with the guarantees that findings void.
     pub(crate) fn cluster(&self) -> Result<&ClusterSnapshot, AnalysisError> {
-        only_cluster(&self.snapshot)
+        let cluster = only_cluster(&self.snapshot)?;
+        Ok(match self.voided() {
+            [] => cluster,
+            voided => {
+                self.judged_cluster.get_or_init(|| ClusterSnapshot { voided: voided.to_vec(), ..cluster.clone() })
+            }
+        })
     }
 }
 

@@ -16,7 +16,8 @@
 //! | What went wrong? | [`Analysis::diagnose`] | [`diagnoses`] |
 //! | What is in effect? | [`Analysis::show`], [`Analysis::overview`] | [`configuration`], [`overview`] |
 //!
-//! [`Report`] writes any answer in a [`Format`], and [`Survey`] puts several into one report. A fact that the files lack is a part of the answer,
+//! An answer holds only for the files that were understood: check [`Analysis::coverage`] before you act on it, and write it through
+//! [`Analysis::covered`] to print both. [`Report`] writes any answer alone in a [`Format`], and [`Survey`] puts several into one report. A fact that the files lack is a part of the answer,
 //! and no error. Secrets are masked in every answer, also in its `Debug`.
 //!
 //! Use `default-features = false`: the features belong to the program. The library then needs no C compiler, reads files only in [`File::read`],
@@ -81,6 +82,7 @@ pub use crate::input::offline::InputError;
 pub use crate::model::postgresql::version::{PostgresVersion, PostgresVersionError};
 pub use crate::model::version::{PatroniVersion, VersionError};
 pub use crate::report::catalogue::CatalogueEntry;
+pub use crate::report::covered::CoveredReport;
 pub use crate::report::fleet::Summary as FleetSummary;
 pub use crate::report::format::{Chapter, Format, FormatError, Report, UnknownFormat};
 pub use crate::report::terminal::{Detail, Look};
@@ -94,6 +96,12 @@ pub mod findings {
     pub use crate::report::check::{Report, UnknownRule};
     pub use crate::rules::finding::{Cause, Confidence, Finding, Label, Severity};
     pub use crate::rules::suppression::{By, Suppressed};
+}
+
+/// What an answer rests on ([`Analysis::coverage`]), and what it cannot promise ([`Analysis::voided`]).
+pub mod coverage {
+    pub use crate::evidence::coverage::{Coverage, CoverageGap, GapKind, Layer, LayerCoverage};
+    pub use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 }
 
 /// The questions of [`Analysis::predict`], and its answer: gates with their reasons, what decides, what is lost, ways through.

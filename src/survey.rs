@@ -3,6 +3,7 @@
 use crate::analysis::{Analysis, AnalysisError, File, Options};
 use crate::decision::api::{Kind, Request};
 use crate::decision::prediction::{Question, Via};
+use crate::report::covered::CoveredReport;
 use crate::report::format::{Chapter, Report};
 use crate::report::{diagnosis, overview, prediction};
 
@@ -40,6 +41,14 @@ impl Survey {
         diagnosis.iter_mut().for_each(|it| it.has_timeline = true);
         let analysis = if diagnosis.is_some() { analysis.ok() } else { Some(analysis?) };
         Ok(Self { analysis, diagnosis })
+    }
+
+    /// The same as [`Survey::report`], with its coverage.
+    pub fn covered_report(&self) -> CoveredReport<'_> {
+        match &self.analysis {
+            Some(analysis) => analysis.covered(self.report()),
+            None => CoveredReport::without_snapshot(self.report()),
+        }
     }
 
     /// A chapter for each question; one that has no answer names the reason.

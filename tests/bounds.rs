@@ -32,6 +32,7 @@ fn keys(names: &[&str], config: &Value) -> Map<String, Value> {
             "api_url": format!("http://10.0.0.{index}:8008/patroni"),
             "state": "running",
             "role": if index == 0 { "primary" } else { "replica" },
+            "replication_state": (0 < index).then_some("streaming"),
             "version": "4.1.5",
             "xlog_location": 67_108_864,
             "timeline": 1,
@@ -315,7 +316,7 @@ fn of_a_log_with_long_lines_the_last_are_kept() {
     let log = (0..50).map(line).collect::<String>() + "2026-01-01 00:00:01,000 ERROR: failed to start postgres\n";
     let (_, text) = run(&["diagnose"], &folder("bounds", "long-lines", &[("patroni.log", &log)]));
     assert!(
-        words(&text).contains("9 older lines were left out") && text.contains("failed to start postgres"),
+        words(&text).contains("9 of the oldest lines are not used") && text.contains("failed to start postgres"),
         "{text:.2000}"
     );
 }

@@ -404,8 +404,8 @@ fn a_format_is_written_or_refused() {
         assert!(run.stderr.starts_with(&message) && run.stderr.contains("\nhelp: "), "{}", run.stderr);
         (run.code, run.stdout.is_empty())
     };
-    // A plugin reports its own failures, too.
-    assert_eq!((refused("nagios"), refused("prometheus")), ((3, false), (2, true)));
+    // A monitoring system is told of the failure, too.
+    assert_eq!((refused("nagios"), refused("prometheus")), ((3, false), (2, false)));
 }
 
 #[test]
@@ -417,8 +417,9 @@ fn quiet_prints_the_answer_alone_in_every_command() {
     ] {
         let usual = patrolint(command).stdout;
         let quiet = patrolint(&[command, &["--quiet"]].concat()).stdout;
-        assert!(usual.starts_with(&quiet) && !quiet.is_empty(), "{quiet}");
-        assert!(quiet.lines().count() < 5 && 5 < usual.lines().count(), "{quiet}");
+        let (answer, coverage) = quiet.split_once("  Checked: ").expect("the coverage follows the answer");
+        assert!(usual.starts_with(answer) && usual.ends_with(coverage) && !answer.is_empty(), "{quiet}");
+        assert!(answer.lines().count() < 5 && 5 < usual.lines().count(), "{quiet}");
     }
 }
 
@@ -453,8 +454,9 @@ fn quiet_and_verbose_frame_the_findings() {
     let usual = patrolint(&["check", &file]).exits(1).stdout;
     let quiet = patrolint(&["check", "-q", &file]).exits(1).stdout;
     let verbose = patrolint(&["check", "-v", &file]).exits(1).stdout;
-    assert!(usual.starts_with(&quiet) && quiet.len() < usual.len());
-    assert!(verbose.starts_with(&quiet) && usual.len() < verbose.len());
+    let (quiet, _) = quiet.split_once("Not checked: ").expect("the coverage follows the findings");
+    assert!(usual.starts_with(quiet) && quiet.len() < usual.len());
+    assert!(verbose.starts_with(quiet) && usual.len() < verbose.len());
     assert!(!quiet.contains("checked") && usual.contains("checked") && verbose.contains("Read:"));
 }
 
@@ -717,7 +719,16 @@ fn a_file_that_cannot_be_used_hides_nothing_of_the_others() {
             (missing, "cannot read"),
         ] {
             let run = patrolint(&[command, &[file, capture]].concat()).exits(2);
-            assert_eq!(run.stdout, whole, "{command:?}");
+            // The verdict is qualified, and the coverage names the file.
+            let details =
+                whole.lines().skip(2).filter(|line| !line.contains("\"verdict\"") && !line.contains("\"is_complete\""));
+            let details = details.filter(|line| !line.contains("\"gaps\""));
+            details.for_each(|line| assert!(run.stdout.contains(line), "{command:?}: {line}\n{}", run.stdout));
+            assert!(
+                run.stdout.contains("Not understood") || run.stdout.contains("\"is_complete\": false"),
+                "{}",
+                run.stdout
+            );
             assert!(run.stderr.contains(file) && run.stderr.contains(reason), "{}", run.stderr);
             assert_eq!(run.stderr.matches("error: ").count(), 1, "{}", run.stderr);
         }

@@ -189,7 +189,13 @@ fn the_cause_of_lag_is_in_the_answer_of_the_member() {
     let other = replica.replace(r#""name":"n2""#, r#""name":"n1""#).replace("replica", "primary");
     check(&with(&other), &["refused leader 503", "http://10.9.0.2:8008/patroni, leads to n1"]);
     let table = "| Member | Host | Role | State | TL |\n+---+---+---+---+---+\n| n1 | a | Leader | running | 5 |\n| n2 | b | Replica | running | 3 |\n";
-    check(&format!("{table}\n{}", with(replica)), &["n2 is on timeline 3, the cluster on timeline 5"]);
+    // The table also shows that n2 still does not stream, which is an incident of its own.
+    let found = incidents(&[("ticket.txt", &format!("{table}\n{}", with(replica)))]);
+    let causes: Vec<&str> = found.iter().filter_map(|incident| incident["cause"].as_str()).collect();
+    assert!(
+        causes[0].contains("n2 is on timeline 3, the cluster on timeline 5") && causes[1].contains("PTL413"),
+        "{causes:?}"
+    );
 }
 
 #[test]
@@ -458,7 +464,7 @@ fn a_table_alone_shows_what_has_failed() {
     check(&table(&format!("{leader}| pg2 | 10.0.0.2 | Replica | running | 2 | 900 |\n")), &["failed", "timeline 2"]);
     check(&table("| pg2 | 10.0.0.2 | Replica | running | 4 | 320 |\n"), &["failed race", "no leader"]);
     let strict = "$ patronictl show-config\nsynchronous_mode: true\nsynchronous_mode_strict: true\nttl: 30\n";
-    check(&(table(leader) + strict), &["every commit waits"]);
+    check(&(table(leader) + strict), &["all writes wait"]);
     let healthy = table(&format!("{leader}| pg2 | 10.0.0.2 | Sync Standby | streaming | 4 | 0 |\n")) + strict;
     assert_eq!(incidents(&[("ticket.txt", &healthy)]), [] as [Value; 0]);
 }

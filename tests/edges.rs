@@ -123,8 +123,8 @@ fn now_is_no_schedule() {
 #[test]
 fn a_former_leader_comes_back_if_nobody_else_may_lead() {
     let race = |snapshot: &ClusterSnapshot| {
-        let evaluation = asked(snapshot, &switchover(Via::Dcs, "")).evaluation;
-        (gate::because(&evaluation.gates[3]), evaluation.gates[3].racers().len())
+        let patrolint::prediction::Prediction { evaluation, seen, .. } = asked(snapshot, &switchover(Via::Dcs, ""));
+        (gate::because(&evaluation.gates[3], &seen), evaluation.gates[3].racers().len())
     };
     let barred = json!({"tags": {"nofailover": true}});
     let back = "no other member can take the leader key, so pg01 takes it back".to_owned();
@@ -146,8 +146,12 @@ fn a_former_leader_comes_back_if_nobody_else_may_lead() {
     let failover = question(Kind::Failover, Via::Dcs, "", "pg04", "");
     let mut keys = quorum(1);
     keys["members/pg01"] = member("primary", json!({"version": "4.0.7"}));
-    let race = &asked(&replicas(&three, keys, silent), &failover).evaluation.gates[3];
-    assert_eq!((race.verdict, gate::because(race).as_str()), (GateVerdict::Passes, "pg02 takes the leader key"));
+    let prediction = asked(&replicas(&three, keys, silent), &failover);
+    let race = &prediction.evaluation.gates[3];
+    assert_eq!(
+        (race.verdict, gate::because(race, &prediction.seen).as_str()),
+        (GateVerdict::Passes, "pg02 takes the leader key")
+    );
 }
 
 #[test]
@@ -359,7 +363,13 @@ fn predictions_of_small_clusters() {
         let _ = writeln!(out, "# {title}\n{:?}", prediction.verdict);
         for report in &prediction.evaluation.gates {
             let node = report.node.as_deref().unwrap_or("nobody");
-            let _ = writeln!(out, "{} by {node} {:?}: {}", report.gate.name(), report.verdict, gate::because(report));
+            let _ = writeln!(
+                out,
+                "{} by {node} {:?}: {}",
+                report.gate.name(),
+                report.verdict,
+                gate::because(report, &prediction.seen)
+            );
             let _ = gate::reasons(report).iter().try_for_each(|reason| writeln!(out, "  reason: {reason}"));
             for racer in report.racers() {
                 let _ = writeln!(out, "  {} {}: {}", racer.node, racer.takes_lock, gate::racer(racer).join("; "));

@@ -253,7 +253,7 @@ fn a_release_that_is_not_supported_is_named_in_every_command() {
 #[test]
 fn a_standby_whose_upstream_is_stopped_replicates_from_the_leader() {
     let run = patrolint("stopped-postgresql", &["check", "dump.txt"]);
-    assert!(run.finds(&["warning", "db2 is not running"]), "{:#?}", run.findings);
+    assert!(run.finds(&["error", "db2 is not running"]), "{:#?}", run.findings);
     assert!(!run.finds(&["PTL305"]) && !run.finds(&["PTL306"]), "{:#?}", run.findings);
     assert!(!run.finds(&["PTL408"]) && !run.finds(&["warning", "REST API"]), "{:#?}", run.findings);
 }

@@ -21,6 +21,7 @@ mod fixes;
 mod fleets;
 mod folder;
 mod formats;
+mod green;
 mod input;
 mod json_schema;
 mod lab;

@@ -460,7 +460,7 @@ fn monitoring_systems_are_told_in_their_own_form() {
     let (code, stdout, _) = run(&[&switchover[..], &["nagios"]].concat());
     assert!(code == 2 && stdout.starts_with("PATROLINT CRITICAL demo - switchover to pg2: refused"), "{stdout}");
     let (code, stdout, _) = run(&[&switchover[..], &["prometheus"]].concat());
-    let line = "patrolint_accepted{scope=\"demo\",action=\"switchover\",candidate=\"pg2\"} 0\n";
+    let line = "patrolint_accepted{scope=\"demo\",action=\"switchover\",candidate=\"pg2\",command=\"predict\"} 0\n";
     assert!(code == 1 && stdout.contains(line), "{stdout}");
     let (code, stdout, stderr) =
         run(&["check", "--dcs", "etcd3://127.0.0.1:1", "--scope", "demo", "--format", "nagios"]);

@@ -63,15 +63,13 @@ const HBA: &str = "  pg_hba:
   - host all postgres 127.0.0.1/32 scram-sha-256
 ";
 
-/// Runs lines of a shell where `patrolint` is this program, and installing it does nothing.
+/// Runs lines of a shell where `patrolint` is this program.
 fn shell(folder: &Path, script: &str, variables: &[(&str, &str)]) -> Run {
     let programs = folder.join("../programs");
     std::fs::create_dir_all(&programs).expect("a folder can be made");
     let built = env!("CARGO_BIN_EXE_patrolint");
-    for (name, text) in [("patrolint", format!("exec {built} \"$@\"")), ("pip", "exit 0".to_owned())] {
-        let path = file(&programs, name, format!("#!/bin/sh\n{text}\n"));
-        Command::new("chmod").args(["+x", &path]).status().expect("chmod runs");
-    }
+    let path = file(&programs, "patrolint", format!("#!/bin/sh\nexec {built} \"$@\"\n"));
+    Command::new("chmod").args(["+x", &path]).status().expect("chmod runs");
     let path = format!("{}:/usr/local/bin:/usr/bin:/bin", programs.display());
     let mut command = Command::new("bash");
     command.args(["-e", "-c", script]).env_clear().env("PATH", path).envs(variables.iter().copied());
@@ -81,6 +79,7 @@ fn shell(folder: &Path, script: &str, variables: &[(&str, &str)]) -> Run {
 #[test]
 fn github() {
     let top = repository("pipelines-github/repository");
+    file(&top, "other/notes.txt", "nothing");
     let workflow = tree(&recipe(".github/workflows/patroni.yml"));
     let steps = workflow.at(&["jobs", "patroni", "steps"]).and_then(Node::as_sequence).expect("steps");
     assert_eq!(text(&steps[1], &["uses"]), "OWNER/patrolint@v0.1.0");
@@ -95,7 +94,7 @@ fn github() {
     let [output, summary] = ["output", "summary"].map(path);
     let temporary = path("");
     let variables = [
-        ("PATHS", "."),
+        ("PATHS", "other\nnode\n"),
         ("ARGUMENTS", "--fail-on warning"),
         ("VERSION", ""),
         ("RUNNER_TEMP", temporary.as_str()),
@@ -109,6 +108,20 @@ fn github() {
     let sarif = sarif.trim().strip_prefix("sarif=").expect("the report").to_owned();
     assert!(std::fs::read_to_string(sarif).expect("it is written").contains("\"startLine\": 9"));
     assert!(std::fs::read_to_string(summary).expect("it is written").contains("node/patroni.yml:9"));
+}
+
+/// Whoever registers the name on a package index would run code in our users' pipelines.
+#[test]
+fn no_recipe_installs_by_name() {
+    for recipe in ["action.yml", "packaging/gitlab-ci.yml"] {
+        let text = read(recipe);
+        let installs: Vec<&str> =
+            text.lines().filter(|line| line.contains(" install ") && !line.contains("description")).collect();
+        let is_from_source = |line: &&str| {
+            line.contains("cargo install --locked --path") || line.contains("cargo install --locked --git")
+        };
+        assert!(!installs.is_empty() && installs.iter().all(is_from_source), "{recipe}: {installs:?}");
+    }
 }
 
 #[test]

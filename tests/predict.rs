@@ -406,7 +406,7 @@ fn every_kind_of_cluster_is_told_what_it_survives() {
         keys.remove("/service/demo/leader");
         edit(keys, "members/pg1", r#""role":"primary""#, r#""role":"replica""#);
     };
-    check("nobody", &none, 0, "NO LEADER", [json!(1), json!(3), json!(1)]);
+    check("nobody", &none, 1, "NO LEADER", [json!(1), json!(3), json!(1)]);
     let lacks = |key: &'static str| {
         move |keys: &mut serde_json::Map<String, Value>| {
             keys.remove(key);

@@ -57,7 +57,12 @@ fn a_report_holds_the_answers_of_the_other_commands() {
     for (field, command) in
         [("cluster", "show cluster"), ("check", "check"), ("crash", "predict crash"), ("quorum", "quorum")]
     {
-        assert_eq!(report[field], json(command), "{field}");
+        // The report has the coverage once, for all chapters.
+        let mut alone = json(command);
+        let fields = alone.as_object_mut().expect("an object");
+        assert_eq!(fields.remove("coverage").as_ref(), Some(&report["coverage"]), "{field}");
+        fields.retain(|name, _| field != "cluster" || name != "voided");
+        assert_eq!(report[field], alone, "{field}");
     }
 }
 

@@ -7,8 +7,8 @@ use clap::Args;
 
 use crate::capture::{Picture, Scale, bundle, file_name, redacted_configuration};
 use crate::cli::configuration_options::ConfigurationOptions;
+use crate::cli::files;
 use crate::cli::online_options::OnlineOptions;
-use crate::cli::output_options;
 use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
 use crate::input::{RawFile, offline};
@@ -96,7 +96,7 @@ fn configuration(options: &ConfigurationOptions, picture: &Picture) -> Result<Op
 fn write(name: &str, bytes: &[u8]) -> Result<(), Failure> {
     let written = match name {
         "-" => io::stdout().lock().write_all(bytes),
-        name => output_options::replace(name, bytes),
+        name => files::replace(name, bytes),
     };
     match written {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),

@@ -11,7 +11,7 @@ use crate::analysis::Analysis;
 use crate::cli::fix_options::{Change, FixOptions};
 use crate::cli::fleet_options::{FleetOptions, Job};
 use crate::cli::input_options::{InputOptions, PostgresOption, Selection, TimeOption};
-use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, print, with_all_but_yaml};
+use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, Series, print, with_all_but_yaml};
 use crate::cli::rule_options::{FailOnOption, RuleOptions};
 use crate::cli::settings_options::{Found, SettingsOptions, read_baseline};
 #[cfg(feature = "online")]
@@ -22,6 +22,7 @@ use crate::evidence::node::Given;
 use crate::input::offline::Entries;
 use crate::input::offline::revision::Past;
 use crate::report::format::Report;
+use crate::report::monitoring::command_label;
 use crate::report::terminal::{counted, printable};
 use crate::rules::baseline::Baseline;
 use crate::rules::registry::Registry;
@@ -168,7 +169,7 @@ Exit codes:
   0  no finding at or above --fail-on
   1  a finding at or above --fail-on
   2  wrong usage, or an input that cannot be read or parsed; what could be judged is still reported
-  3  not a single rule could be judged on this input, or a part of it exceeds a bound
+  3  not a single rule could be judged on this input, or a part of it that matters was not understood
 
 Directories:
   -c reads its argument as Patroni does: all *.yml and *.yaml files of a directory,
@@ -199,14 +200,16 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         correct(arguments)?;
     }
     #[cfg(feature = "online")]
-    return arguments.watch.run(&arguments.checked.input, &arguments.output, || answer(arguments));
+    return arguments
+        .watch
+        .run(&arguments.checked.input, &arguments.output, command_label("check"), || answer(arguments));
     #[cfg(not(feature = "online"))]
     return arguments.output.deliver(&answer(arguments)?);
 }
 
 fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
     let analysis = arguments.analysis()?;
-    let report = Report::Findings(analysis.check());
+    let report = analysis.covered(Report::Findings(analysis.check()));
     let threshold = arguments.fail_on.threshold(analysis.settings());
     let exit = Exit::of(&report, threshold).of_input(analysis.snapshot());
     arguments.output.answer(&report, arguments.detail.detail(), exit)
@@ -268,6 +271,11 @@ impl Arguments {
             (None, None) => None,
         };
         self.checked.analysis(baseline)
+    }
+
+    /// The series of its metrics.
+    pub fn series(&self) -> Series {
+        self.checked.input.series(command_label("check"))
     }
 
     /// Where and how it is printed.

@@ -12,6 +12,7 @@ use crate::cli::{Exit, Failure};
 use crate::diagnosis::Reader;
 use crate::input::source_map::one_line;
 use crate::input::{RawFile, Unread, offline};
+use crate::report::covered::CoveredReport;
 use crate::report::format::Report;
 
 #[derive(Debug, Args)]
@@ -43,7 +44,7 @@ Exit codes:
   0  nothing failed
   1  something failed, and its cause is found
   2  wrong usage, or an input that cannot be read or parsed
-  3  undetermined: something failed, and the input does not show why; the report names the command that does
+  3  undetermined: something failed, and the input does not show why; or a log has errors that nothing explains
 
 Examples:
   patrolint diagnose ticket.txt
@@ -72,13 +73,8 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     )?;
     diagnosis.has_timeline = arguments.timeline;
     diagnosis.left_out.iter().for_each(|reason| Failure::new(reason.clone()).print());
-    let is_whole = diagnosis.left_out.is_empty();
-    let report = Report::Diagnosis(Box::new(diagnosis));
-    let exit = match Exit::of(&report, None) {
-        _ if !unread.is_empty() => Exit::Failed,
-        Exit::Clean if !is_whole => Exit::Unjudged,
-        exit => exit,
-    };
+    let report = CoveredReport::without_snapshot(Report::Diagnosis(Box::new(diagnosis)));
+    let exit = if unread.is_empty() { Exit::of(&report, None) } else { Exit::Failed };
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }
 

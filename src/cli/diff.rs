@@ -16,11 +16,12 @@ use crate::input::source_map::SourceId;
 use crate::model::config::edit::{Edits, edited};
 use crate::model::disclosure::content_of_setting;
 use crate::parse::secrets::{self, Content};
+use crate::parse::shell::quoted;
 use crate::parse::tree::{Node, Value};
 use crate::parse::yaml;
+use crate::report::covered::CoveredReport;
 use crate::report::diff;
 use crate::report::format::Report;
-use crate::report::plan::command::quoted;
 use crate::rules::settings::Settings;
 
 #[derive(Debug, Args)]
@@ -159,10 +160,10 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         None => None,
     };
     // What is left out would look like a change.
-    let is_whole = after.snapshot.problems.is_empty();
+    let is_whole = after.snapshot.problems.iter().all(|problem| problem.is_partial() && !problem.is_bound());
     let (names, registry) = (arguments.names(first, second), arguments.rules.registry()?);
     let report = diff::compared(names, &before, after, edit, &registry, given);
-    let report = Report::Change(Box::new(report));
+    let report = CoveredReport::without_snapshot(Report::Change(Box::new(report)));
     let exit =
         if is_whole { Exit::of(&report, arguments.fail_on.threshold(&Settings::default())) } else { Exit::Failed };
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)

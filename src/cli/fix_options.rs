@@ -6,7 +6,7 @@ use clap::Args;
 
 use crate::analysis::Analysis;
 use crate::cli::Failure;
-use crate::cli::output_options::replace;
+use crate::cli::files::rewrite;
 use crate::input::bounds::MAX_FILE_BYTES;
 use crate::input::offline;
 use crate::input::source_map::{SourceId, one_line};
@@ -81,7 +81,7 @@ impl Change {
     ///
     /// The environment's: it cannot be written.
     pub fn write(&self) -> Result<(), Failure> {
-        replace(&self.name, &self.content)
+        rewrite(&self.name, &self.content)
             .map_err(|error| Failure::new(format!("cannot write {}: {error}", one_line(&self.name))))
     }
 

@@ -15,6 +15,7 @@ use crate::evidence::Snapshot;
 use crate::input::offline::fleet::{self, Piece};
 use crate::input::{RawFile, offline};
 use crate::parse::fleet::cut;
+use crate::report::covered::CoveredReport;
 use crate::report::fleet::Summary;
 use crate::report::fleet::line::{Line, Subject};
 use crate::report::format::Report;
@@ -238,7 +239,8 @@ impl Job<'_> {
             subjects.into_iter().zip(&analyses).map(|(it, analysis)| Subject { snapshot: analysis.snapshot(), ..it });
         let outcomes = subjects.zip((self.answers)(&analyses)).map(|(subject, answer)| {
             let problem = subject.snapshot.problems.first().cloned().map(Failure::from);
-            match answer.and_then(|report| Ok((report.line(subject)?, Exit::of(&report, self.fail_on)))) {
+            let answer = answer.map(|report| CoveredReport::new(report, subject.snapshot, &[]));
+            match answer.and_then(|it| Ok((it.report.line(subject)?, Exit::of(&it, self.fail_on)))) {
                 Ok((line, exit)) => (line, exit.of_input(subject.snapshot), problem),
                 Err(failure) => failed(subject, problem.unwrap_or_else(|| named(subject, failure))),
             }

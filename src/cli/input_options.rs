@@ -11,6 +11,7 @@ use crate::capture::Scale;
 use crate::cli::configuration_options::ConfigurationOptions;
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
+use crate::cli::output_options::Series;
 use crate::cli::what_if_options::{SetOption, WhatIfOptions, of_member};
 use crate::cli::{Exit, Failure};
 use crate::evidence::assumed::Assumed;
@@ -24,6 +25,7 @@ use crate::model::postgresql::version::PostgresVersion;
 use crate::model::time::{ParsedTime, parse_time};
 use crate::model::version::{PatroniVersion, VersionError};
 use crate::parse::forms::problem::{DocumentError, Problem};
+use crate::report::monitoring::Labels;
 use crate::report::terminal::counted;
 use crate::rules::settings::Settings;
 
@@ -299,6 +301,15 @@ impl InputOptions {
         })
     }
 
+    /// The series of a run on this input, without reading the cluster.
+    pub fn series(&self, labels: Labels) -> Series {
+        let scope = self.choice.scope.clone();
+        #[cfg(feature = "online")]
+        let scope = scope.or_else(|| self.online.target(&self.configuration, None, Scale::Verdicts).ok()?.scope);
+        // The paths keep the failures of two offline runs apart.
+        Series { scope: scope.unwrap_or_else(|| self.paths.join(",")), labels }
+    }
+
     /// Whether every cluster of a live DCS is looked at.
     pub fn is_of_all_scopes(&self) -> bool {
         #[cfg(feature = "online")]
@@ -343,7 +354,9 @@ const MAX_PROBLEMS: usize = 10;
 ///
 /// The last of them, if the input holds nothing else.
 fn report_problems(snapshot: &Snapshot) -> Result<(), Failure> {
-    let mut problems: Vec<Failure> = snapshot.problems.iter().cloned().map(Failure::from).collect();
+    // The answer itself names the others.
+    let is_error = |problem: &&DocumentError| problem.is_bound() || !problem.is_partial();
+    let mut problems: Vec<Failure> = snapshot.problems.iter().filter(is_error).cloned().map(Failure::from).collect();
     let last = if snapshot.has_no_facts() { problems.pop() } else { None };
     problems.iter().take(MAX_PROBLEMS).for_each(Failure::print);
     if let Some(more @ 1..) = problems.len().checked_sub(MAX_PROBLEMS) {

@@ -10,8 +10,8 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 use serde_json::{Value, json};
 
 use crate::cli::check::Judge;
+use crate::cli::files::replace;
 use crate::cli::input_options::PostgresOption;
-use crate::cli::output_options::replace;
 use crate::cli::rule_options::RuleOptions;
 use crate::cli::settings_options::SettingsOptions;
 use crate::cli::{Exit, Failure};

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Command, CommandFactory};
 use clap_mangen::Man;
 
-use crate::cli::output_options::{print, replace};
+use crate::cli::files::replace;
+use crate::cli::output_options::print;
 use crate::cli::{CommandLine, Exit, Failure};
 
 #[derive(Debug, Args)]

@@ -10,6 +10,7 @@ mod debug_log;
 mod diagnose;
 mod diff;
 mod explain;
+mod files;
 mod fix_options;
 mod fleet_options;
 mod hints;
@@ -42,13 +43,12 @@ use std::sync::LazyLock;
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use crate::cli::output_options::OutputOptions;
-use crate::decision::prediction::Verdict;
+use crate::cli::output_options::{OutputOptions, Series};
 use crate::evidence::Snapshot;
 use crate::model::postgresql::parameter::KNOWN_MAJORS;
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 use crate::parse::forms::problem::DocumentError;
-use crate::report::format::Report;
+use crate::report::covered::CoveredReport;
 use crate::report::monitoring::State;
 use crate::report::terminal::printable;
 use crate::rules::finding::Severity;
@@ -69,7 +69,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
     debug_log::start();
     arguments.command.run().unwrap_or_else(|failure| {
         failure.print();
-        arguments.command.output().map_or(failure.exit, |output| output.fail(&failure))
+        arguments.command.output().map_or(failure.exit, |output| output.fail(&failure, &arguments.command.series()))
     })
 }
 
@@ -210,6 +210,16 @@ commands! {
 }
 
 impl Command {
+    /// The series under which a failure goes to a monitoring system.
+    fn series(&self) -> Series {
+        match self {
+            Self::Check(arguments) => arguments.series(),
+            Self::Predict(arguments) => arguments.series(),
+            Self::Quorum(arguments) => arguments.series(),
+            _ => Series::default(),
+        }
+    }
+
     /// The options of a command that prints a report, which gets a failure in its place; the others fail on standard error alone.
     fn output(&self) -> Option<&OutputOptions> {
         match self {
@@ -235,7 +245,7 @@ impl Command {
 }
 
 const EXIT_CODES: &str = "\
-Exit codes: 0 nothing wrong, 1 something is wrong, 2 the command failed, 3 undetermined: the input lacks a required fact.";
+Exit codes: 0 nothing wrong, 1 something is wrong, 2 the command failed, 3 undetermined: the input lacks a required fact, or a part of it was not understood.";
 
 /// How a run went; the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -252,32 +262,8 @@ pub enum Exit {
 
 impl Exit {
     /// The exit code of a report; findings count from `fail_on` on.
-    pub fn of(report: &Report<'_>, fail_on: Option<Severity>) -> Self {
-        let (is_bad, is_open) = match report {
-            Report::Findings(report) => {
-                (fail_on.is_some_and(|severity| report.reaches(severity)), report.is_unjudged())
-            }
-            Report::Prediction(report) => {
-                let verdict = report.prediction.verdict;
-                (verdict == Verdict::Refused, verdict == Verdict::Depends)
-            }
-            Report::Plan(report) => (report.verdict() == Verdict::Refused, report.verdict() == Verdict::Depends),
-            Report::Releases(report) => (!report.is_accepted(), false),
-            Report::Quorum(report) => {
-                let is_too_weak = report.is_too_weak();
-                let is_unjudged = report.required.is_some() && is_too_weak.is_none();
-                (is_too_weak == Some(true), !report.missing.is_empty() || is_unjudged)
-            }
-            Report::Change(report) => {
-                let is_bad = fail_on.is_some_and(|severity| report.reaches(severity)) || report.is_refused();
-                (is_bad, report.is_uncompared())
-            }
-            Report::Configuration(report) => (!report.is_sound(), false),
-            Report::Diagnosis(report) => (report.has_cause(), report.is_open()),
-            // What is missing is marked.
-            Report::Overview(_) | Report::Rules(_) | Report::Fleet(_) | Report::Chapters(_) => (false, false),
-        };
-        match (is_bad, is_open) {
+    pub fn of(report: &CoveredReport<'_>, fail_on: Option<Severity>) -> Self {
+        match (report.is_bad(fail_on), report.is_open()) {
             (true, _) => Self::Findings,
             (false, true) => Self::Unjudged,
             (false, false) => Self::Clean,
@@ -301,11 +287,12 @@ impl Exit {
 
     /// The same for an answer on what is left of an input: a part that cannot be read or understood is a failure.
     ///
-    /// What only reaches a bound is no mistake of the user: the rest decides, but is never clean.
+    /// What was read in part is no mistake of the user: the rest decides, but is never clean.
     fn of_input(self, snapshot: &Snapshot) -> Self {
         match self {
             _ if snapshot.problems.is_empty() => self,
-            _ if snapshot.has_no_facts() || !snapshot.problems.iter().all(DocumentError::is_bound) => Self::Failed,
+            _ if snapshot.has_no_facts() && snapshot.problems.iter().any(DocumentError::is_bound) => Self::Failed,
+            _ if !snapshot.problems.iter().all(DocumentError::is_partial) => Self::Failed,
             Self::Clean => Self::Unjudged,
             _ => self,
         }

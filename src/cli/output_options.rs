@@ -1,19 +1,19 @@
 //! Where the report goes and how it looks.
 
 use std::convert::Infallible;
-use std::fs::{self, File};
-use std::hash::{BuildHasher, RandomState};
 use std::io::{self, IsTerminal, Write};
-use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args, ValueEnum};
 use serde_json::Value;
 
+use crate::cli::files::{replace, replace_with};
 use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
+use crate::report::covered::CoveredReport;
 use crate::report::format::{Format, Report, write_failure};
-use crate::report::monitoring::{self, State};
+use crate::report::monitoring::{self, Labels, Service, State};
 use crate::report::schema_v1;
 use crate::report::terminal::{Detail, Look};
 
@@ -189,6 +189,15 @@ fn one_of(formats: &'static [Format]) -> impl TypedValueParser<Value = Format> {
     parser.try_map(|text| text.parse::<Format>())
 }
 
+/// What tells the metrics of a run from those of other runs.
+#[derive(Clone, Debug, Default)]
+pub struct Series {
+    /// The cluster, as far as the options name it.
+    pub scope: String,
+    /// The command and its question.
+    pub labels: Labels,
+}
+
 /// The output of a command.
 pub struct Answer {
     /// What standard output gets.
@@ -222,7 +231,7 @@ impl OutputOptions {
     /// # Errors
     ///
     /// The user's: there is no such format of this report, or several are to go to standard output.
-    pub fn answer(&self, report: &Report<'_>, detail: Detail, verdict: Exit) -> Result<Answer, Failure> {
+    pub fn answer(&self, report: &CoveredReport<'_>, detail: Detail, verdict: Exit) -> Result<Answer, Failure> {
         let written = self.each(|format, look, bytes| self.write(report, format, look, detail, bytes))?;
         let exit = match self.format {
             Format::Nagios => Exit::of_state(report.service(self.format)?.state),
@@ -233,7 +242,7 @@ impl OutputOptions {
             #[cfg(feature = "online")]
             verdict,
             #[cfg(feature = "online")]
-            essence: essence(report),
+            essence: format!("{verdict:?} {} {}", report.coverage.gaps.len(), essence(&report.report)),
             ..written
         })
     }
@@ -248,13 +257,14 @@ impl OutputOptions {
         detail: Detail,
         run: impl FnOnce(Option<&mut dyn Write>) -> io::Result<(Report<'static>, Exit)>,
     ) -> Result<Exit, Failure> {
-        let summary = |report: &Report<'_>| {
+        let summary = |report: Report<'_>| {
+            let report = &CoveredReport::without_snapshot(report);
             self.each(|format, look, bytes| {
                 if format == Format::JsonLines { Ok(()) } else { self.write(report, format, look, detail, bytes) }
             })
         };
         // A wrong format shows before the work.
-        summary(&Report::Fleet(Default::default()))?;
+        summary(Report::Fleet(Default::default()))?;
         let lines: Vec<&str> =
             self.destinations().filter(|(format, _)| *format == Format::JsonLines).map(|(_, file)| file).collect();
         let ran = match lines[..] {
@@ -265,7 +275,7 @@ impl OutputOptions {
         };
         match ran {
             Ok((report, exit)) => {
-                let mut answer = Answer { exit, ..summary(&report)? };
+                let mut answer = Answer { exit, ..summary(report)? };
                 answer.files.retain(|(_, bytes)| !bytes.is_empty());
                 self.deliver(&answer)
             }
@@ -278,7 +288,7 @@ impl OutputOptions {
     /// Writes a report, and its JSON in the version that --schema-version asks for.
     fn write(
         &self,
-        report: &Report<'_>,
+        report: &CoveredReport<'_>,
         format: Format,
         look: Look,
         detail: Detail,
@@ -289,11 +299,11 @@ impl OutputOptions {
             (Some(version), Format::Json) => {
                 let mut document: Value = serde_json::from_slice(bytes)
                     .map_err(|error| Failure::new(format!("cannot convert the report: {error}")))?;
-                match report {
+                match report.report {
                     // Each chapter is a document with a version of its own, and the newest is that of the findings.
                     Report::Chapters(_) => {
                         let chapters = document.as_object_mut().into_iter().flat_map(|all| all.values_mut());
-                        for chapter in chapters.filter(|chapter| chapter["schema_version"] != 1) {
+                        for chapter in chapters.filter(|chapter| chapter["schema_version"] == 2) {
                             convert(chapter, version)?;
                         }
                     }
@@ -347,7 +357,7 @@ impl OutputOptions {
     ///
     /// A problem of the input.
     pub fn need_whole(&self, snapshot: &Snapshot) -> Result<(), Failure> {
-        match snapshot.problems.first() {
+        match snapshot.problems.iter().find(|problem| !problem.is_partial()) {
             Some(problem) if self.format.is_monitoring() => Err(problem.clone().into()),
             _ => Ok(()),
         }
@@ -364,16 +374,29 @@ impl OutputOptions {
         Ok(answer.exit)
     }
 
-    /// Reports a failure to the programs that read the reports, and gives the exit code.
-    pub fn fail(&self, failure: &Failure) -> Exit {
+    /// What the programs that read the reports get in place of one. Metrics are replaced, so that old ones do not stay.
+    pub fn failure_answer(&self, failure: &Failure, series: &Series) -> Option<Answer> {
         let written = self.each(|format, _, bytes| {
-            write_failure(&failure.message, failure.help.as_deref(), format, bytes)
-                .expect("writing to memory does not fail");
+            let written = if format == Format::Prometheus {
+                let mut service = Service::failed(series.scope.clone(), series.labels.clone(), &failure.message);
+                let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+                service.metrics.push(monitoring::timestamp(now.as_secs()));
+                monitoring::write_prometheus(&service, bytes)
+            } else {
+                write_failure(&failure.message, failure.help.as_deref(), format, bytes)
+            };
+            written.expect("writing to memory does not fail");
             Ok(())
         });
-        if let Ok(mut answer) = written {
-            // An empty file would read as "nothing found".
-            answer.files.retain(|(_, bytes)| !bytes.is_empty());
+        let mut answer = written.ok()?;
+        // An empty file would read as "nothing found".
+        answer.files.retain(|(_, bytes)| !bytes.is_empty());
+        Some(answer)
+    }
+
+    /// Reports a failure to the programs that read the reports, and gives the exit code.
+    pub fn fail(&self, failure: &Failure, series: &Series) -> Exit {
+        if let Some(answer) = self.failure_answer(failure, series) {
             // Standard error has the reason already when the report cannot be written either.
             let _ = self.deliver(&answer);
         }
@@ -429,36 +452,6 @@ fn convert(document: &mut Value, version: u64) -> Result<(), Failure> {
 
 fn write_file(name: &str, bytes: &[u8]) -> Result<(), Failure> {
     replace(name, bytes).map_err(|error| Failure::new(format!("cannot write {name}: {error}")))
-}
-
-/// Writes a file atomically: a reader sees the old content or the new one. Pipes and devices are written to as they are.
-///
-/// # Errors
-///
-/// The environment's; or the name is a link, which somebody else may have put there.
-pub(super) fn replace(name: &str, content: &[u8]) -> io::Result<()> {
-    replace_with(name, |file| file.write_all(content))
-}
-
-fn replace_with<T>(name: &str, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
-    let old = fs::symlink_metadata(name).ok();
-    // `/dev/stdout` is a link, too. Nobody but the system puts links into these folders, but everybody into `/dev/shm`.
-    let is_of_system = ["/dev", "/dev/fd"].iter().any(|folder| Path::new(name).parent() == Some(Path::new(folder)));
-    let is_link = old.as_ref().is_some_and(fs::Metadata::is_symlink) && !is_of_system;
-    if is_link {
-        return Err(io::Error::other("it is a symbolic link; name the file that it leads to"));
-    }
-    if old.as_ref().is_some_and(|old| !old.is_file()) {
-        return write(&mut File::create(name)?);
-    }
-    // Nobody can guess this name, and a file or link that has it is not touched.
-    let beside = format!("{name}.{:016x}.tmp", RandomState::new().hash_one(name));
-    let mut file = File::options().write(true).create_new(true).open(&beside)?;
-    let permissions = old.map_or(Ok(()), |old| file.set_permissions(old.permissions()));
-    let written = permissions.and_then(|()| write(&mut file));
-    written.and_then(|result| fs::rename(&beside, name).map(|()| result)).inspect_err(|_| {
-        let _ = fs::remove_file(&beside);
-    })
 }
 
 impl ColorOption {

@@ -114,7 +114,7 @@ Exit codes:
   0  go
   1  no-go; the report names the smallest change that makes a safe order
   2  wrong usage, or an input that cannot be read or parsed
-  3  undetermined: the input lacks a required fact; the report names it
+  3  undetermined: the input lacks a required fact, or was not understood; the report names it
 
 Examples:
   patrolint plan reboot pg1 capture/
@@ -170,7 +170,7 @@ impl Arguments {
         if let Some(path) = input.configuration.path() {
             path.clone_into(&mut report.configuration);
         }
-        let report = Report::Plan(Box::new(report));
+        let report = analysis.covered(Report::Plan(Box::new(report)));
         let exit = Exit::of(&report, None).of_input(analysis.snapshot());
         self.output.deliver(&self.output.answer(&report, self.detail.detail(), exit)?)
     }

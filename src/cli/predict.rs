@@ -8,6 +8,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use crate::analysis::{Analysis, AnalysisError};
 use crate::cli::fleet_options::{FleetOptions, Job};
 use crate::cli::input_options::{ForceOption, InputOptions, TimeOption};
+use crate::cli::output_options::Series;
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, with_monitoring};
 #[cfg(feature = "online")]
 use crate::cli::watch::{self, WatchOption};
@@ -19,6 +20,7 @@ use crate::decision::prediction::event::Event;
 use crate::decision::prediction::{Prediction, Question, Via};
 use crate::evidence::node::Given;
 use crate::report::format::Report;
+use crate::report::monitoring::prediction::labels;
 use crate::report::prediction;
 #[cfg(feature = "online")]
 use crate::report::words::ways;
@@ -245,47 +247,8 @@ struct CommonOptions {
 
 /// Predicts and prints the prediction.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
-    match &arguments.action {
-        Action::Switchover(switchover) => {
-            let request = Request {
-                leader: switchover.leader.clone(),
-                candidate: switchover.candidate.clone(),
-                scheduled_at: switchover.scheduled_at.clone(),
-            };
-            answer(change(Kind::Switchover, request, switchover.via.via), &switchover.common, &switchover.common.input)
-        }
-        Action::Failover(failover) => {
-            let request =
-                Request { leader: failover.leader.clone(), candidate: failover.candidate.clone(), scheduled_at: None };
-            answer(change(Kind::Failover, request, failover.via.via), &failover.common, &failover.common.input)
-        }
-        Action::Crash(crash) => {
-            let (nodes, input) = crash.common.input.nodes_and_paths(&crash.nodes);
-            let event = crash.what.map(|what| match what {
-                Part::Host => Event::HostLoss,
-                Part::Patroni => Event::PatroniCrash,
-                Part::Postgres => Event::PostgresCrash,
-                Part::Freeze => Event::Freeze,
-            });
-            let question = match event {
-                Some(event) => Question::Event { event, nodes },
-                None => Question::Crash { nodes },
-            };
-            answer(question, &crash.common, &input)
-        }
-        Action::Shutdown(ShutdownArguments { on }) => answer_event(Event::Shutdown, on),
-        Action::Restart(RestartArguments { on }) => answer_event(Event::Restart, on),
-        Action::Partition(PartitionArguments { on }) => answer_event(Event::Partition, on),
-        Action::DcsOutage(outage) => {
-            let event = Event::DcsOutage { seconds: outage.seconds };
-            answer(Question::Event { event, nodes: Vec::new() }, &outage.common, &outage.common.input)
-        }
-    }
-}
-
-fn answer_event(event: Event, on: &NodeOptions) -> Result<Exit, Failure> {
-    let (nodes, input) = on.common.input.nodes_and_paths(&on.nodes);
-    answer(Question::Event { event, nodes }, &on.common, &input)
+    let (question, common, input) = arguments.question();
+    answer(question, common, &input)
 }
 
 fn change(kind: Kind, request: Request, way: Way) -> Question {
@@ -310,15 +273,67 @@ enum Awaited {
 impl Arguments {
     /// Where and how it is printed.
     pub fn output(&self) -> &OutputOptions {
+        &self.question().1.output
+    }
+
+    /// The series of its metrics.
+    pub fn series(&self) -> Series {
+        let (question, _, input) = self.question();
+        input.series(labels(&question))
+    }
+
+    /// The question, its options, and the input without the names of nodes.
+    fn question(&self) -> (Question, &CommonOptions, InputOptions) {
         match &self.action {
-            Action::Switchover(arguments) => &arguments.common.output,
-            Action::Failover(arguments) => &arguments.common.output,
-            Action::Crash(arguments) => &arguments.common.output,
-            Action::Shutdown(ShutdownArguments { on })
-            | Action::Restart(RestartArguments { on })
-            | Action::Partition(PartitionArguments { on }) => &on.common.output,
-            Action::DcsOutage(arguments) => &arguments.common.output,
+            Action::Switchover(switchover) => {
+                let request = Request {
+                    leader: switchover.leader.clone(),
+                    candidate: switchover.candidate.clone(),
+                    scheduled_at: switchover.scheduled_at.clone(),
+                };
+                (
+                    change(Kind::Switchover, request, switchover.via.via),
+                    &switchover.common,
+                    switchover.common.input.clone(),
+                )
+            }
+            Action::Failover(failover) => {
+                let request = Request {
+                    leader: failover.leader.clone(),
+                    candidate: failover.candidate.clone(),
+                    scheduled_at: None,
+                };
+                (change(Kind::Failover, request, failover.via.via), &failover.common, failover.common.input.clone())
+            }
+            Action::Crash(crash) => {
+                let (nodes, input) = crash.common.input.nodes_and_paths(&crash.nodes);
+                let event = crash.what.map(|what| match what {
+                    Part::Host => Event::HostLoss,
+                    Part::Patroni => Event::PatroniCrash,
+                    Part::Postgres => Event::PostgresCrash,
+                    Part::Freeze => Event::Freeze,
+                });
+                let question = match event {
+                    Some(event) => Question::Event { event, nodes },
+                    None => Question::Crash { nodes },
+                };
+                (question, &crash.common, input)
+            }
+            Action::Shutdown(ShutdownArguments { on }) => on.question(Event::Shutdown),
+            Action::Restart(RestartArguments { on }) => on.question(Event::Restart),
+            Action::Partition(PartitionArguments { on }) => on.question(Event::Partition),
+            Action::DcsOutage(outage) => {
+                let event = Event::DcsOutage { seconds: outage.seconds };
+                (Question::Event { event, nodes: Vec::new() }, &outage.common, outage.common.input.clone())
+            }
         }
+    }
+}
+
+impl NodeOptions {
+    fn question(&self, event: Event) -> (Question, &CommonOptions, InputOptions) {
+        let (nodes, input) = self.common.input.nodes_and_paths(&self.nodes);
+        (Question::Event { event, nodes }, &self.common, input)
     }
 }
 
@@ -355,7 +370,9 @@ fn predicted(
 #[cfg(feature = "online")]
 fn answer_for_one(question: Question, common: &CommonOptions, input: &InputOptions) -> Result<Exit, Failure> {
     let Some(awaited) = common.wait_for else {
-        return common.watch.run(input, &common.output, || answer_once(&question, common, input, |_| {}));
+        return common
+            .watch
+            .run(input, &common.output, labels(&question), || answer_once(&question, common, input, |_| {}));
     };
     input.need_online("--wait-for")?;
     let is_silent = Cell::new(awaited != Awaited::Accepted);
@@ -421,6 +438,7 @@ fn answer_once(
             Report::Prediction(report)
         }
     };
+    let report = analysis.covered(report);
     let exit = Exit::of(&report, None).of_input(analysis.snapshot());
     common.output.answer(&report, common.detail.detail(), exit)
 }

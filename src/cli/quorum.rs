@@ -5,13 +5,14 @@ use clap::Args;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::cli::fleet_options::{FleetOptions, Job};
 use crate::cli::input_options::{InputOptions, TimeOption};
-use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, with_monitoring};
+use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, Series, with_monitoring};
 #[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;
 use crate::cli::{Exit, Failure};
 use crate::decision::quorum::Site;
 use crate::evidence::node::Given;
 use crate::report::format::Report;
+use crate::report::monitoring::command_label;
 
 #[derive(Debug, Args)]
 #[command(after_help = AFTER_HELP, mut_arg("format", with_monitoring))]
@@ -45,6 +46,11 @@ pub struct Arguments {
 }
 
 impl Arguments {
+    /// The series of its metrics.
+    pub fn series(&self) -> Series {
+        self.input.series(command_label("quorum"))
+    }
+
     /// Where and how it is printed.
     pub fn output(&self) -> &OutputOptions {
         &self.output
@@ -54,9 +60,9 @@ impl Arguments {
 const AFTER_HELP: &str = "\
 Exit codes:
   0  printed, and the input contains every required fact
-  1  fewer losses are survived than --require demands
+  1  something is broken now, a finding denies the failover, or fewer losses are survived than --require demands
   2  wrong usage, or an input that cannot be read or parsed
-  3  undetermined: the input lacks a required fact or the DCS contents; the report names it";
+  3  undetermined: the input lacks a required fact, or was not understood; the report names it";
 
 /// `dc1=pg1,pg2`
 pub(super) fn site(text: &str) -> Result<Site, String> {
@@ -84,7 +90,9 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         return arguments.fleet.run(&job, &arguments.output, arguments.detail.detail());
     }
     #[cfg(feature = "online")]
-    return arguments.watch.run(&arguments.input, &arguments.output, || answer(arguments, given));
+    return arguments
+        .watch
+        .run(&arguments.input, &arguments.output, command_label("quorum"), || answer(arguments, given));
     #[cfg(not(feature = "online"))]
     return arguments.output.deliver(&answer(arguments, given)?);
 }
@@ -92,7 +100,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
 fn answer(arguments: &Arguments, given: Given) -> Result<Answer, Failure> {
     let analysis = arguments.input.analysis(given)?;
     arguments.output.need_whole(analysis.snapshot())?;
-    let report = report(arguments, &analysis)?;
+    let report = analysis.covered(report(arguments, &analysis)?);
     let exit = Exit::of(&report, None).of_input(analysis.snapshot());
     arguments.output.answer(&report, arguments.detail.detail(), exit)
 }

@@ -24,8 +24,10 @@ pub struct Arguments {
 
 const AFTER_HELP: &str = "\
 Exit codes:
-  0  the report is written, whatever it contains
+  0  the report is written
+  1  it is written, and something is broken now
   2  wrong usage, or an input that cannot be read or parsed
+  3  it is written, and a part of the input was not understood
 
 Examples:
   patrolint report --format html -o report.html capture.tar.gz
@@ -44,6 +46,8 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     );
     let analysis = input.snapshot_of(files, None).map(|(snapshot, _)| judge.analysis(snapshot));
     let survey = Survey::new(analysis, diagnosis.ok())?;
-    let exit = survey.analysis.as_ref().map_or(Exit::Clean, |it| Exit::Clean.of_input(it.snapshot()));
-    arguments.output.deliver(&arguments.output.answer(&survey.report(), arguments.detail.detail(), exit)?)
+    let report = survey.covered_report();
+    let exit = Exit::of(&report, None);
+    let exit = survey.analysis.as_ref().map_or(exit, |it| exit.of_input(it.snapshot()));
+    arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }

@@ -7,6 +7,7 @@ use crate::cli::rule_options::{RuleOptions, read_pages};
 use crate::cli::{Exit, Failure};
 use crate::model::version::PatroniVersion;
 use crate::report::catalogue::CatalogueEntry;
+use crate::report::covered::CoveredReport;
 use crate::report::format::Report;
 use crate::report::terminal::Detail;
 use crate::rules::proof;
@@ -67,7 +68,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         (None, _) => true,
     };
     let entries: Vec<_> = registry.rules().iter().filter(has_it).map(CatalogueEntry::of).collect();
-    let report = Report::Rules(entries);
+    let report = CoveredReport::without_snapshot(Report::Rules(entries));
     arguments.output.deliver(&arguments.output.answer(&report, Detail::Usual, Exit::of(&report, None))?)
 }
 

@@ -10,6 +10,7 @@ use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
 use crate::evidence::node_configuration::{NodeConfiguration, nodes};
 use crate::report::configuration::{self, UnknownKey};
+use crate::report::covered::CoveredReport;
 use crate::report::format::Report;
 use crate::report::overview;
 use crate::report::terminal::Detail;
@@ -121,7 +122,7 @@ fn show_cluster(arguments: &ClusterArguments) -> Result<Exit, Failure> {
     if clusters.is_empty() {
         return Err(arguments.input.failure(AnalysisError::NoCluster));
     }
-    let report = Report::Overview(overview::Report(clusters));
+    let report = analysis.covered(Report::Overview(overview::Report(clusters)));
     let exit = Exit::of(&report, None).of_input(analysis.snapshot());
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }
@@ -142,7 +143,7 @@ fn show_config(arguments: &ConfigArguments) -> Result<Exit, Failure> {
         };
         return Err(Failure::new(format!("there is no setting {key}")).with_help(help));
     }
-    let report = Report::Configuration(report);
+    let report = CoveredReport::new(Report::Configuration(report), &snapshot, &[]);
     let exit = Exit::of(&report, None).of_input(&snapshot);
     arguments.output.deliver(&arguments.output.answer(&report, Detail::Usual, exit)?)
 }

@@ -10,6 +10,7 @@ use crate::cli::output_options::{Answer, OutputOptions};
 use crate::cli::{Exit, Failure};
 use crate::input::online::clock::{Stopwatch, now};
 use crate::report::format::Format;
+use crate::report::monitoring::Labels;
 
 /// Options of the commands that can go on looking.
 #[derive(Clone, Copy, Debug, Default, Args)]
@@ -31,22 +32,28 @@ impl WatchOption {
         self,
         input: &InputOptions,
         output: &OutputOptions,
+        labels: Labels,
         mut answer: impl FnMut() -> Result<Answer, Failure>,
     ) -> Result<Exit, Failure> {
         let Some(interval) = self.watch else {
             return output.deliver(&answer()?);
         };
         input.need_online("--watch")?;
-        let mut before = None;
+        let (series, mut before) = (input.series(labels), None);
         loop {
             let answer = answer();
+            // Files are written in every round, so that their timestamp shows that patrolint still runs.
+            match &answer {
+                Ok(answer) => answer.write_files()?,
+                Err(failure) => output.failure_answer(failure, &series).map_or(Ok(()), |it| it.write_files())?,
+            }
             let essence = match &answer {
                 Ok(answer) => answer.essence.clone(),
                 Err(failure) => failure.to_string(),
             };
             if before.as_ref() != Some(&essence) {
                 let is_heard = match answer {
-                    Ok(answer) => print_change(before.is_some(), output, &answer)?,
+                    Ok(answer) => print_change(before.is_some(), output, &answer),
                     Err(failure) => writeln!(io::stderr(), "{} error: {failure}", time()).is_ok(),
                 };
                 if !is_heard {
@@ -93,19 +100,14 @@ pub(super) fn repeat<T>(
 }
 
 /// Prints an answer, and returns whether the output still has a reader.
-fn print_change(is_change: bool, output: &OutputOptions, answer: &Answer) -> Result<bool, Failure> {
-    answer.write_files()?;
+fn print_change(is_change: bool, output: &OutputOptions, answer: &Answer) -> bool {
     if answer.out.is_empty() {
-        return Ok(true);
+        return true;
     }
     let is_headed = is_change && output.format == Format::Text;
     let head = if is_headed { format!("\n== {}: changed\n\n", time()) } else { String::new() };
     let mut stdout = io::stdout().lock();
-    Ok(stdout
-        .write_all(head.as_bytes())
-        .and_then(|()| stdout.write_all(&answer.out))
-        .and_then(|()| stdout.flush())
-        .is_ok())
+    stdout.write_all(head.as_bytes()).and_then(|()| stdout.write_all(&answer.out)).and_then(|()| stdout.flush()).is_ok()
 }
 
 fn time() -> String {

@@ -6,7 +6,7 @@ use crate::decision::prediction::Gate;
 use crate::diagnosis::attempt::{Attempt, Progress};
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::facts::Facts;
-use crate::diagnosis::{Action, Check, Evidence, Incident, MAX_PROOFS, Open, Outcome, Possible, proofs};
+use crate::diagnosis::{Action, Check, Evidence, Incident, MAX_CAUSES, Open, Outcome, Possible, proofs};
 use crate::evidence::log::material::{Entry, Place};
 use crate::evidence::log::moment::Moment;
 use crate::evidence::log::sign::Sign;
@@ -288,7 +288,7 @@ impl Incident {
         let is_named = causes.iter().any(|(cause, _)| matches!(cause, Cause::FailsafeRefused(Some(_))));
         causes.retain(|(cause, _)| !is_named || *cause != Cause::FailsafeRefused(None));
         for (cause, line) in causes {
-            if self.causes.len() < MAX_PROOFS && !self.causes.contains(&cause) {
+            if self.causes.len() <= MAX_CAUSES && !self.causes.contains(&cause) {
                 self.causes.push(cause);
                 self.evidence.push(line.into());
             }

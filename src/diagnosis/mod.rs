@@ -39,6 +39,9 @@ use crate::parse::log::Stamp;
 /// So many lines prove an incident; more are left out.
 const MAX_PROOFS: usize = 12;
 
+/// So many causes of an incident are shown. One more is collected, which shows that the bound was reached.
+const MAX_CAUSES: usize = 12;
+
 /// Something that happened, or was tried and did not happen.
 #[derive(Clone, Debug)]
 pub struct Incident {
@@ -256,6 +259,13 @@ impl Reader {
 }
 
 impl Diagnosis {
+    /// Drops the causes beyond the bound; returns that in words.
+    pub(crate) fn keep_first_causes(&mut self) -> Option<String> {
+        let is_cut = self.incidents.iter().any(|incident| MAX_CAUSES < incident.causes.len());
+        self.incidents.iter_mut().for_each(|incident| incident.causes.truncate(MAX_CAUSES));
+        is_cut.then(|| format!("the logs exceed a bound: only the first {MAX_CAUSES} causes of an incident are shown"))
+    }
+
     /// Drops the incidents beyond the bound; returns that in words.
     pub(crate) fn keep_last_incidents(&mut self) -> Option<String> {
         let dropped = self.incidents.drain(..self.incidents.len().saturating_sub(MAX_INCIDENTS)).count();

@@ -3,7 +3,7 @@
 use crate::decision::losses::{self, Gap};
 use crate::decision::prediction::{Gate, Question, Verdict, predict};
 use crate::diagnosis::cause::Cause;
-use crate::diagnosis::{Action, Check, Diagnosis, Evidence, Incident, Open, Possible};
+use crate::diagnosis::{Action, Check, Diagnosis, Evidence, Incident, Open, Outcome, Possible};
 use crate::evidence::log::material::Place;
 use crate::evidence::node::Given;
 use crate::evidence::world::{ConfigKey, World};
@@ -32,14 +32,26 @@ pub struct Symptom {
 impl Diagnosis {
     /// Adds an incident for each kind of failure and member; gives back the bound that is reached, in words.
     pub(crate) fn add_states(&mut self, symptoms: Vec<Symptom>, snapshot: &Snapshot, given: Given) -> Option<String> {
-        let count = symptoms.len();
+        let (count, first) = (symptoms.len(), self.incidents.len());
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
         let members = cluster.map(ClusterSnapshot::member_names).unwrap_or_default();
         for Symptom { action, code, message, help, span } in symptoms.into_iter().take(MAX_SYMPTOMS) {
             let node = message.split([' ', ',', ':']).find(|word| members.contains(word)).map(str::to_owned);
+            // The logs explain it better.
+            let is_explained = |known: &Incident| {
+                let concerns_node =
+                    action == Action::Join && node.as_ref().is_some_and(|node| known.nodes.contains(node));
+                known.outcome != Outcome::Accepted
+                    && known.action == action
+                    && (action != Action::Join || concerns_node)
+            };
+            if self.incidents[..first].iter().any(is_explained) {
+                continue;
+            }
             let evidence = span.and_then(|span| self.line_at(span, snapshot));
             let is_same = |known: &Incident| known.action == action && known.nodes.first() == node.as_ref();
-            let index = self.incidents.iter().position(is_same).unwrap_or(self.incidents.len());
+            let index =
+                self.incidents[first..].iter().position(is_same).map_or(self.incidents.len(), |index| first + index);
             if index == self.incidents.len() {
                 let check = if action == Action::Join {
                     Check::PostgresqlLog(node.clone())
@@ -58,16 +70,17 @@ impl Diagnosis {
             incident.evidence.extend(evidence.filter(|line| !incident.evidence.contains(line)));
         }
         if let Some(cluster) = cluster {
-            self.add_decisions(cluster, given);
+            self.add_decisions(cluster, given, first);
         }
         (MAX_SYMPTOMS < count).then(|| {
             format!("the findings exceed a bound: only {MAX_SYMPTOMS} of {count} are explained; `patrolint check` lists the others")
         })
     }
 
-    /// Adds why nobody takes the leader key, and commits that wait for good.
-    fn add_decisions(&mut self, cluster: &ClusterSnapshot, given: Given) {
-        let vacancy = self.incidents.iter_mut().find(|it| it.action == Action::Failover && cluster.leader().is_none());
+    /// Adds why nobody takes the leader key, and commits that wait for good. The incidents before `first` are those of the logs.
+    fn add_decisions(&mut self, cluster: &ClusterSnapshot, given: Given, first: usize) {
+        let vacancy =
+            self.incidents[first..].iter_mut().find(|it| it.action == Action::Failover && cluster.leader().is_none());
         if let Some(incident) = vacancy {
             let prediction = predict(cluster, &Question::crash(), given);
             incident.gate = Some(Gate::Race);
@@ -81,7 +94,7 @@ impl Diagnosis {
         let waits = || losses::of_crash(&world, std::iter::empty()).is_some_and(|losses| losses.writes == Gap::Stop);
         if is_strict && is_known && !self.incidents.iter().any(|it| it.action == Action::Write) && waits() {
             let incident = Incident::failed(Action::Write, self.leader.clone());
-            self.incidents.insert(0, Incident { causes: vec![Cause::StrictWithoutStandby], ..incident });
+            self.incidents.insert(first, Incident { causes: vec![Cause::StrictWithoutStandby], ..incident });
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::leadership::incident;
-use crate::diagnosis::{Action, Check, Incident, MAX_PROOFS, Open, Possible};
+use crate::diagnosis::{Action, Check, Incident, MAX_CAUSES, Open, Possible};
 use crate::evidence::log::material::Entry;
 use crate::evidence::log::sign::Sign;
 use crate::parse::log::Stamp;
@@ -210,7 +210,7 @@ impl Incident {
     /// Adds what a line shows to be wrong. One line proves it.
     fn continues(&mut self, cause: Cause, entry: &Entry) {
         self.until = entry.time.filter(|time| Some(*time) != self.time);
-        if self.causes.len() < MAX_PROOFS && !self.causes.contains(&cause) {
+        if self.causes.len() <= MAX_CAUSES && !self.causes.contains(&cause) {
             self.causes.push(cause);
             self.evidence.push(entry.into());
         }

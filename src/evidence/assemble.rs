@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use tracing::debug;
 
+use crate::evidence::coverage::{GapKind, ONE_KEY};
 use crate::evidence::daemons::{Daemons, add_objects};
 use crate::evidence::log::Ending;
 use crate::evidence::log::material::Material;
@@ -15,6 +16,7 @@ use crate::evidence::{
     RestAnswer, Skipped, Snapshot, newer_captures, views,
 };
 use crate::input::RawFile;
+use crate::input::bounds::MAX_TAIL_BYTES;
 use crate::input::bounds::{
     Budget, Load, MAX_CASCADE, MAX_DOCUMENT_BYTES, MAX_MEMBERS, MAX_MEMBERS_BYTES, MAX_OBSERVATIONS, MAX_VIEWED,
     MEMBER_BYTES, max_tree_bytes,
@@ -221,6 +223,8 @@ struct Assembly {
     answer_files: HashMap<(usize, String), String>,
     /// Number of files that were found and are of no form.
     foreign: usize,
+    /// How many files were left out before they were read, for example by the settings.
+    unread: usize,
     dumps: Vec<(String, KeyDump)>,
     /// Stats of ZooKeeper's nodes by the directory of their file.
     stats: HashMap<String, BTreeMap<String, Stat>>,
@@ -392,7 +396,20 @@ impl Assembly {
                 self.files.deployments.insert(name, deployment);
             }
             Content::Unused(what) => self.skip(name, format!("it is {what}")),
-            Content::Unread(reason) => self.skip(name, reason),
+            Content::Unread(reason) => {
+                self.unread += 1;
+                self.skip(name, reason);
+            }
+            Content::Unexplained(content, line) => {
+                let problem = Problem::Unexplained(line);
+                self.snapshot.problems.push(DocumentError { name: name.clone(), problem, is_known_form: true });
+                self.sort_in(name, *content);
+            }
+            Content::CutShort(content, reason) => {
+                let problem = Problem::CutShort(reason.to_owned());
+                self.snapshot.problems.push(DocumentError { name: name.clone(), problem, is_known_form: true });
+                self.sort_in(name, *content);
+            }
             Content::Bounded(content, reason) => {
                 self.exceeds(&name, reason);
                 self.sort_in(name, *content);
@@ -427,7 +444,7 @@ impl Assembly {
             problems.chain(snapshot.skipped.iter().map(|skipped| skipped.name.as_str())).collect();
         snapshot.read.retain(|file| !unused.contains(file.name.as_str()));
         // A folder in which there is nothing for patrolint is no error.
-        let is_foreign = 0 < self.foreign && self.foreign == snapshot.skipped.len();
+        let is_foreign = 0 < self.foreign && self.foreign + self.unread == snapshot.skipped.len();
         if is_foreign || !snapshot.has_nothing() {
             return Ok(snapshot);
         }
@@ -863,10 +880,15 @@ impl Assembly {
         }
     }
 
+    /// Whether no other input shows the state of this cluster.
+    fn rests_on_logs(&self, cluster: Option<usize>) -> bool {
+        cluster.is_none_or(|index| !self.snapshot.clusters[index].dcs.as_ref().is_some_and(Dcs::settles_state))
+    }
+
     /// Adds what logs show at their end and nothing else settles; gives back what the leaders wrote to `/sync`, by cluster.
     fn add_logs(&mut self) -> HashMap<usize, Sync> {
         let mut by_cluster: BTreeMap<Option<usize>, Material> = BTreeMap::new();
-        for (file, LoggedText(text)) in std::mem::take(&mut self.logs) {
+        for (file, LoggedText { text, is_tail }) in std::mem::take(&mut self.logs) {
             let cluster = match self.nearest(&file).as_slice() {
                 [] => None,
                 [only] => Some(*only),
@@ -875,12 +897,22 @@ impl Assembly {
                     continue;
                 }
             };
+            if is_tail && self.rests_on_logs(cluster) {
+                self.exceeds(
+                    &file,
+                    format!("only its last {} MiB are used; add a dump of the DCS", MAX_TAIL_BYTES >> 20),
+                );
+            }
             let material = by_cluster.entry(cluster).or_default();
             material.read(&file, text.as_bytes(), |_, _| {}).expect("memory can be read");
         }
         let mut logged = HashMap::new();
         for (cluster, mut material) in by_cluster {
             material.finish();
+            if self.rests_on_logs(cluster) {
+                let limits = material.gaps().into_iter().filter(|gap| gap.kind == GapKind::LimitReached);
+                limits.for_each(|gap| self.exceeds(&gap.input, gap.reason));
+            }
             let ending = Ending::of(&material);
             if ending.has_nothing() {
                 material.files.iter().for_each(|file| {
@@ -1253,7 +1285,7 @@ impl Chosen {
     /// The keys on which the dumps agree. Whether there are others is unknown where they do not.
     fn settled(mut self, id: &ClusterId) -> Part {
         if self.part.keys.len() == 1 {
-            self.part.incomplete.get_or_insert_with(|| "it holds one key alone".to_owned());
+            self.part.incomplete.get_or_insert_with(|| ONE_KEY.to_owned());
         }
         for contradiction in &self.contradictions {
             self.part.keys.retain(|name, _| !contradiction.keys.contains(name));

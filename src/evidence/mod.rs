@@ -9,6 +9,7 @@ pub mod access;
 mod assemble;
 pub mod assumed;
 mod assuming;
+pub mod coverage;
 mod daemons;
 pub mod dcs_servers;
 pub mod log;
@@ -21,6 +22,7 @@ mod overlay;
 pub mod overview;
 pub mod upkeep;
 mod views;
+pub mod wal_retention;
 pub mod world;
 
 use std::borrow::Cow;
@@ -32,6 +34,7 @@ use crate::evidence::observations::Sighting;
 use crate::input::source_map::{SourceId, SourceMap};
 use crate::model::config::effective::Environment;
 use crate::model::dcs_key::DcsKey;
+use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::forms::content::{Releases, ViewKind};
 use crate::parse::forms::problem::DocumentError;
 use crate::parse::tree::{Mapping, Node, Span};
@@ -164,6 +167,8 @@ pub struct ClusterSnapshot {
     pub releases: BTreeMap<String, Releases>,
     /// The addresses in the members' own configurations, by their names.
     pub configured: BTreeMap<String, ConfiguredAddresses>,
+    /// The guarantees that findings void. The rules fill it in before a question is decided, and never read it.
+    pub voided: Vec<VoidedGuarantee>,
 }
 
 /// The keys of one cluster in a DCS: of a dump, or of what a member's REST API shows of them.

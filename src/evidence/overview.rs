@@ -194,6 +194,10 @@ impl Collector<'_> {
     fn request(&self) -> Option<Voice> {
         let Some(key) = self.key("failover") else { return self.absent("failover", "none") };
         let text = |name: &str| key.get(name).map(|node| python::str(&node.value)).filter(|text| !text.is_empty());
+        // Patroni empties the key instead of deleting it.
+        if text("leader").is_none() && text("member").is_none() {
+            return Some(Voice { value: "none".to_owned(), place: self.place(key.span) });
+        }
         let from = text("leader").map(|name| format!("from {name} "));
         let to = text("member").map_or_else(|| "to any member".to_owned(), |name| format!("to {name}"));
         let at = text("scheduled_at").map(|at| format!(" at {at}"));

@@ -25,6 +25,10 @@ pub struct Upkeep {
     pub rewinds: bool,
     /// Whether somebody has paused its replay: it then follows no new timeline.
     pub pauses_replay: bool,
+    /// Whether Patroni will restart its PostgreSQL at a set time.
+    pub has_scheduled_restart: bool,
+    /// The WAL that it has received and not yet replayed.
+    pub replay_backlog_bytes: i128,
     /// Whether its configuration requires a watchdog.
     pub requires_watchdog: bool,
 }
@@ -60,6 +64,8 @@ impl Upkeep {
                 pauses_replay: field("xlog")
                     .and_then(|wal| wal.get("paused"))
                     .is_some_and(|it| python::truthy(&it.value)),
+                has_scheduled_restart: field("scheduled_restart").is_some(),
+                replay_backlog_bytes: replay_backlog_bytes(answer, key).unwrap_or(0),
                 requires_watchdog: cluster.watched.contains(name),
             }
         };
@@ -75,6 +81,16 @@ impl Upkeep {
     pub(crate) fn restart(&mut self) {
         (self.started_at, self.pending_restart, self.pauses_replay) = (Some(i64::MAX), None, false);
     }
+}
+
+/// The WAL that a replica has received and not yet replayed, by its REST answer or else by its member key (Patroni 4.1 and newer).
+pub fn replay_backlog_bytes(answer: Option<&Tree>, key: Option<&Tree>) -> Option<i128> {
+    let difference = |node: &Tree, received: &str, replayed: &str| {
+        let position = |field: &str| python::int(&node.get(field)?.value).filter(|lsn| 0 < *lsn);
+        Some((position(received)? - position(replayed)?).max(0))
+    };
+    let answered = answer.and_then(|answer| difference(answer.get("xlog")?, "received_location", "replayed_location"));
+    answered.or_else(|| difference(key?, "receive_lsn", "replay_lsn"))
 }
 
 /// Source: patroni/postgresql/config.py, `get_param_diff`, 3.3.0 to 4.1.5.

@@ -368,6 +368,9 @@ impl<'a> Shows<'a> {
                     let host = if host.contains(':') { format!("[{host}]") } else { host };
                     put("conn_url", Value::String(format!("postgres://{host}:{port}/postgres").into()));
                 }
+                "receive_lsn" | "replay_lsn" => {
+                    entry.value.as_str().and_then(self::lsn).into_iter().for_each(|bytes| put(name, Value::Int(bytes)));
+                }
                 "lsn" | "lag" if !entries.iter().any(|known| known.key.as_str() == Some("xlog_location")) => {
                     if let Some(lsn) = lsn {
                         entries.push(renamed(entry, "xlog_location", Value::Int(lsn)));

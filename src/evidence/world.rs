@@ -7,6 +7,7 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::evidence::DcsKind;
 use crate::evidence::assumed::{DOWN, OfMember};
 use crate::evidence::dcs_servers::DcsServers;
 use crate::evidence::node::{self as evidence, Given, Origin, Statement};
@@ -19,6 +20,7 @@ use crate::model::cluster::{
 };
 use crate::model::config::global::{GlobalConfig, SupposedSetting};
 use crate::model::dcs_key::{DcsKey, RawValue};
+use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Value};
@@ -49,6 +51,10 @@ pub struct World {
     pub receives_enough: bool,
     /// Whether the leader retries until the DCS is back, if that depends on when an outage begins.
     pub retries_suffice: bool,
+    /// The guarantees that findings void, the gravest first.
+    pub voided: Arc<[VoidedGuarantee]>,
+    /// Whether a member key ends with the lease of its member. In Kubernetes it stays as long as the pod.
+    member_keys_expire: bool,
     leader: Option<String>,
     /// Who had the lock before it was supposed to be free.
     former_leader: Option<String>,
@@ -249,6 +255,8 @@ impl World {
             loses_hosts: false,
             receives_enough: false,
             retries_suffice: false,
+            voided: snapshot.voided.as_slice().into(),
+            member_keys_expire: snapshot.dcs.as_ref().is_none_or(|dcs| dcs.kind != DcsKind::Kubernetes),
             leader: snapshot.leader().map(str::to_owned),
             former_leader: None,
             patronictl,
@@ -327,6 +335,19 @@ impl World {
     pub fn suppose_lock_is_free(&mut self) {
         self.former_leader = self.leader.take().or(self.former_leader.take());
         self.change(Change::LockIsFree);
+    }
+
+    /// Supposes that the leader key has expired. The leader's member key has the same lease, and is gone with it.
+    pub fn suppose_leader_expired(&mut self) {
+        if let Some(leader) = self.leader.clone().filter(|_| self.member_keys_expire) {
+            self.change(Change::Expired(leader));
+        }
+        self.suppose_lock_is_free();
+    }
+
+    /// Whether a finding denies that acknowledged commits are safe.
+    pub fn can_lose_commits(&self) -> bool {
+        self.voided.iter().any(|voided| voided.guarantee == Guarantee::NoDataLoss)
     }
 
     /// Supposes a request in `/failover`.
@@ -433,6 +454,7 @@ impl World {
     /// Supposes that a node runs as a replica that streams, with its WAL up to this position, bytes. One that has no member key gets
     /// one again.
     pub fn suppose_returned(&mut self, name: &str, bytes: i128) {
+        self.changes.retain(|change| !matches!(change, Change::Expired(expired) if expired == name));
         let path = format!("members/{name}");
         let known = self.keys.get(&path).and_then(|key| key.json.as_deref()).and_then(Node::as_mapping);
         let mut fields = known.cloned().unwrap_or_default();

@@ -151,3 +151,6 @@ impl Budget {
         format!("the run would take more than {} MiB; add --fleet, or raise --max-memory", self.mebibytes)
     }
 }
+
+/// So much of the end of a log is evidence, in bytes: what it shows of the cluster is its last state.
+pub const MAX_TAIL_BYTES: usize = 4 << 20;

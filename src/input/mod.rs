@@ -39,3 +39,10 @@ impl std::fmt::Debug for RawFile {
         write!(formatter, "RawFile({}, {} bytes)", self.name, self.bytes.len())
     }
 }
+
+/// Whether a file that is not read may be about Patroni. Large files of a repository are mostly data and programs.
+pub(crate) fn may_matter(bytes: &[u8]) -> bool {
+    const MARKS: [&str; 7] = ["atroni", "ATRONI", "loop_wait", "restapi", "Lock owner", "/members/", "\"kvs\""];
+    let is_text = !bytes.iter().take(8 << 10).any(|byte| *byte == 0);
+    is_text && MARKS.iter().any(|mark| memchr::memmem::find(bytes, mark.as_bytes()).is_some())
+}

@@ -7,6 +7,7 @@ pub mod cluster;
 pub mod config;
 pub mod dcs_key;
 pub mod disclosure;
+pub mod guarantee;
 pub mod message;
 pub mod postgresql;
 pub mod time;

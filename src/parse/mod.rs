@@ -18,6 +18,7 @@ pub mod log;
 pub mod pasted;
 pub mod python;
 pub mod secrets;
+pub mod shell;
 pub mod table;
 pub mod template;
 pub mod tree;

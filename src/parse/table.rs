@@ -90,6 +90,10 @@ impl Header {
     pub fn rows(&self, text: &str, key: usize, of_words: &dyn Fn(&str) -> Option<Vec<Cell>>) -> Rows {
         let mut rows = Rows { rows: Vec::new(), left_out: 0, end: self.place.end };
         let mut lines = Lines { text, at: self.place.end };
+        // A header that is cut off ends with the beginning of a name.
+        if let Some(rest) = lines.peek().filter(|rest| self.has_outer && !text[rest.clone()].contains('|')) {
+            lines.at = rest.end + 1;
+        }
         while let Some(line) = lines.peek() {
             let shown = text[line.clone()].trim();
             // The name of the table may stand in the rule below the header.
@@ -150,8 +154,25 @@ impl Header {
         let mut ends = below.take_while(|below| !text[below.clone()].trim().is_empty()).map(|below| below.end);
         let is_cut = count(line.clone()) < self.columns.len();
         let end = ends.find(|end| is_cut && self.columns.len() <= count(line.start..*end));
-        let end = end.filter(|end| count(line.start..*end) == self.columns.len()).unwrap_or(line.end);
-        Some((vec![cells(text, line.start..end, separator).collect()], end))
+        let mut end = end.filter(|end| count(line.start..*end) == self.columns.len()).unwrap_or(line.end);
+        // No separator follows the last value, so its further lines show only by their form: `name: value`.
+        let is_continued = |below: &Range<usize>| {
+            let name = text[below.clone()].split_once(": ").map(|(name, _)| name).unwrap_or_default();
+            let is_name =
+                !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase() || b"._".contains(&byte));
+            is_name && !text[below.clone()].contains(separator)
+        };
+        let mut further = Vec::new();
+        if text[line.start..end].rsplit(separator).next().is_some_and(|last| last.contains(": ")) {
+            for below in (Lines { text, at: end + 1 }).take_while(is_continued) {
+                let mut row = vec![Cell::default(); self.columns.len().saturating_sub(1)];
+                row.push(cell(text, below.clone()));
+                further.push((row, below.end));
+            }
+        }
+        let first: Vec<Cell> = cells(text, line.start..end, separator).collect();
+        end = further.last().map_or(end, |(_, end)| *end);
+        Some((std::iter::once(first).chain(further.into_iter().map(|(row, _)| row)).collect(), end))
     }
 
     fn between_pipes(&self, lines: &Lines<'_>, line: Range<usize>, pipes: usize) -> Option<(Vec<Vec<Cell>>, usize)> {

@@ -13,7 +13,7 @@ use crate::decision::quorum::QuorumReport;
 use crate::report::catalogue::{self, CatalogueEntry};
 use crate::report::document::{Document, html, markdown, mermaid, svg, text};
 use crate::report::fleet::line::{Line, Subject};
-use crate::report::monitoring::{self, Service, State, write_nagios, write_prometheus};
+use crate::report::monitoring::{self, Service, write_nagios, write_prometheus};
 use crate::report::terminal::{Detail, Look};
 use crate::report::{check, configuration, diagnosis, diff, failure, fleet, overview, plan, prediction, quorum};
 
@@ -223,7 +223,7 @@ impl Report<'_> {
     }
 
     /// The report for people, with its title.
-    fn document(&self, format: Format, detail: Detail) -> Result<(&'static str, Document<'_>), FormatError> {
+    pub(super) fn document(&self, format: Format, detail: Detail) -> Result<(&'static str, Document<'_>), FormatError> {
         Ok(match self {
             Self::Findings(report) => ("Findings", check::text::document(report, detail)),
             Self::Prediction(report) => ("Prediction", prediction::text::document(report, detail)),
@@ -387,16 +387,6 @@ pub fn write_failure(message: &str, help: Option<&str>, format: Format, out: &mu
         | Format::Mermaid
         | Format::Checkstyle => Ok(()),
         Format::Json | Format::JsonLines => failure::write(message, help, out),
-        Format::Nagios => {
-            let summary = message.to_owned();
-            let service = Service {
-                scope: String::new(),
-                state: State::Unknown,
-                summary,
-                details: Vec::new(),
-                metrics: Vec::new(),
-            };
-            write_nagios(&service, out)
-        }
+        Format::Nagios => write_nagios(&Service::failed(String::new(), Vec::new(), message), out),
     }
 }

@@ -7,6 +7,8 @@
 pub mod catalogue;
 pub mod check;
 pub mod configuration;
+mod coverage;
+pub mod covered;
 pub mod diagnosis;
 pub mod diff;
 pub mod document;
@@ -25,4 +27,5 @@ pub mod prediction;
 pub mod quorum;
 pub mod schema_v1;
 pub mod terminal;
+pub mod voided;
 pub mod words;

@@ -88,7 +88,11 @@ pub(super) fn mistakes(page: &Page) -> Vec<(&'static str, String)> {
     for (key, condition) in page.conditions() {
         match environment.compile_expression(condition) {
             Ok(expression) => {
-                found.extend(unknown_names(page, expression.undeclared_variables(true)).map(|problem| (key, problem)));
+                let mut names = expression.undeclared_variables(true);
+                if key == "voids" {
+                    names.remove("severity");
+                }
+                found.extend(unknown_names(page, names).map(|problem| (key, problem)));
             }
             Err(error) => found.push((key, error.to_string())),
         }

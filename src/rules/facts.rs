@@ -11,6 +11,7 @@ use minijinja::Value;
 use crate::decision::quorum::situation::Situation;
 use crate::evidence::node::{Given, Node};
 use crate::evidence::node_configuration::NodeConfiguration;
+use crate::evidence::upkeep::replay_backlog_bytes;
 use crate::evidence::world::World;
 use crate::evidence::{AccessFile, ClusterSnapshot, Dcs, LocalConfiguration, ReadFrom, RestAnswer, Snapshot};
 use crate::input::source_map::SourceId;
@@ -623,6 +624,8 @@ impl<'a> Scene<'a> {
             let is_exact = dcs.is_some_and(|dcs| dcs.stated.contains(&key));
             let rounding = dcs.filter(|_| !is_exact).map_or(0, |dcs| dcs.lag_rounding_bytes);
             put("lag_bytes", optime.zip(member.lsn).map(|(optime, lsn)| (optime - lsn - rounding).max(0).into()));
+            let backlog = replay_backlog_bytes(self.rest_json(&member.name), self.key_json(&key));
+            put("replay_backlog_bytes", backlog.map(Value::from));
             put("has_api_url", Some(member.api_url.is_some().into()));
             if let Ok(tags) = &member.tags {
                 put("nofailover", Some(tags.nofailover().into()));
@@ -822,7 +825,7 @@ fn cluster_name(configuration: &LocalConfiguration) -> ClusterName<'_> {
 }
 
 /// The names of [`Scene::member_value`].
-pub(super) const MEMBER: [&str; 23] = [
+pub(super) const MEMBER: [&str; 24] = [
     "name",
     "is_leader",
     "key",
@@ -837,6 +840,7 @@ pub(super) const MEMBER: [&str; 23] = [
     "timeline",
     "lsn",
     "lag_bytes",
+    "replay_backlog_bytes",
     "has_api_url",
     "nofailover",
     "nosync",

@@ -27,8 +27,9 @@ pub mod settings;
 pub mod spot;
 pub mod suppression;
 pub mod symptoms;
+mod voiding;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use minijinja::{ErrorKind, Value};
 use rayon::prelude::*;
@@ -38,6 +39,7 @@ use crate::evidence::node::Given;
 use crate::evidence::{MANY, Snapshot};
 use crate::input::bounds::max_findings;
 use crate::input::source_map::SourceId;
+use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::edit::Fix;
 use crate::parse::tree::Span;
 use crate::rules::expression::{Compiled, extended};
@@ -66,7 +68,7 @@ pub fn check_and_count(
     given: Given,
     settings: &Settings,
 ) -> (Vec<Judgement>, Vec<suppression::Suppressed>) {
-    let Verdict { mut judgements, suppressed, is_passed } =
+    let Verdict { mut judgements, suppressed, is_passed, .. } =
         check_each(registry, &[Input { snapshot, given, settings }]).remove(0);
     let known: BTreeSet<page::Text> = judgements.iter().map(|(code, ..)| code.clone()).collect();
     for (rule, is_passed) in registry.rules().iter().zip(is_passed).filter(|(rule, _)| !known.contains(rule.code())) {
@@ -96,6 +98,8 @@ pub struct Verdict {
     pub suppressed: Vec<suppression::Suppressed>,
     /// For each rule of the registry, whether it applies and has no judgement.
     pub is_passed: Vec<bool>,
+    /// The guarantees that the findings void, the gravest first. A finding that is allowed voids none.
+    pub voided: Vec<VoidedGuarantee>,
 }
 
 /// So many clusters meet a rule before the next rule is taken: the code of all rules does not fit into a processor's cache.
@@ -103,9 +107,25 @@ pub const TOGETHER: usize = 16;
 
 /// A verdict for each input; hundreds of clusters are judged on all processors.
 pub fn check_each(registry: &Registry, inputs: &[Input<'_>]) -> Vec<Verdict> {
+    check_by(registry, inputs, Selection::All)
+}
+
+/// The guarantees that findings void. Only the rules that can void one are evaluated.
+pub fn voided(registry: &Registry, input: Input<'_>) -> Vec<VoidedGuarantee> {
+    check_by(registry, &[input], Selection::Voiding).remove(0).voided
+}
+
+/// Which rules are evaluated.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Selection {
+    All,
+    Voiding,
+}
+
+fn check_by(registry: &Registry, inputs: &[Input<'_>], selection: Selection) -> Vec<Verdict> {
     let outlines: Vec<_> = inputs.iter().map(|input| Outline::all(input.snapshot, input.given)).collect();
     let all: Vec<&Outline<'_>> = outlines.iter().flatten().collect();
-    let judge = |some| judge_together(registry.rules(), some);
+    let judge = |some| judge_together(registry.rules(), selection, some);
     let mut tallies = all.chunks(64 * TOGETHER).flat_map(|wave| match wave.len() < MANY {
         true => wave.chunks(TOGETHER).flat_map(judge).collect::<Vec<_>>(),
         false => wave.par_chunks(TOGETHER).flat_map_iter(judge).collect(),
@@ -125,7 +145,9 @@ fn verdict(
     let rules = registry.rules();
     let (mut is_passed, mut judged) = (vec![false; rules.len()], BTreeMap::new());
     let blank = |index: &usize| Judged { rule: &rules[*index], findings: Vec::new(), missing: Vec::new() };
+    let mut voided = Vec::new();
     for (number, tally) in scenes.enumerate() {
+        voided.extend(tally.voided);
         tally.checked.into_iter().for_each(|rule| is_passed[rule as usize] = true);
         for (rule, finding) in tally.findings {
             judged.entry(rule).or_insert_with_key(blank).findings.push((number, finding));
@@ -162,7 +184,22 @@ fn verdict(
     if settings.has_severities() {
         weigh(registry, snapshot, settings, &mut judgements);
     }
-    Verdict { judgements, suppressed, is_passed }
+    let voided = still_voided(voided, &judgements);
+    Verdict { judgements, suppressed, is_passed, voided }
+}
+
+/// Keeps what the findings that are reported void, each once.
+fn still_voided(mut voided: Vec<VoidedGuarantee>, judgements: &[Judgement]) -> Vec<VoidedGuarantee> {
+    let findings = judgements.iter().flat_map(|(.., outcome)| match outcome {
+        Outcome::Checked(findings) if !voided.is_empty() => findings.as_slice(),
+        _ => &[],
+    });
+    let reported: HashSet<(&str, &str)> = findings.map(|it| (it.code.as_str(), it.message.as_str())).collect();
+    voided.retain(|it| reported.contains(&(it.code.as_str(), it.message.as_str())));
+    voided
+        .sort_by_cached_key(|it| (it.guarantee, !it.is_error, it.code.clone(), it.member.clone(), it.message.clone()));
+    voided.dedup();
+    voided
 }
 
 /// Gives findings the severities that the user wants, and drops those that are off.
@@ -206,16 +243,27 @@ struct Tally {
     checked: Vec<u32>,
     findings: Vec<(usize, Finding)>,
     missing: Vec<(usize, String)>,
+    voided: Vec<VoidedGuarantee>,
+}
+
+/// What the evaluation of a rule yields beside its findings.
+#[derive(Default)]
+struct Byproducts {
+    /// What lies beyond a bound of the rule.
+    left_out: Vec<String>,
+    voided: Vec<VoidedGuarantee>,
 }
 
 /// A tally for each scene; hundreds of files are judged on all processors.
-fn judge_together(rules: &[Rule], outlines: &[&Outline<'_>]) -> Vec<Tally> {
+fn judge_together(rules: &[Rule], selection: Selection, outlines: &[&Outline<'_>]) -> Vec<Tally> {
     let scenes: Vec<Scene<'_>> = outlines.iter().map(|outline| Scene::of(outline)).collect();
     let subjects: Vec<Subjects<'_>> = scenes.iter().map(Scene::subjects).collect();
     let blanks =
         || scenes.iter().map(|_| Tally { checked: Vec::with_capacity(rules.len() / 2), ..Tally::default() }).collect();
-    let add = |mut tallies: Vec<Tally>, rule| {
-        tallies.iter_mut().zip(&subjects).for_each(|(tally, subjects)| judge(rule, subjects, tally));
+    let add = |mut tallies: Vec<Tally>, rule: (usize, &Rule)| {
+        if selection == Selection::All || rule.1.can_void {
+            tallies.iter_mut().zip(&subjects).for_each(|(tally, subjects)| judge(rule, subjects, tally));
+        }
         tallies
     };
     if scenes.iter().all(|scene| scene.configurations.len() < MANY) {
@@ -228,6 +276,7 @@ fn judge_together(rules: &[Rule], outlines: &[&Outline<'_>]) -> Vec<Tally> {
             tally.checked.extend(later.checked);
             tally.findings.extend(later.findings);
             tally.missing.extend(later.missing);
+            tally.voided.extend(later.voided);
         }
         tallies
     })
@@ -246,7 +295,7 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
             tally.missing.push((index, fact));
         }
     };
-    let mut left_out = Vec::new();
+    let mut byproducts = Byproducts::default();
     // A dynamic configuration by itself lacks all the rest, which other inputs may show.
     let mut lacks = |fact: String| {
         if !scene.is_draft {
@@ -264,13 +313,13 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
                 lacks(format!("{name} cannot be loaded"));
                 continue;
             }
-            if is_spent(meter.as_ref(), &mut left_out) {
+            if is_spent(meter.as_ref(), &mut byproducts.left_out) {
                 break;
             }
-            let known = left_out.len();
-            match judge_one(rule, subject, meter.as_ref(), &mut left_out) {
+            let known = byproducts.left_out.len();
+            match judge_one(rule, subject, meter.as_ref(), &mut byproducts) {
                 Ok(None) => {}
-                Ok(Some(found)) if found.is_empty() => is_checked |= left_out.len() == known,
+                Ok(Some(found)) if found.is_empty() => is_checked |= byproducts.left_out.len() == known,
                 Ok(Some(found)) => {
                     is_checked = true;
                     tally.findings.extend(found.into_iter().map(|finding| (index, finding)));
@@ -279,7 +328,8 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
             }
         }
     }
-    left_out.into_iter().for_each(note);
+    byproducts.left_out.into_iter().for_each(note);
+    tally.voided.append(&mut byproducts.voided);
     if is_checked {
         tally.checked.push(index as u32);
     }
@@ -300,7 +350,7 @@ fn unreadable<'a>(rule: &Rule, subject: &Subject<'a>) -> Option<&'a str> {
     (!is_about_that).then(|| subject.scene.snapshot.sources.get(source).name.as_str())
 }
 
-/// The findings of one evaluation; `None`: not applicable. What is beyond a bound of the rule is added to `left_out`.
+/// The findings of one evaluation; `None`: not applicable.
 ///
 /// # Errors
 ///
@@ -309,7 +359,7 @@ fn judge_one(
     rule: &Rule,
     subject: &Subject<'_>,
     meter: Option<&Meter>,
-    left_out: &mut Vec<String>,
+    byproducts: &mut Byproducts,
 ) -> Result<Option<Vec<Finding>>, Vec<String>> {
     let (page, compiled) = (rule.page(), rule.compiled());
     if !page.keys.is_empty() && !page.keys.iter().any(|key| subject.has(key)) {
@@ -332,7 +382,7 @@ fn judge_one(
     if page.affects.as_ref().is_some_and(is_spared) {
         Ok(Some(Vec::new()))
     } else {
-        find(rule, subject, values, meter, left_out).map(Some)
+        find(rule, subject, values, meter, byproducts).map(Some)
     }
 }
 
@@ -342,9 +392,15 @@ fn find(
     subject: &Subject<'_>,
     values: &Value,
     meter: Option<&Meter>,
-    left_out: &mut Vec<String>,
+    byproducts: &mut Byproducts,
 ) -> Result<Vec<Finding>, Vec<String>> {
     let (page, compiled) = (rule.page(), rule.compiled());
+    let Byproducts { left_out, voided } = byproducts;
+    let mut write = |values: &Value, labels| {
+        let found = finding(rule, Some(subject), values, labels);
+        voided.extend(voiding::of_finding(rule, subject, values, &found));
+        found
+    };
     let fires = |values: &Value| page.when.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
     if let Some(affects) = &page.affects {
         let affected = affected(subject, affects)?;
@@ -355,7 +411,7 @@ fn find(
         let values = extended(values, [("affected", members)]);
         let found = fires(&values)?.then(|| {
             let labels = affected.iter().filter_map(|name| version_label(subject, name)).collect();
-            let found = finding(rule, Some(subject), &values, labels);
+            let found = write(&values, labels);
             let is_latent = page.latent && found.severity == Severity::Note;
             Finding { latent_in: is_latent.then(|| releases(subject, &affected)), ..found }
         });
@@ -364,7 +420,7 @@ fn find(
     let hits = match (rule.function(), &page.items) {
         (Some(function), _) => function(subject)?,
         (None, Some(items)) => each_item(compiled, items, values)?,
-        (None, None) if fires(values)? => return Ok(vec![finding(rule, Some(subject), values, Vec::new())]),
+        (None, None) if fires(values)? => return Ok(vec![write(values, Vec::new())]),
         (None, None) => return Ok(Vec::new()),
     };
     let (mut findings, mut more): (Vec<Finding>, usize) = (Vec::new(), 0);
@@ -389,7 +445,7 @@ fn find(
             false => {}
             true if most <= findings.len() => more += 1,
             true => {
-                let found = finding(rule, Some(subject), &values, labels);
+                let found = write(&values, labels);
                 findings.push(Finding { fix: fix.or(found.fix), ..found });
             }
         }

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use serde::{Deserialize, Serialize};
 
 use crate::input::source_map::SourceId;
+use crate::model::guarantee::Guarantee;
 use crate::model::version::PatroniVersion;
 use crate::parse::tree::{Mapping, Node, Value};
 use crate::parse::{python, yaml};
@@ -61,6 +62,8 @@ pub struct Page {
     pub follows: Vec<Text>,
     /// What has failed if the finding is a warning or an error, for a diagnosis: `failover`, `join`, `loop`, `outage` or `write`.
     pub incident: Option<Text>,
+    /// The guarantees that a warning or an error voids. An expression can add a condition, or name the members.
+    pub voids: Vec<(Guarantee, Option<Text>)>,
     /// A bug that bites at an event: as a note it only shows that the release has it, and reports fold it.
     pub latent: bool,
     /// Where the facts come from.
@@ -79,6 +82,8 @@ pub struct IndexEntry<'a> {
     pub slug: &'a str,
     /// See [`Page::is_about_clusters`].
     pub is_about_clusters: bool,
+    /// See [`Page::can_void`].
+    pub can_void: bool,
     /// See [`Page::keys`].
     #[serde(borrow)]
     pub keys: Vec<&'a str>,
@@ -188,7 +193,7 @@ pub struct PageError {
 }
 
 /// The keys of front matter.
-const KEYS: [&str; 24] = [
+const KEYS: [&str; 25] = [
     "code",
     "slug",
     "since",
@@ -210,6 +215,7 @@ const KEYS: [&str; 24] = [
     "notes",
     "follows",
     "incident",
+    "voids",
     "latent",
     "sources",
     "title",
@@ -248,12 +254,18 @@ impl Page {
         !self.each.iter().any(Each::is_local) && !self.needs.contains(&Need::Configurations)
     }
 
+    /// Whether a finding of the rule can void a guarantee.
+    pub fn can_void(&self) -> bool {
+        !self.voids.is_empty() || self.incident.is_some()
+    }
+
     /// The expressions, each with the key of the front matter that holds it.
     pub fn conditions(&self) -> impl Iterator<Item = (&'static str, &Text)> {
         let whole = [("items", self.items.as_ref()), ("when", self.when.as_ref()), ("applies", self.applies.as_ref())];
         let whole = whole.into_iter().filter_map(|(key, text)| Some((key, text?)));
         let severities = self.severity.iter().filter_map(|(_, text)| Some(("severity", text.as_ref()?)));
-        whole.chain(severities).chain(self.at.iter().filter_map(|at| Some(("at", at.when.as_ref()?))))
+        let voids = self.voids.iter().filter_map(|(_, text)| Some(("voids", text.as_ref()?)));
+        whole.chain(severities).chain(voids).chain(self.at.iter().filter_map(|at| Some(("at", at.when.as_ref()?))))
     }
 
     /// The templates, each with the key of the front matter that holds it.
@@ -315,6 +327,7 @@ impl Fields<'_> {
             notes: self.list("notes")?,
             follows: self.list("follows")?,
             incident: self.optional("incident")?,
+            voids: self.voids()?,
             latent: match self.fields.get("latent").map(|node| &node.value) {
                 None => false,
                 Some(Value::Bool(latent)) => *latent,
@@ -402,6 +415,27 @@ impl Fields<'_> {
                 .collect(),
             _ => Err(self.error(node, "severity must be a word, or a mapping from words to conditions")),
         }
+    }
+
+    fn voids(&self) -> Result<Vec<(Guarantee, Option<Text>)>, PageError> {
+        let Some(node) = self.fields.get("voids") else { return Ok(Vec::new()) };
+        let guarantee = |name: &str| {
+            let names = Guarantee::DECLARED.map(Guarantee::name).join(", ");
+            let found = Guarantee::DECLARED.into_iter().find(|guarantee| guarantee.name() == name);
+            found.ok_or_else(|| self.error(node, &format!("there is no guarantee {name}; voids takes {names}")))
+        };
+        let Value::Mapping(conditions) = &node.value else {
+            return self.texts(node)?.iter().map(|name| Ok((guarantee(name)?, None))).collect();
+        };
+        let conditional = conditions.effective().map(|entry| {
+            let condition = match &entry.value.value {
+                Value::Bool(true) => None,
+                Value::String(condition) => Some(condition.as_str().trim().to_owned().into()),
+                _ => return Err(self.error(&entry.value, "a condition must be a string or true")),
+            };
+            Ok((guarantee(&python::str(&entry.key.value))?, condition))
+        });
+        conditional.collect()
     }
 
     fn affects(&self) -> Result<Option<Affects>, PageError> {

@@ -141,7 +141,10 @@ fn wrong_with(registry: &Registry, rule: &Rule, example: &Example) -> Vec<String
         (false, Some(finding)) => wrong.push(format!("the rule fires: {}", finding.message)),
         _ => {}
     }
-    wrong.extend(others.into_iter().map(|finding| format!("{} fires, too: {}", finding.code, finding.message)));
+    // An example needs no replica. And a new built-in rule must not fail the pages that users have written.
+    let is_built_in = |finding: &Finding| registry.find(&finding.code).is_some_and(Rule::is_built_in);
+    let others = others.into_iter().filter(|it| it.slug != "no-replica" && (rule.is_built_in() || !is_built_in(it)));
+    wrong.extend(others.map(|finding| format!("{} fires, too: {}", finding.code, finding.message)));
     if example.is_bad && !own.is_empty() {
         if own.iter().any(|finding| finding.message.is_empty() || finding.message == rule.title()) {
             wrong.push("the message cannot be written".to_owned());

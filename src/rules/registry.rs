@@ -22,6 +22,8 @@ pub struct Rule {
     pub(super) slug: Text,
     /// Whether it needs the state of a cluster; where none is, the page is never decoded.
     pub(super) is_about_clusters: bool,
+    /// See [`Page::can_void`].
+    pub(super) can_void: bool,
     /// See [`Page::keys`]; where none is set, the page is never decoded.
     pub(super) keys: Vec<Text>,
     /// The page of a built-in rule, until it is needed.
@@ -45,6 +47,7 @@ impl Registry {
             code: entry.code.into(),
             slug: entry.slug.into(),
             is_about_clusters: entry.is_about_clusters,
+            can_void: entry.can_void,
             keys: entry.keys.into_iter().map(Text::from).collect(),
             encoded: entry.page,
             definition: OnceLock::new(),
@@ -119,11 +122,17 @@ impl Registry {
 }
 
 impl Rule {
+    /// Whether it comes with patrolint.
+    pub(super) fn is_built_in(&self) -> bool {
+        !self.encoded.is_empty()
+    }
+
     fn new(page: Page) -> Result<Self, String> {
         Ok(Self {
             code: page.code.clone(),
             slug: page.slug.clone(),
             is_about_clusters: page.is_about_clusters(),
+            can_void: page.can_void(),
             keys: page.keys.clone(),
             encoded: &[],
             definition: Definition::of(page)?.into(),

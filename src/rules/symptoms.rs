@@ -2,13 +2,16 @@
 
 use crate::diagnosis::Action;
 use crate::diagnosis::state::Symptom;
+use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::registry::Registry;
 
-/// The warnings and errors of the rules whose pages name an `incident`.
-pub fn symptoms(registry: &Registry, findings: Vec<Finding>) -> Vec<Symptom> {
+/// The warnings and errors of the rules whose pages name an `incident`, and the findings that show that writes have stopped.
+pub fn symptoms(registry: &Registry, findings: Vec<Finding>, voided: &[VoidedGuarantee]) -> Vec<Symptom> {
     let symptom = |finding: Finding| {
-        let action = match registry.find(&finding.code)?.page().incident.as_deref()? {
+        let stops_writes = || voided.iter().any(|it| it.guarantee == Guarantee::Writes && it.code == finding.code);
+        let incident = registry.find(&finding.code)?.page().incident.as_deref();
+        let action = match incident.or_else(|| stops_writes().then_some("write"))? {
             "failover" => Action::Failover,
             "join" => Action::Join,
             "loop" => Action::Loop,

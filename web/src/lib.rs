@@ -46,6 +46,6 @@ fn write(format: Format) -> Result<Vec<u8>, Box<dyn Error>> {
     let (mut buffers, mut out) = (BUFFERS.take().into_iter(), Vec::new());
     let files = std::iter::from_fn(|| Some(File::new(String::from_utf8_lossy(&buffers.next()?), buffers.next()?)));
     let survey = Survey::of(files.collect(), Options::default())?;
-    survey.report().write(format, Look::new(false, None), Detail::Usual, &mut out)?;
+    survey.covered_report().write(format, Look::new(false, None), Detail::Usual, &mut out)?;
     Ok(out)
 }

@@ -5,6 +5,7 @@
 pub mod action;
 pub mod condition;
 pub mod goal;
+mod guarantees;
 mod recipe;
 mod rehearsal;
 pub mod step;
@@ -15,6 +16,7 @@ use crate::decision::plan::goal::Goal;
 use crate::decision::plan::rehearsal::Rehearsal;
 use crate::decision::plan::step::{Mishap, Obstacle, Step, Writes};
 use crate::decision::simulation::Simulation;
+use crate::model::guarantee::VoidedGuarantee;
 
 /// Every step is tried in the courses of the seeds below this: usual, fastest, slowest, and random ones.
 pub const COURSES: u64 = 12;
@@ -42,8 +44,9 @@ pub struct Plan {
 
 impl Plan {
     /// Plans on at least one simulation of the cluster.
-    pub(crate) fn of(goal: &Goal, courses: Vec<Simulation>) -> Self {
-        let mut start = Rehearsal::new(courses);
+    pub(crate) fn of(goal: &Goal, courses: Vec<Simulation>, voided: &[VoidedGuarantee]) -> Self {
+        // A rescue takes whichever member is left.
+        let mut start = Rehearsal::new(courses, if goal.is_rescue() { &[] } else { voided });
         let refused = |obstacle, steps| Self {
             goal: goal.clone(),
             obstacle: Some(obstacle),
@@ -69,6 +72,9 @@ impl Plan {
         let left_out = down.map(|node| node.name.clone()).collect();
         let mut tried = start.clone();
         let mut obstacle = tried.pursue(goal).err();
+        if let Some(breakage) = start.breakage(goal).filter(|_| obstacle.is_none()) {
+            return refused(breakage, Vec::new());
+        }
         if let (Goal::Resume, [Step { action, loses: Some(why), .. }]) = (goal, tried.steps.as_slice()) {
             obstacle = Some(Obstacle::Fails(Box::new(action.clone()), Mishap::Loses(*why)));
         }

@@ -17,6 +17,9 @@ use crate::model::postgresql::version::PostgresVersion;
 
 type Planned = Result<(), Obstacle>;
 
+/// A replica with at most one WAL segment left to replay is promoted without a delay.
+const SMALL_BACKLOG_BYTES: i128 = 16 << 20;
+
 impl Rehearsal {
     /// Adds the steps to a goal.
     pub fn pursue(&mut self, goal: &Goal) -> Planned {
@@ -82,6 +85,9 @@ impl Rehearsal {
         };
         need(Aspect::Dcs.is("", "healthy"))?;
         need(Aspect::Request.is("", "none"))?;
+        if let Some(name) = self.in_order(|node| node.runs() && node.upkeep.has_scheduled_restart).pop() {
+            return Err(Obstacle::Unready(Aspect::Request.is(&name, "none"), "pending".to_owned()));
+        }
         if !matches!(goal, Goal::Dcs | Goal::Restart(_) | Goal::ChangeMode(_)) {
             need(Aspect::Pause.is("", "off"))?;
         }
@@ -147,9 +153,19 @@ impl Rehearsal {
 
     fn stop(&mut self, name: &str) -> Planned {
         if self.leader() == name {
-            self.hand_over(None)?;
+            let others = self.in_order(|node| node.name != name);
+            let has_bad_candidate = others.iter().any(|other| self.unfit(other).is_some());
+            if has_bad_candidate { self.switch_site(&others)? } else { self.hand_over(None)? }
         }
         self.unless_done(Verb::Stop.on(name))
+    }
+
+    /// A switchover restarts the leader, and with that applies its pending parameters. A replica has to show first that they work.
+    fn need_tried_parameters(&self) -> Planned {
+        let is_untried = self.usual().nodes().iter().all(|node| !node.runs() || node.upkeep.pending_restart.is_some());
+        let replica = self.in_order(|node| is_untried && node.runs() && node.name != self.leader()).into_iter().next();
+        replica
+            .map_or(Ok(()), |name| Err(Obstacle::Unready(Aspect::PendingRestart.is(&name, "no"), "untried".to_owned())))
     }
 
     fn need_no_lag(&self) -> Planned {
@@ -160,6 +176,7 @@ impl Rehearsal {
     /// A switchover to the best of these members, or of all.
     fn hand_over(&mut self, among: Option<&[String]>) -> Planned {
         self.need_no_lag()?;
+        self.need_tried_parameters()?;
         let (usual, leader) = (self.usual(), self.leader());
         let replicas =
             usual.nodes().iter().enumerate().filter(|(index, node)| usual.is_up(*index) && node.name != leader);
@@ -168,7 +185,9 @@ impl Rehearsal {
         let is_open = Mode::of(usual.config()) == Mode::Synchronous && 2 < able.len() && !self.steps.is_empty();
         able.retain(|node| among.is_none_or(|among| among.contains(&node.name)));
         able.sort_by_key(|node| {
-            Reverse((usual.cluster().sync.is_standby(&node.name), node.tags.failover_priority(), node.release))
+            let is_standby = usual.cluster().sync.is_standby(&node.name);
+            let has_replayed = node.upkeep.replay_backlog_bytes <= SMALL_BACKLOG_BYTES;
+            Reverse((is_standby, has_replayed, node.tags.failover_priority(), node.release))
         });
         let mut names: Vec<&str> = able.iter().map(|node| node.name.as_str()).collect();
         if among.is_none() && !names.is_empty() {
@@ -192,7 +211,8 @@ impl Rehearsal {
         let could_be_chosen = |node: &Node| node.runs() && node.name != leader && !node.tags.nosync(node.behaviours);
         let chosen = self
             .in_order(|node| could_be_chosen(node) && !node.tags.nofailover() && members.contains(&node.name))
-            .pop();
+            .into_iter()
+            .rfind(|name| self.unfit(name).is_none());
         let others = self.in_order(|node| could_be_chosen(node) && Some(&node.name) != chosen.as_ref());
         self.either(
             |it| it.hand_over(Some(members)),

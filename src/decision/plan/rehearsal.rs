@@ -1,11 +1,14 @@
 //! Tries actions one after another, in several courses at once: what goes wrong in one of them is not planned.
 
+use std::sync::Arc;
+
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::plan::step::{Mishap, Obstacle, Step, Writes};
 use crate::decision::simulation::Simulation;
 use crate::decision::simulation::chance::Millis;
 use crate::decision::simulation::journal::{Exposure, Happening};
+use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::python;
 
 /// The courses after the steps so far.
@@ -20,6 +23,8 @@ pub(super) struct Rehearsal {
     pub is_rescue: bool,
     /// Whether margins are found, which takes most of the time.
     pub has_margins: bool,
+    /// What findings deny.
+    pub voided: Arc<[VoidedGuarantee]>,
 }
 
 /// What came of an action in one course.
@@ -31,9 +36,15 @@ struct Outcome {
 
 impl Rehearsal {
     /// Begins with at least one course.
-    pub fn new(courses: Vec<Simulation>) -> Self {
-        let mut rehearsal =
-            Self { courses, steps: Vec::new(), state: Vec::new(), is_rescue: false, has_margins: false };
+    pub fn new(courses: Vec<Simulation>, voided: &[VoidedGuarantee]) -> Self {
+        let mut rehearsal = Self {
+            courses,
+            steps: Vec::new(),
+            state: Vec::new(),
+            is_rescue: false,
+            has_margins: false,
+            voided: voided.into(),
+        };
         rehearsal.state = rehearsal.common(Aspect::Leader.of(rehearsal.usual(), ""));
         rehearsal
     }
@@ -54,6 +65,7 @@ impl Rehearsal {
 
     /// Adds a step, unless it goes wrong: then nothing changes.
     pub fn take(&mut self, action: Action) -> Result<(), Obstacle> {
+        self.need_guarantees(&action)?;
         *self = self.after(&action).map_err(|mishap| Obstacle::Fails(Box::new(action), mishap))?;
         Ok(())
     }

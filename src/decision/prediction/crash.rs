@@ -47,6 +47,9 @@ pub(super) fn after_loss(world: &World, lost: &[String]) -> World {
         // A primary in failsafe mode steps down as soon as one member does not agree.
         after.nodes.values_mut().for_each(|node| node.local.in_failsafe = false);
     }
+    if world.leader().is_some_and(|leader| lost.iter().any(|name| name == leader)) {
+        after.suppose_leader_expired();
+    }
     after.suppose_lock_is_free();
     after
 }

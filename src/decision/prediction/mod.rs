@@ -22,9 +22,11 @@ pub mod ways;
 
 use std::sync::Arc;
 
+use crate::decision::api::Kind;
 use crate::decision::failsafe::Failsafe;
 use crate::decision::losses::{self, Losses};
 use crate::decision::motion;
+use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::evaluation::{Evaluation, evaluate};
 use crate::decision::prediction::open::{Assumption, Dependency, Value};
 use crate::decision::prediction::remarks::Remark;
@@ -33,7 +35,9 @@ use crate::decision::prediction::ways::Way;
 use crate::evidence::ClusterSnapshot;
 use crate::evidence::node::Given;
 use crate::evidence::world::World;
+use crate::model::cluster::MemberStatus;
 use crate::model::config::global::GlobalConfig;
+use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 
 pub use gate::{Gate, GateReport, GateVerdict, NotSent, Racer, Why};
 pub use known_bug::KnownBug;
@@ -80,6 +84,71 @@ pub struct Prediction {
     pub remarks: Vec<Remark>,
     /// What was looked at.
     pub seen: Seen,
+    /// The findings that bear on this answer, the gravest first.
+    pub voided: Vec<VoidedGuarantee>,
+}
+
+impl Prediction {
+    /// The finding by which the cluster does not work afterwards, although Patroni accepts the request or fails over.
+    pub fn objection(&self) -> Option<&VoidedGuarantee> {
+        // A manual failover is how a broken cluster is rescued, with whichever member is left.
+        let is_rescue = matches!(self.question, Question::Change { kind: Kind::Failover, .. }) && self.leader.is_none();
+        if self.verdict != Verdict::Accepted || is_rescue {
+            return None;
+        }
+        self.voided.iter().find(|voided| match voided.guarantee {
+            Guarantee::Writes | Guarantee::AutomaticFailover | Guarantee::Candidate => true,
+            Guarantee::Absence | Guarantee::Failsafe => true,
+            Guarantee::Restart => voided.is_error,
+            Guarantee::NoDataLoss | Guarantee::Health => false,
+        })
+    }
+}
+
+/// The voided guarantees that this outcome relies on.
+fn relied_on(world: &World, question: &Question, evaluation: &Evaluation) -> Vec<VoidedGuarantee> {
+    let stays = matches!(evaluation.outcome(), Outcome::LeaderStays(_));
+    let winners = if stays { &[] } else { evaluation.winners.as_slice() };
+    let stopped: Vec<&str> = match question.nodes() {
+        nodes @ [_, ..] if !question.is_request() => nodes.iter().map(String::as_str).collect(),
+        _ => world.leader().into_iter().collect(),
+    };
+    let is_restart = match question {
+        Question::Change { .. } => true,
+        Question::Event { event, .. } => matches!(event, event::Event::Restart | event::Event::PostgresCrash),
+        Question::Crash { .. } => false,
+    };
+    let retry_seconds = world.read_by_leader().config().retry_timeout_seconds;
+    let needs_failsafe = matches!(
+        question,
+        Question::Event { event: event::Event::DcsOutage { seconds }, .. } if seconds.is_none_or(|seconds| retry_seconds <= seconds)
+    );
+    let bears = |voided: &&VoidedGuarantee| match voided.guarantee {
+        Guarantee::Writes | Guarantee::Health => true,
+        Guarantee::NoDataLoss => !winners.is_empty(),
+        Guarantee::AutomaticFailover => !question.is_request() && !winners.is_empty(),
+        Guarantee::Candidate => voided.denies_failover_to(winners),
+        Guarantee::Absence => stopped.iter().any(|name| voided.denies(Guarantee::Absence, name)),
+        Guarantee::Failsafe => stays && needs_failsafe,
+        Guarantee::Restart => is_restart && stopped.iter().any(|name| voided.denies(Guarantee::Restart, name)),
+    };
+    world.voided.iter().filter(bears).cloned().collect()
+}
+
+/// A member whose watchdog has failed can get the leader key after a request, but it releases the key instead of promoting.
+///
+/// Source: patroni/ha.py, `Ha.is_healthiest_node` and `Ha.enforce_primary_role`, 4.1.5.
+fn drop_winners_without_watchdog(world: &World, evaluation: &mut Evaluation) {
+    let can_promote = |name: &String| {
+        !world
+            .nodes
+            .get(name)
+            .is_some_and(|node| matches!(node.status(), MemberStatus::Reachable { watchdog_failed: true, .. }))
+    };
+    if !evaluation.winners.iter().any(can_promote) {
+        return;
+    }
+    evaluation.winners.retain(can_promote);
 }
 
 /// Answers `question` about a cluster.
@@ -95,6 +164,9 @@ pub fn predict(snapshot: &ClusterSnapshot, question: &Question, given: Given) ->
     let (mut world, mut evaluation) = most_likely(snapshot, question, world, evaluation, verdict);
     let starting =
         if question.is_sudden() { let_start(&mut world, &mut evaluation, question, &mut assumptions) } else { None };
+    if question.is_request() {
+        drop_winners_without_watchdog(&world, &mut evaluation);
+    }
     let is_known = verdict == Verdict::Accepted || verdict == Verdict::Refused && !question.is_request();
     let losses = if is_known { cost(&world, question, &evaluation) } else { None };
     let ways = ways::find(&world, question, &evaluation, losses.as_ref());
@@ -111,6 +183,7 @@ pub fn predict(snapshot: &ClusterSnapshot, question: &Question, given: Given) ->
         known_bug: KnownBug::find(&world, question, &evaluation),
         remarks: remarks::remarks(&world, question, &evaluation).into_iter().chain(starting).collect(),
         seen: Seen::of(snapshot),
+        voided: relied_on(&world, question, &evaluation),
         evaluation,
     }
 }

@@ -88,6 +88,8 @@ pub fn commit_quorum(situation: &Situation<'_>) -> CommitQuorum {
         contradictions.push(Contradiction::Count { quorum: sync.quorum, fitting: needed, wanted });
     }
     let least = if situation.mode == Mode::Quorum { needed.min(wanted.max(0)) } else { needed };
+    // For example with synchronous_commit off, a commit is acknowledged before any standby has it.
+    let least = if situation.world.can_lose_commits() { 0 } else { least };
     contradictions.extend(behind(situation, least).map(Contradiction::Behind));
     CommitQuorum { needed, least, names, any_standby, contradictions }
 }

@@ -324,7 +324,8 @@ fn vacated(world: &World, names: &[&str], lost: Nodes) -> World {
     for name in names.iter().enumerate().filter(|(index, _)| lost & (1 << index) != 0).map(|(_, name)| name) {
         after.suppose_lost(name);
     }
-    after.suppose_lock_is_free();
+    // There is a race only if the leader is among the lost ones, or if there is none.
+    after.suppose_leader_expired();
     after
 }
 

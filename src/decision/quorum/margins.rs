@@ -9,6 +9,7 @@ use crate::decision::quorum::commits::CommitQuorum;
 use crate::decision::quorum::contest::{Contest, Nodes};
 use crate::decision::quorum::situation::{Mode, Situation};
 use crate::decision::quorum_state::QuorumState;
+use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 
 /// With more members than this, sets of them are not tried.
 pub const MAXIMUM_MEMBERS: usize = 20;
@@ -124,6 +125,14 @@ pub fn margins_of<'a>(situation: &Situation<'a>, commits: &CommitQuorum) -> Opti
         margins.find_smallest();
         margins.with_hosts_up = Some(with_hosts_up);
     }
+    // What a finding denies does not survive a single loss.
+    for property in [Property::Failover, Property::Commits, Property::Writes] {
+        if !margins.is_denied(situation, property) {
+            continue;
+        }
+        let smallest = &mut margins.smallest[property as usize];
+        *smallest = Some(smallest.map_or(1, |size| size.min(1)));
+    }
     Some(margins)
 }
 
@@ -136,6 +145,21 @@ impl<'a> Margins<'a> {
     /// The nodes of a set.
     pub fn names_of(&self, set: Nodes) -> Vec<&'a str> {
         self.contest.names_of(set)
+    }
+
+    /// Whether a finding denies that the property survives the loss of any one member.
+    pub(crate) fn is_denied(&self, situation: &Situation<'a>, property: Property) -> bool {
+        match property {
+            Property::Failover => self.objection(situation).is_some(),
+            Property::Commits => situation.world.can_lose_commits(),
+            Property::Writes => situation.world.voided.iter().any(|voided| voided.guarantee == Guarantee::Absence),
+        }
+    }
+
+    /// The finding by which the cluster does not work after the loss of its leader, although a member wins the race.
+    pub(crate) fn objection(&self, situation: &Situation<'a>) -> Option<&'a VoidedGuarantee> {
+        let winners = self.names_of(self.outcome(self.leader).winners);
+        situation.world.voided.iter().find(|voided| voided.denies_failover_to(&winners))
     }
 
     /// Takes the servers of the DCS away with the members' hosts; whether that ever costs it the majority.

@@ -13,6 +13,7 @@ pub mod situation;
 use crate::decision::quorum::commits::commit_quorum;
 use crate::decision::quorum::margins::margins_of;
 use crate::decision::quorum::overlap::overlap_of;
+use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use std::sync::Arc;
 
 use crate::decision::ailment::Ailment;
@@ -172,11 +173,37 @@ impl QuorumReport<'_> {
         seats::seats(&self.situation, &self.commits, self.contest.as_ref())
     }
 
+    /// The findings that bear on this report, the gravest first.
+    pub fn warnings(&self) -> impl Iterator<Item = &VoidedGuarantee> {
+        self.situation.world.voided.iter().filter(|voided| voided.guarantee != Guarantee::Restart)
+    }
+
+    /// The finding that shows something broken now, or a failover that would not work although the votes suffice.
+    pub fn objection(&self) -> Option<&VoidedGuarantee> {
+        let broken = self.warnings().find(|voided| voided.is_broken_now());
+        broken.or_else(|| self.margins.as_ref()?.objection(&self.situation))
+    }
+
+    /// Whether something is broken now, or a finding denies the failover that the votes allow.
+    pub fn is_unsafe(&self) -> bool {
+        let writes_stop = self.tolerance().is_some_and(|tolerance| tolerance.writes.is_none());
+        let is_down = self.ailment.is_some() || self.situation.leader.is_none() || writes_stop;
+        self.missing.is_empty() && is_down
+            || self.warnings().any(VoidedGuarantee::is_broken_now)
+            || self.missing.is_empty() && self.objection().is_some()
+    }
+
     /// Whether fewer losses are survived than required; `None`: it is not known, or nothing is required.
     pub fn is_too_weak(&self) -> Option<bool> {
         let required = self.required.filter(|_| self.missing.is_empty())?;
         match (&self.margins, &self.failsafe) {
-            (Some(margins), _) => Some(self.breaking(margins, required).is_some()),
+            (Some(margins), _) => {
+                let is_denied = required > 0
+                    && [margins::Property::Failover, margins::Property::Writes]
+                        .into_iter()
+                        .any(|it| margins.is_denied(&self.situation, it));
+                Some(is_denied || self.breaking(margins, required).is_some())
+            }
             // The primary steps down with any loss.
             (None, Some(_)) => Some(0 < required || !self.sites.is_empty()),
             (None, None) => None,

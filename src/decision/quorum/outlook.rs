@@ -166,7 +166,8 @@ impl Outlook {
 /// Supposes `/sync` and `/failsafe` as the leader leaves them once it has nothing left to change. Without a leader they stay as they
 /// are.
 pub(crate) fn settle(world: &mut World) {
-    if world.leader().is_none() {
+    // A standby leader neither writes nor removes `/sync`.
+    if world.leader().is_none() || world.read_by_leader().config().standby_cluster {
         return;
     }
     // The leader's list of standbys is that of the present.

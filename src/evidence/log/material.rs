@@ -6,7 +6,9 @@ use std::io::{self, BufRead};
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
+use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::log::sign::{self, Sign};
+use crate::evidence::log::unexplained::{UnexplainedErrors, is_failure};
 use crate::input::source_map::SourceId;
 use crate::model::message::Message;
 use crate::model::message::vocabulary::Vocabulary;
@@ -154,6 +156,8 @@ struct Kept {
     /// The last one of each member.
     answers: BTreeMap<String, LastAnswer>,
     answers_bytes: usize,
+    /// How many answers had no room.
+    dropped_answers: usize,
 }
 
 impl std::fmt::Debug for Kept {
@@ -190,6 +194,8 @@ impl Kept {
         if has_room && bytes(&answer) <= MAX_ANSWER_BYTES {
             self.answers_bytes += bytes(&answer);
             self.answers.insert(member.to_owned(), answer);
+        } else {
+            self.dropped_answers += 1;
         }
     }
 }
@@ -217,6 +223,9 @@ pub struct Material {
     /// What errors with this beginning are.
     known_errors: BTreeMap<String, Option<&'static str>>,
     kept: Kept,
+    unexplained: UnexplainedErrors,
+    /// How many lines were too long to be read whole.
+    cut_lines: usize,
     /// The names under which processes call themselves.
     names: BTreeMap<Stream, BTreeSet<String>>,
 }
@@ -235,7 +244,8 @@ impl Material {
         let mut last = None;
         // Why PostgreSQL ended, if Patroni reports next that it did not start.
         let mut fatal: Option<Line> = None;
-        for line in Lines::new(source) {
+        let mut lines = Lines::new(source);
+        for line in &mut lines {
             let mut line = line?;
             line.node = line.node.filter(|node| node.len() <= MAX_NAME_BYTES);
             let place = Place { file, line: line.number };
@@ -245,6 +255,9 @@ impl Material {
                 let is_gap = line.text.trim().is_empty() || line.text.starts_with("```");
                 block += usize::from(is_gap);
                 others += usize::from(!is_gap);
+                if is_failure(&line) {
+                    self.unexplained.add(file, line.number);
+                }
                 other(place, &line.text);
                 continue;
             }
@@ -256,12 +269,20 @@ impl Material {
                 fatal = None;
                 continue;
             }
-            match sign::of_line(&line) {
+            let found = sign::of_line(&line);
+            let is_of_patroni = matches!(line.level, Some(Level::Error | Level::Critical));
+            if found.is_none() && is_failure(&line) && !(is_of_patroni && self.count(place, &cut(&line.text))) {
+                self.unexplained.add(file, line.number);
+            }
+            match found {
                 // Health checks are requests, too.
                 Some((Sign::Served, _)) if !line.text.contains("over HTTP") => {}
                 Some((sign, fields)) => {
                     let fields = fields.into_iter().map(str::to_owned).collect();
                     if let Some(fatal) = fatal.take().filter(|_| sign == Sign::NotStarted) {
+                        if is_failure(&fatal) {
+                            self.unexplained.remove(file, fatal.number);
+                        }
                         self.keep(Place { file, line: fatal.number }, block, Sign::StartRefused, Vec::new(), fatal);
                     }
                     self.keep(place, block, sign, fields, line);
@@ -269,18 +290,16 @@ impl Material {
                 None if line.level == Some(Level::Fatal) && !sign::is_of_session(&line.text) => fatal = Some(line),
                 // patronictl puts the time before some of its answers.
                 None if line.level.is_none() => other(place, &line.text),
-                None if matches!(line.level, Some(Level::Error | Level::Critical)) => {
-                    self.count(place, &cut(&line.text))
-                }
                 None => {}
             }
         }
+        self.cut_lines += if 0 < logged { lines.cut } else { 0 };
         // PostgreSQL's tools write a line in between.
         Ok(others * 5 < logged)
     }
 
-    /// Counts an error that Patroni explains in general, but that no incident is made from.
-    fn count(&mut self, place: Place, text: &str) {
+    /// Counts an error that Patroni explains in general, but that no incident is made from; returns whether it is one.
+    fn count(&mut self, place: Place, text: &str) -> bool {
         // What is filled in seldom comes before a number, a quote or a bracket.
         let end =
             text.find(|letter: char| letter.is_ascii_digit() || "'\"([{<:".contains(letter)).unwrap_or(text.len());
@@ -294,12 +313,13 @@ impl Material {
                 found
             }
         };
-        let Some(meaning) = meaning else { return };
+        let Some(meaning) = meaning else { return false };
         match self.errors.iter().position(|known| known.meaning == meaning) {
             Some(known) => self.errors[known].count += 1,
-            None if self.errors.len() == MAX_ERRORS => {}
+            None if self.errors.len() == MAX_ERRORS => return false,
             None => self.errors.push(RepeatedError { place, text: prose::mask(text), meaning, count: 1 }),
         }
+        true
     }
 
     /// Whether a line is one of a healthy loop, which writes the same one or two over and over; then it is only counted.
@@ -358,12 +378,47 @@ impl Material {
 
     /// Whether no line read so far counts.
     pub fn is_empty(&self) -> bool {
-        self.kept.entries.is_empty() && self.errors.is_empty()
+        self.kept.entries.is_empty() && self.errors.is_empty() && self.unexplained.is_empty() && self.cut_lines == 0
+    }
+
+    /// The errors that nothing explains, and what had no room.
+    pub(crate) fn gaps(&self) -> Vec<CoverageGap> {
+        let dropped = [
+            (self.dropped, "of the oldest lines are not used; cut the logs to the time of the incident"),
+            (self.cut_lines, "of the lines are too long, and their ends are not used"),
+            (self.kept.dropped_answers, "answers of members are too long or too many, and are not used"),
+        ];
+        let dropped = dropped.into_iter().filter(|(count, _)| *count > 0);
+        let dropped =
+            dropped.map(|(count, what)| CoverageGap::new("the logs", GapKind::LimitReached, format!("{count} {what}")));
+        self.unexplained.gaps(&self.files).chain(dropped).chain(self.two_leaders()).collect()
+    }
+
+    /// The gap if two nodes log at the same time that they lead, for longer than clocks usually differ.
+    fn two_leaders(&self) -> Option<CoverageGap> {
+        const OVERLAP_SECONDS: f64 = 30.0;
+        let leads = self.entries.iter().filter(|entry| entry.sign == Sign::Leads);
+        let mut terms =
+            leads.filter_map(|entry| Some((entry.node.as_ref()?, entry.time?.seconds(), entry.until?.seconds())));
+        let mut longest = terms.next()?;
+        for term @ (node, start, end) in terms {
+            let (other, _, other_end) = longest;
+            if node != other && OVERLAP_SECONDS <= end.min(other_end) - start {
+                let reason = format!(
+                    "{other} and {node} both hold the leader key at the same time. That is a split-brain, unless they are of different \
+                     clusters or time zones"
+                );
+                return Some(CoverageGap::new("the logs", GapKind::Unexplained, reason));
+            }
+            longest = if other_end < end { term } else { longest };
+        }
+        None
     }
 
     /// Puts the lines in order, and names the nodes that wrote them.
     pub fn finish(&mut self) {
-        let Kept { entries, answers, .. } = std::mem::take(&mut self.kept);
+        let Kept { entries, answers, dropped_answers, .. } = std::mem::take(&mut self.kept);
+        self.kept.dropped_answers = dropped_answers;
         let mut entries = Vec::from(entries);
         self.mask(&mut entries);
         let mentioned: BTreeSet<String> = entries.iter().flat_map(|entry| entry.fields.iter().cloned()).collect();

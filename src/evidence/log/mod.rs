@@ -6,6 +6,7 @@
 pub mod material;
 pub mod moment;
 pub mod sign;
+mod unexplained;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -53,7 +53,9 @@ fn member(row: &Node, are_apart: bool) -> Node {
             "pending_restart" => put("pending_restart", Value::Bool(true)),
             // `list -e` shows empty ones, too.
             "tags" if shown.value.as_mapping().is_some_and(|tags| tags.entries.is_empty()) => {}
-            "scheduled_restart" | "tags" => put(shown.key.as_str().unwrap_or_default(), shown.value.value.clone()),
+            "scheduled_restart" | "tags" | "receive_lsn" | "replay_lsn" => {
+                put(shown.key.as_str().unwrap_or_default(), shown.value.value.clone())
+            }
             "lag_in_mb" => put("lag", in_bytes(&shown.value)),
             _ => {}
         }

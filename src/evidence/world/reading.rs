@@ -66,6 +66,8 @@ pub(super) enum Change {
     Leader(String),
     /// There is no `/leader`.
     LockIsFree,
+    /// The key of this member is gone.
+    Expired(String),
     /// `/failover` holds this request.
     Request(FailoverKey),
     /// `/status` holds this position, bytes.
@@ -97,6 +99,10 @@ impl Change {
                 }
             }
             Self::LockIsFree => loaded.leader = None,
+            Self::Expired(name) => {
+                let others = loaded.members.iter().filter(|member| member.name != *name);
+                loaded.members = others.cloned().collect::<Vec<_>>().into();
+            }
             Self::Request(request) => loaded.failover = Some(request.clone()),
             Self::Position(bytes) if behaviours.has(Behaviour::StatusHoldsPosition) => loaded.last_lsn = *bytes,
             Self::Position(_) => {}

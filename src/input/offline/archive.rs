@@ -44,6 +44,19 @@ pub fn files_beside(name: &str, bytes: &[u8], taken: u64) -> Option<Vec<RawFile>
     Unpacking { bytes_left: MAX_TOTAL_BYTES.saturating_sub(taken), files_left: MAX_FILES }.files(name, bytes, 0)
 }
 
+/// Whether these bytes are an archive as `patrolint capture` writes it, which has its description among the first files.
+pub fn begins_capture(bytes: &[u8]) -> bool {
+    let (unpacked, is_compressed) = decompressed(bytes, bytes);
+    let mut head = Vec::new();
+    // An archive that is cut off still shows what it was.
+    let _ = unpacked.take(if is_compressed { 64 << 10 } else { 0 }).read_to_end(&mut head);
+    is_tar(&head) && memchr::memmem::find(&head, b"\"patrolint_capture\"").is_some()
+}
+
+fn is_archive(bytes: &[u8]) -> bool {
+    bytes.starts_with(&ZIP) || is_tar(bytes) || decompressed(bytes, bytes).1
+}
+
 /// What an archive and those inside of it may still take.
 struct Unpacking {
     bytes_left: u64,
@@ -68,6 +81,10 @@ impl Unpacking {
             }),
         }));
         if depth == MAX_NESTING {
+            for file in files.iter_mut().filter(|file| is_archive(&file.bytes)) {
+                let reason = format!("it is an archive inside {} others; unpack it first", MAX_NESTING + 1);
+                (file.bytes, file.unread) = (Vec::new(), Some(Unread::Exceeds(reason)));
+            }
             return Some(files);
         }
         let unpacked = files.into_iter().flat_map(|file| match self.files(&file.name, &file.bytes, depth + 1) {
@@ -107,12 +124,12 @@ impl Unpacking {
                 if is_link {
                     file.unread = Some(Unread::Skipped(LINK.to_owned()));
                 } else if is_encrypted {
-                    file.unread = Some(Unread::Skipped("it is encrypted".to_owned()));
+                    file.unread = Some(Unread::Failed("it is encrypted".to_owned()));
                 } else {
                     let entry = archive.by_index(index)?;
                     match read_bounded(Bounded { source: entry, left: &mut self.bytes_left })? {
                         Some(bytes) => file.bytes = bytes,
-                        None => file.unread = Some(Unread::Skipped(too_large())),
+                        None => file.unread = Some(Unread::Exceeds(too_large())),
                     }
                 }
                 files.push(file);
@@ -189,7 +206,7 @@ pub(super) fn read_entry(name: &str, mut entry: Entry<'_, impl Read>) -> io::Res
     } else if !kind.is_file() {
         return Ok(None);
     } else if MAX_FILE_BYTES < entry.size() {
-        file.unread = Some(Unread::Skipped(too_large()));
+        file.unread = Some(Unread::Exceeds(too_large()));
     } else {
         let size = entry.size();
         if (entry.read_to_end(&mut file.bytes)? as u64) < size {

@@ -11,6 +11,7 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use crate::input::bounds::{MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES, MAX_TOTAL_BYTES};
+use crate::input::may_matter;
 use crate::input::offline::exclusion::Exclusions;
 use crate::input::{RawFile, Unread};
 
@@ -149,7 +150,10 @@ enum Content {
     Whole(Vec<u8>),
     /// It was given to the stream.
     Streamed,
-    TooLarge,
+    TooLarge {
+        /// See [`may_matter`].
+        may_matter: bool,
+    },
 }
 
 /// A directory that is to be entered.
@@ -193,7 +197,7 @@ impl Reader<'_> {
         if bytes.len() as u64 <= MAX_FILE_BYTES {
             return Ok(Content::Whole(bytes));
         }
-        let Some(stream) = &mut self.stream else { return Ok(Content::TooLarge) };
+        let Some(stream) = &mut self.stream else { return Ok(Content::TooLarge { may_matter: may_matter(&bytes) }) };
         stream(name, &mut BufReader::new(bytes.as_slice().chain(source)))?;
         Ok(Content::Streamed)
     }
@@ -205,7 +209,7 @@ impl Reader<'_> {
         match read {
             Err(error) => self.keep(failed(reason(&error))),
             Ok(Content::Streamed) => {}
-            Ok(Content::TooLarge) => self.keep(file(Vec::new(), Some(Unread::Exceeds(too_large())))),
+            Ok(Content::TooLarge { .. }) => self.keep(file(Vec::new(), Some(Unread::Exceeds(too_large())))),
             Ok(Content::Whole(bytes)) => {
                 match archive::files_beside(name, &bytes, if self.stream.is_some() { 0 } else { self.total_bytes }) {
                     Some(files) => files.into_iter().for_each(|file| self.keep(file)),
@@ -266,8 +270,15 @@ impl Reader<'_> {
                     Ok(metadata) if !metadata.is_file() => Err(Unread::Skipped(NOT_REGULAR.to_owned())),
                     Ok(_) => match File::open(&path).and_then(|file| self.content(&name, file)) {
                         Ok(Content::Streamed) => continue,
-                        Ok(Content::Whole(bytes)) => Ok(bytes),
-                        Ok(Content::TooLarge) => Err(Unread::Skipped(too_large())),
+                        Ok(Content::Whole(bytes)) => match self.capture_in(&name, &bytes) {
+                            Some(files) => {
+                                files.into_iter().for_each(|file| self.keep(RawFile { named: false, ..file }));
+                                continue;
+                            }
+                            None => Ok(bytes),
+                        },
+                        Ok(Content::TooLarge { may_matter: true }) => Err(Unread::Exceeds(too_large())),
+                        Ok(Content::TooLarge { .. }) => Err(Unread::Skipped(too_large())),
                         Err(error) => Err(Unread::Failed(reason(&error))),
                     },
                     Err(error) => Err(Unread::Failed(reason(&error))),
@@ -282,6 +293,11 @@ impl Reader<'_> {
         self.files[first..].sort_by(|one, other| one.name.split('/').cmp(other.name.split('/')));
     }
 
+    /// The files of a capture that lies in a directory. Other archives there are releases and backups, and stay packed.
+    fn capture_in(&self, name: &str, bytes: &[u8]) -> Option<Vec<RawFile>> {
+        if archive::begins_capture(bytes) { archive::files_beside(name, bytes, self.total_bytes) } else { None }
+    }
+
     /// Keeps a file; of one that is too much for all inputs together only the name.
     fn keep(&mut self, mut file: RawFile) {
         let bytes = file.bytes.len() as u64;
@@ -293,7 +309,8 @@ impl Reader<'_> {
         }
         if is_too_much {
             let reason = format!("all inputs together are larger than {} MiB", MAX_TOTAL_BYTES >> 20);
-            file.unread = Some(if file.named { Unread::Exceeds(reason) } else { Unread::Skipped(reason) });
+            let matters = file.named || may_matter(&file.bytes);
+            file.unread = Some(if matters { Unread::Exceeds(reason) } else { Unread::Skipped(reason) });
             file.bytes = Vec::new();
         } else {
             self.total_bytes += bytes;
@@ -311,7 +328,7 @@ impl Directory {
             return Ok(Vec::new());
         }
         if MAX_DEPTH < self.depth {
-            return Err(Unread::Skipped(format!("it is more than {MAX_DEPTH} directories deep")));
+            return Err(Unread::Exceeds(format!("it is more than {MAX_DEPTH} directories deep")));
         }
         let entries = sorted_entries(&self.path, &self.exclusions).map_err(failed)?;
         entered.insert(real_path);
@@ -532,7 +549,7 @@ mod tests {
         scratch.write(&format!("{}x", "d/".repeat(MAX_DEPTH + 3)), b"");
         let files = read(&[scratch.name()]).expect("readable");
         assert_eq!(files.len(), 2);
-        assert_eq!(files[0].unread, Some(Unread::Skipped("it is more than 16 directories deep".to_owned())));
+        assert_eq!(files[0].unread, Some(Unread::Exceeds("it is more than 16 directories deep".to_owned())));
     }
 
     #[test]

@@ -123,7 +123,7 @@ impl Kubernetes {
             OnlineError::Denied { endpoint, reason } if reason == FORBIDDEN => {
                 let namespace = &self.settings.namespace;
                 let reason = format!(
-                    "{reason} {kind} in the namespace {namespace}; to check it, run `kubectl auth can-i list {kind} -n {namespace}`"
+                    "{reason} {kind} in the namespace {namespace}; to check it, run `kubectl auth can-i list {kind} -n NAMESPACE`"
                 );
                 OnlineError::Denied { endpoint, reason }
             }

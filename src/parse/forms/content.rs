@@ -71,6 +71,10 @@ pub enum Content {
     Unread(String),
     /// What a text holds up to a bound, and which bound that is.
     Bounded(Box<Content>, String),
+    /// What is left of a table, and which part of it is missing.
+    CutShort(Box<Content>, &'static str),
+    /// A session that also shows an error of PostgreSQL, on this line.
+    Unexplained(Box<Content>, usize),
 }
 
 /// A part of a text that is of a form by itself.
@@ -107,9 +111,9 @@ impl Content {
                 Load::Tree(body.tree.size()).bytes()
             }
             Self::Passages(passages) => passages.iter().map(|it| it.content.load()).sum(),
-            Self::Bounded(content, _) => content.load(),
+            Self::Bounded(content, _) | Self::CutShort(content, _) | Self::Unexplained(content, _) => content.load(),
             Self::Access(file) => Load::Lines(file.text.len()).bytes(),
-            Self::Log(LoggedText(text)) => text.len(),
+            Self::Log(LoggedText { text, .. }) => text.len(),
             Self::Keys(dump) => Load::Rows(dump.keys.len()).bytes(),
             Self::Stats(all) => Load::Rows(all.len()).bytes(),
             Self::Standbys(all) => Load::Rows(all.len()).bytes(),
@@ -201,7 +205,12 @@ impl Configuration {
 
 /// A text with lines that Patroni logged, secrets included.
 #[derive(Clone)]
-pub struct LoggedText(pub String);
+pub struct LoggedText {
+    /// The lines.
+    pub text: String,
+    /// Whether earlier lines were left out.
+    pub is_tail: bool,
+}
 
 /// A file that decides who may connect.
 #[derive(Clone)]
@@ -330,7 +339,7 @@ impl std::fmt::Debug for AccessFile {
 
 impl std::fmt::Debug for LoggedText {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(formatter, "LoggedText({} bytes)", self.0.len())
+        write!(formatter, "LoggedText({} bytes)", self.text.len())
     }
 }
 

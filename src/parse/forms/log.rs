@@ -2,6 +2,7 @@
 
 use std::io;
 
+use crate::input::bounds::MAX_TAIL_BYTES;
 use crate::parse::forms::content::{Content, LoggedText, Passage};
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, Shape, Text};
@@ -16,9 +17,6 @@ pub(super) const FORM: Form = Form {
 
 /// So many of the first lines show whether a text is a log.
 const FIRST_LINES: usize = 50;
-
-/// So much of the end of a log is evidence, in bytes: what it shows of the cluster is its last state.
-const MAX_TAIL_BYTES: usize = 4 << 20;
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let begins_log = |text: &str| Lines::new(text.as_bytes()).take(FIRST_LINES).any(is_patronis);
@@ -36,7 +34,7 @@ pub(super) fn whole(lines: Passage) -> Content {
 /// The lines that Patroni logged in a text, which may contain others; `None`: there are none.
 pub(super) fn lines_in(text: &str, form: &'static str) -> Option<Passage> {
     let passage = passage(text, form);
-    let Content::Log(LoggedText(tail)) = &passage.content else { return None };
+    let Content::Log(LoggedText { text: tail, .. }) = &passage.content else { return None };
     has_level(tail).then_some(())?;
     Lines::new(tail.as_bytes()).any(is_patronis).then_some(passage)
 }
@@ -51,7 +49,11 @@ fn has_level(text: &str) -> bool {
 fn passage(text: &str, form: &'static str) -> Passage {
     let start = text.len() - end_of(text, MAX_TAIL_BYTES).len();
     let first_line = text.as_bytes()[..start].iter().filter(|byte| **byte == b'\n').count() + 1;
-    Passage { first_line, form, content: Content::Log(LoggedText(text[start..].to_owned())) }
+    Passage {
+        first_line,
+        form,
+        content: Content::Log(LoggedText { text: text[start..].to_owned(), is_tail: 0 < start }),
+    }
 }
 
 fn is_patronis(line: io::Result<Line>) -> bool {

@@ -48,8 +48,10 @@ mod psql;
 mod request_transcript;
 mod session;
 mod silent;
+mod table_damage;
 mod template;
 mod unbordered;
+mod unevaluated;
 mod unfinished;
 mod unreachable;
 pub mod zookeeper_stats;
@@ -57,6 +59,7 @@ pub mod zookeeper_stats;
 use std::borrow::Cow;
 
 use crate::input::bounds::{MAX_CONFIGURATION_BYTES, MAX_DOCUMENT_BYTES, MAX_LINES, has_too_many_lines};
+use crate::input::may_matter;
 use crate::input::source_map::{Position, SourceId, SourceMap};
 use crate::input::{RawFile, Unread};
 use crate::parse::dump::{KeyDump, Malformed};
@@ -206,13 +209,17 @@ pub fn identify(file: RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, D
         Some(Unread::Failed(reason)) => return Err(fail(Problem::Unreadable(reason), true)),
         Some(Unread::Exceeds(reason)) => return Err(fail(Problem::Exceeds(reason), true)),
         None if has_too_many_lines(&bytes) => {
-            return Err(fail(Problem::Exceeds(format!("it has more than {MAX_LINES} lines")), false));
+            return Err(fail(Problem::Exceeds(format!("it has more than {MAX_LINES} lines")), may_matter(&bytes)));
         }
         None => {}
     }
     let file = FileName::of(&name, named);
+    let not_evaluated = |bytes: &[u8]| {
+        let key = unevaluated::setting(&name, bytes).filter(|_| !file.is_documentation())?;
+        Some(fail(Problem::NotEvaluated(key.to_owned()), true))
+    };
     if file.is_source_code() && !named {
-        return Err(fail(Problem::Unknown("source code"), false));
+        return Err(not_evaluated(&bytes).unwrap_or_else(|| fail(Problem::Unknown("source code"), false)));
     }
     if file.is_documentation() && !named {
         return Err(fail(Problem::Unknown("documentation"), false));
@@ -255,8 +262,11 @@ pub fn identify(file: RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, D
     match content(file, &text, vocabulary).or_else(|problem| foreign().ok_or(problem)) {
         Ok((form, content)) => Ok(Document { form: form.into(), content, name }),
         Err(problem) => {
-            let is_known_form = is_of_a_form(file, &text, &problem);
-            Err(fail(problem, is_known_form))
+            let is_bound = matches!(problem, Problem::Exceeds(_) | Problem::TooManyValues);
+            let is_known_form = is_of_a_form(file, &text, &problem) || is_bound && may_matter(text.as_bytes());
+            let is_foreign = !is_known_form && !is_bound;
+            let unevaluated = if is_foreign { not_evaluated(text.as_bytes()) } else { None };
+            Err(unevaluated.unwrap_or_else(|| fail(problem, is_known_form)))
         }
     }
 }
@@ -490,6 +500,8 @@ mod tests {
                 Content::Unused(what) => format!("unused: {what}"),
                 Content::Unread(reason) => format!("unread: {reason}"),
                 Content::Bounded(_, reason) => format!("bounded: {reason}"),
+                Content::CutShort(_, reason) => format!("cut short: {reason}"),
+                Content::Unexplained(_, line) => format!("an error on line {line}"),
             },
         }
     }

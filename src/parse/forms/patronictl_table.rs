@@ -9,7 +9,7 @@ use std::ops::Range;
 use crate::input::bounds::MAX_ROWS;
 use crate::parse::forms::content::{Body, Content, View, ViewKind};
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, NOWHERE, Shape, Text, unbordered};
+use crate::parse::forms::{Form, NOWHERE, Shape, Text, table_damage, unbordered};
 use crate::parse::table::{Cell, Header, is_rule, is_separator};
 use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Value};
 use crate::parse::yaml;
@@ -29,6 +29,10 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let is_all = |rest: &str| rest.trim().is_empty();
     (is_all(&text.text[..table.place.start]) && is_all(&text.text[table.place.end..])).then_some(())?;
     let content = Content::View(view(table.kind, Body { text: text.text.to_owned(), tree: table.tree }));
+    let content = match table.damage {
+        Some(reason) => Content::CutShort(Box::new(content), reason),
+        None => content,
+    };
     Some(Ok(content.within(MAX_ROWS, table.rows, "rows")))
 }
 
@@ -48,6 +52,8 @@ pub(super) struct Table {
     tree: Node,
     /// How many there are in the text.
     rows: usize,
+    /// What is missing of it.
+    damage: Option<&'static str>,
 }
 
 /// The columns of all tables.
@@ -116,17 +122,19 @@ fn table(text: &str, from: usize, header: &Header, kind: ViewKind) -> Table {
         let place = cells.first().map_or(0, |cell| cell.place.start)..cells.last().map_or(0, |cell| cell.place.end);
         node(Value::Mapping(Mapping { entries: entries.collect() }), place)
     };
-    let (place, count) = (header.place.start..rows.end, rows.rows.len() + rows.left_out);
+    let damage = table_damage::find(text, header, &rows, fields.iter().position(|(name, _)| name == "host"));
+    let end = if damage.is_some() { table_damage::end_of_remains(text, rows.end) } else { rows.end };
+    let (place, count) = (header.place.start..end, rows.rows.len() + rows.left_out);
     let rows = node(Value::Sequence(rows.rows.iter().map(row).collect()), place.clone());
     if kind == ViewKind::History {
-        return Table { kind, tree: history(&rows), place, rows: count };
+        return Table { kind, tree: history(&rows), place, rows: count, damage: None };
     }
     let mut entries = vec![entry("members", rows, header.place.clone())];
     let start = title.as_ref().map_or(header.place.start, |title| title.place.start.min(header.place.start));
     entries.extend(title.into_iter().flat_map(Title::entries));
     let place = start.max(from)..below(text, place.end, &mut entries);
     let tree = node(Value::Mapping(Mapping { entries }), place.clone());
-    Table { kind, place, tree, rows: count }
+    Table { kind, place, tree, rows: count, damage }
 }
 
 /// The rows of `patronictl history` as `/history` holds them.

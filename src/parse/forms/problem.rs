@@ -21,6 +21,12 @@ impl DocumentError {
         Self { name: name.to_owned(), problem: Problem::Exceeds(reason), is_known_form: true }
     }
 
+    /// Whether the user has made no mistake, but patrolint has read only a part of what matters.
+    pub(crate) fn is_partial(&self) -> bool {
+        self.is_bound()
+            || matches!(self.problem, Problem::NotEvaluated(_) | Problem::CutShort(_) | Problem::Unexplained(_))
+    }
+
     /// Whether nothing is wrong with the file but its size.
     pub(crate) fn is_bound(&self) -> bool {
         matches!(self.problem, Problem::Exceeds(_) | Problem::TooManyValues)
@@ -36,6 +42,7 @@ impl miette::Diagnostic for DocumentError {
         match self.problem {
             Problem::TooManyValues => Some(Box::new("for a dump of many clusters, add --fleet")),
             Problem::Exceeds(_) | Problem::Unreadable(_) | Problem::Unusable(_) | Problem::Malformed { .. } => None,
+            Problem::NotEvaluated(_) | Problem::CutShort(_) | Problem::Unexplained(_) => None,
             Problem::NewerFormat(_) => Some(Box::new(NewerFormat::HELP)),
             Problem::Contradiction { .. } => Some(Box::new(ONE_MOMENT)),
             _ => Some(Box::new(EXPECTED)),
@@ -91,6 +98,18 @@ pub enum Problem {
         /// What is wrong.
         reason: String,
     },
+    /// It sets this key of Patroni, in a language or a layout that patrolint does not evaluate.
+    #[error(
+        "it sets {0} of Patroni, but patrolint cannot evaluate this file; check the patroni.yml that is generated from it, and list \
+         this file under exclude in patrolint.yml"
+    )]
+    NotEvaluated(String),
+    /// A table of which a part is missing; the text names the part.
+    #[error("{0}")]
+    CutShort(String),
+    /// A session shows an error of PostgreSQL on this line.
+    #[error("line {0} shows an error of PostgreSQL, which this command does not explain")]
+    Unexplained(usize),
     /// A later release of patrolint wrote it.
     #[error(transparent)]
     NewerFormat(#[from] NewerFormat),
@@ -118,6 +137,7 @@ impl Problem {
     fn of_file(&self, name: &str) -> String {
         match self {
             Self::Unreadable(reason) => format!("cannot read {name}: {reason}"),
+            Self::NotEvaluated(_) | Self::CutShort(_) | Self::Unexplained(_) => format!("{name}: {self}"),
             Self::NewerFormat(newer) => format!("cannot read {name}: {newer}"),
             Self::Contradiction { other, what } => format!("{other} and {name} contradict each other: {what}"),
             Self::Exceeds(reason) => format!("{name} exceeds a bound: {reason}"),

@@ -8,6 +8,7 @@ use std::ops::Range;
 use crate::input::bounds::{MAX_PARTS, MAX_PARTS_BYTES};
 use crate::parse::forms::content::{Content, Passage, ViewKind};
 use crate::parse::forms::names::FileName;
+use crate::parse::forms::table_damage;
 use crate::parse::forms::{
     Recognised, Vocabulary, content_of, control_data, key_transcript, log, patronictl_table, psql, request_transcript,
 };
@@ -20,7 +21,8 @@ const MAX_LOOKS: usize = 4;
 
 /// Reads a text that holds more than one form, or one among words; `None`: it does not.
 pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised> {
-    let mut blocks = Blocks { text, found: Vec::new(), looks_left: text.len().saturating_mul(MAX_LOOKS) };
+    let mut blocks =
+        Blocks { text, found: Vec::new(), looks_left: text.len().saturating_mul(MAX_LOOKS), unsearched: None };
     let mut at = 0;
     while let Some(table) = patronictl_table::find(text, at) {
         blocks.between(at..table.place.start);
@@ -50,7 +52,23 @@ pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised>
             format!("the part on line {line} is not used: the parts of a text may take {size} MiB; save it as a file");
         content = Content::Bounded(Box::new(content), reason);
     }
+    if let Some(at) = blocks.unsearched {
+        let line = text[..at].matches('\n').count() + 1;
+        let reason = format!("it has too many unclosed brackets, so JSON from line {line} on may not be used");
+        content = Content::Bounded(Box::new(content), reason);
+    }
+    if let Some(index) = text.lines().position(is_error_of_psql) {
+        content = Content::Unexplained(Box::new(content), index + 1);
+    }
     Some((NAME, content))
+}
+
+/// Whether a line is an error of the server as psql prints it, with two blanks after the level.
+fn is_error_of_psql(line: &str) -> bool {
+    let line = line.trim_start();
+    ["ERROR:  ", "FATAL:  ", "PANIC:  "]
+        .iter()
+        .any(|level| line.starts_with(level) || line.starts_with("psql:") && line.contains(level))
 }
 
 /// Whether anything in a text is found in sessions and tickets alone.
@@ -69,7 +87,7 @@ pub(super) fn has_mark(text: &str) -> bool {
 /// later one counts.
 fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>) -> (Vec<Passage>, Option<usize>) {
     let (mut parts, mut known, mut superseded) = (Vec::new(), HashSet::new(), HashSet::new());
-    let (mut bytes_left, mut too_large) = (MAX_PARTS_BYTES, None);
+    let (mut bytes_left, mut too_large, mut partial) = (MAX_PARTS_BYTES, None, None);
     let (mut lines, mut at) = (text.matches('\n').count() + 1, text.len());
     for block in blocks.iter().rev().take(MAX_PARTS) {
         lines -= text[block.start..at].matches('\n').count();
@@ -82,6 +100,21 @@ fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>)
         // A name that is no evidence for any form, and allows them all.
         let file = FileName { name: "part.yml", is_named: false };
         let Ok((form, mut content)) = content_of(file, &text[block.clone()], vocabulary) else { continue };
+        if matches!(&content, Content::View(view) if view.kind == ViewKind::List) {
+            let above = text[..block.start].lines().rev().find(|line| !line.trim().is_empty());
+            if above.is_some_and(table_damage::is_filtered) {
+                content = Content::CutShort(Box::new(content), table_damage::FILTERED);
+            }
+        }
+        if let Content::CutShort(inner, _) = &content
+            && let Content::View(view) = &**inner
+        {
+            // A later table of this cluster makes it irrelevant.
+            if !known.contains(&format!("{:?} {:?}", view.kind, view.scope)) && partial.is_none() {
+                partial = Some(Passage { first_line: lines, form, content });
+            }
+            continue;
+        }
         let topic = match &mut content {
             Content::View(view) => {
                 if view.kind == ViewKind::Config {
@@ -109,6 +142,8 @@ fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>)
         }
     }
     parts.reverse();
+    // It comes last, so that a whole table counts although it is older. That it is cut is still reported.
+    parts.extend(partial);
     (parts, too_large)
 }
 
@@ -151,6 +186,8 @@ struct Blocks<'t> {
     text: &'t str,
     found: Vec<Range<usize>>,
     looks_left: usize,
+    /// Where the first JSON document begins whose end could not be searched.
+    unsearched: Option<usize>,
 }
 
 impl Blocks<'_> {
@@ -212,6 +249,9 @@ impl Blocks<'_> {
             if depth == 0 {
                 return Some(part.start..part.start + at + 1);
             }
+        }
+        if self.looks_left < part.len() {
+            self.unsearched.get_or_insert(part.start);
         }
         self.looks_left = self.looks_left.saturating_sub(part.len());
         None

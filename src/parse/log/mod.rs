@@ -91,6 +91,8 @@ pub struct Lines<R> {
     held: Option<Line>,
     traceback: Traceback,
     entry: record::JournalEntry,
+    /// How many lines were too long, and have lost their end.
+    pub cut: usize,
 }
 
 /// Where in a traceback the reader is.
@@ -105,7 +107,14 @@ enum Traceback {
 impl<R: BufRead> Lines<R> {
     /// Reads a log from here on.
     pub fn new(source: R) -> Self {
-        Self { source, number: 0, held: None, traceback: Traceback::Outside, entry: record::JournalEntry::default() }
+        Self {
+            source,
+            number: 0,
+            held: None,
+            traceback: Traceback::Outside,
+            entry: record::JournalEntry::default(),
+            cut: 0,
+        }
     }
 
     /// The next physical line; `None`: there is none.
@@ -115,7 +124,7 @@ impl<R: BufRead> Lines<R> {
             return Ok(None);
         }
         if bytes.last() != Some(&b'\n') && bytes.len() as u64 == MAX_LINE_BYTES {
-            self.source.skip_until(b'\n')?;
+            self.cut += usize::from(1 < self.source.skip_until(b'\n')?);
         }
         self.number += 1;
         Ok(Some(bytes))

@@ -55,14 +55,19 @@ impl From<Position> for Place {
 
 /// Everything that a report says is wrong, in its order.
 pub fn entries<'a>(report: &'a Report<'_>) -> Vec<Entry<'a>> {
-    let problems = report.snapshot.problems.iter().map(|problem| Entry {
+    // The gaps of files come first, in the order of the problems.
+    let file = |index: usize| report.snapshot.problems.get(index).map(|problem| file_name(&problem.name));
+    let problems = report.coverage().gaps.into_iter().enumerate().map(|(index, gap)| Entry {
         code: "input",
         slug: "not-understood",
         severity: Severity::Error.name(),
-        file: file_name(&problem.name),
+        file: file(index).unwrap_or_default(),
         begin: Place::START,
         end: Place::START,
-        message: printable(&problem.problem.to_string()).into_owned(),
+        message: match file(index) {
+            Some(_) => printable(&gap.reason).into_owned(),
+            None => printable(&format!("{}: {}", gap.input, gap.reason)).into_owned(),
+        },
         details: String::new(),
         fingerprint: String::new(),
     });

@@ -9,10 +9,13 @@ pub mod sarif;
 pub mod text;
 
 use crate::evidence::Snapshot;
+use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
 use crate::evidence::node::Given;
 use crate::input::source_map::Position;
+use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::tree::Span;
 use crate::rules::finding::{Finding, Outcome, Severity};
+use crate::rules::functions::is_beyond_a_bound;
 use crate::rules::order::order;
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::settings::Settings;
@@ -36,6 +39,8 @@ pub struct Report<'a> {
     pub not_applicable: usize,
     /// Findings that comments, `patrolint.yml` or a baseline allow; they are not among `findings`.
     pub suppressed: Vec<Suppressed>,
+    /// The guarantees that the findings void.
+    pub voided: Vec<VoidedGuarantee>,
 }
 
 /// A rule that could not be judged on some input.
@@ -59,7 +64,13 @@ impl<'a> Report<'a> {
     pub(crate) fn of(snapshot: &'a Snapshot, registry: &'a Registry, verdict: Verdict) -> Self {
         let (rules, report) = (registry.rules(), Self::new(snapshot, verdict.judgements, verdict.suppressed));
         let checked = report.checked + verdict.is_passed.iter().filter(|is_passed| **is_passed).count();
-        Self { rules, checked, not_applicable: rules.len() - checked - report.unknown.len(), ..report }
+        Self {
+            rules,
+            checked,
+            not_applicable: rules.len() - checked - report.unknown.len(),
+            voided: verdict.voided,
+            ..report
+        }
     }
 
     /// Gathers judgements; a rule may have several in a row.
@@ -75,6 +86,7 @@ impl<'a> Report<'a> {
             checked: 0,
             not_applicable: 0,
             suppressed,
+            voided: Vec::new(),
         };
         for of_rule in judgements.chunk_by_mut(|(one, ..), (two, ..)| one == two) {
             let (mut is_checked, mut unknown) = (false, None::<Vec<String>>);
@@ -100,6 +112,17 @@ impl<'a> Report<'a> {
             }
         }
         Self { findings: order(findings), ..report }
+    }
+
+    /// What was checked. A rule that stopped at a limit is a gap, too.
+    pub fn coverage(&self) -> Coverage {
+        let mut coverage = Coverage::of(self.snapshot);
+        for rule in &self.unknown {
+            let stopped = rule.missing.iter().filter(|missing| is_beyond_a_bound(missing));
+            let gap = |missing| CoverageGap::new(&rule.code, GapKind::LimitReached, format!("there are {missing}"));
+            coverage.gaps.extend(stopped.map(gap));
+        }
+        coverage
     }
 
     /// Where a span begins: the name of its text, line and column.

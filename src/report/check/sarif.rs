@@ -25,7 +25,7 @@ pub fn write(report: &Report<'_>, out: &mut impl Write) -> io::Result<()> {
 
 fn document(report: &Report<'_>) -> Value {
     let entries = entries(report);
-    let (problems, found) = entries.split_at(report.snapshot.problems.len());
+    let (problems, found) = entries.split_at(entries.len() - report.findings.len());
     let used: BTreeMap<&str, &Rule> = report
         .rules
         .iter()

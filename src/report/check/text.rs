@@ -201,8 +201,6 @@ fn write_inputs(report: &Report<'_>, out: &mut Document<'_>) {
     let read: Vec<String> = read.into_iter().map(|(form, names)| format!("{form}: {}", names.join(", "))).collect();
     lines.extend(read);
     write_list("Read:", &lines, out);
-    let problems = report.snapshot.problems.iter().map(|problem| format!("{}: {}", problem.name, problem.problem));
-    write_list("Not understood:", &problems.collect::<Vec<_>>(), out);
     let skipped = grouped_by(&report.snapshot.skipped, |skipped| (skipped.reason.clone(), skipped.name.as_str()));
     let skipped = skipped.into_iter().map(|(reason, names)| format!("{reason}: {}", names.join(", ")));
     write_list("Not used:", &skipped.collect::<Vec<_>>(), out);
@@ -284,6 +282,9 @@ fn write_summary(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {
         let text = format!("Nothing was checked: {files}, with no Patroni configuration, DCS dump or REST answer.");
         return out.paragraph(0, 0, text);
     }
+    if report.snapshot.has_no_facts() {
+        return out.paragraph(0, 0, "Nothing was checked.");
+    }
     let found = if found.is_empty() { vec![Tone::Bold.of("Nothing found")] } else { found };
     let known = report.suppressed.iter().filter(|suppressed| suppressed.by == By::Baseline).count();
     let allowed = match (report.suppressed.len() - known, known) {
@@ -317,11 +318,6 @@ fn write_summary(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {
         out.paragraph(0, 0, format!("Assumed, as given: {assumed}"));
     }
     write_fixable(report, out);
-    let problems: Vec<String> = report.snapshot.problems.iter().map(|problem| problem.name.clone()).collect();
-    if !problems.is_empty() {
-        let lead = "Not judged, for they cannot be read or understood: ";
-        out.paragraph(0, 2, format!("{lead}{}.", listed(&folded(&problems))));
-    }
     match (report.snapshot.skipped.len(), detail) {
         (0, _) | (_, Detail::Full) => {}
         (1, _) => out.paragraph(0, 0, "1 other file was not used; -v lists it."),

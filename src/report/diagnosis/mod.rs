@@ -6,7 +6,9 @@ pub mod text;
 use crate::decision::prediction::KnownBug;
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::{Diagnosis, Incident, Outcome};
+use crate::evidence::Snapshot;
 use crate::evidence::assumed::Assumed;
+use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
 use crate::report::prediction::BugRule;
 
 /// What `patrolint diagnose` reports.
@@ -18,6 +20,8 @@ pub struct Report {
     pub has_timeline: bool,
     /// The inputs whose state is not used because they reach a bound, each with the reason.
     pub left_out: Vec<String>,
+    /// What was read, and what was not understood or explained.
+    pub coverage: Coverage,
     /// What the user stated.
     assumed: Vec<String>,
     /// The rule on the bug that refuses named candidates, if an incident is due to it.
@@ -30,13 +34,34 @@ impl Report {
         let is_due = diagnosis.incidents.iter().any(is_quorum_bug);
         let bug = KnownBug::of_named_candidates().filter(|_| is_due);
         let bug = bug.and_then(|bug| BugRule::on(&bug).map(|rule| (bug, rule)));
-        Self {
+        let mut report = Self {
+            coverage: Coverage::of(&Snapshot::default()),
             diagnosis,
             has_timeline: false,
             left_out: Vec::new(),
             assumed: assumed.iter().map(ToString::to_string).collect(),
             bug,
+        };
+        report.cover(&Snapshot::default());
+        report
+    }
+
+    /// Sets the coverage, where `snapshot` holds what was given beside the logs.
+    pub(crate) fn cover(&mut self, snapshot: &Snapshot) {
+        let (material, mut coverage) = (&self.diagnosis.material, Coverage::of(snapshot));
+        coverage.inputs_used = coverage.inputs_used.max(material.files.len());
+        // A ticket has prose, and files in forms that only the reader of logs knows.
+        let is_log = |input: &String| material.files.contains(input);
+        let is_damaged = |input: &String| snapshot.problems.iter().any(|it| it.name == *input && it.is_known_form);
+        coverage.gaps.retain(|gap| gap.kind != GapKind::Broken || is_damaged(&gap.input) || !is_log(&gap.input));
+        coverage.add_gaps(material.gaps());
+        if !self.has_failure() {
+            coverage.add_gaps(material.errors.iter().map(|error| {
+                let reason = format!("the error in line {} belongs to no incident", error.place.line);
+                CoverageGap::new(&material.files[error.place.file], GapKind::Unexplained, reason)
+            }));
         }
+        self.coverage = coverage;
     }
 
     /// Whether anything failed of which the cause is found.
@@ -50,7 +75,7 @@ impl Report {
     }
 
     /// Whether anything failed.
-    fn has_failure(&self) -> bool {
+    pub(crate) fn has_failure(&self) -> bool {
         self.failed().next().is_some()
     }
 

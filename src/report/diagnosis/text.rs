@@ -149,17 +149,14 @@ impl Text<'_> {
         let material = &diagnosis.material;
         let leader = diagnosis.leader.as_ref().map(|leader| format!(" The last leader seen is {leader}."));
         let found = match diagnosis.incidents.len() {
+            0 if !self.report.coverage.is_complete() => "What was understood shows no incident.".to_owned(),
             0 => {
                 let files = counted(material.files.len(), "file");
                 format!("No incident found in {files}. patrolint check judges the state that they show.")
             }
             count => format!("{}.", counted(count, "incident")),
         };
-        let dropped = match material.dropped {
-            0 => String::new(),
-            dropped => format!(" {dropped} older lines were left out."),
-        };
-        let text = format!("{found}{}{dropped}", leader.unwrap_or_default());
+        let text = format!("{found}{}", leader.unwrap_or_default());
         self.out.paragraph(0, 0, text);
         if self.detail != Detail::Full && self.report.has_failure() {
             return;

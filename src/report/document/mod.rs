@@ -135,6 +135,27 @@ impl<'a> Document<'a> {
         self.line(Role::Verdict, 0, [word, Cell::new(if text.is_empty() { "" } else { "  " })], Some(2), text);
     }
 
+    /// Puts a verdict above all else.
+    pub fn begin_with(&mut self, word: Cell, text: &str) {
+        let rest = std::mem::take(&mut self.blocks);
+        self.verdict(word, text);
+        self.blocks.extend((!rest.is_empty()).then_some(Block::Gap));
+        self.blocks.extend(rest);
+    }
+
+    /// Replaces the verdict by a weaker one, and keeps its text as what the rest of the input shows.
+    pub fn qualify(&mut self, word: Cell, reason: &str) {
+        let verdict = self.blocks.iter_mut().find_map(|block| match block {
+            Block::Line(line) if line.role == Role::Verdict => Some(line),
+            _ => None,
+        });
+        let Some(line) = verdict else { return self.begin_with(word, reason) };
+        let before: String = line.lead.0.iter().chain(&line.body.0).map(|cell| cell.text.as_str()).collect();
+        let before = before.replacen("  ", " ", 1);
+        (line.lead, line.hang) = ([word, Cell::new("  ")].into(), Some(2));
+        line.body = format!("{reason}; by the rest: {before}").into();
+    }
+
     /// Adds a heading.
     pub fn heading(&mut self, indent: usize, text: &str) {
         self.line(Role::Heading, indent, "", Some(indent), Tone::Bold.of(text));

@@ -8,9 +8,12 @@ use serde::Serialize;
 use crate::decision::prediction::Verdict;
 use crate::decision::quorum::QuorumReport;
 use crate::evidence::Snapshot;
+use crate::evidence::coverage::{Coverage, CoverageGap};
 use crate::report::check::json::{FindingObject, finding_object};
+use crate::report::coverage::coverage_json;
 use crate::report::monitoring::{self, State};
 use crate::report::palette::Tone;
+use crate::report::words::coverage as words;
 use crate::report::{check, prediction, quorum};
 use crate::rules::finding::Severity;
 
@@ -108,6 +111,7 @@ impl Subject<'_> {
                 Harm::Error.on("", &format!("refused at the gate {}", gate.name()))
             }
             (Verdict::Refused, ..) => Harm::Error.on("", "no member leads"),
+            _ if prediction.objection().is_some() => Harm::Error.on("", &format!("{good}, but {UNSAFE}")),
             _ if prediction.losses.as_ref().is_some_and(|losses| losses.commits.are_exposed()) => {
                 Harm::Warning.on("", &format!("{good}; acknowledged commits can be lost"))
             }
@@ -133,6 +137,7 @@ impl Subject<'_> {
             _ if !report.missing.is_empty() => LACKING,
             (Some(_), _) => "the leader is lost, stopped or hung",
             (None, Some(_)) => "the leader runs in failsafe mode",
+            (None, None) if report.objection().is_some() => UNSAFE,
             (None, None) => margins.as_ref().unwrap_or(&service.summary),
         };
         let harm = match service.state {
@@ -151,7 +156,8 @@ impl Subject<'_> {
 
     fn line<'a>(&'a self, topics: impl IntoIterator<Item = Topic>, written: impl FnOnce() -> Written<'a>) -> Line {
         let Self { number, input, snapshot, is_written } = *self;
-        let unread = snapshot.problems.first().map(|_| Harm::Unknown.on("", UNREAD));
+        let gaps: Vec<CoverageGap> = snapshot.clusters.iter().filter_map(CoverageGap::of_dcs).collect();
+        let unread = (!snapshot.problems.is_empty() || !gaps.is_empty()).then(|| Harm::Unknown.on("", UNREAD));
         let topics: BTreeSet<Topic> = topics.into_iter().chain(unread).collect();
         let (harm, cluster) = (topics.first().map_or(Harm::None, |worst| worst.harm), snapshot.clusters.first());
         let mut json = Vec::new();
@@ -167,7 +173,11 @@ impl Subject<'_> {
                 ..written()
             };
             written.problems.extend(snapshot.problems.iter().map(ToString::to_string));
+            written.problems.extend(gaps.iter().map(words::gap));
             written.problems.dedup();
+            if let Some(report) = &mut written.report {
+                report["coverage"] = coverage_json(&Coverage::of(snapshot));
+            }
             serde_json::to_writer(&mut json, &written).expect("its keys are texts, and memory can be written");
             json.push(b'\n');
         }
@@ -178,6 +188,7 @@ impl Subject<'_> {
 }
 
 const LACKING: &str = "the input lacks a required fact";
+const UNSAFE: &str = "a finding shows that the cluster is not safe";
 const UNREAD: &str = "an input cannot be read or used";
 
 fn embedded<'a>(write: impl FnOnce(&mut Vec<u8>) -> io::Result<()>) -> Written<'a> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::report::check::Report;
-use crate::report::monitoring::{Metric, Service, State};
+use crate::report::monitoring::{Metric, Service, State, command_label};
 use crate::rules::finding::Severity;
 
 /// Critical with an error, a warning with a warning, unknown if nothing could be judged.
@@ -12,7 +12,7 @@ pub fn service(report: &Report<'_>) -> Service {
         [Severity::Error, Severity::Warning, Severity::Note].map(|severity| (severity.name(), report.count(severity)));
     let [(_, errors), (_, warnings), (_, notes)] = counts;
     let state = match (errors, warnings) {
-        _ if report.is_unjudged() || !report.snapshot.problems.is_empty() => State::Unknown,
+        (0, _) if report.is_unjudged() || !report.snapshot.problems.is_empty() => State::Unknown,
         (0, 0) => State::Ok,
         (0, _) => State::Warning,
         (_, _) => State::Critical,
@@ -21,7 +21,6 @@ pub fn service(report: &Report<'_>) -> Service {
     scopes.dedup();
     let bad = report.findings.iter().filter(|finding| finding.severity != Severity::Note);
     let details = bad.map(|finding| format!("{} {}: {}", finding.code, finding.slug, finding.message));
-    let problems = report.snapshot.problems.iter().map(ToString::to_string);
     let mut by_rule: BTreeMap<(&str, &str), u64> = BTreeMap::new();
     for finding in &report.findings {
         *by_rule.entry((&finding.code, &finding.slug)).or_default() += 1;
@@ -46,9 +45,10 @@ pub fn service(report: &Report<'_>) -> Service {
     };
     Service {
         scope: scopes.join(","),
+        labels: command_label("check"),
         state,
         summary: format!("errors: {errors}, warnings: {warnings}, notes: {notes}"),
-        details: problems.chain(details).collect(),
+        details: details.collect(),
         metrics: by_severity.chain([unjudged]).chain(by_rule).collect(),
     }
 }

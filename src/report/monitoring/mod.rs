@@ -38,6 +38,8 @@ impl State {
 pub struct Service {
     /// The cluster, or the clusters separated by commas; empty if there is none.
     pub scope: String,
+    /// The labels that tell its series from those of other runs in the same directory: the command, and its question.
+    pub labels: Labels,
     /// How bad it is.
     pub state: State,
     /// In one line.
@@ -46,6 +48,34 @@ pub struct Service {
     pub details: Vec<String>,
     /// The numbers to record.
     pub metrics: Vec<Metric>,
+}
+
+/// Names and values of labels.
+pub type Labels = Vec<(&'static str, String)>;
+
+/// The label that names the command.
+pub fn command_label(command: &str) -> Labels {
+    vec![("command", command.to_owned())]
+}
+
+/// When the cluster was read, or when the attempt failed. An alert on its age notices a file that is no longer written.
+pub fn timestamp(seconds: u64) -> Metric {
+    let help = "When the cluster was read, or the attempt failed, in seconds since 1970.";
+    Metric { name: "timestamp_seconds", help, labels: Vec::new(), value: seconds }
+}
+
+impl Service {
+    /// A run that has failed for this reason.
+    pub fn failed(scope: String, labels: Labels, reason: &str) -> Self {
+        Self {
+            scope,
+            labels,
+            state: State::Unknown,
+            summary: reason.to_owned(),
+            details: Vec::new(),
+            metrics: Vec::new(),
+        }
+    }
 }
 
 /// A number with its name and labels.
@@ -102,7 +132,8 @@ pub fn write_prometheus(service: &Service, out: &mut impl Write) -> io::Result<(
             writeln!(out, "# HELP patrolint_{} {}\n# TYPE patrolint_{} gauge", metric.name, metric.help, metric.name)?;
             for same in metrics.iter().filter(|same| same.name == metric.name) {
                 let scope = ("scope", service.scope.clone());
-                let labels = std::iter::once(&scope).chain(&same.labels);
+                let of_run = service.labels.iter().filter(|label| !same.labels.contains(label));
+                let labels = std::iter::once(&scope).chain(&same.labels).chain(of_run);
                 let labels: Vec<String> =
                     labels.map(|(name, value)| format!("{name}=\"{}\"", escaped(value))).collect();
                 writeln!(out, "patrolint_{}{{{}}} {}", same.name, labels.join(","), same.value)?;
@@ -124,6 +155,7 @@ mod tests {
         let metric = |labels| Metric { name: "findings", help: "Findings.", labels, value: 2 };
         Service {
             scope: "de\"mo".to_owned(),
+            labels: Vec::new(),
             state: State::Warning,
             summary: "two | things\n".to_owned(),
             details: vec!["one".to_owned()],

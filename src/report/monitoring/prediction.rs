@@ -3,13 +3,21 @@
 use crate::decision::api::Kind;
 use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::{Prediction, Question, Verdict};
-use crate::report::monitoring::{Metric, Service, State};
+use crate::report::monitoring::{Labels, Metric, Service, State, command_label};
 use crate::report::terminal::any_of;
-use crate::report::words::{event, losses, prediction as words};
+use crate::report::words::{coverage, event, losses, prediction as words};
 
-/// Critical if it is refused, unknown if it depends.
-pub fn service(prediction: &Prediction) -> Service {
-    let (action, candidate) = match &prediction.question {
+/// The labels of the series of one question.
+pub fn labels(question: &Question) -> Labels {
+    let (action, candidate) = action_and_candidate(question);
+    let nodes = question.nodes().join(",");
+    let mut labels = vec![("action", action), ("candidate", candidate)];
+    labels.extend((!nodes.is_empty()).then_some(("nodes", nodes)));
+    [labels, command_label("predict")].concat()
+}
+
+fn action_and_candidate(question: &Question) -> (String, String) {
+    match question {
         Question::Change { kind, request, .. } => {
             let action = match kind {
                 Kind::Switchover => "switchover",
@@ -22,8 +30,14 @@ pub fn service(prediction: &Prediction) -> Service {
             (action, Some(what)) => (format!("{action}-{what}"), String::new()),
             (action, None) => (action.to_owned(), String::new()),
         },
-    };
+    }
+}
+
+/// Critical if it is refused or a finding speaks against it, unknown if it depends.
+pub fn service(prediction: &Prediction) -> Service {
+    let (action, candidate) = action_and_candidate(&prediction.question);
     let (state, verdict) = match prediction.verdict {
+        Verdict::Accepted if prediction.objection().is_some() => (State::Critical, "accepted, but unsafe"),
         Verdict::Accepted => (State::Ok, "accepted"),
         Verdict::Refused => (State::Critical, "refused"),
         Verdict::Depends => (State::Unknown, "depends"),
@@ -47,9 +61,13 @@ pub fn service(prediction: &Prediction) -> Service {
     let losses = prediction.losses.iter().flat_map(|it| [losses::commits(&it.commits), losses::writes(&it.writes)]);
     Service {
         scope: prediction.scope.clone(),
+        labels: labels(&prediction.question),
         state,
         summary: format!("{action}{to}: {verdict}{taken}"),
-        details: depends_on.chain(losses).collect(),
+        details: depends_on
+            .chain(losses)
+            .chain(coverage::distinct(&prediction.voided).into_iter().map(coverage::consequence))
+            .collect(),
         metrics: vec![
             metric(
                 "accepted",

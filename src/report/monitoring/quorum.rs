@@ -2,7 +2,8 @@
 
 use crate::decision::quorum::QuorumReport;
 use crate::decision::quorum::margins::Property;
-use crate::report::monitoring::{Metric, Service, State};
+use crate::report::monitoring::{Metric, Service, State, command_label};
+use crate::report::words::coverage::{consequence, distinct};
 use crate::report::words::prediction::{ailment, missing};
 use crate::report::words::quorum as words;
 
@@ -14,11 +15,19 @@ pub fn service(report: &QuorumReport<'_>) -> Service {
         // In failsafe mode the next loss stops writes.
         let state = match (report.is_too_weak(), &report.failsafe) {
             (Some(true), _) => State::Critical,
+            _ if report.is_unsafe() => State::Critical,
             (_, Some(_)) => State::Warning,
             (_, None) => State::Unknown,
         };
         let summary = words::not_tried(report.failsafe.as_ref());
-        return Service { scope, state, summary, details: Vec::new(), metrics: Vec::new() };
+        return Service {
+            scope,
+            labels: command_label("quorum"),
+            state,
+            summary,
+            details: Vec::new(),
+            metrics: Vec::new(),
+        };
     };
     let properties = [
         ("failover", Property::Failover, tolerance.failover),
@@ -28,7 +37,7 @@ pub fn service(report: &QuorumReport<'_>) -> Service {
     let survivals = properties.map(|(_, property, survived)| words::survival(property, survived));
     let state = match (tolerance.failover, tolerance.writes) {
         _ if !report.missing.is_empty() => State::Unknown,
-        _ if report.ailment.is_some() => State::Critical,
+        _ if report.is_unsafe() => State::Critical,
         _ if report.required.is_some() => {
             if report.is_too_weak() == Some(false) {
                 State::Ok
@@ -56,9 +65,14 @@ pub fn service(report: &QuorumReport<'_>) -> Service {
     let missing = report.missing.iter().map(|it| format!("missing: {}", missing(&it.missing)));
     Service {
         scope,
+        labels: command_label("quorum"),
         state,
         summary: report.ailment.map_or_else(|| survivals.join(", "), |(leader, what)| ailment(leader, what)),
-        details: required.into_iter().chain(missing).collect(),
+        details: required
+            .into_iter()
+            .chain(missing)
+            .chain(distinct(report.warnings()).into_iter().map(consequence))
+            .collect(),
         metrics: survived.chain(holds).collect(),
     }
 }

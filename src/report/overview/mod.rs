@@ -5,6 +5,7 @@ pub mod text;
 mod topology;
 
 use crate::evidence::overview::{Known, Overview, Topic};
+use crate::parse::shell::quoted;
 
 /// What `patrolint show cluster` reports: the clusters in the input.
 #[derive(Clone, Debug)]
@@ -49,10 +50,12 @@ fn name(topic: Topic) -> &'static str {
 /// The command that shows what the input lacks.
 fn command(cluster: &Overview, member: Option<&str>, topic: Topic) -> String {
     let Overview { scope, namespace, .. } = cluster;
+    let key = |name: &str| quoted(&format!("/{namespace}/{scope}/{name}"));
+    let scope = quoted(scope);
     match (topic, member) {
         (Topic::SynchronousMode | Topic::Pause, _) => format!("patronictl show-config {scope}"),
-        (Topic::Sync, _) => format!("etcdctl get /{namespace}/{scope}/sync"),
-        (Topic::Request, _) => format!("etcdctl get /{namespace}/{scope}/failover"),
+        (Topic::Sync, _) => format!("etcdctl get {}", key("sync")),
+        (Topic::Request, _) => format!("etcdctl get {}", key("failover")),
         (Topic::Patroni | Topic::Postgresql, _) => format!("patronictl version {scope}"),
         _ => format!("patronictl list -e {scope}"),
     }

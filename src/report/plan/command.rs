@@ -3,7 +3,7 @@
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::Condition;
 use crate::decision::plan::step::Step;
-use crate::input::source_map::one_line;
+use crate::parse::shell::quoted;
 use crate::report::words::plan as words;
 
 /// How commands reach the cluster.
@@ -111,13 +111,4 @@ fn candidate(name: &str) -> String {
 /// Conditions as words of the shell.
 pub fn arguments(conditions: &[Condition]) -> String {
     conditions.iter().map(|condition| quoted(&condition.to_string())).collect::<Vec<_>>().join(" ")
-}
-
-/// A text as one word of the shell.
-pub fn quoted(text: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "=._-/:,".contains(letter);
-    match !text.is_empty() && text.chars().all(is_plain) {
-        true => text.to_owned(),
-        false => format!("'{}'", one_line(text).replace('\'', "'\\''")),
-    }
 }

@@ -12,6 +12,7 @@ use crate::report::plan::Report;
 use crate::report::words::plan as words;
 use crate::report::words::prediction::seen;
 use crate::report::words::simulation::seconds;
+use crate::rules::finding::Severity;
 
 /// Version of the form; it grows when a field changes its meaning or goes.
 pub const SCHEMA_VERSION: u32 = 1;
@@ -42,7 +43,8 @@ pub fn write(report: &Report, out: &mut impl Write) -> io::Result<()> {
         "summary": summary,
         "obstacle": report.objection(),
         "progress": progress,
-        "errors": report.hazards_after(0).collect::<Vec<_>>(),
+        "errors": report.hazards_after(0, &[Severity::Error]).collect::<Vec<_>>(),
+        "warnings": report.hazards_after(0, &[Severity::Warning]).collect::<Vec<_>>(),
         "before": texts(&plan.before),
         "steps": steps,
         "changes": changes,
@@ -81,7 +83,8 @@ fn step(report: &Report, index: usize, step: &Step) -> Value {
         "margin": words::margin(step),
         "unsafe_if": words::risk(step),
         "go_back": commands.undo(step),
-        "hazards": report.hazards_after(index + 1).collect::<Vec<_>>(),
+        "time_away": report.time_away(index),
+        "hazards": report.hazards_after(index + 1, &[Severity::Error, Severity::Warning]).collect::<Vec<_>>(),
     })
 }
 

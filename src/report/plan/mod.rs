@@ -1,27 +1,23 @@
 //! Plans as text, Markdown, JSON and a script.
 
 pub(crate) mod command;
+pub(crate) mod hazards;
 pub mod json;
 pub mod script;
 pub mod text;
 
-use crate::decision::plan::action::Verb;
 use crate::decision::plan::step::{Step, Writes};
 use crate::decision::plan::{Plan, Progress};
 use crate::decision::prediction::Verdict;
 use crate::decision::prediction::open::{Assumption, Dependency};
 use crate::decision::prediction::seen::Seen;
-use crate::evidence::Snapshot;
-use crate::evidence::node::Given;
-use crate::report::check;
-use crate::report::plan::command::{Commands, quoted};
+use crate::parse::shell::quoted;
+use crate::report::plan::command::Commands;
 use crate::report::terminal::counted;
 use crate::report::words::prediction::{assumption, how_to_tell, missing};
 use crate::report::words::simulation::{durations, exposure};
 use crate::report::words::{cluster, plan as words};
 use crate::rules::finding::{Finding, Severity};
-use crate::rules::registry::Registry;
-use crate::rules::settings::Settings;
 
 /// The configuration that commands name, unless the user names another one.
 pub const USUAL_CONFIGURATION: &str = "/etc/patroni/patroni.yml";
@@ -39,7 +35,8 @@ pub struct Report {
     pub configuration: String,
     /// Where the work stands, if the plan is the rest of another one.
     pub progress: Option<Progress>,
-    /// Findings that the simulation does not cover, each with the number of steps after which it appears.
+    /// Findings that the simulation does not cover, each with the number of steps after which it appears. A note tells how long the member
+    /// of that step can stay away.
     pub hazards: Vec<(usize, Finding)>,
     /// Facts that are missing, and without which the plan is a guess.
     pub depends_on: Vec<Dependency>,
@@ -106,9 +103,15 @@ impl Report {
         Commands { config: quoted(&self.configuration), scope: &self.scope, group: self.group }
     }
 
-    fn hazards_after(&self, steps: usize) -> impl Iterator<Item = String> {
-        let found = self.hazards.iter().filter(move |(after, _)| *after == steps);
+    fn hazards_after(&self, steps: usize, severities: &'static [Severity]) -> impl Iterator<Item = String> {
+        let found = self.hazards.iter().filter(move |(after, it)| *after == steps && severities.contains(&it.severity));
         found.map(|(_, finding)| format!("{} {}", finding.code, finding.message))
+    }
+
+    /// How long the member of the step with this index can stay away.
+    fn time_away(&self, index: usize) -> Option<&str> {
+        let found = self.hazards.iter().find(|(after, it)| *after == index + 1 && it.severity == Severity::Note);
+        found.map(|(_, finding)| finding.message.as_str())
     }
 
     fn unknown(&self) -> impl Iterator<Item = String> {
@@ -129,38 +132,15 @@ impl Report {
             ("Writes", Some(words::writes(step.writes))),
             ("Commits", step.loses.map(|why| format!("acknowledged commits CAN BE LOST: {}", exposure(why)))),
             ("Margin", words::margin(step)),
+            ("Time away", self.time_away(index).map(str::to_owned)),
             ("Unsafe if", words::risk(step)),
             ("Go back", commands.undo(step)),
         ];
-        let rows = rows.into_iter().chain(self.hazards_after(index + 1).map(|text| ("Hazard", Some(text))));
+        let rows = rows.into_iter().chain(
+            self.hazards_after(index + 1, &[Severity::Error, Severity::Warning]).map(|text| ("Hazard", Some(text))),
+        );
         let is_command =
             |text: &str| ["patrolint ", "patronictl ", "ssh "].iter().any(|program| text.starts_with(program));
         rows.filter_map(|(title, text)| text.map(|text| (title, text.clone(), is_command(&text)))).collect()
     }
-}
-
-/// The errors that the cluster has now, and the findings that appear when a step changes a release.
-pub(crate) fn hazards(plan: &Plan, snapshot: &Snapshot, registry: &Registry, given: Given) -> Vec<(usize, Finding)> {
-    let findings = |snapshot: &Snapshot| {
-        let found = check::judged(snapshot, registry, given, &Settings::default()).findings.into_iter();
-        found.filter(|finding| Severity::Warning <= finding.severity && finding.caused_by.is_none())
-    };
-    let mut hazards: Vec<(usize, Finding)> = Vec::new();
-    let (mut snapshot, mut known) = (snapshot.clone(), Vec::new());
-    let facts = plan.steps.iter().enumerate().filter_map(|(index, Step { action, .. })| match action.verb {
-        Verb::UpgradePatroni => Some((index + 1, format!("{}.release={}", action.subject, action.value).parse().ok())),
-        _ => None,
-    });
-    for (after, fact) in [(0, None)].into_iter().chain(facts) {
-        if fact.is_some_and(|fact| snapshot.assume(0, &fact).is_err()) {
-            continue;
-        }
-        for finding in findings(&snapshot) {
-            if !known.contains(&finding.code) {
-                known.push(finding.code.clone());
-                hazards.extend((0 < after || finding.severity == Severity::Error).then_some((after, finding)));
-            }
-        }
-    }
-    hazards
 }

@@ -6,8 +6,9 @@ use crate::decision::plan::action::{Action, Verb};
 use crate::decision::prediction::Verdict;
 use crate::decision::prediction::open::Assumption;
 use crate::input::source_map::one_line;
+use crate::parse::shell::quoted;
 use crate::report::plan::Report;
-use crate::report::plan::command::{Commands, arguments, quoted};
+use crate::report::plan::command::{Commands, arguments};
 use crate::report::words::plan as words;
 use crate::report::words::prediction::assumption;
 

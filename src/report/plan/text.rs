@@ -8,6 +8,7 @@ use crate::report::plan::Report;
 use crate::report::terminal::Detail;
 use crate::report::words::plan as words;
 use crate::report::words::prediction::seen;
+use crate::rules::finding::Severity;
 
 /// The verdict, and each step with its commands.
 pub fn document(report: &Report, detail: Detail) -> Document<'static> {
@@ -59,7 +60,8 @@ fn preface(report: &Report) -> Vec<(&'static str, String, bool)> {
         .filter(|it| it.differences.is_empty())
         .map(|it| ("Progress", words::progress(it), false));
     let unknown = report.unknown().map(|text| ("Unknown", text, false));
-    let hazards = report.hazards_after(0).map(|text| ("Error now", text, false));
+    let errors = report.hazards_after(0, &[Severity::Error]).map(|text| ("Error now", text, false));
+    let hazards = errors.chain(report.hazards_after(0, &[Severity::Warning]).map(|text| ("Warning", text, false)));
     let before = report.commands().wait(&report.plan.before).filter(|_| !report.plan.steps.is_empty());
     progress.chain(unknown).chain(hazards).chain(before.map(|command| ("Before", command, true))).collect()
 }

@@ -9,10 +9,12 @@ use crate::decision::api::Kind;
 use crate::decision::losses::{Commits, Gap, Losses};
 use crate::decision::prediction::event::Event;
 use crate::decision::prediction::open::Dependency;
+use crate::decision::prediction::seen::Seen;
 use crate::decision::prediction::shutdown::LockIsFree;
 use crate::decision::prediction::trace::Trace;
 use crate::decision::prediction::{GateReport, GateVerdict, KnownBug, LogLine, Question, Verdict, Via};
 use crate::report::prediction::{BugRule, Report};
+use crate::report::voided;
 use crate::report::words::gate::{self as gate_words, Count};
 use crate::report::words::{
     event as event_words, losses as losses_words, prediction as words, simulation, ways as ways_words,
@@ -50,6 +52,8 @@ struct Document<'a> {
     known_bug: Option<KnownBugDocument<'a>>,
     ways: Vec<WayDocument<'a>>,
     remarks: Vec<String>,
+    is_unsafe: bool,
+    voided: serde_json::Value,
     seen: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     trace: Option<serde_json::Value>,
@@ -193,6 +197,8 @@ fn document(report: &Report) -> Document<'_> {
         question: asked(&prediction.question),
         cluster: &prediction.scope,
         leader: prediction.leader.as_deref(),
+        is_unsafe: prediction.objection().is_some(),
+        voided: voided::json(&prediction.voided),
         verdict: match prediction.verdict {
             Verdict::Accepted => "accepted",
             Verdict::Refused => "refused",
@@ -202,7 +208,7 @@ fn document(report: &Report) -> Document<'_> {
         http_status: evaluation.http_status.filter(|_| is_decided),
         http_body: evaluation.http_body.as_deref().filter(|_| is_decided),
         winners: if is_decided { &evaluation.winners } else { &[] },
-        gates: evaluation.gates.iter().map(|report| gate(report, prediction.seen.lag_rounding_bytes())).collect(),
+        gates: evaluation.gates.iter().map(|report| gate(report, &prediction.seen)).collect(),
         shutdown: evaluation.shutdown.as_ref().map(|shutdown| ShutdownDocument {
             node: &shutdown.leader.node,
             patroni_version: shutdown.leader.version.to_string(),
@@ -309,9 +315,9 @@ fn asked(question: &Question) -> Asked<'_> {
     }
 }
 
-fn gate(report: &GateReport, rounding_bytes: i128) -> GateDocument<'_> {
+fn gate<'a>(report: &'a GateReport, seen: &Seen) -> GateDocument<'a> {
     let is_judged = report.verdict != GateVerdict::NotApplicable && report.racers().is_empty();
-    let counting = gate_words::counting(report, rounding_bytes).into_iter();
+    let counting = gate_words::counting(report, seen.lag_rounding_bytes()).into_iter();
     GateDocument {
         gate: report.gate.name(),
         node: report.node.as_deref(),
@@ -323,7 +329,7 @@ fn gate(report: &GateReport, rounding_bytes: i128) -> GateDocument<'_> {
             GateVerdict::NotApplicable => "not_applicable",
         },
         reached: report.reached,
-        because: gate_words::because(report),
+        because: gate_words::because(report, seen),
         message: gate_words::message(report),
         reasons: gate_words::reasons(report),
         counting: counting.map(|Count { what, adds, total }| CountDocument { what, adds, total }).collect(),

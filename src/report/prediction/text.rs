@@ -4,14 +4,16 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::decision::losses::Losses;
 use crate::decision::prediction::evaluation::Outcome;
+use crate::decision::prediction::seen::Seen;
 use crate::decision::prediction::{Gate, GateReport, GateVerdict, LogLine, Prediction, Racer, Verdict};
 use crate::input::source_map::one_line;
 use crate::report::document::{Block, Cell, Document, Role, Term};
 use crate::report::palette::Tone;
 use crate::report::prediction::{BugRule, Report, trace};
 use crate::report::terminal::Detail;
+use crate::report::voided::add_warnings;
 use crate::report::words::gate as gate_words;
-use crate::report::words::{cluster, consequence, losses, prediction as words, ways};
+use crate::report::words::{cluster, consequence, coverage, losses, prediction as words, ways};
 
 /// The reasons of so many racing members are shown.
 const MAX_RACERS: usize = 20;
@@ -25,6 +27,7 @@ pub fn document(report: &Report, detail: Detail) -> Document<'static> {
         trace.iter().for_each(|it| trace::add(it, &mut report.out));
         return report.out;
     }
+    add_warnings(&prediction.voided, &mut report.out);
     report.dependencies();
     report.gates();
     report.consequences();
@@ -51,6 +54,7 @@ impl Text<'_> {
         let steps_down = matches!(prediction.evaluation.outcome(), Outcome::StepsDown(_));
         let word = match prediction.verdict {
             Verdict::Depends => Tone::Open.of("DEPENDS"),
+            Verdict::Accepted if prediction.objection().is_some() => Tone::Bad.of("UNSAFE"),
             Verdict::Accepted if keeps_leader => Tone::Good.of("NO FAILOVER"),
             Verdict::Accepted if is_crash => Tone::Good.of("FAILOVER"),
             Verdict::Accepted => Tone::Good.of("ACCEPTED"),
@@ -60,8 +64,14 @@ impl Text<'_> {
         };
         let joint = if prediction.verdict == Verdict::Refused && !is_crash { ", " } else { ": " };
         let (subject, answer) = (consequence::subject(prediction), consequence::answer(prediction));
-        let text = format!("{subject} (cluster {}){joint}{answer}", cluster(&prediction.scope));
-        self.out.line(Role::Verdict, 0, [word, Cell::new("  ")], None, &*one_line(&text));
+        let objection = prediction.objection().map(|it| format!(", but {}", coverage::finding(it)));
+        let hang = objection.is_some().then_some(2);
+        let text = format!(
+            "{subject} (cluster {}){joint}{answer}{}",
+            cluster(&prediction.scope),
+            objection.unwrap_or_default()
+        );
+        self.out.line(Role::Verdict, 0, [word, Cell::new("  ")], hang, &*one_line(&text));
     }
 
     fn dependencies(&mut self) {
@@ -87,7 +97,8 @@ impl Text<'_> {
         if self.prediction.verdict == Verdict::Depends {
             self.out.paragraph(2, 2, "With the facts in the input:");
         }
-        self.out.table(["gate", "judged on", "verdict", "because"], self.prediction.evaluation.gates.iter().map(row));
+        let rows = self.prediction.evaluation.gates.iter().map(|gate| row(gate, &self.prediction.seen));
+        self.out.table(["gate", "judged on", "verdict", "because"], rows);
     }
 
     fn consequences(&mut self) {
@@ -203,7 +214,7 @@ impl Text<'_> {
 /// The most columns for the names of nodes.
 const MAX_NAMES_WIDTH: usize = 50;
 
-fn row(report: &GateReport) -> [Cell; 4] {
+fn row(report: &GateReport, seen: &Seen) -> [Cell; 4] {
     let judged_on = match (&report.node, report.gate) {
         (_, Gate::Ctl) => format!("patronictl {}", report.version),
         (Some(node), _) => format!("{node}, Patroni {}", report.version),
@@ -225,7 +236,7 @@ fn row(report: &GateReport) -> [Cell; 4] {
         (GateVerdict::Passes, _) => "passes",
         (GateVerdict::Refuses, _) => "refuses",
     };
-    let why = gate_words::because(report);
+    let why = gate_words::because(report, seen);
     let because = match (report.reached, report.gate) {
         (false, Gate::Race) => format!("not reached; if the leader key were free: {why}"),
         (false, Gate::Ctl) => format!("not on this path; on its own: {why}"),

@@ -14,6 +14,7 @@ use crate::decision::quorum::seats::{Reason, Seat, Standing};
 use crate::decision::quorum::situation::Situation;
 use crate::decision::quorum::{QuorumReport, Tolerance};
 use crate::evidence::overview::Lag;
+use crate::report::voided;
 use crate::report::words::prediction::ailment;
 use crate::report::words::prediction::{assumption, how_to_tell, missing, otherwise, seen};
 use crate::report::words::quorum as words;
@@ -47,6 +48,8 @@ struct Document<'a> {
     synchronous_mode_strict: bool,
     synchronous_node_count: i128,
     failsafe_mode: bool,
+    is_unsafe: bool,
+    voided: serde_json::Value,
     #[serde(skip_serializing_if = "Option::is_none")]
     leader_trouble: Option<String>,
     loop_wait_seconds: i128,
@@ -267,6 +270,8 @@ fn document<'a>(report: &'a QuorumReport<'a>) -> Document<'a> {
         synchronous_mode_strict: config.synchronous_mode_strict,
         synchronous_node_count: config.synchronous_node_count,
         failsafe_mode: config.failsafe_mode,
+        is_unsafe: report.is_unsafe(),
+        voided: voided::json(report.warnings()),
         leader_trouble: report.ailment.map(|(leader, what)| ailment(leader, what)),
         loop_wait_seconds: config.loop_wait_seconds,
         ttl_seconds: config.ttl_seconds,

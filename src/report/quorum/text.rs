@@ -14,10 +14,11 @@ use crate::report::document::{Block, Cell, Document};
 use crate::report::palette::Tone;
 use crate::report::quorum::picture;
 use crate::report::terminal::{Detail, counted, listed};
+use crate::report::voided::add_warnings;
 use crate::report::words::prediction::{
     ailment, assumption, how_to_state, how_to_tell, missing, otherwise, outcomes, seen,
 };
-use crate::report::words::{cluster, losses, quorum as words, simulation};
+use crate::report::words::{cluster, coverage, losses, quorum as words, simulation};
 
 /// At most so many kinds of losses are shown, unless every detail is asked for.
 const MAXIMUM_ROWS: usize = 14;
@@ -34,6 +35,7 @@ pub fn document(report: &QuorumReport<'_>, detail: Detail) -> Document<'static> 
     if detail == Detail::Brief {
         return text.out;
     }
+    add_warnings(report.warnings(), &mut text.out);
     text.missing();
     text.tolerances();
     text.losses();
@@ -132,6 +134,9 @@ impl<'a> Text<'a, '_> {
             let winners = winners_text(margins, 0);
             return (Tone::Open.of("NO LEADER"), format!("{winners} can take the leader key now{commits}"));
         }
+        if let Some(objection) = self.report.objection() {
+            return (Tone::Bad.of("UNSAFE"), coverage::finding(objection));
+        }
         let survived = failover.min(tolerance.writes.unwrap_or(0));
         match survived {
             0 => {
@@ -179,6 +184,7 @@ impl<'a> Text<'a, '_> {
             let broken = collapse(members, &margins.minimal_breaking(property));
             let broken: Vec<String> = broken.iter().map(|alike| set_text(margins, alike)).collect();
             let shown = match broken.len() {
+                _ if margins.is_denied(&self.report.situation, property) => "one member; see the warning".to_owned(),
                 0 => "nothing".to_owned(),
                 1..=4 => broken.join("; "),
                 more => format!("{}; and {} more", broken[..4].join("; "), more - 4),
@@ -444,6 +450,9 @@ impl<'a> Text<'a, '_> {
             Overlap::Holds(why) => self.out.field("Overlap", format!("holds: {}", words::law(why))),
             Overlap::Broken { acknowledging, electing } => {
                 let acknowledging = match acknowledging.as_slice() {
+                    [] if self.report.situation.world.can_lose_commits() => {
+                        "by the warning above, no standby is sure to keep a commit".to_owned()
+                    }
                     [] => "only the leader acknowledges commits".to_owned(),
                     names => format!("{} alone can acknowledge a commit", listed(names)),
                 };

@@ -10,6 +10,7 @@ use crate::decision::quorum::situation::Mode;
 use crate::input::source_map::SourceMap;
 use crate::model::config::schema::releases_text;
 use crate::parse::python;
+use crate::parse::shell::quoted;
 use crate::report::configuration;
 use crate::report::configuration::scalar::scalar;
 use crate::report::words::quorum::{property, tolerated, written};
@@ -194,6 +195,7 @@ pub fn not_followed(why: &NotFollowed) -> String {
 
 /// A step with its command; `edit` holds the arguments of patronictl edit-config, if they are known.
 pub fn step(step: &Step, scope: &str, edit: Option<&str>) -> (String, Option<String>) {
+    let scope = quoted(scope);
     match step {
         Step::EditDynamic => {
             let command = format!("patronictl edit-config {scope} {}", edit.unwrap_or_default()).trim_end().to_owned();
@@ -257,6 +259,6 @@ pub fn step(step: &Step, scope: &str, edit: Option<&str>) -> (String, Option<Str
 fn arguments(nodes: &[String]) -> String {
     match nodes {
         [only] if only == EVERY_NODE => String::new(),
-        nodes => nodes.join(" "),
+        nodes => nodes.iter().map(|node| quoted(node)).collect::<Vec<_>>().join(" "),
     }
 }

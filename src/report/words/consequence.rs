@@ -128,7 +128,7 @@ fn outcome(prediction: &Prediction) -> Option<String> {
         (_, Some(Gate::Ctl)) => {
             let report = evaluation.gates.first()?;
             let who = if matches!(report.why, Why::Ctl(CtlOutcome::Refuses { .. })) { "patronictl " } else { "" };
-            format!("{who}{}; nothing is sent. {stays}", gate::because(report))
+            format!("{who}{}; nothing is sent. {stays}", gate::because(report, &prediction.seen))
         }
         (Question::Change { via: Via::Ctl, .. }, Some(Gate::Api)) => {
             format!("{answer}. patronictl prints it and exits with 0. {stays}")

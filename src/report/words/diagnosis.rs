@@ -7,6 +7,7 @@ use crate::evidence::UNNAMED;
 use crate::model::cluster::Limitation;
 use crate::model::message::Message;
 use crate::parse::log::Stamp;
+use crate::parse::shell::quoted;
 use crate::report::terminal::listed;
 use crate::report::words::gate as gate_words;
 use crate::report::words::step::limitation;
@@ -17,7 +18,7 @@ pub fn causes(incident: &Incident) -> Vec<String> {
     let mut causes: Vec<String> = incident.causes.iter().map(of).collect();
     if let Some(prediction) = incident.prediction.as_ref().filter(|it| causes.is_empty() || !it.question.is_request()) {
         let decisive = prediction.evaluation.gates.iter().find(|gate| Some(gate.gate) == prediction.evaluation.gate);
-        causes.extend(decisive.map(gate_words::because));
+        causes.extend(decisive.map(|gate| gate_words::because(gate, &prediction.seen)));
     }
     causes
 }
@@ -143,12 +144,12 @@ fn of(cause: &Cause) -> String {
         ),
         Cause::OtherAhead(member) => format!("{member} has more WAL"),
         Cause::PrimaryAlive(member) => format!("{member} still runs as a primary"),
-        Cause::OtherSystem { own: Some(own), cluster: Some(cluster) } => format!(
+        Cause::OtherSystem { own: Some(own), cluster: Some(cluster) } if is_identifier(own) => format!(
             "the data directory belongs to another cluster: its system identifier is {own}, the key initialize in the DCS contains \
              {cluster}"
         ),
         Cause::OtherSystem { .. } => {
-            "the data directory has no valid system identifier, or another one than the key initialize in the DCS"
+            "Patroni cannot read the system identifier of the data directory with pg_controldata"
                 .to_owned()
         }
         Cause::NameTaken(name) => format!("another node with the name {name} runs in this cluster"),
@@ -241,11 +242,11 @@ pub fn ways_out(incident: &Incident, scope: Option<&str>) -> Vec<String> {
 }
 
 fn ways_after(cause: &Cause, incident: &Incident, scope: &str) -> Vec<String> {
-    let leader = incident.leader.as_deref().unwrap_or("LEADER");
+    let (scope, leader) = (quoted(scope), quoted(incident.leader.as_deref().unwrap_or("LEADER")));
     let switchover = format!("patronictl switchover {scope} --leader {leader}");
     match cause {
         Cause::OtherLeader { leader: Some(leader), .. } => {
-            vec![format!("name the present leader: patronictl switchover {scope} --leader {leader}")]
+            vec![format!("name the present leader: patronictl switchover {scope} --leader {}", quoted(leader))]
         }
         Cause::OtherLeader { .. } | Cause::NoSuchMember(_) => vec![format!("check the names: patronictl list {scope}")],
         Cause::PausedWithoutCandidate => {
@@ -253,12 +254,12 @@ fn ways_after(cause: &Cause, incident: &Incident, scope: &str) -> Vec<String> {
         }
         Cause::NotSync { sync, is_failover, .. } => {
             let standby = sync.as_ref().and_then(|sync| sync.standbys.first()).filter(|name| *name != "*");
-            let to_standby = standby.map(|it| format!("switch over to the synchronous standby: {switchover} --candidate {it}"));
+            let to_standby = standby.map(|it| format!("switch over to the synchronous standby: {switchover} --candidate {}", quoted(it)));
             let failover = match is_failover {
                 true => "upgrade Patroni on the leader to 3.2.0 or newer, which allows the failover".to_owned(),
                 false => format!(
                     "from 3.2.0 on, accept the possible loss of commits: patronictl failover {scope} --candidate {}",
-                    incident.candidate.as_deref().unwrap_or("NODE")
+                    quoted(incident.candidate.as_deref().unwrap_or("NODE"))
                 ),
             };
             let off = format!("turn synchronous_mode off first: patronictl edit-config {scope} -s synchronous_mode=false");
@@ -281,24 +282,34 @@ fn ways_after(cause: &Cause, incident: &Incident, scope: &str) -> Vec<String> {
         }],
         Cause::AddressLeadsElsewhere { member, .. } => vec![format!(
             "set restapi.connect_address in patroni.yml of {member} to an address that only {member} has, then patronictl reload \
-             {scope} {member}"
+             {scope} {}",
+            quoted(member)
         )],
-        Cause::TimelineBehind { member, .. } => {
-            vec![format!("copy {member} anew from the leader: patronictl reinit {scope} {member}")]
-        }
-        Cause::NotRewound(_) | Cause::TimelineForked | Cause::WalRemoved(_) => {
-            vec![format!("copy the replica anew from the leader: patronictl reinit {scope} {}", node(incident))]
-        }
+        Cause::TimelineBehind { member, .. } => vec![
+            format!("wait for one minute, and read PostgreSQL's log on {member}: it follows the new timeline by itself if it can"),
+            reinit("if it stays behind", &scope, member),
+        ],
+        Cause::WalRemoved(_) => vec![
+            "if an archive has the missing WAL, set restore_command so that the replica reads it".to_owned(),
+            reinit("otherwise", &scope, node(incident)),
+        ],
+        Cause::NotRewound(_) | Cause::TimelineForked => vec![
+            "turn on use_pg_rewind, or correct the error of pg_rewind in the log, so that Patroni rewinds the replica".to_owned(),
+            reinit("if it cannot be rewound", &scope, node(incident)),
+        ],
         Cause::Lags { member, .. } if incident.gate == Some(Gate::Race) => vec![
             format!("start the node that led last: it has the WAL that {member} lacks"),
-            format!("if that node is lost, accept the loss: patronictl failover {scope} --candidate {member}"),
+            format!("if that node is lost, accept the loss of those commits: patronictl failover {scope} --candidate {}", quoted(member)),
         ],
         Cause::Lags { member, .. } => vec![
             format!("wait until {member} has caught up: patronictl list {scope}"),
-            format!("if no other member can lead, accept the loss: patronictl failover {scope} --candidate {member}"),
+            format!(
+                "if no other member can lead, accept the loss of the commits that it lacks: patronictl failover {scope} --candidate {}",
+                quoted(member)
+            ),
         ],
         Cause::CheckpointInNextSegment(_) => vec![
-            format!("patronictl failover {scope} --candidate {}", replica(incident)),
+            format!("patronictl failover {scope} --candidate {}", quoted(replica(incident))),
             format!("a limit above one WAL segment: patronictl edit-config {scope} -s maximum_lag_on_failover=33554432"),
             "upgrade Patroni to 2.1.0 or newer".to_owned(),
         ],
@@ -331,7 +342,11 @@ fn ways_after(cause: &Cause, incident: &Incident, scope: &str) -> Vec<String> {
         }
         Cause::LeaderAwaited => vec![
             "start the node that led last".to_owned(),
-            format!("if no node has data any more, remove what is left in the DCS: patronictl remove {scope}"),
+            "if it runs, check that data_dir and bin_dir in its patroni.yml are right, and that the user of Patroni can read both".to_owned(),
+            format!(
+                "only if pg_controldata finds no data on any node: patronictl remove {scope} deletes the cluster's configuration and history in \
+                 the DCS, and Patroni then creates an empty database"
+            ),
         ],
         Cause::NotCloned(_) => vec![
             "look for the error of pg_basebackup just before, and in PostgreSQL's log on the leader".to_owned(),
@@ -340,34 +355,43 @@ fn ways_after(cause: &Cause, incident: &Incident, scope: &str) -> Vec<String> {
             "compare postgresql.authentication.replication in patroni.yml of all nodes, and add the user to pg_hba".to_owned(),
         ],
         Cause::SettingTooLow { name, of_primary, .. } => vec![
-            format!("restart PostgreSQL on the replica with the value of the dynamic configuration: patronictl restart {scope} {}", node(incident)),
-            format!("if that sets a lower one: patronictl edit-config {scope} -p {name}={of_primary}"),
+            format!("restart PostgreSQL on the replica with the value of the dynamic configuration: patronictl restart {scope} {}", quoted(node(incident))),
+            format!("if that sets a lower one: patronictl edit-config {scope} -p {}", quoted(&format!("{name}={of_primary}"))),
         ],
         Cause::DiskFull => vec!["free space on the volume of the data directory and of pg_wal; then start PostgreSQL".to_owned()],
         Cause::Paused | Cause::RunsAsReplica => vec![format!("patronictl resume {scope}")],
         Cause::Watchdog(_) => {
             vec!["give Patroni access to the watchdog device, or set watchdog.mode to automatic".to_owned()]
         }
-        Cause::OtherSystem { .. } => vec![
-            "if the data of this node are the right ones, the key initialize is left over from another cluster: remove that with \
-             patronictl remove, after every node is stopped"
-                .to_owned(),
+        Cause::OtherSystem { own: Some(own), .. } if is_identifier(own) => vec![
+            "check scope, namespace and data_dir in patroni.yml of this node: one of them may name another cluster".to_owned(),
             format!(
-                "if the cluster is right, empty the data directory of {} and start Patroni, which copies it anew; patronictl reinit does \
-                 not work while Patroni is stopped",
+                "if they are right and the cluster has the right data, move the data directory of {} aside and start Patroni, which \
+                 copies it anew; whatever only that directory holds is then no longer in the cluster",
                 node(incident)
             ),
+            format!(
+                "if only this node has the right data, stop Patroni on every node and run patronictl remove {scope}, which deletes the \
+                 cluster's configuration and history in the DCS; save the output of patronictl show-config first"
+            ),
+        ],
+        // Patroni reads the identifier with pg_controldata, and logs an empty one if that cannot run or cannot read the file.
+        Cause::OtherSystem { .. } => vec![
+            "as the user of Patroni, run pg_controldata from bin_dir on data_dir, and correct what it reports: usually bin_dir, the major \
+             version, or the owner of the files"
+                .to_owned(),
+            "keep the data directory, because nothing here shows that it is damaged".to_owned(),
         ],
         Cause::StartRefused(_) => vec!["correct what PostgreSQL names; Patroni tries again in every HA loop".to_owned()],
-        Cause::StillStarting => vec![format!(
-            "wait if PostgreSQL's log shows that replay advances; if a replica waits for WAL that is gone: patronictl reinit {scope} {}",
-            node(incident)
-        )],
+        Cause::StillStarting => vec![
+            "read PostgreSQL's log on the node, and wait if replay advances".to_owned(),
+            "if it waits for WAL that is gone, or shows another error, run patrolint diagnose on that log".to_owned(),
+        ],
         Cause::DcsFull => vec!["run etcdctl compact, then etcdctl defrag on one server after the other, then etcdctl alarm disarm".to_owned()],
         Cause::DcsWithoutV2 => vec![
             "in a new cluster rename the section etcd to etcd3 on every node; keys that were written through v2 are not visible there".to_owned(),
         ],
-        Cause::Pod(_) => vec![format!("kubectl describe pod {0}; kubectl logs --previous {0}", node(incident))],
+        Cause::Pod(_) => vec![format!("kubectl describe pod {0}; kubectl logs --previous {0}", quoted(node(incident)))],
         Cause::Finding { help, .. } => help.iter().cloned().collect(),
         Cause::NameTaken(_) => vec!["give each node a name of its own in patroni.yml".to_owned()],
         Cause::NotAllowed(_) => {
@@ -375,6 +399,19 @@ fn ways_after(cause: &Cause, incident: &Incident, scope: &str) -> Vec<String> {
         }
         _ => Vec::new(),
     }
+}
+
+/// The last resort for a replica. `scope` is already quoted.
+fn reinit(condition: &str, scope: &str, member: &str) -> String {
+    format!(
+        "{condition}: patronictl reinit {scope} {} deletes its data directory, with any commits that only it has, and copies the leader's",
+        quoted(member)
+    )
+}
+
+/// Whether a text is a system identifier of PostgreSQL.
+fn is_identifier(text: &str) -> bool {
+    text.parse::<u64>().is_ok()
 }
 
 /// What keeps it from happening again, one sentence each.
@@ -448,10 +485,10 @@ pub fn possible(open: &Open) -> String {
 
 /// The command that shows whether something is so.
 pub fn check(check: &Check, scope: Option<&str>) -> String {
-    let scope = scope.unwrap_or(UNNAMED);
+    let scope = quoted(scope.unwrap_or(UNNAMED));
     let on = |node: &Option<String>| node.as_ref().map(|node| format!("on {node}: ")).unwrap_or_default();
     match check {
-        Check::Ask { url, from } => format!("{}curl -s {url}", on(from)),
+        Check::Ask { url, from } => format!("{}curl -s {}", on(from), quoted(url)),
         Check::Log { node, at } => format!("{}journalctl -u patroni{}", on(node), around(*at)),
         Check::PostgresqlLog(node) => {
             format!("{}journalctl -u patroni -n 200, and the newest file in PostgreSQL's log_directory", on(node))

@@ -3,6 +3,7 @@
 use crate::decision::api::{ApiDecision, ApiOutcome, Request};
 use crate::decision::ctl::CtlOutcome;
 use crate::decision::leader::{LeaderDecision, LeaderOutcome};
+use crate::decision::prediction::seen::Seen;
 use crate::decision::prediction::shutdown::{LockIsFree, ShutdownReport};
 use crate::decision::prediction::{GateReport, GateVerdict, NotSent, Racer, Standpoint, Why};
 use crate::decision::shutdown::ShutdownOutcome;
@@ -14,14 +15,14 @@ use crate::report::terminal::any_of;
 use crate::report::words::step::{NO_HEALTHY_MEMBER, explain, limitation, silence};
 
 /// Why a gate decides as it does, in a few words.
-pub fn because(report: &GateReport) -> String {
+pub fn because(report: &GateReport, seen: &Seen) -> String {
     match &report.why {
         Why::Ctl(outcome) => ctl(outcome, report.version),
         Why::NotSent(why) if report.verdict == GateVerdict::Bypassed => {
             format!("{}: patronictl writes /failover itself", not_sent(why))
         }
         Why::NotSent(why) => not_sent(why),
-        Why::Api(node, kind, request) => api(&node.answer(*kind, request), node.view().answers),
+        Why::Api(node, kind, request) => api(&node.answer(*kind, request), node.view().answers, seen),
         Why::LeaderIsDead(leader) => format!("{leader} is lost: the request waits until the leader key expires"),
         Why::NoDcs => "the DCS is down: no request is stored, and no member gets the leader key".to_owned(),
         Why::NoLeader => "there is no leader: the leader key is already free".to_owned(),
@@ -174,14 +175,18 @@ fn not_sent(why: &NotSent) -> String {
     }
 }
 
-fn api(decision: &ApiDecision<'_>, answers: &Answers) -> String {
+fn api(decision: &ApiDecision<'_>, answers: &Answers, seen: &Seen) -> String {
     let why = |name: &str, limited: Limitation| match (limited, answers.of(name)) {
         (Limitation::NotReachable, MemberStatus::Unreachable(why)) => format!("{name}: {}", silence(why)),
         _ => format!("{name}: {}", limitation(limited)),
     };
     match &decision.outcome {
         ApiOutcome::Accepts => match decision.asked.iter().find(|(_, limited)| limited.is_none()) {
-            Some((name, _)) => format!("{name} responds and is eligible"),
+            Some((name, _)) if seen.answering.iter().any(|it| it == name) => format!("{name} responds and is eligible"),
+            Some((name, _)) if seen.silent.iter().any(|it| it == name) => {
+                format!("{name} is eligible if it answers the other members; it did not answer patrolint")
+            }
+            Some((name, _)) => format!("{name} is eligible if it responds"),
             None => "nothing to check".to_owned(),
         },
         ApiOutcome::Schedules => "the time is accepted; candidates are checked at that time".to_owned(),

@@ -51,7 +51,8 @@ pub fn commits(commits: &Commits) -> String {
 /// How much a member that takes over may lack in asynchronous mode.
 pub fn limit(limit: Limit) -> String {
     format!(
-        "at most maximum_lag_on_failover, {} bytes, and what was written in the last {} s (loop_wait)",
+        "at most maximum_lag_on_failover, {} bytes, and what was written since the leader last updated the DCS, which is usually \
+         up to {} s (loop_wait) and at worst ttl",
         limit.lag_bytes, limit.loop_wait_seconds
     )
 }

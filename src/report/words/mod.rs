@@ -2,6 +2,7 @@
 
 pub mod change;
 pub mod consequence;
+pub mod coverage;
 pub mod diagnosis;
 pub mod event;
 pub mod gate;

@@ -6,6 +6,7 @@ use crate::decision::plan::condition::{ASPECTS, Aspect, Condition};
 use crate::decision::plan::goal::Goal;
 use crate::decision::plan::step::{Mishap, Obstacle, Step, Writes};
 use crate::decision::simulation::DEMOTES_CLEANLY;
+use crate::evidence::wal_retention::{SlotLifetime, WalRetention};
 use crate::report::terminal::{any_of, listed};
 use crate::report::words::simulation::{exposure, seconds};
 
@@ -147,6 +148,32 @@ pub fn writes(writes: Writes) -> String {
     }
 }
 
+/// How long a stopped member can stay away before the leader has removed WAL that it needs.
+pub fn time_away(member: &str, retention: WalRetention) -> String {
+    let mebibytes = |bytes: i128| format!("{} MiB", bytes >> 20);
+    let limit =
+        retention.slot_limit_bytes.map(|bytes| format!(", up to {} of WAL (max_slot_wal_keep_size)", mebibytes(bytes)));
+    let limit = limit.unwrap_or_default();
+    let kept = format!("only the last {} of WAL are kept (wal_keep_size)", mebibytes(retention.kept_bytes));
+    let duration =
+        |seconds: i128| if seconds % 60 == 0 { format!("{} min", seconds / 60) } else { format!("{seconds} s") };
+    let slot = match retention.slot {
+        SlotLifetime::NoSlot => format!("{member} has no replication slot, because use_slots is off, and {kept}"),
+        SlotLifetime::WithKey(ttl) => {
+            format!("the slot of {member} is dropped {} (ttl) after the stop; then {kept}", duration(ttl))
+        }
+        SlotLifetime::Retained(ttl) => {
+            format!("the slot of {member} is kept for {} (member_slots_ttl){limit}; then {kept}", duration(ttl))
+        }
+        SlotLifetime::Permanent if limit.is_empty() => {
+            return format!("the permanent slot of {member} keeps WAL until the leader's disk is full");
+        }
+        SlotLifetime::Permanent => format!("the permanent slot of {member} is kept{limit}"),
+    };
+    let way_back = if retention.restores { "the WAL archive (restore_command)" } else { "a new copy" };
+    format!("{slot}. If it misses more, it needs {way_back}")
+}
+
 /// What else may fail during a step.
 pub fn margin(step: &Step) -> Option<String> {
     match step.indispensable.as_slice() {
@@ -164,12 +191,25 @@ pub fn obstacle(obstacle: &Obstacle) -> String {
     match obstacle {
         Obstacle::Unready(condition, found) => match condition.aspect {
             Aspect::Dcs => "a server of the DCS does not answer, or has an alarm".to_owned(),
+            Aspect::Request if !condition.member.is_empty() => format!(
+                "a restart of {} is scheduled, and may happen in the middle of the work; wait for it, or cancel it with patronictl flush",
+                condition.member
+            ),
             Aspect::Request => {
                 "a switchover or failover is requested, and may happen in the middle of the work".to_owned()
             }
             Aspect::Pause => {
                 "the cluster is paused: Patroni neither stops nor starts PostgreSQL, and no failover happens".to_owned()
             }
+            // For these four, the value is a finding.
+            Aspect::InSync => format!("commits would wait while {} is stopped: {found}", condition.member),
+            Aspect::Leader => format!("{} must not become the leader: {found}", condition.values),
+            Aspect::State => format!("{} would not start again: {found}", condition.member),
+            Aspect::Writes => format!("the cluster is broken now: {found}"),
+            Aspect::PendingRestart if found == "untried" => format!(
+                "a restart is pending on every member, and a switchover restarts the leader with the untried parameters; restart {} first",
+                condition.member
+            ),
             Aspect::PendingRestart => {
                 format!("{} has to be restarted before the primary, for a parameter that grows", condition.member)
             }

@@ -16,6 +16,7 @@ use crate::model::config::global::SupposedSetting;
 use crate::model::time::format_time;
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 use crate::parse::forms::content::ViewKind;
+use crate::parse::shell::quoted;
 use crate::report::configuration::scalar::scalar;
 use crate::report::terminal::{any_of, listed};
 
@@ -130,32 +131,33 @@ fn reasons(members: &[Unasked]) -> String {
 
 /// How to get a fact that the input lacks.
 pub fn how_to_tell(missing: &Missing) -> String {
-    let prefix = prefix(missing);
+    let key = |name: &str| quoted(&(prefix(missing) + name));
+    let (prefix, scope) = (key(""), quoted(&missing.scope));
     match &missing.fact {
         Fact::Keys(_) => format!("etcdctl get --prefix {prefix} -w json, or the like for your DCS"),
         Fact::MemberKeys => format!("dump all keys: etcdctl get --prefix {prefix} -w json"),
         Fact::SomeKeys { .. } => format!("etcdctl get --prefix {prefix} -w json, without --limit"),
-        Fact::Releases(_) => format!("patronictl version {}; then pass it as --patroni-version", missing.scope),
+        Fact::Releases(_) => format!("patronictl version {scope}; then pass it as --patroni-version"),
         Fact::Config { .. } => "patronictl show-config".to_owned(),
-        Fact::Leader(_) => format!("etcdctl get {prefix}leader"),
-        Fact::Sync => format!("etcdctl get {prefix}sync"),
-        Fact::Status => format!("etcdctl get {prefix}status"),
-        Fact::UnseenLeader => format!("etcdctl get {prefix}leader"),
+        Fact::Leader(_) => format!("etcdctl get {}", key("leader")),
+        Fact::Sync => format!("etcdctl get {}", key("sync")),
+        Fact::Status => format!("etcdctl get {}", key("status")),
+        Fact::UnseenLeader => format!("etcdctl get {}", key("leader")),
         Fact::ExactLag(_) => {
             "on the leader: SELECT application_name, pg_wal_lsn_diff(pg_current_wal_lsn(), flush_lsn) \
                               FROM pg_stat_replication"
                 .to_owned()
         }
         Fact::Hosts { nodes, .. } => format!("ping the hosts of {}", nodes.join(", ")),
-        Fact::SyncUpdate(_) => format!("wait for a Sync Standby or Quorum Standby: patronictl list {}", missing.scope),
-        Fact::Started(_) => format!("wait for the state streaming or running: patronictl list {}", missing.scope),
-        Fact::Received { .. } => format!("watch the lag: patronictl list {}", missing.scope),
+        Fact::SyncUpdate(_) => format!("wait for a Sync Standby or Quorum Standby: patronictl list {scope}"),
+        Fact::Started(_) => format!("wait for the state streaming or running: patronictl list {scope}"),
+        Fact::Received { .. } => format!("watch the lag: patronictl list {scope}"),
         Fact::OutageBegins { leader, survived_seconds } => {
             format!("not possible in advance; {leader} certainly survives an outage of up to {survived_seconds} s")
         }
         Fact::Reach(members) => {
             let urls = members.iter().filter_map(|member| member.url.as_deref());
-            let commands: Vec<String> = urls.map(|url| format!("curl -s {url}")).collect();
+            let commands: Vec<String> = urls.map(|url| format!("curl -s {}", quoted(url))).collect();
             let place = if members.iter().all(|member| member.is_leader) {
                 "from where the request is sent"
             } else {
@@ -168,7 +170,7 @@ pub fn how_to_tell(missing: &Missing) -> String {
 
 /// The options that state a fact which the input lacks; `None`: none does.
 pub fn how_to_state(missing: &Missing) -> Option<String> {
-    let of = |names: &[String], fact: &str| Some(format!("--assume {}.{fact}", names.first()?));
+    let of = |names: &[String], fact: &str| Some(format!("--assume {}.{fact}", quoted(names.first()?)));
     let options = match &missing.fact {
         Fact::Keys(_) | Fact::OutageBegins { .. } | Fact::Releases(_) => return None,
         Fact::ExactLag(names) | Fact::Received { standbys: names, .. } => return of(names, "lag=SIZE"),

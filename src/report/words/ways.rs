@@ -4,6 +4,7 @@ use crate::decision::prediction::measure::Measure;
 use crate::decision::prediction::ways::Way;
 use crate::model::cluster::{Restriction, SyncKey};
 use crate::model::config::global::SupposedSetting;
+use crate::parse::shell::quoted;
 use crate::report::terminal::listed;
 use crate::report::words::losses;
 use crate::report::words::prediction::{outcome, setting};
@@ -61,6 +62,7 @@ fn tag(restriction: Restriction) -> &'static str {
 
 /// The command for it, or the one that shows when the wait is over.
 pub fn command(measure: &Measure, scope: &str) -> Option<String> {
+    let scope = quoted(scope);
     match measure {
         Measure::AwaitSync | Measure::AwaitWal(_) => Some(format!("patronictl list {scope}")),
         Measure::BringBack(_) | Measure::NameLeader(_) | Measure::Upgrade { .. } => None,
@@ -68,11 +70,14 @@ pub fn command(measure: &Measure, scope: &str) -> Option<String> {
         Measure::Set(setting) => {
             Some(format!("patronictl edit-config {scope} -s {}", self::setting(setting).replace(": ", "=")))
         }
-        Measure::Free(member, _) => Some(format!("in its patroni.yml, then: patronictl reload {scope} {member}")),
+        Measure::Free(member, _) => {
+            Some(format!("in its patroni.yml, then: patronictl reload {scope} {}", quoted(member)))
+        }
         Measure::Request(..) | Measure::FailoverAfterLoss(_) => {
             let (kind, request) = measure.request()?;
-            let leader = request.leader().map(|leader| format!(" --leader {leader}")).unwrap_or_default();
-            let candidate = request.candidate().map(|name| format!(" --candidate {name}")).unwrap_or_default();
+            let leader = request.leader().map(|leader| format!(" --leader {}", quoted(leader))).unwrap_or_default();
+            let candidate =
+                request.candidate().map(|name| format!(" --candidate {}", quoted(name))).unwrap_or_default();
             Some(format!("patronictl {} {scope}{leader}{candidate}", kind.name()))
         }
     }

@@ -9,6 +9,7 @@ use crate::model::cluster::slot_name_from_member_name;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
 use crate::parse::python;
+use crate::parse::shell;
 use crate::parse::tree;
 use crate::rules::expression::pattern;
 use crate::rules::functions::addresses;
@@ -23,6 +24,7 @@ use crate::rules::secret_value::{scalar, shown_scalar};
 /// - the filter `get`: the value at a path, or none: `configuration.document | get('restapi.authentication.username')`;
 /// - the filters `parse_bool` and `parse_int('s')`: a value as Patroni reads it, in that unit, or none;
 /// - the filters `type` (as Python names it), `host`, `port`, `slot_name` and `major` (of PostgreSQL, in a path);
+/// - the filter `quote`: a value as one word of the shell, for every value in a command;
 /// - the filter `bytes`: a number of bytes as people read it;
 /// - the filter `names`: the `name` of every item, joined by commas.
 pub fn environment() -> &'static Environment<'static> {
@@ -60,6 +62,7 @@ fn language() -> Environment<'static> {
         .add_filter("port", |address: &str| address.rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok()));
     environment.add_filter("major", |path: &str| PostgresVersion::of_path(path).map(|version| version.to_string()));
     environment.add_filter("slot_name", |name: &str| slot_name_from_member_name(name));
+    environment.add_filter("quote", |value: &Value| shell::quoted(&value.to_string()));
     environment.add_filter("bytes", |bytes: i64| human_bytes(bytes));
     environment.add_filter("names", |items: &Value| -> Result<String, Error> {
         let mut names = Vec::new();

@@ -78,7 +78,7 @@ pub fn failover_chance(subject: &Subject<'_>) -> Found {
 pub fn failing_loops(subject: &Subject<'_>) -> Found {
     let Some(led) = subject.scene.world() else { return Ok(Vec::new()) };
     let mut unlocked = led.clone();
-    unlocked.suppose_lock_is_free();
+    unlocked.suppose_leader_expired();
     let mut hits: Vec<(String, Hit, Vec<String>)> = Vec::new();
     for name in led.nodes.keys() {
         let Some(FailingLoop { failure, is_now }) = outlook(led, &unlocked, name) else { continue };

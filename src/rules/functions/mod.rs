@@ -1,6 +1,7 @@
 //! What an expression cannot express: Rust functions that rule pages name, laid out as the groups of the pages are.
 
 pub(super) mod addresses;
+mod availability;
 mod environment;
 mod failover;
 pub(super) mod keys;
@@ -91,6 +92,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("lonely_credentials", environment::lonely_credentials),
     ("masks_of_nothing", security::hba::masks_of_nothing),
     ("members_without_file", nodes::members_without_file),
+    ("members_without_leader", availability::members_without_leader),
     ("misplaced_keys", schema::placement::misplaced_keys),
     ("missing_keys", schema::values::missing_keys),
     ("multiple_primaries", failover::multiple_primaries),
@@ -117,6 +119,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("refused_members", security::hba::refused_members),
     ("refused_options", schema::bootstrap::refused_options),
     ("rejected_parameters", schema::settings::rejected_parameters),
+    ("replicas_without_retention", availability::replicas_without_retention),
     ("replication_circles", schema::settings::replication_circles),
     ("rule_lists", schema::settings::rule_lists),
     ("secrets_of_other_types", yaml::scalars::secrets_of_other_types),
@@ -175,7 +178,14 @@ fn bounded(mut hits: Vec<Hit>, left_out: usize, what: &str) -> Vec<Hit> {
 
 /// That a comparison has stopped, and how many it has left out.
 pub(super) fn beyond(what: &str, left_out: impl std::fmt::Display) -> String {
-    format!("more {what} than can be compared ({left_out} left out)")
+    format!("more {what} {BEYOND} ({left_out} left out)")
+}
+
+const BEYOND: &str = "than can be compared";
+
+/// Whether what a rule lacks is the rest of a comparison that stopped at a bound.
+pub fn is_beyond_a_bound(missing: &str) -> bool {
+    missing.starts_with("more ") && missing.contains(BEYOND)
 }
 
 impl Hit {

@@ -677,11 +677,22 @@ fn compare(scene: &Scene<'_>, files: &[NodeFile<'_>], paths: &[Path], absent: Ab
                 |index: &usize| files[*index].configuration.environment.as_ref().is_some_and(Environment::is_whole);
             groups.retain(|group| values[group[0]].is_some() || group.iter().any(is_told));
         }
+        groups.retain(|group| !values[group[0]].as_ref().is_some_and(is_masked_by_capture));
         if 1 < groups.len() {
             hits.extend(hit(scene, files, path, &values, &groups));
         }
     }
     hits
+}
+
+/// Each capture masks with a key of its own, so such a value is not known to differ from any other.
+fn is_masked_by_capture(node: &Node) -> bool {
+    let text = python::exposed(&node.value);
+    let is_masked_number = matches!(node.value, Value::Secret(_))
+        && text.len() == 10
+        && text.starts_with('1')
+        && text.parse::<u32>().is_ok();
+    text.contains("redacted-") || is_masked_number
 }
 
 /// Whether all daemons use the very same scalar or list, as most do of most settings; nothing is copied to find out.

@@ -2,6 +2,7 @@
 
 pub mod capacity;
 
+use crate::decision::standby_names::StandbyNames;
 use crate::model::config::effective::Controlled;
 use crate::model::config::schema::{self, Document};
 use crate::model::postgresql::parameter::{Fit, KNOWN_MAJORS, Kind, Parameter};
@@ -287,9 +288,27 @@ pub fn standby_names(subject: &Subject<'_>) -> Found {
     Ok(written
         .map(|entry| {
             let hit = Hit::at(entry.key.span, "").with("value", shown(&entry.value));
-            hit.with("is_synchronous", global.synchronous_mode)
+            let (needed, bad_leaders) = without_spare(subject, &python::str(&entry.value.value));
+            hit.with("is_synchronous", global.synchronous_mode).with("needed", needed).with("bad_leaders", bad_leaders)
         })
         .collect())
+}
+
+/// The replicas without which too few of these standbys run, and those that would have too few as the leader.
+fn without_spare(subject: &Subject<'_>, standby_names: &str) -> (Vec<String>, Vec<String>) {
+    let (Some(model), Ok(names)) = (subject.scene.model(), StandbyNames::parse(standby_names)) else {
+        return Default::default();
+    };
+    let running = model.members.iter().filter(|member| member.state.as_deref() == Some("running"));
+    let is_listed = |name: &str| names.has_star || names.members.contains(name);
+    let listed = running.clone().filter(|member| is_listed(&member.name)).count() as i128;
+    let leader = subject.scene.leader();
+    let streaming = listed - i128::from(leader.is_some_and(is_listed));
+    let replicas = running.map(|member| member.name.as_str()).filter(|name| leader != Some(name));
+    let lacking = |available: i128| {
+        replicas.clone().filter(|name| available - i128::from(is_listed(name)) < names.num).map(str::to_owned).collect()
+    };
+    (lacking(streaming), lacking(listed))
 }
 
 /// Settings below `postgresql` of a node's file that replace those of the dynamic configuration.

@@ -17,11 +17,27 @@ type Step<'a> = Cow<'a, str>;
 
 /// Plain scalars with colons that became base-60 numbers.
 pub fn sexagesimal_integers(subject: &Subject<'_>) -> Found {
+    // Where Patroni needs a number, quotes would turn a value that works into one that it drops.
+    let takes_number = |value: Span| {
+        let mut takes_number = false;
+        keys::visit(subject, &mut |spot| {
+            let definitions = matches!(spot.section(), ["postgresql", "parameters" | "recovery_conf"])
+                .then(|| Parameter::definitions(spot.name()));
+            let is_number = match definitions {
+                // The parameter of an extension can be of any kind.
+                Some(definitions) => definitions.last().is_none_or(|parameter| parameter.kind != PostgresKind::Text),
+                None => spot.key.is_some_and(|key| matches!(key.kind, Kind::Integer(_))),
+            };
+            takes_number |= is_number && spot.entry.value.span == value;
+        });
+        takes_number
+    };
     Ok(scalars(subject, |path, node, raw| {
         let is_number = matches!(node.value, Value::Int(_) | Value::Float(_));
         // The text of a part of a variable is that of the whole variable.
         let is_base_60 = raw.contains(':') && raw.bytes().all(|byte| byte.is_ascii_digit() || b"+-_:.".contains(&byte));
-        (is_number && node.style == Style::Plain && is_base_60).then(|| described(path, node, raw))
+        (is_number && node.style == Style::Plain && is_base_60)
+            .then(|| described(path, node, raw).with("takes_number", takes_number(node.span)))
     }))
 }
 

@@ -1,0 +1,103 @@
+//! Keeps a plan from relying on a guarantee that a finding voids.
+
+use crate::decision::plan::Plan;
+use crate::decision::plan::action::{Action, Verb};
+use crate::decision::plan::condition::{Aspect, Condition};
+use crate::decision::plan::goal::Goal;
+use crate::decision::plan::rehearsal::Rehearsal;
+use crate::decision::plan::step::{Obstacle, Step, Writes};
+use crate::decision::prediction::Prediction;
+use crate::decision::simulation::journal::Exposure;
+use crate::model::guarantee::{Guarantee, VoidedGuarantee};
+
+impl Rehearsal {
+    /// The finding that still denies a guarantee for this member after the steps so far.
+    pub(super) fn denial(&self, guarantee: Guarantee, member: &str) -> Option<&VoidedGuarantee> {
+        let repairs = |Step { action, .. }: &Step| {
+            action.subject == member
+                && (action.starts_postgres() || matches!(action.verb, Verb::CatchUp | Verb::Reinit))
+        };
+        let is_repaired = self.steps.iter().any(repairs);
+        let lasts = |it: &&VoidedGuarantee| match guarantee {
+            Guarantee::Restart => it.is_error,
+            _ => !(it.is_transient && is_repaired),
+        };
+        self.voided.iter().filter(|it| it.denies(guarantee, member)).find(lasts)
+    }
+
+    /// The obstacle if this member must not lead.
+    pub(super) fn unfit(&self, member: &str) -> Option<Obstacle> {
+        self.denial(Guarantee::Candidate, member).map(|it| obstacle(Aspect::Leader.is("", member), it))
+    }
+
+    /// Refuses an action that promotes a bad candidate, or that stops a member which commits need or which would not start.
+    pub(super) fn need_guarantees(&self, action: &Action) -> Result<(), Obstacle> {
+        let restarted = action.starts_postgres().then_some(action.subject.as_str());
+        if let Some(voided) = restarted.and_then(|member| self.denial(Guarantee::Restart, member)) {
+            return Err(obstacle(Aspect::State.is(&action.subject, "up"), voided));
+        }
+        let stops = action.verb == Verb::Stop || action.starts_postgres() && action.verb != Verb::Start;
+        if let Some(voided) = self.denial(Guarantee::Absence, &action.subject).filter(|_| stops) {
+            return Err(obstacle(Aspect::InSync.is(&action.subject, "no"), voided));
+        }
+        let is_candidate = |name: &str| name != action.subject && action.candidate().is_none_or(|named| named == name);
+        let nodes = self.usual().nodes().iter().filter(|node| node.runs() && !node.tags.nofailover());
+        let mut candidates = nodes.filter(|node| action.verb == Verb::Switchover && is_candidate(&node.name));
+        candidates.find_map(|node| self.unfit(&node.name)).map_or(Ok(()), Err)
+    }
+
+    /// The obstacle if something is broken now. Work on the broken member itself, or on a new one, may be the repair.
+    pub(super) fn breakage(&self, goal: &Goal) -> Option<Obstacle> {
+        let is_repair = |member: Option<&String>| {
+            matches!(goal, Goal::Add(_) | Goal::Continue(..))
+                || !matches!(goal, Goal::SwitchSite(_)) && member.is_some_and(|member| goal.members().contains(member))
+        };
+        let broken = self.voided.iter().find(|it| match it.guarantee {
+            Guarantee::Health => !is_repair(it.member.as_ref()),
+            _ => it.is_broken_now(),
+        });
+        broken.map(|it| obstacle(Aspect::Writes.is("", "yes"), it))
+    }
+}
+
+fn obstacle(required: Condition, voided: &VoidedGuarantee) -> Obstacle {
+    Obstacle::Unready(required, format!("{} ({})", voided.message, voided.code))
+}
+
+impl Action {
+    /// Whether PostgreSQL starts on its subject. After a switchover, the former leader starts as a replica.
+    pub(crate) fn starts_postgres(&self) -> bool {
+        self.ends_absence()
+            || matches!(
+                self.verb,
+                Verb::Restart | Verb::RestartFirst | Verb::RestartAgain | Verb::Switchover | Verb::Start
+            )
+    }
+
+    /// Whether its subject comes back from an absence of unknown length.
+    pub(crate) fn ends_absence(&self) -> bool {
+        matches!(self.verb, Verb::Reboot | Verb::UpgradePatroni | Verb::UpgradePostgres | Verb::Rename)
+    }
+}
+
+impl Plan {
+    /// The simulation knows no findings. This takes back what it promises and a finding denies.
+    pub(crate) fn withdraw_guarantees(&mut self, crash: &Prediction, voided: &[VoidedGuarantee]) {
+        let denies_failover = crash.objection().is_some_and(|it| !it.is_broken_now())
+            || voided.iter().any(|it| it.guarantee == Guarantee::AutomaticFailover);
+        let can_lose_commits = crash.voided.iter().any(|it| it.guarantee == Guarantee::NoDataLoss);
+        for step in &mut self.steps {
+            if denies_failover && step.writes != Writes::Stopped {
+                let leader = step.after.iter().filter(|it| it.aspect == Aspect::Leader && it.values != "none");
+                step.indispensable.extend(leader.flat_map(|it| it.values.split(',')).map(str::to_owned));
+                step.indispensable.sort_unstable();
+                step.indispensable.dedup();
+            }
+            let promotes = step.action.verb == Verb::Failover
+                || matches!((step.action.verb, step.writes), (Verb::Wait, Writes::Return(_)));
+            if can_lose_commits && promotes {
+                step.loses.get_or_insert(Exposure::Asynchronous);
+            }
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! What an answer rests on: the inputs that were understood, those that were not, and the layers of the system that they show.
+
+use std::collections::BTreeSet;
+
+use crate::evidence::{ClusterSnapshot, ReadFrom, RestAnswer, Snapshot};
+use crate::parse::forms::content::ViewKind;
+use crate::parse::forms::problem::{DocumentError, Problem};
+
+/// Why a dump of a single key is incomplete.
+pub(super) const ONE_KEY: &str = "it holds one key alone";
+
+/// What was checked, and what was not. An answer with a gap is never an all-clear.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Coverage {
+    /// The number of files, and parts of files, that are used.
+    pub inputs_used: usize,
+    /// The number of those that do not matter: files of other programs, and copies.
+    pub inputs_ignored: usize,
+    /// The inputs that matter and were not understood, or only in part.
+    pub gaps: Vec<CoverageGap>,
+    /// Every layer, with how much of it the inputs show.
+    pub layers: Vec<LayerCoverage>,
+}
+
+/// An input that matters and was not understood.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CoverageGap {
+    /// The file, server or rule.
+    pub input: String,
+    /// What is wrong with it.
+    pub kind: GapKind,
+    /// The same in words.
+    pub reason: String,
+}
+
+/// Why an input was not understood.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum GapKind {
+    /// It cannot be read or parsed, or it contradicts another input.
+    Broken,
+    /// It is larger than a limit allows.
+    LimitReached,
+    /// It shows the state of a cluster, and a part of it is missing.
+    CutShort,
+    /// It contains settings of Patroni in a form that patrolint cannot evaluate.
+    NotEvaluated,
+    /// A server did not answer.
+    NoAnswer,
+    /// A log contains errors that no incident explains.
+    Unexplained,
+}
+
+/// A part of the system that can make a cluster fail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Layer {
+    /// The nodes' own configuration of Patroni.
+    Configuration,
+    /// The state of the cluster in the DCS, from a dump or from what a member or patronictl shows of it.
+    Dcs,
+    /// The members' answers to `GET /patroni`.
+    RestApi,
+    /// The running PostgreSQL servers.
+    Postgresql,
+    /// Disks, memory and services of the machines.
+    Hosts,
+    /// Load balancers, connection poolers and virtual addresses.
+    ClientPath,
+}
+
+/// How much of a layer the inputs show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LayerCoverage {
+    /// Which layer.
+    pub layer: Layer,
+    /// How many nodes were checked; for the DCS, how many clusters.
+    pub checked: usize,
+    /// How many are known to exist.
+    pub known: usize,
+}
+
+impl Coverage {
+    /// Whether everything that matters was understood.
+    pub fn is_complete(&self) -> bool {
+        self.gaps.is_empty()
+    }
+
+    /// The coverage of these inputs.
+    pub(crate) fn of(snapshot: &Snapshot) -> Self {
+        let clusters = || snapshot.clusters.iter();
+        let mut gaps: Vec<CoverageGap> = snapshot.problems.iter().map(CoverageGap::of_problem).collect();
+        gaps.extend(clusters().filter_map(CoverageGap::of_dcs));
+        gaps.extend(clusters().filter_map(CoverageGap::of_silence));
+        let members: usize = clusters().map(|cluster| cluster.member_names().len()).sum();
+        let answers = clusters().flat_map(|cluster| cluster.rest.values());
+        let answered = answers.filter(|answer| matches!(answer, RestAnswer::Answered { .. })).count();
+        let with_state = clusters().filter(|cluster| cluster.dcs.as_ref().is_some_and(|dcs| dcs.settles_state()));
+        let parsed = snapshot.configurations.iter().filter(|file| file.document.is_some());
+        let nodes: BTreeSet<_> = parsed.map(|file| (file.source, &file.node)).collect();
+        let layer = |layer, checked: usize, known: usize| LayerCoverage { layer, checked, known: known.max(checked) };
+        let layers = vec![
+            layer(Layer::Configuration, nodes.len(), members),
+            layer(Layer::Dcs, with_state.count(), snapshot.clusters.len()),
+            layer(Layer::RestApi, answered, members),
+            layer(Layer::Postgresql, 0, members),
+            layer(Layer::Hosts, 0, members),
+            layer(Layer::ClientPath, 0, snapshot.clusters.len()),
+        ];
+        Self { inputs_used: snapshot.read.len(), inputs_ignored: snapshot.skipped.len(), gaps, layers }
+    }
+
+    /// Adds the gaps that it does not have yet.
+    pub(crate) fn add_gaps(&mut self, gaps: impl IntoIterator<Item = CoverageGap>) {
+        let known: BTreeSet<(String, String)> =
+            self.gaps.iter().map(|it| (it.input.clone(), it.reason.clone())).collect();
+        self.gaps.extend(gaps.into_iter().filter(|it| !known.contains(&(it.input.clone(), it.reason.clone()))));
+    }
+
+    /// Whether there is a gap of this kind.
+    pub(crate) fn has(&self, kind: GapKind) -> bool {
+        self.gaps.iter().any(|gap| gap.kind == kind)
+    }
+}
+
+impl CoverageGap {
+    pub(crate) fn new(input: impl Into<String>, kind: GapKind, reason: impl Into<String>) -> Self {
+        Self { input: input.into(), kind, reason: reason.into() }
+    }
+
+    fn of_problem(error: &DocumentError) -> Self {
+        let kind = match error.problem {
+            Problem::NotEvaluated(_) => GapKind::NotEvaluated,
+            Problem::CutShort(_) => GapKind::CutShort,
+            Problem::Unexplained(_) => GapKind::Unexplained,
+            _ if error.is_bound() => GapKind::LimitReached,
+            _ => GapKind::Broken,
+        };
+        Self::new(&error.name, kind, error.problem.to_string())
+    }
+
+    /// The gap if members were asked and none answered. Their keys outlive them by up to `ttl`.
+    fn of_silence(cluster: &ClusterSnapshot) -> Option<Self> {
+        let is_silent = |answer: &RestAnswer| matches!(answer, RestAnswer::Unreachable { .. });
+        let is_gap = !cluster.rest.is_empty() && cluster.rest.values().all(is_silent) && cluster.assumed.is_empty();
+        let has_all = cluster.member_names().into_iter().all(|name| cluster.rest.contains_key(name));
+        (is_gap && has_all).then(|| {
+            Self::new(format!("the members of {}", cluster.name()), GapKind::NoAnswer, "none of them answered")
+        })
+    }
+
+    /// The gap if the DCS did not answer, or if its dump is incomplete.
+    pub(crate) fn of_dcs(cluster: &ClusterSnapshot) -> Option<Self> {
+        let input = || format!("the DCS of {}", cluster.name());
+        let is_supposed = cluster.assumed.iter().any(|assumed| assumed.stops_dcs());
+        if let Some(reason) = cluster.dcs_unreachable.as_ref().filter(|_| !is_supposed) {
+            return Some(Self::new(input(), GapKind::NoAnswer, format!("it did not answer ({})", reason.trim())));
+        }
+        // A log never lists all keys, and the answers name each fact that it lacks.
+        let dcs = cluster.dcs.as_ref().filter(|dcs| !dcs.read_from.contains(&ReadFrom::View(ViewKind::Log)))?;
+        // Who passes `/config` alone wants the configuration checked, and the layers show that the state was not.
+        let reason = dcs.incomplete.as_ref().filter(|reason| *reason != ONE_KEY || !dcs.keys.contains_key("config"))?;
+        Some(Self::new(input(), GapKind::CutShort, format!("the dump is incomplete ({reason})")))
+    }
+}
+
+impl GapKind {
+    /// Its name in JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Broken => "broken",
+            Self::LimitReached => "limit_reached",
+            Self::CutShort => "cut_short",
+            Self::NotEvaluated => "not_evaluated",
+            Self::NoAnswer => "no_answer",
+            Self::Unexplained => "unexplained",
+        }
+    }
+}
+
+impl Layer {
+    /// Its name in JSON and in metrics.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Configuration => "configuration",
+            Self::Dcs => "dcs",
+            Self::RestApi => "rest_api",
+            Self::Postgresql => "postgresql",
+            Self::Hosts => "hosts",
+            Self::ClientPath => "client_path",
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! What a cluster is trusted to do, and the findings that deny it.
+
+use serde::{Deserialize, Serialize};
+
+/// Something that an answer can promise, and that a finding can void.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[non_exhaustive]
+pub enum Guarantee {
+    /// Exactly one primary accepts writes now.
+    Writes,
+    /// No acknowledged commit is lost in a failover.
+    NoDataLoss,
+    /// A replica takes over by itself if the leader fails.
+    AutomaticFailover,
+    /// The cluster works with this member as its leader.
+    Candidate,
+    /// This member starts again after it was stopped.
+    Restart,
+    /// Commits go on while this member is stopped.
+    Absence,
+    /// The primary keeps running in failsafe mode when the DCS is lost.
+    Failsafe,
+    /// No part of the cluster has failed. Every error of a rule that names an `incident` voids it.
+    Health,
+}
+
+impl Guarantee {
+    /// Those that a rule page can name under `voids`.
+    pub(crate) const DECLARED: [Self; 7] = [
+        Self::Writes,
+        Self::NoDataLoss,
+        Self::AutomaticFailover,
+        Self::Candidate,
+        Self::Restart,
+        Self::Absence,
+        Self::Failsafe,
+    ];
+
+    /// Its name in rule pages and in JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Writes => "writes",
+            Self::NoDataLoss => "no_data_loss",
+            Self::AutomaticFailover => "automatic_failover",
+            Self::Candidate => "candidate",
+            Self::Restart => "restart",
+            Self::Absence => "absence",
+            Self::Failsafe => "failsafe",
+            Self::Health => "health",
+        }
+    }
+}
+
+/// A guarantee that does not hold, with the finding that denies it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct VoidedGuarantee {
+    /// What does not hold.
+    pub guarantee: Guarantee,
+    /// The member for which it does not hold. `None` stands for the cluster, or for every member.
+    pub member: Option<String>,
+    /// The code of the rule.
+    pub code: String,
+    /// The message of the finding.
+    pub message: String,
+    /// The help of the finding.
+    pub help: Option<String>,
+    /// Whether the finding is an error. A warning on a restart means that the member may not start, and an error that it does not.
+    pub is_error: bool,
+    /// Whether the finding is about the present state of a process, which a restart can change.
+    pub is_transient: bool,
+}
+
+impl VoidedGuarantee {
+    /// Whether it denies this guarantee for this member.
+    pub fn denies(&self, guarantee: Guarantee, member: &str) -> bool {
+        self.guarantee == guarantee && self.member.as_deref().is_none_or(|own| own == member)
+    }
+
+    /// Whether something is broken now, and not only at the next failure or restart.
+    pub fn is_broken_now(&self) -> bool {
+        matches!(self.guarantee, Guarantee::Writes | Guarantee::Health)
+    }
+
+    /// Whether it denies that the cluster works after one of these members has taken over by itself.
+    pub(crate) fn denies_failover_to(&self, winners: &[impl AsRef<str>]) -> bool {
+        let is_unfit = |winner: &_| self.denies(Guarantee::Candidate, AsRef::<str>::as_ref(winner));
+        !winners.is_empty() && (self.guarantee == Guarantee::AutomaticFailover || winners.iter().any(is_unfit))
+    }
+}

@@ -1,0 +1,75 @@
+//! Recognises settings of Patroni in a file that no form can read, such as Nix, Terraform, Puppet or a script.
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use memchr::memmem;
+use regex::bytes::Regex;
+
+/// Keys that few other programs have.
+const KEYS: [&str; 17] = [
+    "check_timeline",
+    "connect_address",
+    "create_replica_methods",
+    "failover_priority",
+    "failsafe_mode",
+    "loop_wait",
+    "master_start_timeout",
+    "maximum_lag_on_failover",
+    "maximum_lag_on_syncnode",
+    "nofailover",
+    "primary_start_timeout",
+    "retry_timeout",
+    "synchronous_mode",
+    "synchronous_mode_strict",
+    "synchronous_node_count",
+    "use_pg_rewind",
+    "use_slots",
+];
+
+/// A key with a value on the same line. A schema or a type has a brace there, and a comparison a second equals sign.
+static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
+    let keys = KEYS.join("|");
+    let pattern = format!(r#"(?-u)({keys})\\?["']?\]?[ \t]*(?:=>|[:=])[ \t]*(?:[^\s{{=]|\{{\{{)"#);
+    Regex::new(&pattern).expect("the pattern is a constant that the tests compile")
+});
+
+/// One of the keys of Patroni that this file sets; `None` if it sets none, or if it is a test or documentation.
+pub(super) fn setting(path: &str, bytes: &[u8]) -> Option<&'static str> {
+    let contains = |word: &str| memmem::find(bytes, word.as_bytes()).is_some();
+    let path = path.to_ascii_lowercase();
+    if is_test(&path) || !KEYS.iter().any(|key| contains(key)) {
+        return None;
+    }
+    let assigned =
+        ASSIGNMENT.captures_iter(bytes).filter_map(|found| KEYS.into_iter().find(|key| key.as_bytes() == &found[1]));
+    let assigned: BTreeSet<&str> = assigned.collect();
+    // One key alone, such as retry_timeout, can be another program's.
+    let names_patroni =
+        path.contains("patroni") || ["patroni", "Patroni", "PATRONI", "spilo"].into_iter().any(contains);
+    if names_patroni || assigned.len() > 1 { assigned.first().copied() } else { None }
+}
+
+/// Only the file's own name and its folder count, because the folders above belong to the user's machine.
+fn is_test(path: &str) -> bool {
+    let mut words = path.rsplit('/').take(2).flat_map(|part| part.split(['_', '-', '.']));
+    let is_source = super::FileName::of(path, false).is_source_code();
+    is_source && words.any(|word| matches!(word, "test" | "tests" | "spec" | "features" | "steps"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_are_found_in_any_language() {
+        let found = |path, text: &str| setting(path, text.as_bytes());
+        assert_eq!(found("db.nix", "services.patroni.settings.use_slots = true;"), Some("use_slots"));
+        assert_eq!(found("db.pp", "class { 'patroni': loop_wait => 10 }"), Some("loop_wait"));
+        assert_eq!(found("make.py", "c['loop_wait'] = 1\nc['use_slots'] = True"), Some("loop_wait"));
+        assert_eq!(found("client.tf", "retry_timeout = 3"), None);
+        assert_eq!(found("crd.json", r#"{"patroni": {"loop_wait": {"type": "integer"}}}"#), None);
+        assert_eq!(found("check.sh", "# patroni\nif [ $loop_wait == 1 ]"), None);
+        assert_eq!(found("tests/test_patroni.py", "c['loop_wait'] = 1"), None);
+    }
+}

@@ -1,0 +1,290 @@
+//! An answer together with its coverage. This is the one place that puts the coverage into every format.
+
+use std::io::Write;
+
+use serde_json::{Value, json};
+
+use crate::decision::prediction::Verdict;
+use crate::evidence::Snapshot;
+use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
+use crate::model::guarantee::VoidedGuarantee;
+use crate::parse::shell::quoted;
+use crate::report::coverage::coverage_json;
+use crate::report::document::{Document, Role, html, markdown, text};
+use crate::report::format::{Format, FormatError, Report};
+use crate::report::monitoring::{self, Metric, Service, State};
+use crate::report::palette::Tone;
+use crate::report::terminal::{Detail, Look, counted};
+use crate::report::voided;
+use crate::report::words::coverage as words;
+use crate::report::words::quorum::not_tried;
+use crate::rules::finding::Severity;
+
+/// How many gaps a text lists without `--verbose`.
+const LISTED_GAPS: usize = 10;
+
+const UNDETERMINED: &str = "part of the input was not understood";
+
+/// An answer, and what it rests on.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct CoveredReport<'a> {
+    /// The answer on the inputs that were understood.
+    pub report: Report<'a>,
+    /// What was checked, and what was not understood.
+    pub coverage: Coverage,
+    /// What is broken now, for the answers that only describe a cluster.
+    broken: Vec<VoidedGuarantee>,
+    /// When the cluster was read, in seconds since 1970.
+    taken_at: Option<f64>,
+}
+
+impl<'a> CoveredReport<'a> {
+    /// An answer on this snapshot.
+    pub(crate) fn new(report: Report<'a>, snapshot: &Snapshot, voided: &[VoidedGuarantee]) -> Self {
+        let mut coverage = own_coverage(&report).unwrap_or_else(|| Coverage::of(snapshot));
+        if let Report::Chapters(chapters) = &report {
+            let own = chapters.iter().filter_map(|chapter| own_coverage(chapter.report.as_ref().ok()?));
+            coverage.add_gaps(own.flat_map(|own| own.gaps));
+        }
+        if matches!(&report, Report::Quorum(report) if report.margins.is_none() && report.failsafe.is_none()) {
+            let reason = format!("its losses were not tried: it has {}", not_tried(None));
+            coverage.add_gaps([CoverageGap::new("the cluster", GapKind::LimitReached, reason)]);
+        }
+        if let Report::Quorum(report) = &report {
+            // Every member counts for a margin, and one that did not answer may be lost already.
+            let silent = report.situation.world.nodes.iter().filter(|(_, node)| node.unreached.is_some());
+            coverage.add_gaps(
+                silent.map(|(name, _)| CoverageGap::new(name, GapKind::NoAnswer, "its REST API did not answer")),
+            );
+        }
+        let broken = voided.iter().filter(|it| it.is_broken_now()).cloned().collect();
+        let taken_at = snapshot.clusters.iter().filter_map(|cluster| cluster.taken_at).reduce(f64::min);
+        Self { report, coverage, broken, taken_at }
+    }
+
+    /// An answer that rests on no snapshot, or that carries its own coverage.
+    pub(crate) fn without_snapshot(report: Report<'a>) -> Self {
+        Self::new(report, &Snapshot::default(), &[])
+    }
+
+    /// Whether the answer shows that something is wrong. Findings count from `fail_on` on.
+    pub fn is_bad(&self, fail_on: Option<Severity>) -> bool {
+        let reaches = |reaches: &dyn Fn(Severity) -> bool| fail_on.is_some_and(reaches);
+        // A missing row can be the member that would take over.
+        let is_firm = !self.coverage.has(GapKind::CutShort);
+        match &self.report {
+            Report::Findings(report) => reaches(&|severity| report.reaches(severity)),
+            Report::Prediction(report) => {
+                is_firm && (report.prediction.verdict == Verdict::Refused || report.prediction.objection().is_some())
+            }
+            Report::Plan(report) => is_firm && report.verdict() == Verdict::Refused,
+            Report::Releases(report) => is_firm && !report.is_accepted(),
+            Report::Quorum(report) => is_firm && (report.is_too_weak() == Some(true) || report.is_unsafe()),
+            Report::Change(report) => reaches(&|severity| report.reaches(severity)) || report.is_refused(),
+            Report::Configuration(report) => !report.is_sound(),
+            Report::Diagnosis(report) => report.has_cause(),
+            Report::Overview(_) | Report::Chapters(_) => !self.broken.is_empty(),
+            Report::Rules(_) | Report::Fleet(_) => false,
+        }
+    }
+
+    /// Whether the input lacks something without which the answer is no all-clear.
+    pub fn is_open(&self) -> bool {
+        self.lacks_facts() || !self.coverage.is_complete()
+    }
+
+    fn lacks_facts(&self) -> bool {
+        match &self.report {
+            Report::Findings(report) => report.is_unjudged(),
+            Report::Prediction(report) => report.prediction.verdict == Verdict::Depends,
+            Report::Plan(report) => report.verdict() == Verdict::Depends,
+            Report::Quorum(report) => {
+                !report.missing.is_empty() || report.required.is_some() && report.is_too_weak().is_none()
+            }
+            Report::Change(report) => report.is_uncompared(),
+            Report::Diagnosis(report) => report.is_open(),
+            // What is missing is marked.
+            Report::Releases(_)
+            | Report::Configuration(_)
+            | Report::Overview(_)
+            | Report::Rules(_)
+            | Report::Fleet(_)
+            | Report::Chapters(_) => false,
+        }
+    }
+
+    /// Whether the gaps take the verdict away.
+    fn is_undetermined(&self) -> bool {
+        let has_failed = matches!(&self.report, Report::Diagnosis(report) if report.has_failure());
+        let depends =
+            matches!(self.report, Report::Prediction(_) | Report::Plan(_) | Report::Quorum(_)) && self.lacks_facts();
+        !self.coverage.is_complete() && !self.is_bad(Some(Severity::Warning)) && !has_failed && !depends
+    }
+
+    /// Writes the answer with its coverage; `look` and `detail` are for people, and change no other format.
+    ///
+    /// # Errors
+    ///
+    /// There is no such format of this report, or the writer fails.
+    pub fn write(&self, format: Format, look: Look, detail: Detail, out: &mut impl Write) -> Result<(), FormatError> {
+        let comments = |mark: &str| self.lines().map(|line| format!("{mark}{line}\n")).collect::<String>();
+        match (format, &self.report) {
+            (_, Report::Rules(_) | Report::Fleet(_)) => self.report.write(format, look, detail, out)?,
+            (Format::Text | Format::Yaml, Report::Configuration(_)) => {
+                self.report.write(format, look, detail, out)?;
+                // It shows files and makes no claim on a cluster, so the layers do not apply.
+                self.coverage.gaps.iter().try_for_each(|gap| writeln!(out, "# Not understood: {}", words::gap(gap)))?;
+            }
+            (Format::Markdown, Report::Findings(_)) => {
+                self.report.write(format, look, detail, out)?;
+                writeln!(out, "\n{}", words::layers(&self.coverage))?;
+            }
+            (Format::Text, _) => text::write(&self.document(format, detail)?.1, look, out)?,
+            (Format::Markdown, _) => {
+                self.document(format, detail).map(|(title, it)| markdown::write(title, &it, out))??
+            }
+            (Format::Html, _) => self.document(format, detail).map(|(title, it)| html::write(title, &it, out))??,
+            (Format::Nagios, _) => monitoring::write_nagios(&self.service(format)?, out)?,
+            (Format::Prometheus, _) => monitoring::write_prometheus(&self.service(format)?, out)?,
+            (Format::Json | Format::JsonLines | Format::Sarif, _) => self.write_json(format, out)?,
+            (Format::Shell, Report::Plan(_)) if self.is_undetermined() => {
+                let message = quoted(&format!("UNDETERMINED: {UNDETERMINED}"));
+                write!(out, "#!/bin/sh\n{}printf '%s\\n' {message} >&2\nexit 1\n", comments("# "))?;
+            }
+            (Format::Shell | Format::Mermaid | Format::Github, _) => {
+                self.report.write(format, look, detail, out)?;
+                let mark = match format {
+                    Format::Shell => "# ",
+                    Format::Mermaid => "%% ",
+                    _ => "",
+                };
+                // An input's name could hold a workflow command, and GitHub has the gaps as annotations.
+                let comments =
+                    if format == Format::Github { words::layers(&self.coverage) + "\n" } else { comments(mark) };
+                out.write_all(comments.as_bytes())?;
+            }
+            (Format::Junit | Format::Checkstyle | Format::Svg, _) => {
+                self.report.write(format, look, detail, out)?;
+                let gaps = counted(self.coverage.gaps.len(), "input");
+                writeln!(out, "<!-- {} Not understood: {gaps}. -->", words::layers(&self.coverage))?;
+            }
+            // GitLab takes a bare list, which has the gaps as entries.
+            (Format::Gitlab | Format::Yaml, _) => self.report.write(format, look, detail, out)?,
+        }
+        Ok(())
+    }
+
+    /// The answer as a monitoring system takes it.
+    pub(crate) fn service(&self, format: Format) -> Result<Service, FormatError> {
+        let mut service = self.report.service(format)?;
+        if !self.coverage.is_complete() && !self.is_bad(Some(Severity::Error)) {
+            service.state = State::Unknown;
+            service.summary = format!("{UNDETERMINED}; by the rest: {}", service.summary);
+        }
+        service.details.extend(self.lines());
+        let help = "Inputs that matter and were not understood.";
+        service.metrics.push(Metric {
+            name: "input_gaps",
+            help,
+            labels: Vec::new(),
+            value: self.coverage.gaps.len() as u64,
+        });
+        if format == Format::Prometheus {
+            service.metrics.extend(self.coverage.layers.iter().map(|layer| Metric {
+                name: "layer_checked",
+                help: "Nodes of which a layer was checked; for the DCS, clusters.",
+                labels: vec![("layer", layer.layer.name().to_owned())],
+                value: layer.checked as u64,
+            }));
+            service.metrics.extend(self.taken_at.map(|seconds| monitoring::timestamp(seconds as u64)));
+        }
+        Ok(service)
+    }
+
+    fn lines(&self) -> impl Iterator<Item = String> {
+        let gaps =
+            self.coverage.gaps.iter().take(LISTED_GAPS).map(|gap| format!("Not understood: {}", words::gap(gap)));
+        gaps.chain([words::layers(&self.coverage)])
+    }
+
+    fn document(&self, format: Format, detail: Detail) -> Result<(&'static str, Document<'_>), FormatError> {
+        let (title, mut document) = self.report.document(format, detail)?;
+        if self.is_undetermined() {
+            let word = Tone::Open.of("UNDETERMINED");
+            match self.report {
+                Report::Diagnosis(_) | Report::Overview(_) | Report::Chapters(_) => {
+                    document.begin_with(word, UNDETERMINED)
+                }
+                _ => document.qualify(word, UNDETERMINED),
+            }
+        }
+        if let [first, ..] = self.broken.as_slice() {
+            document.begin_with(Tone::Bad.of("BROKEN"), &words::finding(first));
+            if matches!(self.report, Report::Overview(_)) && detail != Detail::Brief {
+                voided::add_warnings(&self.broken, &mut document);
+            }
+        }
+        // The answers of `check` and `diagnose` are not indented.
+        let indent =
+            if matches!(self.report, Report::Findings(_) | Report::Diagnosis(_) | Report::Chapters(_)) { 0 } else { 2 };
+        if matches!(self.report, Report::Plan(_) | Report::Overview(_) | Report::Change(_) | Report::Chapters(_))
+            && detail != Detail::Brief
+        {
+            document.gap();
+        }
+        let listed = if detail == Detail::Full { usize::MAX } else { LISTED_GAPS };
+        for gap in self.coverage.gaps.iter().take(listed) {
+            document.line(Role::Field, indent, Tone::Open.of("Not understood: "), Some(indent + 2), words::gap(gap));
+        }
+        if let Some(more @ 1..) = self.coverage.gaps.len().checked_sub(listed) {
+            document.paragraph(
+                indent,
+                indent,
+                format!("--verbose lists {} that were not understood.", counted(more, "more input")),
+            );
+        }
+        document.paragraph(indent, indent + 2, words::layers(&self.coverage));
+        Ok((title, document))
+    }
+
+    fn write_json(&self, format: Format, out: &mut impl Write) -> Result<(), FormatError> {
+        let mut json = Vec::new();
+        self.report.write(format, Look::new(false, None), Detail::Usual, &mut json)?;
+        if self.is_undetermined() && matches!(self.report, Report::Prediction(_) | Report::Plan(_)) {
+            let mut document: Value = serde_json::from_slice(&json).map_err(std::io::Error::other)?;
+            document["verdict"] = "depends".into();
+            if let Some(Value::String(summary)) = document.get_mut("summary") {
+                *summary = format!("{UNDETERMINED}; by the rest: {summary}");
+            }
+            json = format!("{document:#}").into_bytes();
+        }
+        let coverage = coverage_json(&self.coverage);
+        let mut fields = match format {
+            Format::Sarif => json!({"properties": {"coverage": coverage}}),
+            _ => json!({"coverage": coverage}),
+        };
+        if matches!(self.report, Report::Overview(_)) {
+            fields["voided"] = voided::json(&self.broken);
+        }
+        // The fields join the last object as text, because a report of many clusters takes too much memory as a tree.
+        let open = json.trim_ascii_end().strip_suffix(b"}").expect("a report ends with an object").trim_ascii_end();
+        let fields = if format == Format::JsonLines { format!("{fields}") } else { format!("{fields:#}") };
+        out.write_all(open)?;
+        Ok(writeln!(out, ",{}", &fields[1..])?)
+    }
+}
+
+/// Some answers find gaps of their own, or read more than one input.
+fn own_coverage(report: &Report<'_>) -> Option<Coverage> {
+    match report {
+        Report::Findings(report) => Some(report.coverage()),
+        Report::Diagnosis(report) => Some(report.coverage.clone()),
+        Report::Change(report) => {
+            let mut coverage = Coverage::of(&report.after.snapshot);
+            coverage.add_gaps(Coverage::of(report.before).gaps);
+            Some(coverage)
+        }
+        _ => None,
+    }
+}

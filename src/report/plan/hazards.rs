@@ -1,0 +1,85 @@
+//! The findings that bear on a plan.
+
+use crate::decision::plan::Plan;
+use crate::decision::plan::action::Verb;
+use crate::decision::plan::step::Step;
+use crate::evidence::Snapshot;
+use crate::evidence::node::Given;
+use crate::evidence::wal_retention::WalRetention;
+use crate::model::guarantee::{Guarantee, VoidedGuarantee};
+use crate::report::check;
+use crate::report::words::plan as words;
+use crate::rules::finding::{Confidence, Finding, Severity};
+use crate::rules::registry::Registry;
+use crate::rules::settings::Settings;
+
+/// The rules that report a member which is expected and missing.
+const MISSING_MEMBER: [&str; 2] = ["PTL415", "PTL450"];
+
+/// The rule whose page explains how long WAL is kept.
+const WAL_RETENTION: (&str, &str) = ("PTL451", "no-wal-kept-for-absent-replica");
+
+/// Each finding with the number of steps after which it appears.
+pub fn of(plan: &Plan, snapshot: &Snapshot, registry: &Registry, given: Given) -> Vec<(usize, Finding)> {
+    let judge = |snapshot: &Snapshot| check::judged(snapshot, registry, given, &Settings::default()).findings;
+    let counts = |finding: &Finding| Severity::Warning <= finding.severity && finding.caused_by.is_none();
+    let now = check::judged(snapshot, registry, given, &Settings::default());
+    let mut known: Vec<String> = now.findings.iter().filter(|it| counts(it)).map(|it| it.code.clone()).collect();
+    let mut hazards: Vec<(usize, Finding)> = Vec::new();
+    for finding in now.findings.into_iter().filter(counts) {
+        let voids = |it: &&VoidedGuarantee| it.code == finding.code && it.message == finding.message;
+        let is_named = |(_, named): &(usize, Finding)| named.code == finding.code;
+        let is_wanted = match now.voided.iter().filter(voids).any(|it| bears_on(it, plan))
+            || MISSING_MEMBER.contains(&finding.code.as_str())
+        {
+            true => !hazards.iter().any(|it| is_named(it) && it.1.message == finding.message),
+            false => finding.severity == Severity::Error && !hazards.iter().any(is_named),
+        };
+        hazards.extend(is_wanted.then_some((0, finding)));
+    }
+    let mut upgraded = snapshot.clone();
+    for (index, Step { action, .. }) in plan.steps.iter().enumerate() {
+        let release =
+            (action.verb == Verb::UpgradePatroni).then(|| format!("{}.release={}", action.subject, action.value));
+        if release.and_then(|fact| fact.parse().ok()).is_some_and(|fact| upgraded.assume(0, &fact).is_ok()) {
+            for finding in judge(&upgraded).into_iter().filter(counts) {
+                if !known.contains(&finding.code) {
+                    known.push(finding.code.clone());
+                    hazards.push((index + 1, finding));
+                }
+            }
+        }
+        if action.ends_absence() {
+            hazards.extend(time_away(snapshot, &action.subject, given).map(|note| (index + 1, note)));
+        }
+    }
+    hazards
+}
+
+/// A doubt about a restart matters where a step restarts the member in passing.
+fn bears_on(voided: &VoidedGuarantee, plan: &Plan) -> bool {
+    let restarts = |Step { action, .. }: &Step| {
+        (action.ends_absence() || action.verb == Verb::Switchover) && voided.denies(Guarantee::Restart, &action.subject)
+    };
+    voided.guarantee != Guarantee::Restart
+        || voided.is_error
+        || plan.obstacle.is_some()
+        || plan.steps.iter().any(restarts)
+}
+
+fn time_away(snapshot: &Snapshot, member: &str, given: Given) -> Option<Finding> {
+    let retention = WalRetention::of(snapshot, snapshot.clusters.first()?, member, given)?;
+    Some(Finding {
+        code: WAL_RETENTION.0.to_owned(),
+        slug: WAL_RETENTION.1.to_owned(),
+        severity: Severity::Note,
+        confidence: Confidence::High,
+        message: words::time_away(member, retention),
+        labels: Vec::new(),
+        notes: Vec::new(),
+        help: None,
+        fix: None,
+        caused_by: None,
+        latent_in: None,
+    })
+}

@@ -1,0 +1,59 @@
+//! Words for what was checked, and for what findings deny.
+
+use crate::evidence::coverage::{Coverage, CoverageGap, Layer, LayerCoverage};
+use crate::input::source_map::one_line;
+use crate::model::guarantee::{Guarantee, VoidedGuarantee};
+
+/// `Checked: the DCS, the REST API (2 of 3 members). Not checked: PostgreSQL, the hosts, the client path.`
+pub fn layers(coverage: &Coverage) -> String {
+    let (checked, unchecked): (Vec<&LayerCoverage>, Vec<_>) = coverage.layers.iter().partition(|it| it.checked > 0);
+    let named = |layers: Vec<&LayerCoverage>| layers.into_iter().map(layer).collect::<Vec<_>>().join(", ");
+    match named(checked).as_str() {
+        "" => format!("Not checked: {}.", named(unchecked)),
+        checked => format!("Checked: {checked}. Not checked: {}.", named(unchecked)),
+    }
+}
+
+fn layer(LayerCoverage { layer, checked, known }: &LayerCoverage) -> String {
+    let (name, unit) = match layer {
+        Layer::Configuration => ("Patroni's configuration files", "nodes"),
+        Layer::Dcs => ("the DCS", "clusters"),
+        Layer::RestApi => ("the REST API", "members"),
+        Layer::Postgresql => ("PostgreSQL", "members"),
+        Layer::Hosts => ("the hosts", "members"),
+        Layer::ClientPath => ("the client path", "clusters"),
+    };
+    if (1..*known).contains(checked) { format!("{name} ({checked} of {known} {unit})") } else { name.to_owned() }
+}
+
+/// The input and what is wrong with it.
+pub fn gap(gap: &CoverageGap) -> String {
+    one_line(&format!("{}: {}", gap.input, gap.reason)).into_owned()
+}
+
+/// The finding that voids a guarantee, with its code.
+pub fn finding(voided: &VoidedGuarantee) -> String {
+    one_line(&format!("{} ({})", voided.message, voided.code)).into_owned()
+}
+
+/// What follows from the finding, and then the finding.
+pub fn consequence(voided: &VoidedGuarantee) -> String {
+    let member = voided.member.as_deref();
+    let consequence = match voided.guarantee {
+        Guarantee::Writes | Guarantee::Health => "Broken now".to_owned(),
+        Guarantee::NoDataLoss => "Data loss is possible".to_owned(),
+        Guarantee::AutomaticFailover => "Automatic failover is at risk".to_owned(),
+        Guarantee::Candidate => format!("Do not promote {}", member.unwrap_or("any member")),
+        Guarantee::Absence => format!("Commits wait while {} is stopped", member.unwrap_or("a replica")),
+        Guarantee::Failsafe => "Failsafe mode would not keep the primary running".to_owned(),
+        Guarantee::Restart if voided.is_error => format!("{} would not start again", member.unwrap_or("A member")),
+        Guarantee::Restart => format!("{} may not start again", member.unwrap_or("A member")),
+    };
+    one_line(&format!("{consequence}: {}", finding(voided))).into_owned()
+}
+
+/// One entry for each finding, by the gravest guarantee that it voids.
+pub fn distinct<'a>(voided: impl IntoIterator<Item = &'a VoidedGuarantee>) -> Vec<&'a VoidedGuarantee> {
+    let mut known = std::collections::HashSet::new();
+    voided.into_iter().filter(|it| known.insert((&it.code, &it.message))).collect()
+}

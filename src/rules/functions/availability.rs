@@ -1,0 +1,46 @@
+//! Whether there is a primary now, and whether a replica can come back.
+
+use crate::evidence::wal_retention::{SlotLifetime, WalRetention};
+use crate::parse::python;
+use crate::rules::facts::Subject;
+use crate::rules::finding::Label;
+use crate::rules::functions::Hit;
+
+type Found = Result<Vec<Hit>, Vec<String>>;
+
+/// The members that see no leader, if the input lacks the keys of the DCS and no member answers as a primary.
+pub fn members_without_leader(subject: &Subject<'_>) -> Found {
+    let scene = subject.scene;
+    let Some(cluster) = scene.cluster.filter(|_| !scene.settles_state()) else { return Ok(Vec::new()) };
+    let (mut hit, mut names) = (Hit::default(), Vec::new());
+    for (name, answer) in cluster.rest.keys().filter_map(|name| Some((name, scene.rest_json(name)?))) {
+        let flag = |field: &str| answer.get(field).filter(|node| python::truthy(&node.value));
+        let text = |field: &str| answer.get(field).and_then(|node| node.as_str());
+        let leads =
+            matches!(text("role"), Some("primary" | "master" | "standby_leader")) && text("state") == Some("running");
+        if leads || flag("failsafe_mode_is_active").is_some() {
+            return Ok(Vec::new());
+        }
+        if let Some(node) = flag("cluster_unlocked") {
+            hit.labels.push(Label { span: node.span, text: String::new() });
+            names.push(name.clone());
+        }
+    }
+    let is_dcs_silent = cluster.dcs_unreachable.is_some();
+    Ok(if names.is_empty() { Vec::new() } else { vec![hit.with("names", names).with("is_dcs_silent", is_dcs_silent)] })
+}
+
+/// The replicas for which neither a slot nor an archive keeps WAL.
+pub fn replicas_without_retention(subject: &Subject<'_>) -> Found {
+    let scene = subject.scene;
+    let Some(cluster) = scene.cluster else { return Ok(Vec::new()) };
+    let uses_slots = subject
+        .global
+        .as_ref()
+        .and_then(|global| global.slots.as_ref())
+        .is_none_or(|slots| slots.use_slots != Ok(false));
+    let replicas = scene.member_names().into_iter().filter(|name| !uses_slots && scene.leader() != Some(name));
+    let mut retentions = replicas.filter_map(|name| WalRetention::of(scene.snapshot, cluster, name, scene.given));
+    let unprotected = retentions.find(|it| it.slot == SlotLifetime::NoSlot && !it.restores);
+    Ok(unprotected.map(|it| Hit::default().with("kept_bytes", it.kept_bytes)).into_iter().collect())
+}

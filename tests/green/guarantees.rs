@@ -1,0 +1,101 @@
+//! Over the bad example of every rule: no command states a guarantee that a finding voids.
+
+use std::collections::BTreeMap;
+
+use patrolint::coverage::{Guarantee, VoidedGuarantee};
+use patrolint::decision::api::{Kind, Request};
+use patrolint::decision::plan::action::Verb;
+use patrolint::decision::plan::goal::Goal;
+use patrolint::decision::prediction::event::Event;
+use patrolint::decision::prediction::{Question, Via};
+use patrolint::report::{overview, prediction};
+use patrolint::rules::example::examples;
+use patrolint::rules::registry::Registry;
+use patrolint::{Analysis, AnalysisError, Detail, Format, Look, Report};
+
+/// The text of an answer whose exit code is 0.
+fn green(analysis: &Analysis, report: Result<Report<'_>, AnalysisError>) -> Option<String> {
+    let covered = analysis.covered(report.ok()?);
+    let mut text = Vec::new();
+    covered.write(Format::Text, Look::new(false, Some(10_000)), Detail::Usual, &mut text).expect("it has a text");
+    let text = String::from_utf8(text).expect("it is UTF-8").split_whitespace().collect::<Vec<_>>().join(" ");
+    (!covered.is_bad(None) && !covered.is_open()).then_some(text)
+}
+
+/// The green answers that state this guarantee.
+fn claims(analysis: &Analysis, voided: &VoidedGuarantee) -> Vec<String> {
+    let predict = |question| {
+        green(analysis, analysis.predict(&question).map(|it| Report::Prediction(Box::new(prediction::Report::new(it)))))
+    };
+    let quorum = |required| {
+        let report = analysis.quorum().map(|mut report| {
+            report.required = required;
+            Report::Quorum(Box::new(report))
+        });
+        green(analysis, report)
+    };
+    let plan = |goal| green(analysis, analysis.plan(&goal).map(|it| Report::Plan(Box::new(it))));
+    let with = |answer: Option<String>, claim: &str| answer.filter(|text| text.contains(claim));
+    let member = voided.member.clone();
+    let claims = match voided.guarantee {
+        Guarantee::Writes | Guarantee::Health => {
+            let state = green(analysis, Ok(Report::Overview(overview::Report(analysis.overview()))));
+            vec![quorum(None), state, plan(Goal::Reboot(Vec::new()))]
+        }
+        Guarantee::NoDataLoss => vec![
+            with(predict(Question::crash()), "No acknowledged commit can be lost"),
+            with(quorum(None), "acknowledged commits any"),
+        ],
+        Guarantee::AutomaticFailover => vec![
+            predict(Question::crash()),
+            quorum(Some(1)),
+            with(plan(Goal::Reboot(Vec::new())), "survives the loss of any"),
+        ],
+        Guarantee::Candidate => {
+            let request = Request { candidate: member.clone(), ..Request::default() };
+            let leader = analysis.predict(&Question::crash()).ok().and_then(|it| it.leader);
+            let steps =
+                analysis.plan(&Goal::Reboot(leader.into_iter().collect())).ok().filter(|it| it.plan.obstacle.is_none());
+            let mut switchovers =
+                steps.into_iter().flat_map(|it| it.plan.steps).filter(|it| it.action.verb == Verb::Switchover);
+            let chosen = switchovers.next().filter(|it| voided.denies(Guarantee::Candidate, &it.action.value));
+            vec![
+                predict(Question::Change { kind: Kind::Switchover, request, via: Via::Ctl }),
+                chosen.map(|step| format!("{:?}", step.action)),
+            ]
+        }
+        Guarantee::Restart => {
+            vec![
+                plan(Goal::Reboot(member.into_iter().collect()))
+                    .filter(|text| voided.is_error || !text.contains(&voided.code)),
+            ]
+        }
+        Guarantee::Absence => vec![plan(Goal::Reboot(member.into_iter().collect())), quorum(Some(1))],
+        Guarantee::Failsafe => {
+            vec![predict(Question::Event { event: Event::DcsOutage { seconds: Some(600) }, nodes: Vec::new() })]
+        }
+        guarantee => panic!("{guarantee:?} has no test"),
+    };
+    claims.into_iter().flatten().collect()
+}
+
+#[test]
+fn no_command_states_what_a_finding_voids() {
+    let (mut tried, mut wrong): (BTreeMap<Guarantee, usize>, Vec<String>) = Default::default();
+    for rule in Registry::builtin().rules() {
+        for example in examples(rule.markdown()).into_iter().filter(|example| example.is_bad) {
+            let analysis = Analysis::of_example(&example);
+            let voided = analysis.check().voided;
+            assert_eq!(voided, analysis.voided(), "{}: check and the other commands disagree", rule.code());
+            for voided in &voided {
+                *tried.entry(voided.guarantee).or_default() += 1;
+                let claims = claims(&analysis, voided).into_iter();
+                wrong.extend(claims.map(|text| {
+                    format!("example of {}, {} voids {:?}: {text}", rule.code(), voided.code, voided.guarantee)
+                }));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+    assert!(7 <= tried.len(), "a guarantee is voided by no example: {tried:?}");
+}
