@@ -12,6 +12,7 @@ pub mod environment;
 pub mod fleet;
 pub mod format_version;
 pub mod forms;
+pub mod grave;
 pub mod hba;
 pub mod json;
 pub mod log;

@@ -98,7 +98,7 @@ fn a_plan_avoids_a_candidate_that_has_much_to_replay() {
 fn a_plan_restarts_no_member_that_would_not_start() {
     let cluster = Cluster::new("no-start", json!({"ttl": 30}));
     cluster.configure(1, "  pg_hba:\n  - host all all 10.0.0.0/99 md5\n");
-    cluster.run("plan reboot pg1").exits(1).says("pg1 would not start again");
+    cluster.run("plan reboot pg1").exits(1).says("pg1 would not come back from a restart");
     cluster.run("predict switchover --candidate pg2").exits(1).says("PTL163");
 
     let mut cluster = Cluster::new("pending", json!({"ttl": 30}));
@@ -186,6 +186,28 @@ fn a_standby_leader_that_receives_nothing_is_broken() {
     cluster.run("check").exits(1).says("pg1 runs, but does not stream");
     cluster.member("pg1")["replication_state"] = "in archive recovery".into();
     cluster.run("check").exits(0).never_says("PTL413");
+}
+
+#[test]
+fn no_server_of_the_dcs_is_restarted_while_another_is_down() {
+    let cluster = Cluster::new("etcd-health", json!({"ttl": 30}));
+    for (is_healthy, code) in [(true, 0), (false, 1)] {
+        let server = |number: u8| json!({"endpoint": format!("http://10.0.1.{number}:2379"), "health": is_healthy || number < 3});
+        file(&cluster.folder, "health.json", json!([server(1), server(2), server(3)]).to_string());
+        cluster.run("plan dcs").exits(code);
+    }
+}
+
+#[test]
+fn parameters_that_stop_writes_or_the_next_start() {
+    let cluster = Cluster::new("read-only", json!({"ttl": 30}));
+    cluster.configure(2, "  parameters: {default_transaction_read_only: true}\n");
+    cluster.run("predict switchover --candidate pg2").exits(1).says("PTL165");
+    cluster.run("predict switchover --candidate pg3").exits(0);
+    let with =
+        |name: &str, value: &str| Cluster::new("parameters", json!({"postgresql": {"parameters": {name: value}}}));
+    with("default_transaction_read_only", "on").run("quorum").exits(1).says("PTL165");
+    with("shared_preload_libraries", "pg_cron auto_explain").run("plan restart pg3").exits(1).says("PTL166");
 }
 
 #[test]

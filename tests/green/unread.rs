@@ -39,7 +39,23 @@ fn an_error_of_psql_beside_a_healthy_table() {
     let ticket = format!(
         "{TABLE}$ psql -c 'insert into t values (1)'\nERROR:  cannot execute INSERT in a read-only transaction\n"
     );
-    on_text("psql", &ticket, "check").exits(3).says("line 15 shows an error of PostgreSQL");
+    on_text("psql", &ticket, "check").exits(3).says("line 15 shows trouble in PostgreSQL");
+}
+
+#[test]
+fn a_log_of_damaged_data_beside_a_healthy_dump() {
+    let cluster = Cluster::new("corrupt", json!({"ttl": 30}));
+    let line = |message: &str| format!("2026-01-02 03:04:06.678 UTC [41] {message}\n");
+    file(&cluster.folder, "postgresql.log", line("LOG:  checkpoint starting: time"));
+    cluster.run("predict switchover").exits(0);
+    for message in [
+        "WARNING:  page verification failed, calculated checksum 1 but expected 2",
+        "WARNING:  canceling wait for synchronous replication due to user request",
+    ] {
+        file(&cluster.folder, "postgresql.log", line(message));
+        cluster.run("predict switchover").exits(3).says("postgresql.log: line 1");
+        cluster.run("diagnose").exits(3).says("postgresql.log");
+    }
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use crate::evidence::coverage::{CoverageGap, GapKind};
+use crate::parse::grave;
 use crate::parse::log::{Level, Line};
 
 /// How many line numbers of a file are named.
@@ -41,7 +42,7 @@ pub(super) fn is_failure(line: &Line) -> bool {
     let is_failure = match line.level {
         Some(Level::Error | Level::Critical | Level::Fatal) => true,
         Some(Level::Debug) => false,
-        _ => FAILURE.is_match(&line.text),
+        _ => FAILURE.is_match(&line.text) || grave::is_message(&line.text),
     };
     is_failure && !ROUTINE.iter().any(|routine| line.text.contains(routine))
 }

@@ -73,7 +73,7 @@ pub enum Content {
     Bounded(Box<Content>, String),
     /// What is left of a table, and which part of it is missing.
     CutShort(Box<Content>, &'static str),
-    /// A session that also shows an error of PostgreSQL, on this line.
+    /// A session or a log that also shows trouble in PostgreSQL, on this line.
     Unexplained(Box<Content>, usize),
 }
 

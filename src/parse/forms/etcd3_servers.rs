@@ -1,10 +1,10 @@
-//! Servers of etcd: `etcdctl endpoint status -w json` and `etcdctl member list -w json`.
+//! Servers of etcd: `etcdctl endpoint status`, `endpoint health` and `member list`, with `-w json`.
 
 use crate::parse::dump::{DcsServer, unsigned};
 use crate::parse::forms::content::Content;
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, Shape, Text, etcd3_alarms};
-use crate::parse::tree::Node;
+use crate::parse::tree::{Node, Value};
 
 pub(super) const FORM: Form = Form {
     name: "servers of etcd",
@@ -19,7 +19,7 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     read_servers(document).map(Content::Servers).or_else(alarms).map(Ok)
 }
 
-/// Reads `etcdctl endpoint status -w json` and `etcdctl member list -w json`; `None` if the document is something else.
+/// Reads one of the three; `None` if the document is something else.
 fn read_servers(document: &Node) -> Option<Vec<DcsServer>> {
     if let Some(members) = document.get("members").filter(|_| document.at(&["header", "cluster_id"]).is_some()) {
         let server = |member: &Node| {
@@ -31,6 +31,15 @@ fn read_servers(document: &Node) -> Option<Vec<DcsServer>> {
         return members.as_sequence()?.iter().map(server).collect();
     }
     let server = |item: &Node| {
+        if let Some(health) = item.get("health") {
+            let error = item.get("error").and_then(Node::as_str).unwrap_or("unhealthy");
+            let error = (health.value != Value::Bool(true)).then(|| error.to_owned());
+            return Some(DcsServer {
+                endpoint: item.get("endpoint")?.as_str()?.to_owned(),
+                error,
+                ..DcsServer::default()
+            });
+        }
         let status = item.get("Status")?;
         let (own, leader) = (unsigned(status.at(&["header", "member_id"])), unsigned(status.get("leader")));
         let errors = status.get("errors").and_then(Node::as_sequence).unwrap_or_default();

@@ -68,6 +68,7 @@ use crate::parse::format_version::NewerFormat;
 use crate::parse::forms::content::{Body, Configuration, Content, Document};
 use crate::parse::forms::names::Names;
 use crate::parse::forms::problem::{DocumentError, Problem};
+use crate::parse::grave;
 use crate::parse::tree::{Mapping, Node, Value, size_of_json};
 use crate::parse::{pasted, yaml};
 
@@ -260,13 +261,22 @@ pub fn identify(file: RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, D
         text.read_as(Shape::Foreign)?.ok()
     };
     match content(file, &text, vocabulary).or_else(|problem| foreign().ok_or(problem)) {
-        Ok((form, content)) => Ok(Document { form: form.into(), content, name }),
+        Ok((form, content)) => {
+            let is_log = matches!(content, Content::Log(_) | Content::Passages(_) | Content::Unused(_));
+            let content = match is_log.then(|| grave::first_line(&text)).flatten() {
+                Some(line) => Content::Unexplained(Box::new(content), line),
+                None => content,
+            };
+            Ok(Document { form: form.into(), content, name })
+        }
         Err(problem) => {
             let is_bound = matches!(problem, Problem::Exceeds(_) | Problem::TooManyValues);
             let is_known_form = is_of_a_form(file, &text, &problem) || is_bound && may_matter(text.as_bytes());
             let is_foreign = !is_known_form && !is_bound;
             let unevaluated = if is_foreign { not_evaluated(text.as_bytes()) } else { None };
-            Err(unevaluated.unwrap_or_else(|| fail(problem, is_known_form)))
+            let unexplained =
+                || Some(fail(Problem::Unexplained(grave::first_line(&text).filter(|_| is_foreign)?), true));
+            Err(unevaluated.or_else(unexplained).unwrap_or_else(|| fail(problem, is_known_form)))
         }
     }
 }

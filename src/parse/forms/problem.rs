@@ -107,8 +107,8 @@ pub enum Problem {
     /// A table of which a part is missing; the text names the part.
     #[error("{0}")]
     CutShort(String),
-    /// A session shows an error of PostgreSQL on this line.
-    #[error("line {0} shows an error of PostgreSQL, which this command does not explain")]
+    /// A session or a log shows trouble in PostgreSQL on this line.
+    #[error("line {0} shows trouble in PostgreSQL, which this command does not explain")]
     Unexplained(usize),
     /// A later release of patrolint wrote it.
     #[error(transparent)]

@@ -57,18 +57,19 @@ pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised>
         let reason = format!("it has too many unclosed brackets, so JSON from line {line} on may not be used");
         content = Content::Bounded(Box::new(content), reason);
     }
-    if let Some(index) = text.lines().position(is_error_of_psql) {
+    if let Some(index) = text.lines().position(shows_trouble) {
         content = Content::Unexplained(Box::new(content), index + 1);
     }
     Some((NAME, content))
 }
 
-/// Whether a line is an error of the server as psql prints it, with two blanks after the level.
-fn is_error_of_psql(line: &str) -> bool {
+/// Whether a line is an error of the server as psql prints it, with two blanks after the level, or a row of a waiting commit.
+fn shows_trouble(line: &str) -> bool {
     let line = line.trim_start();
-    ["ERROR:  ", "FATAL:  ", "PANIC:  "]
-        .iter()
-        .any(|level| line.starts_with(level) || line.starts_with("psql:") && line.contains(level))
+    line.contains('|') && line.split('|').any(|cell| cell.trim() == "SyncRep")
+        || ["ERROR:  ", "FATAL:  ", "PANIC:  "]
+            .iter()
+            .any(|level| line.starts_with(level) || line.starts_with("psql:") && line.contains(level))
 }
 
 /// Whether anything in a text is found in sessions and tickets alone.

@@ -46,8 +46,10 @@ pub fn consequence(voided: &VoidedGuarantee) -> String {
         Guarantee::Candidate => format!("Do not promote {}", member.unwrap_or("any member")),
         Guarantee::Absence => format!("Commits wait while {} is stopped", member.unwrap_or("a replica")),
         Guarantee::Failsafe => "Failsafe mode would not keep the primary running".to_owned(),
-        Guarantee::Restart if voided.is_error => format!("{} would not start again", member.unwrap_or("A member")),
-        Guarantee::Restart => format!("{} may not start again", member.unwrap_or("A member")),
+        Guarantee::Restart if voided.is_error => {
+            format!("{} would not come back from a restart", member.unwrap_or("A member"))
+        }
+        Guarantee::Restart => format!("{} may not come back from a restart", member.unwrap_or("A member")),
     };
     one_line(&format!("{consequence}: {}", finding(voided))).into_owned()
 }

@@ -204,7 +204,7 @@ pub fn obstacle(obstacle: &Obstacle) -> String {
             // For these four, the value is a finding.
             Aspect::InSync => format!("commits would wait while {} is stopped: {found}", condition.member),
             Aspect::Leader => format!("{} must not become the leader: {found}", condition.values),
-            Aspect::State => format!("{} would not start again: {found}", condition.member),
+            Aspect::State => format!("{} would not come back from a restart: {found}", condition.member),
             Aspect::Writes => format!("the cluster is broken now: {found}"),
             Aspect::PendingRestart if found == "untried" => format!(
                 "a restart is pending on every member, and a switchover restarts the leader with the untried parameters; restart {} first",

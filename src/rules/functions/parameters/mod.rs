@@ -294,6 +294,32 @@ pub fn standby_names(subject: &Subject<'_>) -> Found {
         .collect())
 }
 
+/// `default_transaction_read_only`, where it is on.
+pub fn read_only_defaults(subject: &Subject<'_>) -> Found {
+    let is_on = |entry: &&Entry| {
+        entry.key.as_str().is_some_and(|name| name.eq_ignore_ascii_case("default_transaction_read_only"))
+            && python::parse_bool(&entry.value.value) == Some(true)
+    };
+    Ok(entries(subject).filter(is_on).map(|entry| Hit::at(entry.value.span, "")).collect())
+}
+
+/// Lists of libraries in which a blank stands between two names.
+pub fn libraries_without_comma(subject: &Subject<'_>) -> Found {
+    let hit = |entry: &Entry| {
+        let name = entry.key.as_str().filter(|name| name.to_lowercase().ends_with("_preload_libraries"))?;
+        // A path can contain blanks, and so can the mark of a template.
+        let is_name = |word: &str| {
+            word.trim_start_matches("$libdir/")
+                .bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || b"_-.".contains(&byte))
+        };
+        let is_joined = |item: &&str| item.trim().contains(' ') && item.split_whitespace().all(is_name);
+        let joined = entry.value.as_str()?.split(',').find(is_joined)?.trim();
+        Some(Hit::at(entry.value.span, "").with("name", name.to_lowercase()).with("joined", joined.to_owned()))
+    };
+    Ok(entries(subject).filter_map(hit).collect())
+}
+
 /// The replicas without which too few of these standbys run, and those that would have too few as the leader.
 fn without_spare(subject: &Subject<'_>, standby_names: &str) -> (Vec<String>, Vec<String>) {
     let (Some(model), Ok(names)) = (subject.scene.model(), StandbyNames::parse(standby_names)) else {
