@@ -1,4 +1,4 @@
-//! The messages by which PostgreSQL reports damaged data, a full disk or blocked commits, at whatever level.
+//! What PostgreSQL prints about damaged data, a full disk, and commits that are blocked or not safe. No answer may pass over it in silence.
 
 use std::sync::LazyLock;
 
@@ -29,4 +29,27 @@ pub fn first_line(text: &str) -> Option<usize> {
 pub fn is_message(message: &str) -> bool {
     const STARTS: [&str; 6] = ["invalid page", "page verif", "incorrect res", "could not ", "canceling ", "database "];
     STARTS.iter().any(|start| message.starts_with(start)) && GRAVE.is_match(&format!(":  {message}"))
+}
+
+/// Whether `name = value` gives up durability or refuses writes.
+fn is_setting(text: &str) -> bool {
+    let Some((name, value)) = text.split_once('=') else { return false };
+    let value = value.trim_matches([' ', '\'', '+', '\r']).to_lowercase();
+    match name.trim() {
+        "synchronous_commit" | "fsync" | "full_page_writes" => {
+            matches!(value.as_str(), "off" | "false" | "0" | "local")
+        }
+        "default_transaction_read_only" => matches!(value.as_str(), "on" | "true" | "1"),
+        _ => false,
+    }
+}
+
+/// Whether a row of psql shows such a setting, as `\drds` does for a role or a database.
+pub fn is_setting_in_a_table(line: &str) -> bool {
+    line.split('|').skip(1).any(is_setting)
+}
+
+/// The number of the first line with such a setting, if this is the file of `ALTER SYSTEM`, which overrides Patroni's parameters.
+pub fn first_altered_setting(name: &str, text: &str) -> Option<usize> {
+    name.ends_with("postgresql.auto.conf").then(|| text.lines().position(is_setting))?.map(|index| index + 1)
 }

@@ -260,6 +260,9 @@ pub fn identify(file: RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, D
         let mut text = Text { file, text: &text, documents: Vec::new(), vocabulary };
         text.read_as(Shape::Foreign)?.ok()
     };
+    if let Some(line) = grave::first_altered_setting(&name, &text) {
+        return Err(fail(Problem::Unexplained(line), true));
+    }
     match content(file, &text, vocabulary).or_else(|problem| foreign().ok_or(problem)) {
         Ok((form, content)) => {
             let is_log = matches!(content, Content::Log(_) | Content::Passages(_) | Content::Unused(_));

@@ -12,6 +12,7 @@ use crate::parse::forms::table_damage;
 use crate::parse::forms::{
     Recognised, Vocabulary, content_of, control_data, key_transcript, log, patronictl_table, psql, request_transcript,
 };
+use crate::parse::grave;
 
 /// What such a text is.
 pub(super) const NAME: &str = "a session";
@@ -21,8 +22,13 @@ const MAX_LOOKS: usize = 4;
 
 /// Reads a text that holds more than one form, or one among words; `None`: it does not.
 pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised> {
-    let mut blocks =
-        Blocks { text, found: Vec::new(), looks_left: text.len().saturating_mul(MAX_LOOKS), unsearched: None };
+    let mut blocks = Blocks {
+        text,
+        found: Vec::new(),
+        looks_left: text.len().saturating_mul(MAX_LOOKS),
+        unsearched: None,
+        has_cut_state: false,
+    };
     let mut at = 0;
     while let Some(table) = patronictl_table::find(text, at) {
         blocks.between(at..table.place.start);
@@ -52,12 +58,15 @@ pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised>
             format!("the part on line {line} is not used: the parts of a text may take {size} MiB; save it as a file");
         content = Content::Bounded(Box::new(content), reason);
     }
+    if blocks.has_cut_state {
+        content = Content::CutShort(Box::new(content), "a list of members in JSON is cut off; paste it whole");
+    }
     if let Some(at) = blocks.unsearched {
         let line = text[..at].matches('\n').count() + 1;
         let reason = format!("it has too many unclosed brackets, so JSON from line {line} on may not be used");
         content = Content::Bounded(Box::new(content), reason);
     }
-    if let Some(index) = text.lines().position(shows_trouble) {
+    if let Some(index) = text.lines().position(|line| shows_trouble(line) || grave::is_setting_in_a_table(line)) {
         content = Content::Unexplained(Box::new(content), index + 1);
     }
     Some((NAME, content))
@@ -189,6 +198,8 @@ struct Blocks<'t> {
     looks_left: usize,
     /// Where the first JSON document begins whose end could not be searched.
     unsearched: Option<usize>,
+    /// Whether a JSON document that lists members does not end.
+    has_cut_state: bool,
 }
 
 impl Blocks<'_> {
@@ -251,6 +262,8 @@ impl Blocks<'_> {
                 return Some(part.start..part.start + at + 1);
             }
         }
+        let head = &self.text[part.start..self.text.floor_char_boundary(part.end.min(part.start + 200))];
+        self.has_cut_state |= ["\"Member\"", "\"members\""].iter().any(|field| head.contains(field));
         if self.looks_left < part.len() {
             self.unsearched.get_or_insert(part.start);
         }

@@ -56,11 +56,10 @@ pub fn of(plan: &Plan, snapshot: &Snapshot, registry: &Registry, given: Given) -
     hazards
 }
 
-/// A doubt about a restart matters where a step restarts the member in passing.
+/// A doubt about a restart matters where a step restarts the member.
 fn bears_on(voided: &VoidedGuarantee, plan: &Plan) -> bool {
-    let restarts = |Step { action, .. }: &Step| {
-        (action.ends_absence() || action.verb == Verb::Switchover) && voided.denies(Guarantee::Restart, &action.subject)
-    };
+    let restarts =
+        |Step { action, .. }: &Step| action.starts_postgres() && voided.denies(Guarantee::Restart, &action.subject);
     voided.guarantee != Guarantee::Restart
         || voided.is_error
         || plan.obstacle.is_some()
