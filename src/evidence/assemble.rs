@@ -225,6 +225,8 @@ struct Assembly {
     foreign: usize,
     /// How many files were left out before they were read, for example by the settings.
     unread: usize,
+    /// Metrics that show trouble. They are a gap only if no REST answer shows the same to the rules.
+    troubled_metrics: Vec<DocumentError>,
     dumps: Vec<(String, KeyDump)>,
     /// Stats of ZooKeeper's nodes by the directory of their file.
     stats: HashMap<String, BTreeMap<String, Stat>>,
@@ -401,8 +403,12 @@ impl Assembly {
                 self.skip(name, reason);
             }
             Content::Unexplained(content, line) => {
-                let problem = Problem::Unexplained(line);
-                self.snapshot.problems.push(DocumentError { name: name.clone(), problem, is_known_form: true });
+                let error =
+                    DocumentError { name: name.clone(), problem: Problem::Unexplained(line), is_known_form: true };
+                match *content {
+                    Content::Releases(_) => self.troubled_metrics.push(error),
+                    _ => self.snapshot.problems.push(error),
+                }
                 self.sort_in(name, *content);
             }
             Content::CutShort(content, reason) => {
@@ -438,6 +444,9 @@ impl Assembly {
         self.add_configurations();
         self.refuse_crowds();
         let mut snapshot = self.snapshot;
+        if snapshot.clusters.iter().all(|cluster| cluster.rest.is_empty()) {
+            snapshot.problems.extend(self.troubled_metrics);
+        }
         snapshot.read_addresses();
         let problems = snapshot.problems.iter().map(|problem| problem.name.as_str());
         let unused: HashSet<&str> =

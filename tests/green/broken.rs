@@ -211,6 +211,13 @@ fn parameters_that_stop_writes_or_the_next_start() {
 }
 
 #[test]
+fn a_watchdog_that_cannot_be_activated_makes_a_bad_candidate() {
+    let cluster = Cluster::new("watchdog", json!({"ttl": 30}));
+    cluster.configure(2, "watchdog: {mode: required, safety_margin: 25}\n");
+    cluster.run("predict switchover --candidate pg2").exits(1).says("PTL207");
+}
+
+#[test]
 fn an_empty_request_is_none() {
     let mut cluster = Cluster::new("empty-request", json!({"ttl": 30}));
     cluster.keys["failover"] = json!({});

@@ -82,6 +82,20 @@ fn a_list_in_json_that_is_cut_off() {
 }
 
 #[test]
+fn metrics_that_show_a_paused_replay() {
+    let cluster = Cluster::new("paused-replay", json!({"ttl": 30}));
+    for (paused, code) in [(0, 0), (1, 3)] {
+        let labels = r#"{scope="demo",name="pg2"}"#;
+        file(
+            &cluster.folder,
+            "metrics.txt",
+            format!("patroni_version{labels} 040105\npatroni_xlog_paused{labels} {paused}\n"),
+        );
+        cluster.run("predict switchover --candidate pg2").exits(code);
+    }
+}
+
+#[test]
 fn two_nodes_that_lead_at_once() {
     let top = folder("green-two-leaders");
     let log = |name: &str, minutes: std::ops::Range<u32>| {

@@ -18,8 +18,11 @@ pub(super) const FORM: Form = Form {
     read,
 };
 
+/// The values that no answer may pass over, although only the releases are used.
+const TROUBLE: [(&str, &str); 2] = [("patroni_xlog_paused", "1"), ("patroni_postgres_running", "0")];
+
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    let text = text.text.trim_start();
+    let (whole, text) = (text.text, text.text.trim_start());
     (text.starts_with("# HELP patroni_") || text.starts_with("patroni_version{")).then_some(())?;
     let mut found = ReleasesOf::default();
     for (metric, scope, name, value) in text.lines().filter_map(metric) {
@@ -40,7 +43,14 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
         let known = if metric == "patroni_version" { &mut releases.patroni } else { &mut releases.postgres };
         *known = known.take().or(release);
     }
-    Some(Ok(if found.members.is_empty() { Content::Unused(FORM.name) } else { Content::Releases(found) }))
+    if found.members.is_empty() {
+        return Some(Ok(Content::Unused(FORM.name)));
+    }
+    let shows_trouble = |line| metric(line).is_some_and(|(name, .., value)| TROUBLE.contains(&(name, value)));
+    Some(Ok(match whole.lines().position(shows_trouble) {
+        Some(index) => Content::Unexplained(Box::new(Content::Releases(found)), index + 1),
+        None => Content::Releases(found),
+    }))
 }
 
 /// Name, scope, member and value of a line.

@@ -303,7 +303,7 @@ pub fn read_only_defaults(subject: &Subject<'_>) -> Found {
     Ok(entries(subject).filter(is_on).map(|entry| Hit::at(entry.value.span, "")).collect())
 }
 
-/// Lists of libraries in which a blank stands between two names.
+/// Lists of libraries in which a blank or a semicolon stands between two names.
 pub fn libraries_without_comma(subject: &Subject<'_>) -> Found {
     let hit = |entry: &Entry| {
         let name = entry.key.as_str().filter(|name| name.to_lowercase().ends_with("_preload_libraries"))?;
@@ -313,7 +313,7 @@ pub fn libraries_without_comma(subject: &Subject<'_>) -> Found {
                 .bytes()
                 .all(|byte| byte.is_ascii_alphanumeric() || b"_-.".contains(&byte))
         };
-        let is_joined = |item: &&str| item.trim().contains(' ') && item.split_whitespace().all(is_name);
+        let is_joined = |item: &&str| item.trim().contains([' ', ';']) && item.split([' ', ';']).all(is_name);
         let joined = entry.value.as_str()?.split(',').find(is_joined)?.trim();
         Some(Hit::at(entry.value.span, "").with("name", name.to_lowercase()).with("joined", joined.to_owned()))
     };
