@@ -45,9 +45,12 @@ class Engines(unittest.TestCase):
         job = yaml.safe_load(template.safe_substitute(IMAGE='patrolint', SHARDS=3, CLAIM='fleet'))
         kubernetes_validate.validate(job, '1.35', strict=True)
         os.mkdir('lines')
+        codes = []
         for index in range(job['spec']['completions']):
             arguments = [it.replace('$(JOB_COMPLETION_INDEX)', str(index)) for it in job['spec']['template']['spec']['containers'][0]['args']]
-            subprocess.run([PROGRAM, *arguments], check=True, capture_output=True)
+            codes.append(subprocess.run([PROGRAM, *arguments], capture_output=True).returncode)
+        # In one capture the DCS did not answer, so its shard is undetermined.
+        self.assertEqual(sorted(codes), [0, 0, 3])
         self.assertEqual(shell('sort -s -t: -k3,3n lines/*.jsonl'), self.lines)
 
 
