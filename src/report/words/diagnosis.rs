@@ -265,7 +265,12 @@ fn ways_after(cause: &Cause, incident: &Incident, scope: &str) -> Vec<String> {
             let off = format!("turn synchronous_mode off first: patronictl edit-config {scope} -s synchronous_mode=false");
             to_standby.into_iter().chain([failover, off]).collect()
         }
-        Cause::NoSyncStandby | Cause::StrictWithoutStandby => vec![
+        Cause::NoSyncStandby => vec![
+            "in a primary cluster: start a standby, and repeat the request once it is synchronous".to_owned(),
+            "a standby cluster never has one: upgrade Patroni to 3.2.0 or newer, or turn synchronous_mode off there"
+                .to_owned(),
+        ],
+        Cause::StrictWithoutStandby => vec![
             "start a standby, and wait until it streams".to_owned(),
             format!("let commits continue without one: patronictl edit-config {scope} -s synchronous_mode_strict=false"),
         ],
