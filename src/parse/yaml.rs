@@ -40,6 +40,33 @@ pub fn parse(source: SourceId, text: &str) -> Result<Node, YamlError> {
     document.map_err(|refusal| refusal.at(source, text))
 }
 
+/// Parses like [`parse`], but also accepts the tags for which `prefix_of` returns a prefix.
+///
+/// A scalar with such a tag becomes a string that starts with the prefix. On a collection, the tag is ignored.
+///
+/// # Errors
+///
+/// The text is one that PyYAML refuses, apart from those tags.
+pub(super) fn parse_with_string_tags(
+    source: SourceId,
+    text: &str,
+    prefix_of: fn(&str) -> Option<&'static str>,
+) -> Result<Node, YamlError> {
+    let graph = check_printable(text).and_then(|()| compose::graph(text, scan::tokens(text)?));
+    let mut graph = graph.map_err(|refusal| refusal.at(source, text))?;
+    for node in &mut graph.nodes {
+        let Some(prefix) = node.tag.as_deref().and_then(prefix_of) else { continue };
+        node.tag = None;
+        if let compose::Content::Scalar { text, .. } = &mut node.content {
+            node.tag = Some("tag:yaml.org,2002:str".to_owned());
+            if !text.starts_with(prefix) {
+                text.insert_str(0, prefix);
+            }
+        }
+    }
+    construct::value(source, text, &graph).map_err(|refusal| refusal.at(source, text))
+}
+
 /// Decodes a file as Patroni's `open()` does in a UTF-8 locale. A byte order mark stays; [`parse`] steps over it.
 ///
 /// # Errors
