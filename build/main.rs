@@ -5,6 +5,7 @@
 #[allow(dead_code, reason = "pages need a part of it")]
 mod input {
     pub mod bounds;
+    pub mod origins;
     pub mod source_map;
 }
 #[path = "../src/parse"]

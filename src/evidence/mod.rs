@@ -71,6 +71,8 @@ pub struct Snapshot {
     pub access_files: Vec<AccessFile>,
     /// The names of Patroni's variables in files that start it, by file.
     pub containers: Vec<Vec<Span>>,
+    /// The files that rendered texts are made of.
+    pub origin_files: Vec<SourceId>,
     /// Files that state something that is used, in the order in which they were read.
     pub read: Vec<ReadFile>,
     /// Patroni log excerpts and other files that were recognised but hold no facts for this release of patrolint, and

@@ -5,6 +5,7 @@ pub mod dcs_server;
 pub mod offline;
 #[cfg(feature = "online")]
 pub mod online;
+pub mod origins;
 pub mod source_map;
 
 /// A file as it was read, not yet understood.

@@ -5,6 +5,8 @@ use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
+use crate::input::origins::Origins;
+
 /// Names one text that findings can point into.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SourceId(pub u32);
@@ -33,8 +35,14 @@ pub struct Source {
     pub has_lines: bool,
     /// How many characters come before each block of [`BLOCK_BYTES`], for columns in lines of megabytes.
     blocks: OnceLock<Arc<[usize]>>,
-    /// The places that another program fills in, which may add lines as well; `None`: the text is used as it stands.
-    filled_in: Option<Arc<[Range<usize>]>>,
+    /// The places that another program fills in.
+    filled_in: Arc<[Range<usize>]>,
+    /// Whether no other program adds lines.
+    is_whole: bool,
+    /// The name under which it was added, if it is a rendered text.
+    rendering: Option<Arc<str>>,
+    /// Where the parts of a rendered text come from.
+    origins: Option<Arc<Origins>>,
     /// The parts that stand under a condition, inner ones first.
     conditional: Arc<[Range<usize>]>,
 }
@@ -90,6 +98,8 @@ pub struct SourceMap {
     sources: Arc<Vec<Source>>,
     /// Names of parts, each with the file and how many lines of it come before the part.
     parts: HashMap<String, (String, usize)>,
+    /// Names of rendered texts, each with its template.
+    renderings: HashMap<String, String>,
 }
 
 impl std::fmt::Debug for Source {
@@ -109,6 +119,11 @@ impl SourceMap {
         name
     }
 
+    /// A text that is added under this name is a rendered one, and reports call it by the name of its template.
+    pub fn name_rendering(&mut self, name: &str, template: &str) {
+        self.renderings.insert(name.to_owned(), template.to_owned());
+    }
+
     /// Adds a text and names it. All of it is hidden until [`SourceMap::show`] is called.
     pub fn add(&mut self, name: impl Into<String>, text: impl Into<Arc<str>>) -> SourceId {
         let id = SourceId(u32::try_from(self.sources.len()).expect("fewer than 2^32 sources fit in memory"));
@@ -116,7 +131,9 @@ impl SourceMap {
         let line_starts = std::iter::once(0).chain(written.match_indices('\n').map(|(index, _)| index + 1)).collect();
         let name = name.into();
         let (name, lines_above) = self.parts.get(&name).cloned().unwrap_or((name, 0));
-        let name = one_line(&name).into_owned();
+        let template = self.renderings.get(&name);
+        let rendering = template.map(|_| Arc::from(name.as_str()));
+        let name = one_line(template.unwrap_or(&name)).into_owned();
         let has_lines = written.trim_end().contains('\n');
         Arc::make_mut(&mut self.sources).push(Source {
             name,
@@ -126,7 +143,10 @@ impl SourceMap {
             lines_above,
             has_lines,
             blocks: OnceLock::new(),
-            filled_in: None,
+            filled_in: Arc::default(),
+            is_whole: true,
+            rendering,
+            origins: None,
             conditional: Arc::default(),
         });
         id
@@ -144,7 +164,15 @@ impl SourceMap {
 
     /// Notes that another program completes a text before it is used, and the places that it fills in.
     pub fn mark_unfinished(&mut self, id: SourceId, filled_in: Vec<Range<usize>>) {
-        Arc::make_mut(&mut self.sources)[id.0 as usize].filled_in = Some(filled_in.into());
+        let source = &mut Arc::make_mut(&mut self.sources)[id.0 as usize];
+        (source.filled_in, source.is_whole) = (filled_in.into(), false);
+    }
+
+    /// Notes where the parts of a rendered text come from, which of them are unknown, and whether lines may be added to it.
+    pub fn mark_rendered(&mut self, id: SourceId, origins: Origins, unknown: &[Range<usize>], is_open: bool) {
+        let source = &mut Arc::make_mut(&mut self.sources)[id.0 as usize];
+        source.filled_in = source.filled_in.iter().chain(unknown).cloned().collect();
+        (source.origins, source.is_whole) = (Some(Arc::new(origins)), !is_open);
     }
 
     /// Notes the parts of a text that stand under a condition, so that one may be there without the other; inner ones come first.
@@ -155,7 +183,11 @@ impl SourceMap {
     /// Adds all sources of another map, in their order; gives back by how much their ids grow.
     pub fn append(&mut self, other: &Self) -> u32 {
         let known = u32::try_from(self.sources.len()).expect("fewer than 2^32 sources fit in memory");
-        Arc::make_mut(&mut self.sources).extend(other.sources.iter().cloned());
+        let renumbered = |source: &Source| {
+            let origins = source.origins().map(|origins| Arc::new(origins.renumbered(known)));
+            Source { origins, ..source.clone() }
+        };
+        Arc::make_mut(&mut self.sources).extend(other.sources.iter().map(renumbered));
         known
     }
 
@@ -230,12 +262,32 @@ impl Source {
 
     /// Whether the text is used as it stands: then a line that is not there is missing.
     pub fn is_whole(&self) -> bool {
-        self.filled_in.is_none()
+        self.is_whole
+    }
+
+    /// The name under which it was added, if it is a rendered text.
+    pub fn rendering(&self) -> Option<&str> {
+        self.rendering.as_deref()
+    }
+
+    /// Where its parts come from, if it is a rendered text.
+    pub fn origins(&self) -> Option<&Origins> {
+        self.origins.as_deref()
+    }
+
+    /// The places in files that made a byte range of a rendered text, the most important one first.
+    pub fn origins_of(&self, range: &Range<usize>) -> Vec<(SourceId, Range<usize>)> {
+        self.origins().map(|origins| origins.of(&self.written, range)).unwrap_or_default()
+    }
+
+    /// Whether a byte range has this text.
+    pub fn reads(&self, range: &Range<usize>, text: &str) -> bool {
+        self.written.get(range.clone()) == Some(text)
     }
 
     /// Whether another program fills in a part of this byte range, so that its text is unknown.
     pub fn is_filled_in(&self, start: usize, end: usize) -> bool {
-        self.filled_in.iter().flat_map(|places| places.iter()).any(|place| place.start < end && start < place.end)
+        self.filled_in.iter().any(|place| place.start < end && start < place.end)
     }
 
     /// Whether all of a byte range may be shown.

@@ -3,6 +3,7 @@
 
 #![deny(clippy::disallowed_methods)]
 
+pub mod ansible;
 pub mod backups;
 pub mod capture_additions;
 #[cfg(feature = "online")]
@@ -25,9 +26,11 @@ pub mod mail;
 pub mod pasted;
 pub mod probe;
 pub mod python;
+pub mod rendering;
 pub mod secrets;
 pub mod shell;
 pub mod table;
 pub mod template;
+pub mod tracing;
 pub mod tree;
 pub mod yaml;

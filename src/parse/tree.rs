@@ -7,7 +7,7 @@ use std::ops::Deref;
 
 use smol_str::SmolStr;
 
-use crate::input::source_map::SourceId;
+use crate::input::source_map::{SourceId, SourceMap};
 
 /// What a byte of JSON outside of strings adds to the size of the tree, in bytes: each value is a node, and each entry of a
 /// dictionary has a second one for its key.
@@ -74,6 +74,17 @@ impl Span {
     /// The range `start..end` of `source`.
     pub fn new(source: SourceId, start: usize, end: usize) -> Self {
         Self { source, start, end }
+    }
+
+    /// The places in files that made it, the most important one first; none unless it lies in a rendered text.
+    pub(crate) fn origins(self, sources: &SourceMap) -> Vec<Self> {
+        let places = sources.get(self.source).origins_of(&(self.start..self.end));
+        places.into_iter().map(|(source, written)| Self::new(source, written.start, written.end)).collect()
+    }
+
+    /// The place that people can edit: itself, or its origin if it lies in a rendered text.
+    pub(crate) fn editable(self, sources: &SourceMap) -> Self {
+        self.origins(sources).first().copied().unwrap_or(self)
     }
 
     /// Adds this number to the ids of its sources.

@@ -24,6 +24,7 @@ pub mod place;
 mod probe_facts;
 pub mod proof;
 pub mod registry;
+mod relocation;
 mod secret_value;
 pub mod settings;
 pub mod spot;
@@ -166,12 +167,15 @@ fn verdict(
         !source.is_filled_in(label.span.start, label.span.end)
     };
     // Parts of a template with different conditions are not there together, as far as is known.
-    let condition = |label: &Label| snapshot.sources.get(label.span.source).condition(label.span.start);
+    let condition = |label: &Label| {
+        snapshot.sources.get(label.span.source).condition(label.span.start).map(|part| (label.span.source, part))
+    };
     let are_together = |labels: &[Label]| labels.windows(2).all(|pair| condition(&pair[0]) == condition(&pair[1]));
     let holds = |finding: &Finding| finding.labels.iter().all(is_known) && are_together(&finding.labels);
     let mut found: Vec<&mut Judged<'_>> = judged.values_mut().filter(|judged| !judged.findings.is_empty()).collect();
     for Judged { findings, .. } in &mut found {
         findings.retain(|(_, finding)| holds(finding));
+        findings.iter_mut().for_each(|(_, finding)| relocation::relocate(finding, &snapshot.sources));
         findings.sort_by(|(_, one), (_, two)| (one.span(), &one.message).cmp(&(two.span(), &two.message)));
         // Several nodes may share a file.
         findings.dedup_by(|(_, one), (_, two)| one.labels == two.labels && one.message == two.message);

@@ -107,8 +107,11 @@ fn take(
 
 fn by_comments(snapshot: &Snapshot, judgements: &mut [Judgement], suppressed: &mut Vec<Suppressed>) -> Vec<Complaint> {
     let mut allowances: Vec<Allowance> = Vec::new();
-    for file in snapshot.configurations.iter().filter_map(LocalConfiguration::files).flatten() {
-        collect(file.source, snapshot.sources.get(file.source), &mut allowances);
+    let files = snapshot.configurations.iter().filter_map(LocalConfiguration::files).flatten().map(|file| file.source);
+    // The comments of a rendered text count where they were written.
+    let files = files.filter(|source| snapshot.sources.get(*source).origins().is_none());
+    for source in files.chain(snapshot.origin_files.iter().copied()) {
+        collect(source, snapshot.sources.get(source), &mut allowances);
     }
     if allowances.is_empty() {
         return Vec::new();

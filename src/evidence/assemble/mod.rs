@@ -11,6 +11,7 @@ mod members;
 mod parts;
 mod placement;
 mod probes;
+mod renderings;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -185,6 +186,8 @@ struct Assembly {
     rendered: HashSet<String>,
     /// The *.yml files by their directory, whatever they hold.
     yaml_files: HashMap<String, BTreeSet<String>>,
+    /// What deployment tools would write.
+    renderings: renderings::Renderings,
     /// The files of each node's configuration.
     nodes: Vec<NodeFiles>,
     captures: Vec<(String, Capture)>,
@@ -219,6 +222,7 @@ impl Assembly {
         self.add_probes();
         self.add_times();
         self.add_configurations();
+        self.link_renderings();
         self.refuse_crowds();
         let mut snapshot = self.snapshot;
         if snapshot.clusters.iter().all(|cluster| cluster.rest.is_empty()) {

@@ -159,6 +159,7 @@ fn origin_document(from: &Origin, sources: &SourceMap) -> OriginDocument {
             Layer::Bootstrap => ("bootstrap", Some(span), None),
         },
     };
+    let span = span.map(|span| span.editable(sources));
     let source = span.map(|span| sources.get(span.source));
     let position = span.zip(source).map(|(span, source)| source.position(span.start));
     OriginDocument {

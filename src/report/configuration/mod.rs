@@ -112,6 +112,7 @@ pub(in crate::report) fn origin_below(origin: &Origin, sources: &SourceMap, fold
 
 /// The name of the text, and the line where it has several.
 fn place(span: Span, sources: &SourceMap, folder: &str) -> String {
+    let span = span.editable(sources);
     let source = sources.get(span.source);
     let name = source.name.strip_prefix(folder).unwrap_or(&source.name);
     match source.has_lines {

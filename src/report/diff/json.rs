@@ -253,6 +253,7 @@ fn change<'a>(row: &'a Row<'_>, before: &'a SourceMap, sources: &'a SourceMap) -
 
 fn place<'a>(origin: &'a Option<Origin>, sources: &'a SourceMap) -> Option<PlaceDocument<'a>> {
     let Some(Origin::Written { layer, span }) = origin else { return None };
+    let span = span.editable(sources);
     let source = sources.get(span.source);
     let position = source.position(span.start);
     let variable = match layer {

@@ -43,7 +43,8 @@ pub fn lines_without_effect(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<Strin
 }
 
 fn line(subject: &Subject<'_>, found: &Found) -> usize {
-    subject.scene.snapshot.sources.get(found.span.source).line_of(found.span.start)
+    let span = found.span.editable(&subject.scene.snapshot.sources);
+    subject.scene.snapshot.sources.get(span.source).line_of(span.start)
 }
 
 /// What differs from what the later line means: `none`, `method`, or who gets in.
