@@ -123,12 +123,14 @@ impl<'a> Node<'a> {
                 (Origin::Rest, own.and_then(|own| release_in(own.at(&["patroni", "version"])))),
                 (Origin::MemberKey, in_key),
                 (Origin::Input, printed.and_then(|printed| printed.patroni.as_ref()?.parse().ok())),
+                (Origin::Input, configuration.and_then(|file| file.pinned.patroni)),
             ]),
             postgres: Fact::of([
                 (Origin::CommandLine, given.postgres),
                 (Origin::Rest, own.and_then(server_version)),
                 (Origin::Input, printed.and_then(|printed| printed.postgres.as_ref()?.parse().ok())),
-                (Origin::Configuration, configuration.and_then(postgres_by_path)),
+                (Origin::Configuration, configuration.and_then(LocalConfiguration::postgres_by_path)),
+                (Origin::Input, configuration.and_then(|file| file.pinned.postgres)),
             ]),
         }
     }
@@ -195,9 +197,11 @@ fn server_version(answer: &Tree) -> Option<PostgresVersion> {
     PostgresVersion::of_number(python::int(&answer.get("server_version")?.value)?)
 }
 
-/// The version that the paths of a packaged server contain.
-fn postgres_by_path(configuration: &LocalConfiguration) -> Option<PostgresVersion> {
-    let section = configuration.document.as_ref()?.get("postgresql")?;
-    let mut paths = ["bin_dir", "data_dir"].into_iter().map(|name| section.get(name));
-    paths.find_map(|path| PostgresVersion::of_path(path?.as_str()?))
+impl LocalConfiguration {
+    /// The version that the paths of a packaged server contain.
+    pub(super) fn postgres_by_path(&self) -> Option<PostgresVersion> {
+        let section = self.document.as_ref()?.get("postgresql")?;
+        let mut paths = ["bin_dir", "data_dir"].into_iter().map(|name| section.get(name));
+        paths.find_map(|path| PostgresVersion::of_path(path?.as_str()?))
+    }
 }

@@ -1,6 +1,6 @@
 //! The configuration of one node from several files and the environment of its daemon.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use crate::evidence::{LocalConfiguration, MadeOf, Start};
 use crate::input::source_map::{SourceId, SourceMap};
@@ -8,6 +8,7 @@ use crate::model::config::effective::Environment;
 use crate::model::config::schema::DCS_SECTIONS;
 use crate::model::version::PatroniVersion;
 use crate::parse::deployment::directory;
+use crate::parse::forms::FileName;
 use crate::parse::forms::content::Configuration;
 use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Value};
@@ -29,9 +30,14 @@ pub(super) struct NodeFiles(pub Vec<ConfigurationFile>);
 impl NodeFiles {
     /// Puts the files together that are parts of one configuration: all *.yml files of a directory, as Patroni reads them that is
     /// started with it, unless names or scopes show that they are separate. `yaml_files` are all that there are, by directory.
+    /// In a directory that Patroni is known to be `started` with, every file counts, and only different names separate them.
     ///
     /// Source: patroni/config.py, `Config._load_config_path`, 4.1.5.
-    pub fn join(files: Vec<ConfigurationFile>, yaml_files: &HashMap<String, BTreeSet<String>>) -> Vec<Self> {
+    pub fn join(
+        files: Vec<ConfigurationFile>,
+        yaml_files: &HashMap<String, BTreeSet<String>>,
+        started: &HashSet<String>,
+    ) -> Vec<Self> {
         let mut directories: HashMap<String, Vec<(usize, ConfigurationFile)>> = HashMap::new();
         for (place, file) in files.into_iter().enumerate() {
             directories.entry(directory(&file.name).to_owned()).or_default().push((place, file));
@@ -43,7 +49,13 @@ impl NodeFiles {
             files.dedup_by(|(_, one), (_, other)| one.is_same(other));
             let names = files.iter().map(|(_, file)| &file.name);
             let is_one = yaml_files.get(&directory).is_some_and(|all| all.iter().eq(names)) && are_of_one_node(&files);
-            match is_one {
+            let node_names: BTreeSet<&str> =
+                files.iter().filter_map(|(_, file)| file.content.text_at("name")).collect();
+            let is_started = started.contains(&directory)
+                && node_names.len() <= 1
+                && files.iter().all(|(_, file)| FileName::of(&file.name, false).is_yaml());
+            files.iter_mut().for_each(|(_, file)| file.is_recognised |= is_started);
+            match is_one || is_started {
                 true => nodes.push((first, Self(files.into_iter().map(|(_, file)| file).collect()))),
                 false => nodes.extend(files.into_iter().map(|(place, file)| (place, Self(vec![file])))),
             }
@@ -104,7 +116,8 @@ impl LocalConfiguration {
         let text = |name: &str| document.as_ref()?.get(name)?.as_str().map(str::to_owned);
         let (node, scope) = (text("name"), text("scope"));
         let made_of = MadeOf::OneFile;
-        Self { source, node, scope, document, error, made_of, environment: None, cluster: None, pod: Vec::new() }
+        let (pod, pinned) = Default::default();
+        Self { source, node, scope, document, error, made_of, environment: None, cluster: None, pod, pinned }
     }
 
     /// The files that it is made of, in the order in which Patroni reads them; `None`: it is started without any.
@@ -148,8 +161,7 @@ impl LocalConfiguration {
         let node = files.iter().rev().find_map(|file| file.node.clone());
         let made_of = MadeOf::Files(files);
         let document = Some(document).filter(|_| error.is_none());
-        Self { source, node, scope: None, document, error, made_of, environment: None, cluster: None, pod: Vec::new() }
-            .named()
+        Self { node, scope: None, made_of, ..Self::of_file(source, document, error) }.named()
     }
 
     /// The same as the only file of a directory.
@@ -173,17 +185,7 @@ impl LocalConfiguration {
                 Self { made_of, ..Self::of_files(file.source, vec![file]) }
             }
             Some(files) => files,
-            None => Self {
-                source: environment.source(),
-                node: None,
-                scope: None,
-                document: None,
-                error: None,
-                made_of: MadeOf::NoFile,
-                environment: None,
-                cluster: None,
-                pod: Vec::new(),
-            },
+            None => Self { made_of: MadeOf::NoFile, ..Self::of_file(environment.source(), None, None) },
         };
         let whole = environment.document().filter(|_| matches!(configuration.made_of, MadeOf::NoFile));
         match whole {
@@ -231,7 +233,7 @@ impl LocalConfiguration {
 }
 
 /// A document with another over it.
-fn over(mut one: Node, other: Node) -> Node {
+pub(super) fn over(mut one: Node, other: Node) -> Node {
     if let (Value::Mapping(known), Value::Mapping(more)) = (&mut one.value, other.value) {
         patch(known, more);
     }

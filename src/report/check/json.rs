@@ -142,6 +142,16 @@ struct InputsObject<'a> {
     read: Vec<ReadObject<'a>>,
     skipped: Vec<SkippedObject<'a>>,
     problems: Vec<ProblemObject<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pins: Vec<PinObject<'a>>,
+}
+
+#[derive(Serialize)]
+struct PinObject<'a> {
+    software: &'static str,
+    version: &'a str,
+    file: &'a str,
+    line: Option<usize>,
 }
 
 #[derive(Serialize)]
@@ -303,7 +313,14 @@ fn inputs_object<'a>(report: &'a Report<'_>) -> InputsObject<'a> {
         .problems
         .iter()
         .map(|problem| ProblemObject { file: &problem.name, reason: problem.problem.to_string() });
+    let pins = snapshot.pins.iter().map(|pin| PinObject {
+        software: pin.software.name(),
+        version: &pin.version,
+        file: &pin.file,
+        line: pin.line,
+    });
     InputsObject {
+        pins: pins.collect(),
         clusters: clusters.collect(),
         configurations: configurations.collect(),
         read: read.collect(),

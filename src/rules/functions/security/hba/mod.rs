@@ -1,6 +1,7 @@
 //! The lines of `pg_hba` and `pg_ident`, in configurations and in PostgreSQL's own files.
 
 mod exposure;
+mod managed;
 mod order;
 mod reach;
 mod refusal;
@@ -18,6 +19,7 @@ use crate::rules::facts::{Subject, bootstrap};
 pub use crate::rules::functions::security::hba::exposure::{
     clear_passwords, everybody, masks_of_nothing, passwords_without_scram, trusting_rules,
 };
+pub use crate::rules::functions::security::hba::managed::refused_by_resource;
 pub use crate::rules::functions::security::hba::order::lines_without_effect;
 pub use crate::rules::functions::security::hba::reach::refused_members;
 pub use crate::rules::functions::security::hba::refusal::refused_lines;
