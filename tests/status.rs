@@ -126,6 +126,81 @@ fn a_damaged_or_newer_probe_is_an_error() {
     }
 }
 
+/// Asserts that this input gives neither OK nor GO, and returns the reasons of its gaps.
+fn assert_undetermined(input: &str) -> String {
+    assert_eq!(json(&format!("status {input}"), 3)["verdict"], "undetermined");
+    let plan = json(&format!("plan switchover {input}"), 3);
+    assert_eq!(plan["verdict"], "depends");
+    plan["coverage"].to_string()
+}
+
+#[test]
+fn a_probe_that_lacks_a_line_is_a_gap() {
+    let whole = fs::read_to_string(format!("{HEALTHY}/sql/pg1.jsonl")).expect("the recording");
+    for section in ["server", "sample", "libraries", "collation_versions", "extensions", "subscriptions"] {
+        let others = whole.lines().filter(|line| !line.contains(&format!(r#""section":"{section}""#)));
+        let probe = file(&folder("status-lacking"), "pg1.jsonl", others.collect::<Vec<_>>().join("\n"));
+        let gaps = assert_undetermined(&format!("{} {probe}", patroni_alone(HEALTHY)));
+        assert!(gaps.contains(&format!("its section {section} is missing")), "{gaps}");
+    }
+    // The recording is older than this section, which only a probe that states a later revision must have.
+    let newer = changed_probe("revision", "pg1", |line| {
+        if line["section"] == "server" {
+            line["value"]["revision"] = json!(2);
+        }
+    });
+    assert!(assert_undetermined(&format!("{} {newer}", patroni_alone(HEALTHY))).contains("foreign_servers is missing"));
+}
+
+#[test]
+fn a_garbled_value_is_a_gap() {
+    let cases = [
+        ("server", "/value/in_recovery", json!("x")),
+        ("slots", "/value/0/is_lost", json!("x")),
+        ("libraries", "/value", json!("x")),
+        ("file_errors", "/value", json!(null)),
+        ("settings", "/value", json!({})),
+        ("sample", "/value", json!([])),
+    ];
+    for (section, pointer, value) in cases {
+        let probe = changed_probe("garbled", "pg1", |line| {
+            if line["section"] == section {
+                *line.pointer_mut(pointer).expect("the recording has it") = value.clone();
+            }
+        });
+        let gaps = assert_undetermined(&format!("{} {probe}", patroni_alone(HEALTHY)));
+        assert!(gaps.contains(&format!("its section {section} is damaged")), "{gaps}");
+    }
+}
+
+#[test]
+fn a_file_without_its_probe_is_a_gap() {
+    let host = r#"{"patrolint_probe":1,"layer":"host","member":"pg1","section":"system","value":{"now":1,"lacks":[]}}"#;
+    let cases = [("pg1.sql.txt", ""), ("pg2.sql.txt", "psql: error: no\n"), ("host.jsonl", host)];
+    for (name, text) in cases {
+        let directory = folder(&format!("status-lost-{name}"));
+        let path = file(&directory, name, text);
+        let directory = path.strip_suffix(name).expect("the path ends with the name");
+        assert!(assert_undetermined(&format!("{} {directory}", patroni_alone(HEALTHY))).contains(name));
+    }
+}
+
+#[test]
+fn a_recorded_error_is_no_gap_and_shows_in_a_brief_answer() {
+    let denied = changed_probe("denied", "pg1", |line| {
+        if line["section"] == "libraries" {
+            line["error"] = json!("it needs a superuser");
+        }
+    });
+    for command in ["status", "plan switchover"] {
+        let text = run(&format!("{command} -q {} {denied}", patroni_alone(HEALTHY))).exits(0).stdout;
+        assert!(
+            text.contains("Skipped") && text.contains("it needs a superuser") && !text.contains("Passed"),
+            "{text}"
+        );
+    }
+}
+
 #[test]
 fn measured_rates_give_the_downtime_and_the_time_away() {
     let downtime = |plan: Value| plan["steps"][0]["writes_stop_seconds"].as_i64().expect("a time");
@@ -237,13 +312,55 @@ fn monitoring_systems_get_the_same_verdict() {
     assert!(metrics.lines().any(|it| it.starts_with("patrolint_switchover_ready{") && it.ends_with(" 0")), "{metrics}");
 }
 
+/// Every word that may stand before a parenthesis in the script: keywords, aliases, and functions that change nothing.
+const HARMLESS_CALLS: &str = "\
+    age and any array array_agg as btrim clock_timestamp coalesce concat count current_database current_setting \
+    exists extract filter from greatest has_database_privilege has_function_privilege host in inet_merge \
+    inet_server_addr inet_server_port isfinite jsonb_agg jsonb_build_array jsonb_build_object jsonb_object_agg \
+    jsonb_strip_nulls lateral left lower masklen max min not nullif on over pattern pg_available_extensions \
+    pg_backend_pid pg_collation_actual_version pg_current_wal_lsn pg_database_collation_actual_version \
+    pg_has_role pg_is_in_recovery pg_is_wal_replay_paused pg_last_wal_receive_lsn pg_last_wal_replay_lsn \
+    pg_ls_archive_statusdir pg_ls_dir pg_options_to_table pg_postmaster_start_time pg_read_file pg_sleep \
+    pg_stat_file pg_tablespace_location quote_ident regexp_matches regexp_replace replace round row_number \
+    split_part string_to_array substr substring sum to_json to_jsonb unnest using v values wanted where";
+
+/// The parts of a script that are not known to only read. A read-only transaction still allows `pg_terminate_backend` and the like.
+fn possible_writes(script: &str) -> Vec<String> {
+    const COMMANDS: [&str; 7] = ["set", "timing", "pset", "if", "else", "endif", "gset"];
+    const STATEMENTS: [&str; 6] =
+        ["select ", "with ", "begin read only", "rollback", "set local ", "set application_name "];
+    let regex = |pattern| regex::Regex::new(pattern).expect("a valid pattern");
+    // One pass, because a comment can hold a quote and a string can hold two dashes.
+    let code = regex(r"'[^']*'|--.*").replace_all(script, " ").to_lowercase();
+    let unknown = |pattern, known: &[&str]| -> Vec<String> {
+        regex(pattern).captures_iter(&code).map(|it| it[1].to_owned()).filter(|it| !known.contains(&&**it)).collect()
+    };
+    let mut found = unknown(r"\\(\S*)", &COMMANDS);
+    found.extend(unknown(r"(\w+)\s*\(", &HARMLESS_CALLS.split(' ').collect::<Vec<_>>()));
+    // These write or lock inside of a SELECT, run a shell, or hide a name from the patterns above.
+    found.extend(unknown(r#"(\b(?:insert|update|delete|merge|into|share|write)\b|[`"$]|/\*)"#, &[]));
+    let sql = regex(r"\\.*").replace_all(&code.replace("\\gset", ";"), "").into_owned();
+    let statements = sql.split(';').map(|it| it.split_whitespace().collect::<Vec<_>>().join(" "));
+    found.extend(statements.filter(|it| !it.is_empty() && !STATEMENTS.iter().any(|start| it.starts_with(start))));
+    found
+}
+
 #[test]
 fn the_script_only_reads() {
     let script = run("sql").exits(0).stdout;
-    let statements = script.lines().filter(|line| line.starts_with(char::is_uppercase));
-    let first_words: std::collections::BTreeSet<_> = statements.filter_map(|it| it.split([' ', ';']).next()).collect();
-    for word in ["INSERT", "UPDATE", "DELETE", "CREATE", "ALTER", "DROP", "COPY", "COMMIT", "DO", "CALL"] {
-        assert!(!first_words.contains(word), "{word}");
+    assert_eq!(possible_writes(&script), [""; 0]);
+    let writes = [
+        "  truncate t;",
+        "SELECT 1; VACUUM;",
+        "WITH gone AS (DELETE FROM t) SELECT 1;",
+        "SELECT 1 INTO t;",
+        "SELECT pg_catalog.pg_terminate_backend (1);",
+        "SELECT \"pg_promote\"();",
+        "SELECT 'DROP TABLE t' \\gexec",
+        "BEGIN READ ONLY, READ WRITE;",
+    ];
+    for statement in writes {
+        assert!(!possible_writes(&format!("{script}{statement}\n")).is_empty(), "{statement}");
     }
     assert_eq!(script.matches("BEGIN READ ONLY").count(), script.matches("\nROLLBACK;").count());
     assert!(20 < script.matches("BEGIN READ ONLY").count());

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::evidence::{ClusterSnapshot, ReadFrom, RestAnswer, Snapshot};
 use crate::parse::forms::content::ViewKind;
 use crate::parse::forms::problem::{DocumentError, Problem};
+use crate::parse::probe::ProbeLayer;
 
 /// Why a dump of a single key is incomplete.
 pub(super) const ONE_KEY: &str = "it holds one key alone";
@@ -97,6 +98,9 @@ impl Coverage {
         let mut gaps: Vec<CoverageGap> = snapshot.problems.iter().map(CoverageGap::of_problem).collect();
         gaps.extend(clusters().filter_map(CoverageGap::of_dcs));
         gaps.extend(clusters().filter_map(CoverageGap::of_silence));
+        let incomplete = clusters().flat_map(|cluster| &cluster.probes.incomplete);
+        gaps.extend(incomplete.map(|probe| CoverageGap::new(&probe.file, GapKind::Broken, &probe.reason)));
+        let probed = |layer| clusters().map(|cluster| cluster.probes.count_whole(layer)).sum();
         let members: usize = clusters().map(|cluster| cluster.member_names().len()).sum();
         let answers = clusters().flat_map(|cluster| cluster.rest.values());
         let answered = answers.filter(|answer| matches!(answer, RestAnswer::Answered { .. })).count();
@@ -109,8 +113,8 @@ impl Coverage {
             layer(Layer::Configuration, nodes.len(), members),
             layer(Layer::Dcs, with_state.count(), snapshot.clusters.len()),
             layer(Layer::RestApi, answered, members),
-            layer(Layer::Postgresql, clusters().map(|cluster| cluster.probes.sql.len()).sum(), members),
-            layer(Layer::Hosts, clusters().map(|cluster| cluster.probes.hosts.len()).sum(), members),
+            layer(Layer::Postgresql, probed(ProbeLayer::Sql), members),
+            layer(Layer::Hosts, probed(ProbeLayer::Host), members),
             layer(Layer::ClientPath, clusters().filter(has_client_path).count(), snapshot.clusters.len()),
         ];
         Self { inputs_used: snapshot.read.len(), inputs_ignored: snapshot.skipped.len(), gaps, layers }

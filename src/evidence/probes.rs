@@ -1,6 +1,6 @@
 //! The probes of a cluster: which member each is about, and what follows from them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -26,6 +26,21 @@ pub struct Probes {
     pub hosts: BTreeMap<String, Probe>,
     /// Other programs, each with the name of its file.
     pub tools: Vec<(String, Probe)>,
+    /// The files that do not hold a whole probe. What is intact in them is used.
+    pub incomplete: Vec<IncompleteProbe>,
+}
+
+/// A file that lacks part of a member's probe, or all of it.
+#[derive(Clone, Debug)]
+pub struct IncompleteProbe {
+    /// The name of the file.
+    pub file: String,
+    /// What it is about.
+    pub layer: ProbeLayer,
+    /// The member, if the file gave a probe for one.
+    pub member: Option<String>,
+    /// What is missing or damaged, and what to do.
+    pub reason: String,
 }
 
 /// How fast a server moves through the WAL, measured between two samples.
@@ -57,6 +72,14 @@ impl Probes {
     /// How many probes there are.
     pub fn len(&self) -> usize {
         self.sql.len() + self.hosts.len() + self.tools.len()
+    }
+
+    /// How many servers or hosts have a whole probe.
+    pub fn count_whole(&self, layer: ProbeLayer) -> usize {
+        let incomplete = self.incomplete.iter().filter(|probe| probe.layer == layer);
+        let incomplete: BTreeSet<_> = incomplete.filter_map(|probe| probe.member.as_ref()).collect();
+        let probes = if layer == ProbeLayer::Sql { &self.sql } else { &self.hosts };
+        probes.keys().filter(|member| !incomplete.contains(member)).count()
     }
 
     /// Adds a probe of a member. Of two the later one counts, and an answer counts before a failure.

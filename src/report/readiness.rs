@@ -50,7 +50,9 @@ impl Readiness {
             _ if rules.is_empty() => Vec::new(),
             _ => vec![format!("{}{what}; -v lists them.", counted(rules.len(), "check"))],
         };
-        let passed = summary(&self.passed, " of the running systems").into_iter().map(|text| ("Passed", text));
+        // A brief answer still says what was skipped, because a GO or an OK does not cover that.
+        let passed = if detail == Detail::Brief { &[] } else { self.passed.as_slice() };
+        let passed = summary(passed, " of the running systems").into_iter().map(|text| ("Passed", text));
         let shown = if detail == Detail::Full { usize::MAX } else { LISTED_REASONS };
         let reasons =
             self.unread.iter().take(shown).map(|(what, why)| one_line(&format!("{what}: {why}.")).into_owned());

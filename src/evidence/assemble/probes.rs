@@ -1,16 +1,22 @@
 //! Which cluster and which member each probe belongs to.
 
-use crate::evidence::ClusterSnapshot;
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::evidence::assemble::{Assembly, DEFAULT_NAMESPACE};
-use crate::evidence::probes::Probes;
+use crate::evidence::probes::{IncompleteProbe, Probes};
+use crate::evidence::{ClusterSnapshot, probe_validation};
 use crate::input::bounds::MAX_PROBES;
+use crate::parse::deployment::directory;
+use crate::parse::forms::problem::Problem;
 use crate::parse::probe::{Probe, ProbeLayer};
 
 impl Assembly {
     pub(super) fn add_probes(&mut self) {
         let (tools, of_members): (Vec<_>, Vec<_>) =
             std::mem::take(&mut self.probes).into_iter().partition(|(_, probe)| probe.layer == ProbeLayer::Tool);
+        let files: BTreeMap<_, _> = of_members.iter().map(|(file, probe)| (file.clone(), probe.layer)).collect();
         of_members.into_iter().for_each(|(file, probe)| self.add_member_probe(&file, probe));
+        self.add_lost_probes(&files);
         tools.into_iter().for_each(|(file, probe)| self.add_tool_probe(file, probe));
         let mut crowded = Vec::new();
         for cluster in self.snapshot.clusters.iter_mut().filter(|cluster| MAX_PROBES < cluster.probes.len()) {
@@ -21,7 +27,8 @@ impl Assembly {
         crowded.iter().for_each(|name| self.exceeds(name, reason.clone()));
     }
 
-    fn add_member_probe(&mut self, file: &str, probe: Probe) {
+    fn add_member_probe(&mut self, file: &str, mut probe: Probe) {
+        let malformed = probe_validation::remove_malformed(&mut probe);
         // Patroni sets cluster_name to the scope.
         let scope = probe.scope.as_deref().or_else(|| probe.field("server", "cluster_name").as_str());
         let scope = scope.filter(|scope| !scope.is_empty());
@@ -35,10 +42,68 @@ impl Assembly {
             clusters.push(self.add_cluster(id, None));
         }
         let name = probe.member.clone().or_else(|| self.member_of_probe(&clusters, file, &probe));
-        match name.and_then(|name| Some((self.with_member(&clusters, &name)?, name))) {
-            Some((cluster, name)) => self.snapshot.clusters[cluster].probes.add(name, probe),
-            None => self.problem(file, "it does not show which member it is from; run psql with -v member=NAME"),
+        let found = name.and_then(|name| Some((self.with_member(&clusters, &name)?, name)));
+        let (index, member) = found.map_or((clusters[0], None), |(index, name)| (index, Some(name)));
+        let cluster = &mut self.snapshot.clusters[index];
+        let is_of_leader = member.is_some() && cluster.leader() == member.as_deref();
+        match probe_validation::defect(&probe, &malformed, is_of_leader) {
+            Some(reason) => {
+                let (file, layer, member) = (file.to_owned(), probe.layer, member.clone());
+                cluster.probes.incomplete.push(IncompleteProbe { file, layer, member, reason });
+            }
+            None if member.is_none() => {
+                return self.problem(file, "it does not show which member it is from; run psql with -v member=NAME");
+            }
+            None => {}
         }
+        if let Some(member) = member {
+            cluster.probes.add(member, probe);
+        }
+    }
+
+    /// Reports the files that should hold a probe and hold none, as when psql could not connect. `files` do hold one.
+    fn add_lost_probes(&mut self, files: &BTreeMap<String, ProbeLayer>) {
+        let siblings: BTreeMap<_, _> = files.iter().map(|(file, layer)| (folder_and_extension(file), *layer)).collect();
+        let empty = Problem::Empty.to_string();
+        let skipped = self.snapshot.skipped.iter().map(|file| (&file.name, file.reason == empty));
+        let read = self.snapshot.read.iter().map(|file| (&file.name, false));
+        let lost: Vec<_> = (skipped.chain(read))
+            .filter(|(file, _)| !files.contains_key(*file))
+            .filter_map(|(file, is_empty)| {
+                let sibling = siblings.get(&folder_and_extension(file)).copied();
+                self.lost_probe(file, is_empty, sibling)
+            })
+            .collect();
+        let names: BTreeSet<_> = lost.iter().map(|(_, probe)| &probe.file).collect();
+        self.snapshot.skipped.retain(|file| !names.contains(&file.name));
+        for (index, probe) in lost {
+            self.snapshot.clusters[index].probes.incomplete.push(probe);
+        }
+    }
+
+    /// The probe that a file should hold, and its cluster. `sibling` is the layer of a probe beside it with the same extension.
+    fn lost_probe(&self, file: &str, is_empty: bool, sibling: Option<ProbeLayer>) -> Option<(usize, IncompleteProbe)> {
+        let (folder, extension) = folder_and_extension(file);
+        let by_name = match folder.rsplit('/').next() {
+            _ if file.ends_with(".sql.txt") => Some(ProbeLayer::Sql),
+            Some("sql") if file.ends_with(".jsonl") => Some(ProbeLayer::Sql),
+            Some("host") if file.ends_with(".jsonl") => Some(ProbeLayer::Host),
+            Some("sql") if is_empty && extension == "txt" => Some(ProbeLayer::Sql),
+            _ => None,
+        };
+        let layer = by_name.or(sibling.filter(|_| is_empty))?;
+        let own_name = file.rsplit('/').next()?;
+        let is_lost = |index: &usize| {
+            let cluster = &self.snapshot.clusters[*index];
+            let probes = if layer == ProbeLayer::Sql { &cluster.probes.sql } else { &cluster.probes.hosts };
+            // A file with other content counts only under the name of a member, because it may be about anything.
+            let is_meant = |name: &str| is_empty || own_name.strip_prefix(name).is_some_and(|it| it.starts_with('.'));
+            cluster.member_names().into_iter().any(|name| !probes.contains_key(name) && is_meant(name))
+        };
+        let index = self.nearest(file).into_iter().find(is_lost)?;
+        let state = if is_empty { "it is empty" } else { "it contains no line of a probe" };
+        let reason = format!("{state}; {}", probe_validation::advice(layer));
+        Some((index, IncompleteProbe { file: file.to_owned(), layer, member: None, reason }))
     }
 
     /// By what the server says of itself, then by the name of the file. Without a list of members any name will do.
@@ -82,6 +147,12 @@ impl Assembly {
             cluster.probes.add(file.clone(), probe.clone());
         }
     }
+}
+
+/// The directory of a file, and what follows the first dot of its name.
+fn folder_and_extension(file: &str) -> (&str, &str) {
+    let name = file.rsplit('/').next().unwrap_or(file);
+    (directory(file), name.split_once('.').map_or("", |(_, extension)| extension))
 }
 
 /// Adds to the answer at the clients' address which member gave it. A server is known by the time of its start.

@@ -5,7 +5,8 @@
 
 pub mod hba;
 pub mod parameter;
-#[cfg(any(feature = "cli", feature = "online"))]
+// Without these features nothing runs the queries, and they only say which sections a probe must have.
+#[cfg_attr(not(any(feature = "cli", feature = "online")), allow(dead_code))]
 pub mod queries;
 pub mod treatment;
 pub mod version;

@@ -3,11 +3,14 @@
 -- The output is pasted into tickets. It must hold no user data, no query text, no connection string, no option or error text of
 -- pg_hba.conf, and no text setting that is not known to be harmless.
 --
+-- Each section has its shape in src/evidence/probe_shapes.json.
+--
 -- A section begins with its name and these words:
 --   since=, before=  the versions that it runs on
 --   monitor          it needs pg_monitor, without which its views silently hide rows or columns
 --   superuser        it needs a superuser
 --   databases        it runs in each database of the leader, and the lists are joined
+--   revision=        the revision of this file that added it. `server` states the newest, so an older probe is whole without it.
 --   repeat           it runs again after the sampling interval, and the lists are joined
 --
 -- A backslash occurs only in E'' strings, so nothing depends on standard_conforming_strings. A column that only some versions have is
@@ -15,6 +18,7 @@
 
 -- @section server
 SELECT jsonb_build_object(
+  'revision', 2,
   'version_num', current_setting('server_version_num')::int,
   'version', substring(current_setting('server_version') FROM '^[0-9a-z.]+'),
   'in_recovery', pg_is_in_recovery(),
@@ -432,7 +436,7 @@ SELECT coalesce(jsonb_agg(u), '[]') FROM (
     sum(relpages::bigint) * current_setting('block_size')::int AS bytes
   FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' HAVING count(*) > 0) u
 
--- @section foreign_servers databases
+-- @section foreign_servers databases revision=2
 -- Of the options of a foreign server, only its host and port are read.
 SELECT coalesce(jsonb_agg(f), '[]') FROM (
   SELECT current_database() AS database, quote_ident(srvname) AS identifier,

@@ -61,8 +61,12 @@ impl Query {
 
     /// The values of `server_version_num` on which it runs.
     pub fn versions(&self) -> std::ops::Range<u64> {
-        let number = |name: &str| self.marks.split(' ').find_map(|mark| mark.strip_prefix(name)?.parse().ok());
-        number("since=").unwrap_or(100_000)..number("before=").unwrap_or(10_000_000)
+        self.number("since=").unwrap_or(100_000)..self.number("before=").unwrap_or(10_000_000)
+    }
+
+    /// The revision of the queries that added it.
+    pub fn revision(&self) -> u64 {
+        self.number("revision=").unwrap_or(1)
     }
 
     /// What the role needs.
@@ -72,7 +76,6 @@ impl Query {
     }
 
     /// Whether it shows only the database that it runs in.
-    #[cfg(feature = "online")]
     pub fn is_per_database(&self) -> bool {
         self.has("databases")
     }
@@ -80,6 +83,10 @@ impl Query {
     /// Whether it runs a second time, for rates.
     pub fn is_repeated(&self) -> bool {
         self.has("repeat")
+    }
+
+    fn number(&self, name: &str) -> Option<u64> {
+        self.marks.split(' ').find_map(|mark| mark.strip_prefix(name)?.parse().ok())
     }
 
     fn has(&self, word: &str) -> bool {
@@ -134,10 +141,12 @@ fn add_query(query: &Query, out: &mut String) {
         Some(Privilege::Superuser) => "current_setting('is_superuser')::boolean",
     };
     let value = line(&format!("\"value\":' || coalesce((\n{}\n)::text, 'null') || '}}';", query.text()));
+    // A section that is missing without an error counts as lost. PostgreSQL's own message could hold anything, so only its code is kept.
+    let failure = line("\"error\":\"a query failed with SQLSTATE ' || :'LAST_ERROR_SQLSTATE' || '\"}';");
     let _ = write!(
         out,
         "\n{BEGIN}\nSELECT :SERVER_VERSION_NUM BETWEEN {} AND {} AS applies, {is_permitted} AS is_permitted \\gset\n\
-         \\if :applies\n\\if :is_permitted\n{value}\n",
+         \\if :applies\n\\if :is_permitted\n{value}\n\\if :ERROR\nROLLBACK;\n{BEGIN}\n{failure}\n\\endif\n",
         versions.start,
         versions.end - 1,
     );

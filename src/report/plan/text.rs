@@ -26,13 +26,14 @@ pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness,
     let answer =
         blockers.fold(answer, |answer, (_, finding)| answer.replace(&format!(": {} (", finding.message), " ("));
     out.verdict(tone.of(word), &one_line(&answer));
+    let checks = readiness.rows(detail).into_iter().map(|(title, text)| (title, text, false));
     if detail == Detail::Brief {
+        add(&mut out, 2, checks.collect());
         return out;
     }
-    let (preface, checks) = (preface(report), readiness.rows(detail));
+    let preface = preface(report);
     let before = report.commands(deployment).wait(&report.plan.before).filter(|_| !report.plan.steps.is_empty());
     let before = report.commands(deployment).access(&report.plan.steps).into_iter().chain(before);
-    let checks = checks.into_iter().map(|(title, text)| (title, text, false));
     let preface: Vec<_> = preface.into_iter().chain(checks).chain(before.map(|it| ("Before", it, true))).collect();
     if !preface.is_empty() {
         out.gap();

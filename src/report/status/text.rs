@@ -25,8 +25,8 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         State::Critical => Tone::Bad,
     };
     out.verdict(tone.of(words::verdict(state)), &one_line(&words::summary(status)));
+    out.titles = (2, TITLE_WIDTH);
     if detail != Detail::Brief {
-        out.titles = (2, TITLE_WIDTH);
         if !status.overview.members.is_empty() {
             out.gap();
             let rows = status.overview.members.iter().map(|(name, facts)| row(status, name, facts));
@@ -35,10 +35,12 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         out.gap();
         add_predictions(status, &mut out);
         add_findings(status, detail, &mut out);
-        let mut last = "";
-        for (title, text) in status.readiness.rows(detail) {
-            out.field(if std::mem::replace(&mut last, title) == title { "" } else { title }, text);
-        }
+    }
+    let mut last = "";
+    for (title, text) in status.readiness.rows(detail) {
+        out.field(if std::mem::replace(&mut last, title) == title { "" } else { title }, text);
+    }
+    if detail != Detail::Brief {
         out.gap();
     }
     add_to_document(&status.coverage, 2, detail, &mut out);

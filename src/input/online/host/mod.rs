@@ -37,7 +37,7 @@ const TIMEOUT: Duration = Duration::from_secs(4);
 type SectionReader = fn(&Node) -> SectionResult;
 
 /// The sections after `system`. Those that wait for systemd or for the mount of a repository come last.
-const SECTIONS: [(&str, SectionReader); 16] = [
+pub(crate) const SECTIONS: [(&str, SectionReader); 16] = [
     ("settings", postgresql_conf::section),
     ("memory", memory::section),
     ("disks", disks::section),
@@ -74,7 +74,8 @@ pub fn read(settings: NodeSettings) -> Vec<(&'static str, Result<Value, HostErro
         }
     }
     // To rules, a section that could not be read looks like one that does not exist, so `lacks` tells them apart.
-    let system = json!({"now": clock::now() as i64, "host_name": network::host_name(), "lacks": lacks});
+    // `revision` goes up with each new section, so that an older probe is whole without it.
+    let system = json!({"now": clock::now() as i64, "host_name": network::host_name(), "lacks": lacks, "revision": 2});
     sections.insert(0, ("system", Ok(system)));
     sections
 }
