@@ -8,7 +8,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use crate::capture::{Picture, Progress, Scale, Target, take};
 use crate::cli::Failure;
 use crate::cli::configuration_options::ConfigurationOptions;
-pub(super) use crate::cli::seconds::seconds;
+use crate::cli::seconds::seconds;
 use crate::cli::sql_options::SqlOptions;
 use crate::input::online;
 use crate::input::online::settings::{Dcs, Limits};

@@ -241,7 +241,7 @@ struct CommonOptions {
     /// How long --wait-for waits
     #[cfg(feature = "online")]
     #[arg(long, value_name = "SECONDS", default_value = "300", requires = "wait_for", help_heading = "Live cluster",
-          value_parser = crate::cli::online_options::seconds)]
+          value_parser = crate::cli::seconds::seconds)]
     timeout: std::time::Duration,
 }
 

@@ -18,7 +18,7 @@ use crate::report::monitoring::Labels;
 pub struct WatchOption {
     /// Repeat every so many seconds, 5 by default, and print when the verdict changes; ends with Ctrl-C
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, require_equals = true, default_missing_value = "5",
-          value_parser = crate::cli::online_options::seconds)]
+          value_parser = crate::cli::seconds::seconds)]
     pub watch: Option<Duration>,
 }
 
