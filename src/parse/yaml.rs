@@ -67,6 +67,11 @@ pub(super) fn parse_with_string_tags(
     construct::value(source, text, &graph).map_err(|refusal| refusal.at(source, text))
 }
 
+/// Whether PyYAML takes this plain scalar for a string.
+pub(super) fn resolves_to_string(text: &str) -> bool {
+    scalar::resolve(text) == scalar::Tag::String
+}
+
 /// Decodes a file as Patroni's `open()` does in a UTF-8 locale. A byte order mark stays; [`parse`] steps over it.
 ///
 /// # Errors

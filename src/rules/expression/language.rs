@@ -41,6 +41,7 @@ fn language() -> Environment<'static> {
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_debug(false);
     environment.set_fuel(Some(MAX_STEPS));
+    environment.set_recursion_limit(MAX_RECURSION);
     environment.add_test("version", is_version);
     environment.add_test("boolean_like", |value: &Value| python::parse_bool(&scalar(value)).is_some());
     environment.add_test("truthy", Value::is_true);
@@ -109,6 +110,9 @@ fn at_path(value: &Value, path: &str) -> Value {
 
 /// So many steps an expression or a template may take.
 const MAX_STEPS: u64 = 1_000_000;
+
+/// So deep may the loops, macro calls and includes of a template be nested. minijinja's default needs a large stack.
+const MAX_RECURSION: usize = 40;
 
 /// A scalar as text, for a test alone.
 fn text_of(value: &Value) -> String {
