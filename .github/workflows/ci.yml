@@ -32,7 +32,7 @@ jobs:
       # Together these are all rounds. One runner has too little disk space for all builds.
       matrix:
         rounds:
-          - features oracle stores clusters clients
+          - features oracle ansible stores clusters clients
           - faults
           - hazards
           - api deny web
