@@ -275,7 +275,8 @@ impl Analysis {
     }
 
     /// The same on what is put together already.
-    pub(crate) fn on(snapshot: Snapshot, given: Given) -> Self {
+    pub(crate) fn on(mut snapshot: Snapshot, given: Given) -> Self {
+        snapshot.drop_overridden_pins(given);
         Self {
             snapshot,
             given,

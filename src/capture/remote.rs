@@ -15,7 +15,7 @@ use crate::capture::{Picture, file_name};
 use crate::input::RawFile;
 use crate::input::bounds::MAX_TOTAL_BYTES;
 use crate::input::offline::archive;
-use crate::input::online::child_process::Termination;
+use crate::input::child_process::Termination;
 use crate::input::online::ssh::{self, Ssh, SshError};
 use crate::parse::capture_additions::{self, LOG_SOURCES_MARK, LogSources};
 use crate::parse::probe::{Probe, ProbeLayer};

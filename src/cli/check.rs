@@ -12,7 +12,7 @@ use crate::cli::fix_options::{Change, FixOptions};
 use crate::cli::fleet_options::{FleetOptions, Job};
 use crate::cli::input_options::{InputOptions, PostgresOption, Selection, TimeOption};
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, Series, print, with_all_but_yaml};
-use crate::cli::rule_options::{FailOnOption, RuleOptions};
+use crate::cli::rule_options::{FailOnOption, RuleOptions, SelectOptions};
 use crate::cli::settings_options::{Found, SettingsOptions, read_baseline};
 #[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;
@@ -52,12 +52,15 @@ pub struct Arguments {
     #[command(flatten)]
     fail_on: FailOnOption,
 
+    #[command(flatten)]
+    select: SelectOptions,
+
     /// Do not report the findings in this file, which patrolint baseline writes
     #[arg(long, value_name = "FILE", help_heading = "Judgement")]
     baseline: Option<String>,
 
     /// Report only findings that the files did not have at this git revision, such as origin/main
-    #[arg(long, value_name = "REVISION", help_heading = "Judgement", conflicts_with_all = ["baseline", "fleet", "shard"])]
+    #[arg(long, value_name = "REVISION", help_heading = "Judgement", conflicts_with_all = ["baseline", "fleet", "render", "shard"])]
     changed_since: Option<String>,
 }
 
@@ -66,6 +69,10 @@ pub struct Arguments {
 pub struct CheckedOptions {
     #[command(flatten)]
     pub input: InputOptions,
+
+    /// Run the installed helm and kustomize on charts and overlays, without network or plugins, and check their output
+    #[arg(long, help_heading = "Input")]
+    render: bool,
 
     #[command(flatten)]
     postgres: PostgresOption,
@@ -131,7 +138,8 @@ impl CheckedOptions {
     /// The input without what the settings leave out.
     fn selected(&self, Judge { found, .. }: &Judge, past: Option<(Past, PathBuf)>) -> InputOptions {
         let by = found.file.clone().map(|file| (found.settings.clone(), file));
-        InputOptions { selection: Selection { entries: Entries::OfRepository, by, past }, ..self.input.clone() }
+        let selection = Selection { entries: Entries::OfRepository, by, past, renders: self.render };
+        InputOptions { selection, ..self.input.clone() }
     }
 }
 
@@ -180,6 +188,7 @@ The report names rules that lack a part of the input, such as REST answers; they
 
 Examples:
   patrolint check patroni.yml
+  patrolint check --format concise --select security,PTL1 --ignore PTL122 .
   patrolint check --fail-on warning --format json /etc/patroni/
   patrolint check -c /etc/patroni.d --env-file /etc/default/patroni
   patrolint check --output sarif=patrolint.sarif --output github=- .
@@ -219,7 +228,7 @@ fn fleet(arguments: &Arguments) -> Result<Exit, Failure> {
     if arguments.fixes.is_showing() || arguments.fixes.is_writing() {
         return Err(Failure::new("a fleet cannot be fixed").with_help("leave out --fleet"));
     }
-    let mut judge = arguments.checked.judge(arguments.baseline.as_deref().map(read_baseline).transpose()?)?;
+    let mut judge = arguments.judge(arguments.baseline.as_deref().map(read_baseline).transpose()?)?;
     // What one cluster does not need of the settings, another one may.
     judge.found.settings.is_for_all = false;
     let mut input = arguments.checked.selected(&judge, None);
@@ -270,7 +279,14 @@ impl Arguments {
             (None, Some(file)) => Some(read_baseline(file)?),
             (None, None) => None,
         };
-        self.checked.analysis(baseline)
+        let judge = self.judge(baseline)?;
+        Ok(judge.analysis(self.checked.selected(&judge, None).load()?))
+    }
+
+    fn judge(&self, baseline: Option<Baseline>) -> Result<Judge, Failure> {
+        let mut judge = self.checked.judge(baseline)?;
+        judge.found.settings.selection = self.select.selection(&judge.registry)?;
+        Ok(judge)
     }
 
     /// The series of its metrics.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use similar::{DiffTag, TextDiff};
 
 use crate::analysis::Analysis;
 use crate::cli::Failure;
@@ -12,6 +13,9 @@ use crate::input::offline;
 use crate::input::source_map::{SourceId, one_line};
 use crate::parse::edit::{self, Fix, Rewritten};
 use crate::rules::finding::Finding;
+
+/// The lines around a change, as in `diff -u`.
+const CONTEXT_LINES: usize = 3;
 
 /// Options that correct files.
 #[derive(Clone, Copy, Debug, Args)]
@@ -89,6 +93,13 @@ impl Change {
     pub fn diff(&self) -> String {
         let (before, after) = self.rewritten.shown();
         let name = one_line(&self.name);
-        similar::TextDiff::from_lines(before, after).unified_diff().header(&name, &name).to_string()
+        let (diff, masked) = (TextDiff::from_lines(before, after), self.rewritten.masked_lines());
+        // A patch with a masked line does not apply, so the context ends before such a line.
+        let is_plain = |radius: &usize| {
+            let context = diff.grouped_ops(*radius).into_iter().flatten().filter(|part| part.tag() == DiffTag::Equal);
+            !context.flat_map(|part| part.old_range()).any(|line| masked.get(line) == Some(&true))
+        };
+        let radius = (1..=CONTEXT_LINES).rev().find(is_plain).unwrap_or(0);
+        diff.unified_diff().context_radius(radius).header(&name, &name).to_string()
     }
 }

@@ -22,6 +22,7 @@ use crate::evidence::{Skipped, Snapshot, SnapshotError};
 use crate::input::bounds::{Budget, DEFAULT_MEMORY_MIB};
 use crate::input::offline::revision::Past;
 use crate::input::offline::{self, Entries, InputError};
+use crate::input::render::{Job, Programs, Renderer};
 use crate::input::{RawFile, Unread};
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::time::{ParsedTime, parse_time};
@@ -71,6 +72,8 @@ pub struct Selection {
     pub by: Option<(Settings, String)>,
     /// The files are those of an earlier revision; names are relative to the folder.
     pub past: Option<(Past, PathBuf)>,
+    /// Whether Helm and Kustomize are run.
+    pub renders: bool,
 }
 
 impl Selection {
@@ -237,7 +240,11 @@ impl InputOptions {
         let mut snapshot = if self.paths.is_empty() && !self.is_live() {
             Snapshot::default()
         } else {
-            self.choice.assemble(files, &self.paths)?
+            // The files of a live cluster have names as if they lay in the current folder.
+            let entries = if self.is_live() { Entries::All } else { self.selection.entries };
+            let programs = Programs::default();
+            let render = |job: &Job<'_>| programs.render(job);
+            self.choice.assemble(files, &self.paths, entries, self.selection.renders.then_some(&render))?
         };
         let given = self.choice.given().unwrap_or_default();
         let named = self.node_configuration()?.add_to(&mut snapshot, self.is_live(), node, given)?;
@@ -326,7 +333,7 @@ impl InputOptions {
                 .collect(),
             None => self.selection.read(&paths)?,
         };
-        let snapshot = Some(self.choice.assemble(files, &paths)?).filter(|snapshot| !snapshot.has_nothing());
+        let snapshot = Some(self.choice.assemble(files, &paths, Entries::All, None)?).filter(|snapshot| !snapshot.has_nothing());
         snapshot.ok_or_else(|| {
             Failure::unjudged(format!("{name}: no Patroni configuration, DCS dump or REST answer found"))
         })
@@ -439,7 +446,7 @@ impl ClusterChoice {
     /// The user's or the environment's: no path, a path that cannot be read or parsed, nothing to look at in it, no
     /// such cluster.
     pub fn load(&self, paths: &[String]) -> Result<Snapshot, Failure> {
-        if paths.is_empty() { Err(no_input()) } else { self.assemble(offline::read(paths)?, paths) }
+        if paths.is_empty() { Err(no_input()) } else { self.assemble(offline::read(paths)?, paths, Entries::All, None) }
     }
 
     /// Reads files that are laid over another input.
@@ -454,7 +461,13 @@ impl ClusterChoice {
     }
 
     /// Puts files together, and of several clusters keeps the selected one; `paths` are what the user named.
-    fn assemble(&self, files: Vec<RawFile>, paths: &[String]) -> Result<Snapshot, Failure> {
+    fn assemble(
+        &self,
+        files: Vec<RawFile>,
+        paths: &[String],
+        entries: Entries,
+        renderer: Option<Renderer<'_>>,
+    ) -> Result<Snapshot, Failure> {
         let skipped = |file: &RawFile| match &file.unread {
             Some(Unread::Skipped(reason)) => Some(Skipped { name: file.name.clone(), reason: reason.clone() }),
             _ => None,
@@ -462,7 +475,8 @@ impl ClusterChoice {
         if let Some(skipped @ [_, ..]) = files.iter().map(skipped).collect::<Option<Vec<_>>>().as_deref() {
             return Ok(Snapshot { skipped: skipped.to_vec(), ..Snapshot::default() });
         }
-        let mut snapshot = Snapshot::assemble_within(files, self.budget(), self.scope.clone()).map_err(
+        let walked = if entries == Entries::OfRepository { paths } else { &[] };
+        let mut snapshot = Snapshot::assemble_deployed(files, self.budget(), self.scope.clone(), walked, renderer).map_err(
             |SnapshotError::Nothing { help }| {
                 let paths = paths.join(", ");
                 Failure::new(format!("{paths}: no Patroni configuration, DCS dump or REST answer found"))

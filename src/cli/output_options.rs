@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::io::{self, IsTerminal, Write};
+use std::str::FromStr;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -11,8 +12,9 @@ use serde_json::Value;
 use crate::cli::files::{replace, replace_with};
 use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
+use crate::report::check::concise;
 use crate::report::covered::CoveredReport;
-use crate::report::format::{Format, Report, write_failure};
+use crate::report::format::{Format, Report, UnknownFormat, write_failure};
 use crate::report::monitoring::{self, Labels, Service, State};
 use crate::report::schema_v1;
 use crate::report::status::Status;
@@ -23,8 +25,8 @@ use crate::report::terminal::{Detail, Look};
 #[command(next_help_heading = "Output")]
 pub struct OutputOptions {
     /// Format of the report
-    #[arg(long, value_name = "FORMAT", default_value_t = Format::Text, value_parser = one_of(&[Format::Text, Format::Json, Format::Markdown, Format::Html]))]
-    pub format: Format,
+    #[arg(long, value_name = "FORMAT", default_value = "text", value_parser = one_of(&[Format::Text, Format::Json, Format::Markdown, Format::Html]))]
+    format: OutputFormat,
 
     /// Write the report to this file instead of standard output; with FORMAT= a further report in that format, - is standard output
     #[arg(short, long = "output", value_name = "[FORMAT=]FILE", value_parser = Destination::parse)]
@@ -36,6 +38,33 @@ pub struct OutputOptions {
 
     #[command(flatten)]
     color: ColorOption,
+}
+
+/// A format that the command line offers. The library's [`Format`] is closed, so later formats are added here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum OutputFormat {
+    Library(Format),
+    Concise,
+}
+
+impl OutputFormat {
+    const CONCISE: &str = "concise";
+
+    /// The format whose exit codes and failures it has.
+    fn base(self) -> Format {
+        match self {
+            Self::Library(format) => format,
+            Self::Concise => Format::Text,
+        }
+    }
+}
+
+impl FromStr for OutputFormat {
+    type Err = UnknownFormat;
+
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
+        if name.eq_ignore_ascii_case(Self::CONCISE) { Ok(Self::Concise) } else { name.parse().map(Self::Library) }
+    }
 }
 
 /// How much of a report people want to read.
@@ -55,7 +84,7 @@ pub struct DetailOptions {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Destination {
     /// `None`: that of --format.
-    format: Option<Format>,
+    format: Option<OutputFormat>,
     file: String,
 }
 
@@ -120,7 +149,9 @@ pub fn with_all_but_yaml(format: Arg) -> Arg {
         Format::Nagios,
         Format::Prometheus,
     ];
-    format.value_parser(one_of(&FORMATS))
+    let mut values: Vec<PossibleValue> = FORMATS.iter().map(possible_value).collect();
+    values.insert(1, PossibleValue::new(OutputFormat::CONCISE).help("One line for each finding"));
+    format.value_parser(parser_of(values))
 }
 
 /// The formats of a command whose answer monitoring systems take, too: an attribute for `mut_arg`.
@@ -171,29 +202,33 @@ pub fn with_yaml(format: Arg) -> Arg {
     format.value_parser(one_of(&[Format::Text, Format::Json, Format::Yaml]))
 }
 
-fn one_of(formats: &'static [Format]) -> impl TypedValueParser<Value = Format> {
-    let value = |format: &Format| {
-        PossibleValue::new(format.name()).help(match format {
-            Format::Text => "For people",
-            Format::Json => "For programs; a versioned contract",
-            Format::JsonLines => "A line of JSON for each finding; with --fleet for each cluster",
-            Format::Yaml => "For YAML readers: the same without colours, a document for each node",
-            Format::Markdown => "For a ticket, a comment, or the summary of a job",
-            Format::Html => "One page that works offline and on paper",
-            Format::Svg => "The pictures alone",
-            Format::Mermaid => "The pictures for Mermaid",
-            Format::Sarif => "SARIF 2.1.0, for code scanning services and editors",
-            Format::Github => "Annotations of a GitHub workflow",
-            Format::Gitlab => "GitLab's code quality report",
-            Format::Junit => "JUnit's XML, for the lists of tests in CI",
-            Format::Checkstyle => "Checkstyle's XML",
-            Format::Shell => "A script that checks before each step; it changes nothing without --execute",
-            Format::Nagios => "The output and the exit code of a Nagios plugin",
-            Format::Prometheus => "Metrics for the textfile collector of Prometheus' node exporter",
-        })
-    };
-    let parser = PossibleValuesParser::new(formats.iter().map(value));
-    parser.try_map(|text| text.parse::<Format>())
+fn one_of(formats: &'static [Format]) -> impl TypedValueParser<Value = OutputFormat> {
+    parser_of(formats.iter().map(possible_value).collect())
+}
+
+fn parser_of(values: Vec<PossibleValue>) -> impl TypedValueParser<Value = OutputFormat> {
+    PossibleValuesParser::new(values).try_map(|text| text.parse::<OutputFormat>())
+}
+
+fn possible_value(format: &Format) -> PossibleValue {
+    PossibleValue::new(format.name()).help(match format {
+        Format::Text => "For people",
+        Format::Json => "For programs; a versioned contract",
+        Format::JsonLines => "A line of JSON for each finding; with --fleet for each cluster",
+        Format::Yaml => "For YAML readers: the same without colours, a document for each node",
+        Format::Markdown => "For a ticket, a comment, or the summary of a job",
+        Format::Html => "One page that works offline and on paper",
+        Format::Svg => "The pictures alone",
+        Format::Mermaid => "The pictures for Mermaid",
+        Format::Sarif => "SARIF 2.1.0, for code scanning services and editors",
+        Format::Github => "Annotations of a GitHub workflow",
+        Format::Gitlab => "GitLab's code quality report",
+        Format::Junit => "JUnit's XML, for the lists of tests in CI",
+        Format::Checkstyle => "Checkstyle's XML",
+        Format::Shell => "A script that checks before each step; it changes nothing without --execute",
+        Format::Nagios => "The output and the exit code of a Nagios plugin",
+        Format::Prometheus => "Metrics for the textfile collector of Prometheus' node exporter",
+    })
 }
 
 /// What tells the metrics of a run from those of other runs.
@@ -233,6 +268,11 @@ impl Answer {
 }
 
 impl OutputOptions {
+    /// The format that decides about exit codes and headings.
+    pub fn format(&self) -> Format {
+        self.format.base()
+    }
+
     /// Writes a report into memory, in each format that an option names.
     ///
     /// # Errors
@@ -240,8 +280,8 @@ impl OutputOptions {
     /// The user's: there is no such format of this report, or several are to go to standard output.
     pub fn answer(&self, report: &CoveredReport<'_>, detail: Detail, verdict: Exit) -> Result<Answer, Failure> {
         let written = self.each(|format, look, bytes| self.write(report, format, look, detail, bytes))?;
-        let exit = match self.format {
-            Format::Nagios => Exit::of_state(report.service(self.format)?.state),
+        let exit = match self.format() {
+            Format::Nagios => Exit::of_state(report.service(self.format())?.state),
             _ => verdict,
         };
         Ok(Answer {
@@ -263,9 +303,12 @@ impl OutputOptions {
         if let Some(version @ (0 | 2..)) = self.schema_version {
             return Err(Failure::new(format!("the JSON of this command has no schema version {version}")));
         }
-        let written = self.each(|format, look, bytes| Ok(status.write(format, look, detail, bytes)?))?;
+        let written = self.each(|format, look, bytes| match format {
+            OutputFormat::Library(format) => Ok(status.write(format, look, detail, bytes)?),
+            OutputFormat::Concise => Err(not_concise()),
+        })?;
         Ok(Answer {
-            exit: if self.format == Format::Nagios { Exit::of_state(status.state()) } else { verdict },
+            exit: if self.format() == Format::Nagios { Exit::of_state(status.state()) } else { verdict },
             #[cfg(feature = "online")]
             verdict,
             #[cfg(feature = "online")]
@@ -287,13 +330,20 @@ impl OutputOptions {
         let summary = |report: Report<'_>| {
             let report = &CoveredReport::without_snapshot(report);
             self.each(|format, look, bytes| {
-                if format == Format::JsonLines { Ok(()) } else { self.write(report, format, look, detail, bytes) }
+                if format.base() == Format::JsonLines {
+                    Ok(())
+                } else {
+                    self.write(report, format, look, detail, bytes)
+                }
             })
         };
         // A wrong format shows before the work.
         summary(Report::Fleet(Default::default()))?;
-        let lines: Vec<&str> =
-            self.destinations().filter(|(format, _)| *format == Format::JsonLines).map(|(_, file)| file).collect();
+        let lines: Vec<&str> = self
+            .destinations()
+            .filter(|(format, _)| format.base() == Format::JsonLines)
+            .map(|(_, file)| file)
+            .collect();
         let ran = match lines[..] {
             [] => run(None),
             [Destination::STDOUT] => run(Some(&mut io::stdout().lock())),
@@ -316,11 +366,16 @@ impl OutputOptions {
     fn write(
         &self,
         report: &CoveredReport<'_>,
-        format: Format,
+        format: OutputFormat,
         look: Look,
         detail: Detail,
         bytes: &mut Vec<u8>,
     ) -> Result<(), Failure> {
+        let OutputFormat::Library(format) = format else {
+            let Report::Findings(findings) = &report.report else { return Err(not_concise()) };
+            concise::write(findings, look, detail, bytes).expect("writing to memory does not fail");
+            return Ok(());
+        };
         report.write(format, look, detail, bytes)?;
         match (self.schema_version, format) {
             (Some(version), Format::Json) => {
@@ -346,14 +401,14 @@ impl OutputOptions {
     }
 
     /// Each format with its file.
-    fn destinations(&self) -> impl Iterator<Item = (Format, &str)> {
+    fn destinations(&self) -> impl Iterator<Item = (OutputFormat, &str)> {
         let is_elsewhere = self.outputs.iter().any(|output| output.format.is_none() || output.is_stdout());
         let named = self.outputs.iter().map(|output| (output.format.unwrap_or(self.format), output.file.as_str()));
         named.chain((!is_elsewhere).then_some((self.format, Destination::STDOUT)))
     }
 
     /// Lets every output be written, and gathers what goes where.
-    fn each(&self, write: impl Fn(Format, Look, &mut Vec<u8>) -> Result<(), Failure>) -> Result<Answer, Failure> {
+    fn each(&self, write: impl Fn(OutputFormat, Look, &mut Vec<u8>) -> Result<(), Failure>) -> Result<Answer, Failure> {
         let mut answer = Answer {
             out: Vec::new(),
             files: Vec::new(),
@@ -385,7 +440,7 @@ impl OutputOptions {
     /// A problem of the input.
     pub fn need_whole(&self, snapshot: &Snapshot) -> Result<(), Failure> {
         match snapshot.problems.iter().find(|problem| !problem.is_partial()) {
-            Some(problem) if self.format.is_monitoring() => Err(problem.clone().into()),
+            Some(problem) if self.format().is_monitoring() => Err(problem.clone().into()),
             _ => Ok(()),
         }
     }
@@ -404,6 +459,7 @@ impl OutputOptions {
     /// What the programs that read the reports get in place of one. Metrics are replaced, so that old ones do not stay.
     pub fn failure_answer(&self, failure: &Failure, series: &Series) -> Option<Answer> {
         let written = self.each(|format, _, bytes| {
+            let format = format.base();
             let written = if format == Format::Prometheus {
                 let mut service = Service::failed(series.scope.clone(), series.labels.clone(), &failure.message);
                 let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -427,7 +483,7 @@ impl OutputOptions {
             // Standard error has the reason already when the report cannot be written either.
             let _ = self.deliver(&answer);
         }
-        match self.format {
+        match self.format() {
             Format::Nagios => Exit::of_state(State::Unknown),
             _ => failure.exit,
         }
@@ -462,6 +518,11 @@ impl FileOption {
     pub fn is_stdout(&self) -> bool {
         self.output.as_deref().is_none_or(|name| name == Destination::STDOUT)
     }
+}
+
+fn not_concise() -> Failure {
+    Failure::new("this report cannot be written as concise")
+        .with_help("only check has this format, and not with --fleet")
 }
 
 /// Converts a document to another schema version.

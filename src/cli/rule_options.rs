@@ -9,7 +9,8 @@ use crate::rules::causes::pages::CausePages;
 use crate::rules::finding::Severity;
 use crate::rules::page::PageError;
 use crate::rules::registry::Registry;
-use crate::rules::settings::Settings;
+use crate::rules::selection::RuleSelection;
+use crate::rules::settings::{Settings, hint};
 
 /// Options of every command that uses rules.
 #[derive(Clone, Debug, Args)]
@@ -88,6 +89,40 @@ pub fn read_pages(paths: &[String]) -> Result<Vec<(String, String)>, Failure> {
         return Err(Failure::new(format!("no rule page (*.md) in {}", paths.join(", "))));
     }
     Ok(pages)
+}
+
+/// Options that choose among the rules.
+#[derive(Clone, Debug, Args)]
+#[command(next_help_heading = "Judgement")]
+pub struct SelectOptions {
+    /// Report only these rules: codes, beginnings of codes, names or groups, separated by commas
+    #[arg(long, value_name = "RULES", value_delimiter = ',')]
+    select: Vec<String>,
+
+    /// Do not report these rules; if --select names a rule too, the more specific one decides
+    #[arg(long, value_name = "RULES", value_delimiter = ',')]
+    ignore: Vec<String>,
+}
+
+impl SelectOptions {
+    /// The rules that the options choose.
+    ///
+    /// # Errors
+    ///
+    /// The user's: a selector matches no rule. A misspelt one must not turn the check off.
+    pub fn selection(&self, registry: &Registry) -> Result<RuleSelection, Failure> {
+        let trimmed = |selectors: &[String]| selectors.iter().map(|selector| selector.trim().to_owned()).collect();
+        let selection = RuleSelection { select: trimmed(&self.select), ignore: trimmed(&self.ignore) };
+        if let Some(selector) = selection.unmatched(registry.rules()) {
+            let known = registry.rules().iter().flat_map(|rule| [rule.code(), rule.slug(), rule.group()]);
+            let help = hint(selector, known).unwrap_or_else(|| "patrolint rules lists them".to_owned());
+            return Err(Failure::new(format!("no rule or group matches '{selector}'")).with_help(help));
+        }
+        if !registry.rules().iter().any(|rule| selection.includes(rule)) {
+            return Err(Failure::new("--select and --ignore leave no rule to check"));
+        }
+        Ok(selection)
+    }
 }
 
 /// Option of the commands that report findings.

@@ -140,7 +140,7 @@ impl CoverageGap {
 
     fn of_problem(error: &DocumentError) -> Self {
         let kind = match error.problem {
-            Problem::NotEvaluated(_) => GapKind::NotEvaluated,
+            Problem::NotEvaluated(_) | Problem::NotRendered(_) => GapKind::NotEvaluated,
             Problem::CutShort(_) => GapKind::CutShort,
             Problem::Unexplained(_) => GapKind::Unexplained,
             _ if error.is_bound() => GapKind::LimitReached,

@@ -8,7 +8,7 @@ use crate::input::source_map::SourceId;
 use crate::model::config::effective::Environment;
 use crate::model::disclosure::{self, Origin};
 use crate::model::version::PatroniVersion;
-use crate::parse::deployment::{Daemon, Deployment, Files, Mounted, PREFIX, Place, Variable, operator, role};
+use crate::parse::deployment::{Daemon, Deployment, Files, Mounted, PREFIX, Place, Variable, role};
 use crate::parse::forms::content::ViewKind;
 use crate::parse::forms::problem::DocumentError;
 use crate::parse::secrets::{Kept, hidden};
@@ -178,11 +178,11 @@ impl NodeFiles {
     }
 }
 
-/// Adds the dynamic configurations in the objects of operators and the variables of roles and charts; gives back whether there is one.
+/// Adds the dynamic configurations in the variables of roles and charts; gives back whether there is one.
 pub(super) fn add_objects(snapshot: &mut Snapshot, file: &str, deployment: &Deployment) -> bool {
     let mut is_used = false;
     for document in &deployment.documents {
-        let Some(mut tree) = operator::dynamic(document).or_else(|| role::dynamic(document)) else { continue };
+        let Some(mut tree) = role::dynamic(document) else { continue };
         let text = deployment.text.as_str();
         let source = snapshot.sources.add(file, text);
         tree.rebase(source);

@@ -6,6 +6,7 @@
 #![deny(clippy::disallowed_methods)]
 
 pub mod access;
+mod alternatives;
 mod assemble;
 pub mod assumed;
 mod assuming;
@@ -76,6 +77,8 @@ pub struct Snapshot {
     pub containers: Vec<Vec<Span>>,
     /// The files that rendered texts are made of.
     pub origin_files: Vec<SourceId>,
+    /// The releases that the repository pins for these configurations.
+    pub pins: Vec<pins::UsedPin>,
     /// Files that state something that is used, in the order in which they were read.
     pub read: Vec<ReadFile>,
     /// Patroni log excerpts and other files that were recognised but hold no facts for this release of patrolint, and
@@ -186,6 +189,10 @@ pub struct ClusterSnapshot {
     pub configured: BTreeMap<String, ConfiguredAddresses>,
     /// The guarantees that findings void. The rules fill it in before a question is decided, and never read it.
     pub voided: Vec<VoidedGuarantee>,
+    /// The releases that the repository pins, of a dynamic configuration by itself.
+    pub pinned: pins::Pinned,
+    /// What the resource of an operator states, if the cluster is described by one.
+    pub managed: Option<Box<operators::Managed>>,
 }
 
 /// The keys of one cluster in a DCS: of a dump, or of what a member's REST API shows of them.
@@ -337,6 +344,8 @@ pub struct LocalConfiguration {
     pub cluster: Option<SourceId>,
     /// What Kubernetes does around its daemon, each fact with its place.
     pub pod: Vec<(Span, PodFact)>,
+    /// The releases that the repository pins for it.
+    pub pinned: pins::Pinned,
 }
 
 /// The files of a node's configuration.

@@ -45,6 +45,8 @@ pub const MAX_LOOKS: usize = 100_000;
 pub const MAX_OBJECTS: usize = 1000;
 /// The most that is searched for configurations in the blocks of another tool's file, and copied for those found, in bytes.
 pub const MAX_SEARCHED_BYTES: usize = 32 << 20;
+/// The most expressions and tasks of Ansible that are evaluated in a run.
+pub const MAX_EXPRESSIONS: usize = 3_000_000;
 /// The most variables that are read for all daemons together; one that a daemon of Patroni keeps counts [`KEPT_VARIABLE`] times.
 pub const MAX_VARIABLES: usize = 2_500_000;
 /// See [`MAX_VARIABLES`].

@@ -1,11 +1,14 @@
 //! Reads bytes: the only folder that touches disk, standard input, network, clock or environment. Contains no format.
 
 pub mod bounds;
+#[cfg(any(feature = "cli", feature = "online"))]
+pub mod child_process;
 pub mod dcs_server;
 pub mod offline;
 #[cfg(feature = "online")]
 pub mod online;
 pub mod origins;
+pub mod render;
 pub mod source_map;
 
 /// A file as it was read, not yet understood.

@@ -1,5 +1,7 @@
 //! What of a document may be shown: the schema states what each key holds, and what it does not know is hidden.
 
+mod comments;
+
 use std::collections::{HashMap, HashSet};
 use std::hash::RandomState;
 use std::ops::Range;
@@ -9,7 +11,7 @@ use crate::input::source_map::Shown;
 use crate::model::config::schema::{self, Document, Section};
 use crate::model::postgresql::parameter::{Kind, Parameter};
 use crate::parse::secrets::{
-    Content, Kept, hidden, is_secret_key, is_template, masked, prose, redacted, shown, unparsed,
+    Content, Kept, hidden, is_secret_key, is_switch_or_measure, is_template, masked, prose, redacted, shown, unparsed,
 };
 use crate::parse::tree::{Mapping, Node, Secret, Span, Style, Text, Value};
 
@@ -48,7 +50,13 @@ impl Origin {
 
 /// Hides what must not be shown in the tree of a text, and gives back the text as it is shown.
 pub fn show(text: &str, tree: Option<&mut Node>, origin: Origin) -> Shown {
-    masked(text, &kept(text, tree, origin))
+    let is_parsed = tree.is_some();
+    let mut kept = kept(text, tree, origin);
+    if is_parsed && origin.is_person() {
+        let harmless = comments::harmless(text, &kept);
+        kept.visible.extend(harmless);
+    }
+    masked(text, &kept)
 }
 
 /// Hides what must not be shown in the tree of a text, and gives back a text that parses as before.
@@ -56,6 +64,16 @@ pub fn show(text: &str, tree: Option<&mut Node>, origin: Origin) -> Shown {
 /// Equal secrets have equal marks under the same key.
 pub fn redact(text: &str, tree: Option<&mut Node>, origin: Origin, key: &RandomState) -> String {
     redacted(text, &kept(text, tree, origin), key)
+}
+
+/// Like [`show`], for a text that holds several dynamic configurations and these harmless parts.
+pub fn show_settings(text: &str, trees: Vec<&mut Node>, harmless: Vec<Range<usize>>) -> Shown {
+    let mut all = Kept { visible: harmless, ..Kept::default() };
+    for Kept { visible, hidden } in trees.into_iter().map(|tree| kept(text, Some(tree), Origin::Dynamic)) {
+        all.visible.extend(visible);
+        all.hidden.extend(hidden);
+    }
+    masked(text, &all)
 }
 
 /// Gives back a text of which only these parts are shown.
@@ -201,7 +219,11 @@ impl Place {
     }
 
     fn misplaced(name: &str) -> Self {
-        content_anywhere(name).map_or(Self::Unknown, Self::of)
+        match name {
+            "initdb" => Self::Options,
+            "parameters" => Self::Parameters,
+            _ => content_anywhere(name).map_or(Self::Unknown, Self::of),
+        }
     }
 
     fn of(content: Content) -> Self {
@@ -240,9 +262,16 @@ impl Place {
                 is_name() || is_template(name) || is_distinguished_name(name)
             }
             Self::Parameters | Self::Unknown => {
-                is_name()
-                    && !prose::has_random_part(name)
-                    && (!name.bytes().any(|byte| byte.is_ascii_digit()) || content_anywhere(name).is_some())
+                // A word with digits may be a password, unless it is built or spelt like the name of a setting.
+                let is_like_a_setting = || {
+                    content_anywhere(name).is_some()
+                        || name.contains('_') && !name.contains(char::is_uppercase)
+                        || Parameter::nearest(name, None).is_some()
+                };
+                is_template(name)
+                    || is_name()
+                        && !prose::has_random_part(name)
+                        && (!name.bytes().any(|byte| byte.is_ascii_digit()) || is_like_a_setting())
             }
             Self::Secret => false,
         }
@@ -426,6 +455,51 @@ fn content_anywhere(name: &str) -> Option<Content> {
     NAMES.get(name).copied().or_else(of_parameter)
 }
 
+/// Whether the value of an unknown key is a switch, has a unit, or is a number under a name for numbers. Other numbers may be PINs.
+fn is_measure(name: &str, node: &Node) -> bool {
+    const MEASURES: [&str; 24] = [
+        "buffers",
+        "connections",
+        "cost",
+        "count",
+        "delay",
+        "factor",
+        "interval",
+        "lag",
+        "limit",
+        "loop",
+        "margin",
+        "max",
+        "maximum",
+        "mem",
+        "min",
+        "port",
+        "priority",
+        "retries",
+        "retry",
+        "size",
+        "timeout",
+        "ttl",
+        "wait",
+        "workers",
+    ];
+    let is_misspelt_number = || {
+        let mut numbers = schema::keys().filter(|key| matches!(key.kind, schema::Kind::Integer(_)));
+        numbers
+            .any(|key| key.path.rsplit('.').next().is_some_and(|known| strsim::damerau_levenshtein(name, known) <= 1))
+            || Parameter::nearest(name, None).is_some_and(|known| content_of_parameter(known) == Content::Word)
+    };
+    match &node.value {
+        Value::String(text) if is_switch_or_measure(text.as_str()) => true,
+        Value::String(text) if text.as_str().parse::<f64>().is_err() => false,
+        Value::String(_) | Value::Int(_) | Value::Float(_) => {
+            !name.contains("key")
+                && (name.split(['_', '.', '-']).any(|word| MEASURES.contains(&word)) || is_misspelt_number())
+        }
+        _ => false,
+    }
+}
+
 struct Walk<'a> {
     text: &'a str,
     /// Whether a person wrote the text, so that a part of a value may look like a key.
@@ -499,7 +573,10 @@ impl Walk<'_> {
             let follows_secret = secret_end.is_some_and(|end| end + ",".len() == entry.key.span.start);
             let is_key = !self.has_loose_keys
                 || behind().starts_with(':') && !follows_secret
-                || content_anywhere(&name).is_some();
+                || content_anywhere(&name).is_some()
+                // Roles list parameters as `{option: name, value: …}`.
+                || matches!(place, Place::Parameters)
+                    && behind().trim_start_matches(['"', '\'', ',', ' ', '\r', '\n']).starts_with("value");
             // `/failsafe` and `/status` have names of members as keys, which may hold any character.
             let is_of_member = !self.has_loose_keys
                 && matches!(place, Place::Holds(Content::Name))
@@ -516,7 +593,8 @@ impl Walk<'_> {
             let is_open = matches!(below, Place::Secret) && entry.value.style == Style::Plain;
             secret_end =
                 is_open.then_some(entry.value.span.end).filter(|end| self.text.as_bytes().get(*end) == Some(&b','));
-            self.see(&mut entry.value, below);
+            let is_harmless = self.has_loose_keys && matches!(below, Place::Unknown) && is_measure(&name, &entry.value);
+            self.see(&mut entry.value, if is_harmless { Place::Holds(Content::Word) } else { below });
         }
     }
 
@@ -637,6 +715,8 @@ mod tests {
             "bootstrap:\n  initdb:\n  - encoding: UTF8\n  - data-checksums\n",
             "slots: {a: {type: physical}}\n",
             "postgresql: &common\n  use_slots: true\nx: *common\n",
+            "ttl: 30 # the default is 30 s\n",
+            "loop_wiat: 10\nfoo: 16MB\nbar: 'on'\n",
             "name: a # patrolint: allow[PTL101] because\n",
         ] {
             check(text, text);
@@ -646,7 +726,9 @@ mod tests {
     #[test]
     fn everything_else_is_hidden_with_its_structure() {
         check("a: b1\nscope: demo\n", "a: **\nscope: demo\n");
-        check("# old: hunter2\nname: a # b c\n", "# **** *******\nname: a # * *\n");
+        check("# old: hunter2\nname: a # qq7 c\n", "# **** *******\nname: a # *** *\n");
+        check("password: a\n# was admin\n", "password: *\n# *** *****\n");
+        check("pin: 1234\n", "pin: ****\n");
         check("postgresql:\n  pasword: x\n  foo: [a, {b: c}]\n", "postgresql:\n  pasword: *\n  foo: [*, {b: *}]\n");
         check("ttl: hunter2\n", "ttl: *******\n");
         check("restapi: {authentication: 'a:b'}\n", "restapi: {authentication: '***'}\n");

@@ -131,6 +131,11 @@ impl Rewritten {
         (self.before.as_bytes() == content).then_some(self.after.as_bytes())
     }
 
+    /// For each line of the text before, whether a part of it is masked.
+    pub fn masked_lines(&self) -> Vec<bool> {
+        self.before.lines().zip(self.shown.0.lines()).map(|(written, shown)| written != shown).collect()
+    }
+
     /// The text before and after, as people may see it.
     pub fn shown(&self) -> (&str, &str) {
         (&self.shown.0, &self.shown.1)

@@ -6,6 +6,7 @@
 pub mod ansible;
 pub mod backups;
 pub mod capture_additions;
+pub mod charts;
 #[cfg(feature = "online")]
 pub mod connection_string;
 pub mod dateutil;
@@ -24,11 +25,16 @@ pub mod json;
 pub mod log;
 pub mod mail;
 pub mod pasted;
+pub mod pins;
+pub mod placeholder;
 pub mod probe;
+pub mod purpose;
 pub mod python;
 pub mod rendering;
 pub mod secrets;
 pub mod shell;
+pub mod shell_variables;
+pub mod substitution;
 pub mod table;
 pub mod template;
 pub mod tracing;

@@ -34,7 +34,7 @@ pub struct Rendering {
 }
 
 /// A part of a rendered text, and the place that set it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RenderedPart {
     /// The part.
     pub range: Range<usize>,
@@ -45,7 +45,7 @@ pub struct RenderedPart {
 }
 
 /// What a part of a rendered text was made of.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum PartKind {
     /// The template's own text.
     Template,

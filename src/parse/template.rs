@@ -27,7 +27,7 @@ enum Kind {
 }
 
 /// How marks begin and end; those that begin alike, the longest first. Jinja and Go, ERB, Terraform and shells.
-const MARKS: [(&str, &str, Kind); 10] = [
+const MARKS: [(&str, &str, Kind); 11] = [
     ("{#", "#}", Kind::Comment),
     ("{%", "%}", Kind::Statement),
     ("{{/*", "*/}}", Kind::Comment),
@@ -37,42 +37,16 @@ const MARKS: [(&str, &str, Kind); 10] = [
     ("<%", "%>", Kind::Statement),
     ("%{", "}", Kind::Statement),
     ("${", "}", Kind::Value),
+    ("$(", ")", Kind::Value),
     ("@@", "@@", Kind::Value),
 ];
-
-/// What makes a file of a template that may be called `patroni.yml` itself.
-const RENDERERS: [&str; 9] =
-    ["confd", "dockerize", "envsubst", "gomplate", "jinja", "open(", "sed ", "templatefile(", "ytt "];
-
-/// The YAML files that a text passes to a program that fills in templates, such as `envsubst` or Ansible's module `template`; without
-/// their folders.
-pub fn rendered(text: &str) -> impl Iterator<Item = &str> {
-    let is_named = |text: &&str| text.contains(".yml") || text.contains(".yaml");
-    let text = Some(text).filter(is_named).unwrap_or_default();
-    let has_module = text.contains("template:");
-    let mut is_continued = false;
-    let lines = text.lines().map(move |line| {
-        let is_rendered = is_continued || RENDERERS.iter().any(|program| line.contains(program));
-        is_continued = is_rendered && line.ends_with('\\');
-        (line, is_rendered)
-    });
-    let named = lines.filter(move |(line, _)| is_named(line)).flat_map(move |(line, is_rendered)| {
-        let source = line
-            .split_once("src")
-            .filter(|_| has_module)
-            .map(|(_, rest)| rest.trim_start_matches([':', '=', ' ', '"', '\'']));
-        let words = if source.is_some() || is_rendered { source.unwrap_or(line) } else { "" };
-        let count = if source.is_some() { 1 } else { usize::MAX };
-        words.split([' ', ',', '"', '\'', '}', '(', ')', ';', '<', '>']).filter(|word| !word.is_empty()).take(count)
-    });
-    let names = named.filter_map(|word| word.rsplit('/').next());
-    names.filter(|name| name.ends_with(".yml") || name.ends_with(".yaml"))
-}
 
 /// What a statement begins or ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
     Opens,
+    /// It begins a macro, which renders to nothing where it stands.
+    Defines,
     Alternative,
     Closes,
     Other,
@@ -81,17 +55,26 @@ enum Step {
 impl Step {
     fn of(mark: &str) -> Self {
         match first_word(mark) {
+            // These are a shell's or Terraform's, and have no statements.
+            _ if mark.starts_with(['$', '`']) => Self::Other,
             "case" | "for" | "if" | "range" | "unless" | "with" => Self::Opens,
+            "macro" => Self::Defines,
+            "set" if mark.starts_with("{%") && !mark.contains('=') => Self::Defines,
             "elif" | "else" | "elseif" | "elsif" | "when" => Self::Alternative,
-            word if word.starts_with("end") => Self::Closes,
+            "end" | "endfor" | "endif" | "endmacro" | "endset" | "endwith" => Self::Closes,
+            // A loop of ERB.
+            _ if mark.starts_with("<%") && mark.contains(" do") && mark.contains(".each") => Self::Opens,
             _ => Self::Other,
         }
     }
 }
 
+fn is_loop(mark: &str) -> bool {
+    matches!(first_word(mark), "for" | "range") || mark.contains(".each")
+}
+
 fn first_word(mark: &str) -> &str {
-    let mut words = mark.split(|character: char| !character.is_alphanumeric());
-    words.find(|word| !word.is_empty()).unwrap_or_default()
+    mark.split(|letter| !is_of_word(letter)).find(|word| !word.is_empty()).unwrap_or_default()
 }
 
 /// Takes the marks out of a template.
@@ -108,18 +91,20 @@ pub fn plain(template: &str) -> Plain {
         let step = if kind == Kind::Comment { Step::Other } else { Step::of(inner) };
         match step {
             // What is repeated is there, as a rule.
-            Step::Opens => opened.push(Some(mark.start).filter(|_| !matches!(first_word(inner), "for" | "range"))),
+            Step::Opens => opened.push(Some(mark.start).filter(|_| !is_loop(inner))),
+            Step::Defines => opened.push(None),
             Step::Closes => plain.conditional.extend(opened.pop().flatten().map(|start| start..mark.end)),
             _ => {}
         }
         left_out = match (left_out, step) {
-            (None, Step::Alternative) => Some(0),
-            (Some(open), Step::Opens) => Some(open + 1),
+            (None, Step::Alternative | Step::Defines) => Some(0),
+            (Some(open), Step::Opens | Step::Defines) => Some(open + 1),
             (Some(0), Step::Closes) => None,
             (Some(open), Step::Closes) => Some(open - 1),
             (known, _) => known,
         };
-        let is_value = kind == Kind::Value && step == Step::Other && left_out.is_none();
+        // Terraform has only conditions and loops in `%{ }`, so that anything else is a value of Hiera.
+        let is_value = (kind == Kind::Value || inner.starts_with("%{")) && step == Step::Other && left_out.is_none();
         lines.read(&plain.text);
         plain.fill_in(template, mark.clone(), is_value, &lines);
         rest = mark.end;
@@ -185,14 +170,14 @@ fn blanks(character: char) -> impl Iterator<Item = char> {
 fn next_mark(text: &str, from: usize) -> Option<(Range<usize>, Kind)> {
     let mut start = from;
     loop {
-        start += text[start..].find(|letter| matches!(letter, '{' | '<' | '%' | '$' | '@' | '_' | 'A'..='Z'))?;
+        start += text[start..].find(|letter| matches!(letter, '{' | '<' | '%' | '$' | '@' | '`' | '_' | 'A'..='Z'))?;
         let here = &text[start..];
         let mark = MARKS.iter().find(|(open, ..)| here.starts_with(open));
         let found = mark.and_then(|(open, close, kind)| {
             Some((start..start + open.len() + end(&here[open.len()..], close)?, *kind))
         });
         let is_inside_word = text[..start].ends_with(is_of_word) && here.starts_with(is_of_word);
-        let word = || placeholder(here).or_else(|| variable(here));
+        let word = || placeholder(here).or_else(|| variable(here)).or_else(|| enclosed(here));
         let found = found.or_else(|| Some((start..start + (!is_inside_word).then(word)??, Kind::Value)));
         if found.is_some() {
             return found;
@@ -218,7 +203,9 @@ fn capitals(text: &str) -> Option<&str> {
 fn variable(text: &str) -> Option<usize> {
     const ENDS: [&str; 7] = ["_ADDR", "_ADDRESS", "_HOST", "_HOSTS", "_NAME", "_PASSWORD", "_PORT"];
     match text.strip_prefix('$') {
-        Some(name) => Some(1 + capitals(name)?.len()),
+        Some(name) => {
+            Some(1 + name.find(|letter| !is_of_word(letter)).unwrap_or(name.len())).filter(|length| 1 < *length)
+        }
         None => capitals(text)
             .filter(|word| !word.starts_with("PATRONI_") && ENDS.iter().any(|end| word.ends_with(end)))
             .map(str::len),
@@ -238,23 +225,37 @@ pub fn placeholder(text: &str) -> Option<usize> {
     is_name.then_some(length + 2)
 }
 
-/// Where a mark ends; braces in it have to be closed first.
+/// The length of the `{NAME}` or `%NAME%` that a text begins with, or of a command between backquotes.
+fn enclosed(text: &str) -> Option<usize> {
+    /// So many bytes a command may have.
+    const MAX_LENGTH: usize = 200;
+    if let Some(command) = text.strip_prefix('`') {
+        let mut line = command.bytes().take(MAX_LENGTH).take_while(|byte| *byte != b'\n');
+        return line.position(|byte| byte == b'`').map(|length| length + 2);
+    }
+    let (inner, close) = text.strip_prefix('{').zip(Some('}')).or_else(|| text.strip_prefix('%').zip(Some('%')))?;
+    let word = capitals(inner).filter(|word| 1 < word.len())?;
+    inner[word.len()..].starts_with(close).then_some(word.len() + 2)
+}
+
+/// Where a mark ends; brackets in it have to be closed first.
 fn end(inner: &str, close: &str) -> Option<usize> {
     /// So many bytes a mark may have.
     const MAX_LENGTH: usize = 10_000;
-    if close != "}" {
+    if close != "}" && close != ")" {
         let mut near = MAX_LENGTH.min(inner.len());
         while !inner.is_char_boundary(near) {
             near -= 1;
         }
         return inner[..near].find(close).map(|at| at + close.len());
     }
+    let (opening, closing) = if close == "}" { (b'{', b'}') } else { (b'(', b')') };
     let mut open = 0usize;
     for (offset, byte) in inner.bytes().enumerate().take(MAX_LENGTH) {
         match byte {
-            b'{' => open += 1,
-            b'}' if open == 0 => return Some(offset + 1),
-            b'}' => open -= 1,
+            _ if byte == opening => open += 1,
+            _ if byte == closing && open == 0 => return Some(offset + 1),
+            _ if byte == closing => open -= 1,
             _ => {}
         }
     }
@@ -302,12 +303,16 @@ mod tests {
     }
 
     #[test]
-    fn files_that_are_filled_in() {
-        let check = |text: &str, expect: &[&str]| assert_eq!(rendered(text).collect::<Vec<_>>(), expect, "{text}");
-        check("envsubst < /in/patroni.yml > /etc/a.yaml\ncat b.yml", &["patroni.yml", "a.yaml"]);
-        check("- template:\n    src: templates/patroni.yml\n    dest: /etc/b.yml\n", &["patroni.yml"]);
-        check("- template: {src: patroni.yml.j2, dest: /etc/patroni.yml}", &[]);
-        check("- copy: {src: patroni.yml, dest: /etc/patroni.yml}", &[]);
+    fn shells_and_sed_have_marks_of_their_own() {
+        check("a: $(f $(g)):1\nb: $ip `h`", "a: xxxxxxxxx:1\nb: xxx xxx", &["$(f $(g))", "$ip", "`h`"]);
+        check("a: {NODE}:1 %IP_1% %m", "a: xxxxxx:1 xxxxxx %m", &["{NODE}", "%IP_1%"]);
+        check("a: ${endpoint} {{ if_name }}", "a: xxxxxxxxxxx xxxxxxxxxxxxx", &["${endpoint}", "{{ if_name }}"]);
+    }
+
+    #[test]
+    fn a_definition_renders_to_nothing() {
+        let template = "{% macro m() %}{% if a %}b{% else %}c{% endif %}: {{ d }}{% endmacro %}\ne: 1";
+        assert_eq!(plain(template).text.trim(), "e: 1");
     }
 
     #[test]

@@ -11,6 +11,7 @@ use minijinja::Value;
 use crate::decision::quorum::situation::Situation;
 use crate::evidence::node::{Given, Node};
 use crate::evidence::node_configuration::NodeConfiguration;
+use crate::evidence::pins::common_release;
 use crate::evidence::upkeep::replay_backlog_bytes;
 use crate::evidence::world::World;
 use crate::evidence::{AccessFile, ClusterSnapshot, Dcs, LocalConfiguration, ReadFrom, RestAnswer, Snapshot};
@@ -300,8 +301,8 @@ impl<'a> Scene<'a> {
             world: OnceLock::new(),
         };
         scene.patroni = match cluster {
-            Some(cluster) => cluster.deciding_release(given),
-            None => given.patroni,
+            Some(cluster) => cluster.deciding_release(given).or(cluster.pinned.patroni),
+            None => given.patroni.or_else(|| common_release(&scene.configurations)),
         };
         if let Some(dcs) = cluster.and_then(|cluster| cluster.dcs.as_ref()) {
             scene.loaded = Some(Cluster::load(&dcs.keys, Behaviours::of(scene.version())));
@@ -604,6 +605,7 @@ impl<'a> Scene<'a> {
                         && configuration.files().is_some(),
                 ),
             ),
+            ("is_rendered", Value::from(self.snapshot.sources.get(configuration.source).origins().is_some())),
             ("is_whole", Value::from(configuration.is_whole(&self.snapshot.sources))),
         ];
         if let Some(node) = &configuration.node {
@@ -708,7 +710,7 @@ impl<'a> Subject<'a> {
     pub fn release(&self) -> Option<PatroniVersion> {
         *self.release.get_or_init(|| {
             let of_node = self.configuration.and_then(|file| self.scene.member_version(file.node.as_deref()?));
-            of_node.or(self.scene.patroni)
+            of_node.or(self.scene.patroni).or_else(|| self.configuration?.pinned.patroni)
         })
     }
 
@@ -804,7 +806,7 @@ impl<'a> Subject<'a> {
 /// The version of PostgreSQL in a cluster: the leader's, else that of any other node.
 fn postgres(cluster: Option<&ClusterSnapshot>, files: &[&LocalConfiguration], given: Given) -> Option<PostgresVersion> {
     let by_path = || files.iter().find_map(|file| Node::of(cluster, None, Some(file), given).postgres.value());
-    given.postgres.or_else(|| cluster?.postgres()).or_else(by_path)
+    given.postgres.or_else(|| cluster?.postgres()).or_else(by_path).or_else(|| cluster?.pinned.postgres)
 }
 
 fn relatives(snapshot: &Snapshot) -> Relatives<'_> {

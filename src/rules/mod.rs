@@ -18,6 +18,7 @@ pub mod fingerprint;
 pub mod functions;
 pub mod known_bugs;
 mod meter;
+mod operator_advice;
 pub mod order;
 pub mod page;
 pub mod place;
@@ -25,11 +26,14 @@ mod probe_facts;
 pub mod proof;
 pub mod registry;
 mod relocation;
+mod samples;
 mod secret_value;
+pub mod selection;
 pub mod settings;
 pub mod spot;
 pub mod suppression;
 pub mod symptoms;
+mod unknown_values;
 mod voiding;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -101,6 +105,8 @@ pub struct Verdict {
     pub suppressed: Vec<suppression::Suppressed>,
     /// For each rule of the registry, whether it applies and has no judgement.
     pub is_passed: Vec<bool>,
+    /// How many rules the user has left out.
+    pub deselected: usize,
     /// The guarantees that the findings void, the gravest first. A finding that is allowed voids none.
     pub voided: Vec<VoidedGuarantee>,
 }
@@ -183,16 +189,28 @@ fn verdict(
     link_causes(snapshot, &mut found);
     let mut judgements = Vec::with_capacity(judged.len());
     judged.into_values().for_each(|judged| judged.add_to(&mut judgements));
+    samples::drop_consequences_of_placeholders(&mut judgements);
     let count = judgements.len();
-    let suppressed = suppression::apply(registry, snapshot, settings, &mut judgements);
+    let mut suppressed = suppression::apply(registry, snapshot, settings, &mut judgements);
     for (added, ..) in &judgements[count..] {
         is_passed[rules.partition_point(|rule| rule.code < *added)] = false;
     }
+    samples::report_once(snapshot, &mut judgements);
     if settings.has_severities() {
         weigh(registry, snapshot, settings, &mut judgements);
     }
+    // This comes last, so that a comment that allows a rule does not count as unused when the rule is left out.
+    let mut deselected = HashSet::new();
+    if !settings.selection.is_all() {
+        for (rule, is_passed) in rules.iter().zip(&mut is_passed).filter(|(rule, _)| !settings.selection.includes(rule)) {
+            deselected.insert(rule.code());
+            *is_passed = false;
+        }
+        judgements.retain(|(code, ..)| !deselected.contains(code.as_ref()));
+        suppressed.retain(|allowed| !deselected.contains(allowed.finding.code.as_str()));
+    }
     let voided = still_voided(voided, &judgements);
-    Verdict { judgements, suppressed, is_passed, voided }
+    Verdict { judgements, suppressed, is_passed, deselected: deselected.len(), voided }
 }
 
 /// Keeps what the findings that are reported void, each once.
@@ -327,8 +345,12 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
             match judge_one(rule, subject, meter.as_ref(), &mut byproducts) {
                 Ok(None) => {}
                 Ok(Some(found)) if found.is_empty() => is_checked |= byproducts.left_out.len() == known,
-                Ok(Some(found)) => {
+                Ok(Some(mut found)) => {
                     is_checked = true;
+                    unknown_values::settle(&mut found, rule.page(), subject);
+                    if let Some(managed) = scene.cluster.and_then(|cluster| cluster.managed.as_deref()) {
+                        found.iter_mut().for_each(|it| operator_advice::adapt(it, managed, &scene.snapshot.sources));
+                    }
                     tally.findings.extend(found.into_iter().map(|finding| (index, finding)));
                 }
                 Err(missing) => missing.into_iter().for_each(&mut lacks),
@@ -489,7 +511,10 @@ fn lacking(compiled: &Compiled, error: &minijinja::Error, expression: &str, valu
             [name] if name == "patroni" => "the Patroni version is not known".to_owned(),
             names => format!("no {}", names.join(", ")),
         },
-        _ => format!("a value of another type ({error})"),
+        kind => {
+            debug!("a condition cannot be evaluated: {kind}");
+            "a setting that is not filled in, or has the wrong type".to_owned()
+        }
     }]
 }
 

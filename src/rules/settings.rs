@@ -21,6 +21,7 @@ use crate::parse::yaml;
 use crate::rules::baseline::Baseline;
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::registry::{Registry, Rule};
+use crate::rules::selection::RuleSelection;
 
 /// The names of the file; in one folder the first one counts.
 pub const FILE_NAMES: [&str; 4] = ["patrolint.yml", ".patrolint.yml", "patrolint.yaml", ".patrolint.yaml"];
@@ -47,6 +48,8 @@ pub struct Settings {
     pub now: Option<f64>,
     /// Whether the run reads all that lies in the folder of the file.
     pub is_for_all: bool,
+    /// The rules that the command line selects.
+    pub(crate) selection: RuleSelection,
 }
 
 /// Where the file lies, and where patrolint runs: names of inputs start there. Both are absolute.
@@ -453,7 +456,7 @@ impl SettingsError {
 }
 
 /// The name that is most alike, if one is; else all that there are, if they are few.
-fn hint<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<String> {
+pub(crate) fn hint<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<String> {
     const MAX_LISTED: usize = 20;
     let mut known: Vec<&str> = known.collect();
     known.sort_unstable();

@@ -110,7 +110,8 @@ fn by_comments(snapshot: &Snapshot, judgements: &mut [Judgement], suppressed: &m
     let files = snapshot.configurations.iter().filter_map(LocalConfiguration::files).flatten().map(|file| file.source);
     // The comments of a rendered text count where they were written.
     let files = files.filter(|source| snapshot.sources.get(*source).origins().is_none());
-    for source in files.chain(snapshot.origin_files.iter().copied()) {
+    // Several daemons may read one file.
+    for source in files.chain(snapshot.origin_files.iter().copied()).collect::<BTreeSet<_>>() {
         collect(source, snapshot.sources.get(source), &mut allowances);
     }
     if allowances.is_empty() {
@@ -262,6 +263,8 @@ fn collect(id: SourceId, source: &Source, allowances: &mut Vec<Allowance>) {
     }
     let mut offset = 0;
     let lines: Vec<&str> = source.text.split_inclusive('\n').collect();
+    let holds_something = |line: &str| !line.trim().is_empty() && !line.trim_start().starts_with('#');
+    let with_content: Vec<usize> = (0..lines.len()).filter(|index| holds_something(lines[*index])).collect();
     for (index, line) in lines.iter().enumerate() {
         let start = offset;
         offset += line.len();
@@ -275,9 +278,8 @@ fn collect(id: SourceId, source: &Source, allowances: &mut Vec<Allowance>) {
         let text = line[comment + 1..].trim();
         let Some((rules, reason)) = text[MARK.len()..].split_once(']') else { continue };
         let stands_alone = line[..comment].trim().is_empty();
-        let holds_something = |line: &&str| !line.trim().is_empty() && !line.trim_start().starts_with('#');
         let target = match stands_alone {
-            true => lines[index + 1..].iter().position(holds_something).map_or(index, |below| index + 1 + below),
+            true => with_content.get(with_content.partition_point(|other| *other < index)).copied().unwrap_or(index),
             false => index,
         };
         let span = Span::new(id, start + comment, start + line.trim_end().len());

@@ -1,5 +1,11 @@
 //! Repositories of all kinds in which Patroni is deployed: `check .` finds nothing in a good one, and each planted mistake at its line.
 
+mod ansible;
+mod charts;
+mod discovery;
+mod findings;
+mod operators;
+
 use std::path::Path;
 use std::process::{Command, Stdio};
 

@@ -2,15 +2,18 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use crate::evidence::assemble::shell_values::ShellValues;
 use crate::evidence::assemble::{Assembly, NOWHERE};
 use crate::evidence::daemons::{Daemons, add_objects};
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
-use crate::evidence::{AccessFile, ClusterSnapshot, LocalConfiguration, ReadFile, Snapshot};
+use crate::evidence::{AccessFile, ClusterSnapshot, LocalConfiguration, ReadFile, Snapshot, alternatives};
+use crate::evidence::operators;
 use crate::input::RawFile;
 use crate::input::bounds::Load;
 use crate::model::disclosure::{self, Origin};
+use crate::parse::deployment::{configuration_directory, directory};
 use crate::parse::forms::content::{AccessFile as AccessContent, Configuration};
-use crate::parse::forms::{FileName, as_template};
+use crate::parse::forms::{FileName, completed};
 use crate::parse::tree::Node;
 use crate::parse::yaml;
 
@@ -64,15 +67,17 @@ impl Snapshot {
 impl Assembly {
     /// Joins the files of each node's configuration; a part without the others is nobody's.
     pub(super) fn join_configurations(&mut self) {
-        let is_rendered = |name: &str| name.rsplit('/').next().is_some_and(|name| self.rendered.contains(name));
-        for file in self.configurations.iter_mut().filter(|file| is_rendered(&file.name)) {
-            if file.content.filled_in.is_none()
-                && let Some(template) = as_template(&file.content)
-            {
+        for file in self.configurations.iter_mut().filter(|file| file.content.filled_in.is_none()) {
+            let is_walked = self.projects.is_walked(&file.name);
+            if let Some(template) = completed(&file.name, &file.content.text, &self.substitutions, is_walked) {
                 file.content = template;
             }
         }
-        for files in NodeFiles::join(std::mem::take(&mut self.configurations), &self.yaml_files) {
+        let folders: BTreeSet<&str> = self.configurations.iter().map(|file| directory(&file.name)).collect();
+        let units = self.files.deployments.iter().filter(|(_, deployment)| deployment.documents.is_empty());
+        let started = units.filter_map(|(name, unit)| configuration_directory(name, &unit.text, folders.iter().copied()));
+        let started: HashSet<String> = started.map(str::to_owned).collect();
+        for files in NodeFiles::join(std::mem::take(&mut self.configurations), &self.yaml_files, &started) {
             match files.are_recognised() {
                 true => self.nodes.push(files),
                 false => {
@@ -91,11 +96,13 @@ impl Assembly {
         let clusters = self.snapshot.clusters.iter().filter(|_| !nodes.is_empty());
         let members = clusters.flat_map(ClusterSnapshot::member_names).map(str::to_owned).collect();
         let (mut of_file, mut left_out) = (daemons.by_configuration(&nodes), 0);
+        let mut shell_values = ShellValues::new(&self.shell_variables);
         for (index, files) in nodes.into_iter().enumerate() {
             let by_file = Self::node_by_file(files.name(), &members);
             let is_of_client = FileName::of(files.name(), false).stem_and_extension().0 == "patronictl";
             let read = |file: ConfigurationFile| self.snapshot.local_configuration(&file.name, file.content);
             let mut files: Vec<LocalConfiguration> = files.0.into_iter().map(read).collect();
+            files.iter_mut().for_each(|file| shell_values.fill_in(file, &mut self.snapshot.sources));
             let configuration = match files.len() {
                 1 => files.remove(0),
                 _ => LocalConfiguration::of_files(files[0].source, files),
@@ -119,6 +126,7 @@ impl Assembly {
             }
             self.snapshot.configurations.extend((!is_started).then_some(configuration));
         }
+        shell_values.finish(&mut self.snapshot);
         for daemon in of_file.remove(&None).unwrap_or_default() {
             match self.budget.admits(Load::Configuration(0).bytes()) {
                 true => self.snapshot.configurations.extend(daemons.node(&self.snapshot, daemon, None)),
@@ -131,6 +139,15 @@ impl Assembly {
                 "the input",
                 format!("the configurations of {left_out} nodes are not used: {}", self.budget.reason()),
             );
+        }
+    }
+
+    /// Separates labs and examples that share a scope. The state of a cluster shows that the files are those of a real one.
+    pub(super) fn separate_alternatives(&mut self) {
+        let Snapshot { clusters, configurations, sources, .. } = &mut self.snapshot;
+        let has_state = |cluster: &ClusterSnapshot| !cluster.member_names().is_empty();
+        if !clusters.iter().any(has_state) {
+            alternatives::separate(configurations, sources, |path| self.projects.is_walked(path));
         }
     }
 
@@ -161,6 +178,7 @@ impl Assembly {
         self.snapshot.skipped.retain(|skipped| !is_used(&skipped.name));
         self.foreign = self.foreign.saturating_sub(known - self.snapshot.skipped.len());
         used.extend(self.files.configurations.iter().cloned());
+        used.extend(operators::add_to(&mut self.snapshot, &self.files.deployments, &mut self.budget));
         for (name, deployment) in std::mem::take(&mut self.files.deployments) {
             if !add_objects(&mut self.snapshot, &name, &deployment) && !used.contains(&name) {
                 self.foreign += 1;

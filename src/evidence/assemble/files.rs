@@ -8,10 +8,11 @@ use crate::evidence::node_files::ConfigurationFile;
 use crate::evidence::{MANY, ReadFile, views};
 use crate::input::RawFile;
 use crate::parse::deployment::{directory, image};
+use crate::parse::environment;
 use crate::parse::forms::content::{Content, Document, Passage};
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::forms::{Vocabulary, identify};
-use crate::parse::{environment, template};
+use crate::parse::pins;
 
 impl Assembly {
     /// Adds files in their order, until a few have found no room in the budget.
@@ -33,7 +34,7 @@ impl Assembly {
                 false => some.into_par_iter().map(identify_one).collect(),
             };
             for (named, identified) in identified {
-                match identified {
+                match self.projects.without_saved_output(identified) {
                     Ok(document) if !self.budget.admits(document.content.load()) => refused.push(document.name),
                     identified => self.take(identified, |error| named || error.is_known_form),
                 }
@@ -60,7 +61,9 @@ impl Assembly {
         if let Ok(text) = std::str::from_utf8(&file.bytes)
             && file.bytes.len() <= MAX_PROGRAM_BYTES
         {
-            self.rendered.extend(template::rendered(text).map(str::to_owned));
+            self.substitutions.add(text);
+            self.shell_variables.add(&file.name, text);
+            self.pins.extend(pins::statements(&file.name, text));
             if image::is_program(&file.name, text) {
                 self.files.programs.insert(file.name.clone(), text.to_owned());
             }

@@ -2,6 +2,7 @@
 //!
 //! `files` sorts the inputs into an `Assembly`, and `Assembly::finish` runs one pass for each kind of them.
 
+mod charts;
 mod configurations;
 mod crowds;
 mod dumps;
@@ -11,7 +12,9 @@ mod members;
 mod parts;
 mod placement;
 mod probes;
+mod projects;
 mod renderings;
+mod shell_values;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -20,14 +23,17 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use tracing::debug;
 
+use crate::evidence::assemble::projects::Projects;
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
 use crate::evidence::{DcsServer, Skipped, Snapshot, newer_captures};
 use crate::input::RawFile;
 use crate::input::bounds::{Budget, Load};
 use crate::input::offline;
+use crate::input::render::Renderer;
 use crate::input::source_map::SourceId;
 use crate::model::config::schema::{self, COMMON_NAMES, names_below};
 use crate::model::disclosure::{self, Origin};
+use crate::parse::ansible;
 use crate::parse::deployment::Files;
 use crate::parse::dump::KeyDump;
 use crate::parse::forms::content::{
@@ -37,7 +43,10 @@ use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::forms::{FileName, Vocabulary, identify};
 use crate::parse::json;
 use crate::parse::mail;
+use crate::parse::pins::PinStatement;
 use crate::parse::probe::Probe;
+use crate::parse::shell_variables::ShellVariables;
+use crate::parse::substitution::Substitutions;
 use crate::parse::tree::Node;
 
 pub use crate::evidence::assemble::logs::WholeLogs;
@@ -95,9 +104,38 @@ impl Snapshot {
     /// Those of [`Snapshot::assemble`].
     pub fn assemble_with_logs(
         files: Vec<RawFile>,
+        budget: Budget,
+        wanted: Option<String>,
+        logs: Option<WholeLogs>,
+    ) -> Result<Self, SnapshotError> {
+        Self::assemble_of(files, budget, wanted, logs, Projects::default(), None)
+    }
+
+    /// Like [`Snapshot::assemble_within`], without what the projects in the folders at `paths` do not deploy. Charts and
+    /// overlays go to the `renderer`, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Snapshot::assemble`].
+    pub fn assemble_deployed(
+        mut files: Vec<RawFile>,
+        budget: Budget,
+        wanted: Option<String>,
+        paths: &[String],
+        renderer: Option<Renderer<'_>>,
+    ) -> Result<Self, SnapshotError> {
+        let projects = Projects::of(&files, paths);
+        projects.leave_out_tests(&mut files);
+        Self::assemble_of(files, budget, wanted, None, projects, renderer)
+    }
+
+    fn assemble_of(
+        files: Vec<RawFile>,
         mut budget: Budget,
         wanted: Option<String>,
         mut logs: Option<WholeLogs>,
+        projects: Projects,
+        renderer: Option<Renderer<'_>>,
     ) -> Result<Self, SnapshotError> {
         let unwrapped = |file| {
             mail::unwrapped(&file)
@@ -109,7 +147,7 @@ impl Snapshot {
             files = logs.take_from(files);
         }
         budget.admits(files.iter().map(|file| file.bytes.len() + Load::Rows(1).bytes()).sum());
-        let mut assembly = Assembly { budget, wanted, whole_logs: logs, ..Assembly::default() };
+        let mut assembly = Assembly { budget, wanted, whole_logs: logs, projects, ..Assembly::default() };
         assembly.snapshot.problems = problems;
         let [local, dynamic] =
             [schema::Document::Local, schema::Document::Dynamic].map(|document| names_below(document, &[]));
@@ -120,6 +158,8 @@ impl Snapshot {
         // A project explains itself, and what its pages show as an example is no cluster of anybody.
         let is_project = files.iter().any(|file| !file.named && FileName::of(&file.name, false).is_documentation());
         files.iter().for_each(|file| assembly.note(file));
+        let mut files = assembly.add_charts(files, vocabulary, renderer);
+        assembly.add_evaluation(ansible::evaluate(&files), &mut files, vocabulary);
         assembly.read_all(files, vocabulary);
         let has_nothing = assembly.snapshot.read.is_empty();
         for file in tickets {
@@ -152,6 +192,7 @@ type ClusterId = (String, String, Option<u32>);
 struct Assembly {
     snapshot: Snapshot,
     budget: Budget,
+    projects: Projects,
     /// The scope that the question is about.
     wanted: Option<String>,
     /// Directories, each with a cluster that a file in it names.
@@ -182,10 +223,13 @@ struct Assembly {
     configurations: Vec<ConfigurationFile>,
     /// Files that start Patroni, and what these refer to.
     files: Files,
-    /// The names of YAML files that other files fill in.
-    rendered: HashSet<String>,
+    /// What other files fill in or replace in configurations.
+    substitutions: Substitutions,
+    shell_variables: ShellVariables,
     /// The *.yml files by their directory, whatever they hold.
     yaml_files: HashMap<String, BTreeSet<String>>,
+    /// What the files state about the releases that are installed.
+    pins: Vec<PinStatement>,
     /// What deployment tools would write.
     renderings: renderings::Renderings,
     /// The files of each node's configuration.
@@ -223,6 +267,8 @@ impl Assembly {
         self.add_times();
         self.add_configurations();
         self.link_renderings();
+        self.separate_alternatives();
+        self.excuse_mentions();
         self.refuse_crowds();
         let mut snapshot = self.snapshot;
         if snapshot.clusters.iter().all(|cluster| cluster.rest.is_empty()) {

@@ -111,6 +111,7 @@ impl Assembly {
             self.snapshot.origin_files.push(source);
         }
         let rendered: HashMap<SourceId, &Rendering> = rendered.into_iter().collect();
+        self.snapshot.apply_pins(&self.pins, &rendered);
         let mut deployments: HashMap<&str, SourceId> = HashMap::new();
         for configuration in self.snapshot.configurations.iter_mut().filter(|it| it.cluster.is_none()) {
             let Some(rendering) = rendered.get(&configuration.source) else { continue };

@@ -4,7 +4,7 @@ use std::io;
 use std::process::Command;
 use std::time::Duration;
 
-use crate::input::online::child_process::{ChildProcess, Termination};
+use crate::input::child_process::{ChildProcess, Termination};
 
 /// Which messages are read.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,7 +4,6 @@
 
 pub mod address;
 pub mod certificate;
-pub mod child_process;
 pub mod clock;
 pub mod consul;
 pub mod discovery;

@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use crate::input::offline::reason;
-use crate::input::online::child_process::{ChildProcess, Termination};
+use crate::input::child_process::{ChildProcess, Termination};
 
 /// How `ssh` is run.
 #[derive(Clone, Debug)]

@@ -88,14 +88,7 @@ impl<'a> Layer<'a> {
 }
 
 fn daemon(files: &Files, file: &str, layers: &[Layer<'_>], known: &Variables) -> Daemon {
-    let mut daemon = Daemon {
-        file: file.to_owned(),
-        variables: BTreeMap::new(),
-        mounted: Vec::new(),
-        command: String::new(),
-        is_replicated: false,
-        pod: Vec::new(),
-    };
+    let mut daemon = Daemon::of_file(file);
     for layer in layers {
         let node = layer.node;
         let items = |name: &str| match node.get(name) {

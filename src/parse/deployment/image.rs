@@ -1,6 +1,6 @@
 //! What an image brings to a container: the files that its Dockerfile copies, its variables and command, and what its entry point exports.
 
-use crate::parse::deployment::path::resolved;
+use crate::parse::deployment::path::{directory, nearest, resolved};
 use crate::parse::deployment::{Daemon, Files, Mounted, PREFIX, Place, Variable};
 
 /// Whether a file is a Dockerfile, or a script that sets variables of Patroni.
@@ -37,6 +37,53 @@ pub(super) fn add_built(daemon: &mut Daemon, files: &Files, context: &str, docke
         }
     }
     add_assigned(daemon, name, text);
+}
+
+/// Gives a daemon that has no configuration the one in the nearest Dockerfile, from which a pipeline probably builds its image.
+pub(super) fn add_prebuilt(daemon: &mut Daemon, files: &Files, images: &[Daemon]) {
+    let is_spilo =
+        daemon.variables.keys().any(|name| name.starts_with("SPILO_") || name == "PGROOT" || name == "SCOPE");
+    // Without a name or an address it may be a client, or a job that only needs a password.
+    let is_node =
+        ["PATRONI_NAME", "PATRONI_RESTAPI_CONNECT_ADDRESS"].iter().any(|name| daemon.variables.contains_key(*name));
+    // With a data directory and an address to listen on, its variables are enough to start it.
+    let needs_no_file = ["PATRONI_POSTGRESQL_DATA_DIR", "PATRONI_POSTGRESQL_LISTEN"]
+        .iter()
+        .all(|name| daemon.variables.contains_key(*name));
+    let has_text = daemon.mounted.iter().any(|mounted| matches!(mounted, Mounted::Text(..)));
+    if is_spilo || !is_node || needs_no_file || has_text || 0 < configurations(daemon, files) {
+        return;
+    }
+    let Some(image) = nearest(&daemon.file, images.iter().map(|image| (image.file.as_str(), image))) else { return };
+    daemon.mounted.extend(image.mounted.iter().cloned());
+    for (name, variable) in &image.variables {
+        daemon.variables.entry(name.clone()).or_insert_with(|| variable.clone());
+    }
+}
+
+/// What each Dockerfile starts that copies exactly one configuration.
+pub(super) fn images(files: &Files) -> Vec<Daemon> {
+    /// So many Dockerfiles are looked at, because each is compared with all configurations.
+    const MAX_IMAGES: usize = 64;
+    let is_of_patroni = |(_, text): &(&String, &String)| !text.starts_with("#!") && text.contains("atroni");
+    let image = |(path, _): (&String, &String)| {
+        // The context of the build is not known: it is the Dockerfile's folder, or one above it.
+        let mut contexts = std::iter::successors(Some(directory(path)), |it| (!it.is_empty()).then(|| directory(it)));
+        contexts.find_map(|context| {
+            let mut daemon = Daemon::of_file(path);
+            add_built(&mut daemon, files, context, path[context.len()..].trim_start_matches('/'));
+            add_exported(&mut daemon, files);
+            (configurations(&daemon, files) == 1).then_some(daemon)
+        })
+    };
+    files.programs.iter().filter(is_of_patroni).take(MAX_IMAGES).filter_map(image).collect()
+}
+
+/// How many configurations a daemon can read.
+fn configurations(daemon: &Daemon, files: &Files) -> usize {
+    let is_mounted =
+        |file: &&String| daemon.mounted.iter().any(|it| matches!(it, Mounted::Path(from, _) if is_below(file, from)));
+    files.configurations.iter().filter(is_mounted).count()
 }
 
 /// Adds the variables that scripts of the container set.

@@ -11,6 +11,7 @@ pub mod operator;
 mod path;
 pub mod pod;
 pub mod role;
+pub mod spilo;
 mod unit;
 
 use std::cell::{Cell, RefCell};
@@ -21,6 +22,8 @@ use crate::input::bounds::{KEPT_VARIABLE, MAX_VARIABLES};
 use crate::parse::tree::{Node, Value};
 
 pub use crate::parse::deployment::path::directory;
+pub use crate::parse::deployment::unit::configuration_directory;
+pub(in crate::parse) use crate::parse::deployment::path::resolved;
 
 /// What the names of Patroni's variables begin with.
 pub const PREFIX: &str = "PATRONI_";
@@ -60,7 +63,7 @@ pub struct Files {
 }
 
 /// A place in one of the files.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Place {
     /// Path of the file.
     pub file: String,
@@ -110,6 +113,12 @@ pub struct Daemon {
 }
 
 impl Daemon {
+    /// One of which nothing is known but the file that starts it.
+    fn of_file(file: &str) -> Self {
+        let (variables, mounted, command, pod) = Default::default();
+        Self { file: file.to_owned(), variables, mounted, command, is_replicated: false, pod }
+    }
+
     fn is_patronis(&self) -> bool {
         self.variables.keys().any(|name| name.starts_with(PREFIX))
     }
@@ -118,10 +127,13 @@ impl Daemon {
 impl Files {
     /// The daemons with variables of Patroni that the files start, and the bounds that these reach: the file, and what is not used.
     pub fn daemons(&self) -> (Vec<Daemon>, BTreeSet<(String, String)>) {
-        let mut all = Vec::new();
+        let (mut all, images) = (Vec::new(), image::images(self));
         for (file, deployment) in &self.deployments {
             let mut daemons = compose::daemons(self, file, deployment);
             daemons.extend(manifest::daemons(self, file, deployment));
+            if !images.is_empty() {
+                daemons.iter_mut().for_each(|daemon| image::add_prebuilt(daemon, self, &images));
+            }
             daemons.extend(unit::daemon(self, file, deployment).filter(|daemon| self.keeps(daemon)));
             if !self.may_read(0) {
                 self.exceeds(

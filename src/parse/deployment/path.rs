@@ -6,7 +6,7 @@ pub fn directory(path: &str) -> &str {
 }
 
 /// The path that a file names, seen from its own directory; `None`: it leads out of the input.
-pub(super) fn resolved(file: &str, path: &str) -> Option<String> {
+pub(in crate::parse) fn resolved(file: &str, path: &str) -> Option<String> {
     if path.starts_with(['/', '~']) {
         return None;
     }

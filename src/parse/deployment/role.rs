@@ -1,4 +1,4 @@
-//! The dynamic configuration in the variables of well-known Ansible roles and Helm charts, where these pass it on one to one.
+//! The dynamic configuration in the variables of well-known Ansible roles, where these pass it on one to one.
 
 use crate::parse::deployment::operator::{renamed, section, whole};
 use crate::parse::tree::{Entry, Node, Style};
@@ -16,16 +16,12 @@ const BY_NAME: [&str; 4] =
 
 /// Whether a name at the top of a file shows it to hold such variables.
 pub fn is_mark(name: &str) -> bool {
-    matches!(name, "patroni" | "patroni_cluster_name") || name.starts_with("patroni_") && setting(name).is_some()
+    name == "patroni_cluster_name" || name.starts_with("patroni_") && setting(name).is_some()
 }
 
 /// What the variables make the dynamic configuration; `None`: they set nothing of it.
 pub fn dynamic(document: &Node) -> Option<Node> {
-    // The charts of Timescale and of Crunchy Data.
-    let of_chart =
-        document.at(&["patroni", "bootstrap", "dcs"]).or_else(|| document.at(&["patroni", "dynamicConfiguration"]));
-    let tree = of_chart.cloned().or_else(|| of_role(document));
-    tree.filter(|tree| tree.as_mapping().is_some_and(|mapping| !mapping.entries.is_empty()))
+    of_role(document).filter(|tree| tree.as_mapping().is_some_and(|mapping| !mapping.entries.is_empty()))
 }
 
 fn of_role(document: &Node) -> Option<Node> {

@@ -2,10 +2,10 @@
 //!
 //! Source: systemd, `systemd.exec(5)` and `systemd.service(5)`, 255.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::parse::deployment::interpolation::{self, Variables};
-use crate::parse::deployment::path::nearest;
+use crate::parse::deployment::path::{directory, nearest};
 use crate::parse::deployment::{Daemon, Deployment, Files, Mounted, Place, Variable};
 
 /// The daemon of a unit; `None`: it is no unit, or that of another program.
@@ -32,15 +32,19 @@ pub(super) fn daemon(files: &Files, file: &str, deployment: &Deployment) -> Opti
         let path = of_this_name(file, argument, files.configurations.iter())?;
         Some(Mounted::Path(path.to_owned(), argument.to_owned()))
     });
-    let mounted = mounted.collect();
-    Some(Daemon {
-        file: file.to_owned(),
-        variables,
-        mounted,
-        command: command.to_owned(),
-        is_replicated: false,
-        pod: Vec::new(),
-    })
+    let folders = files.configurations.iter().map(|path| directory(path));
+    let folder = configuration_directory(file, &deployment.text, folders);
+    let mounted = mounted.chain(folder.map(|folder| Mounted::Path(folder.to_owned(), String::new()))).collect();
+    Some(Daemon { variables, mounted, command: command.to_owned(), ..Daemon::of_file(file) })
+}
+
+/// The one of these folders that a unit starts Patroni with, as in `ExecStart=/usr/bin/patroni /etc/patroni/conf.d`.
+pub fn configuration_directory<'a>(file: &str, text: &str, folders: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    let command = settings(text).find(|(name, value, _)| *name == "ExecStart" && value.contains("patroni"))?.1;
+    let mut arguments = command.split_whitespace().skip_while(|word| !word.ends_with("patroni")).skip(1);
+    let name = arguments.find(|word| word.starts_with('/'))?.trim_end_matches('/').rsplit('/').next()?;
+    let folders: BTreeSet<&str> = folders.filter(|folder| folder.rsplit('/').next() == Some(name)).collect();
+    nearest(file, folders.into_iter().map(|folder| (folder, folder)))
 }
 
 /// The nearest file with the name that a path ends with.

@@ -12,7 +12,7 @@ pub(super) const FORM: Form = Form {
 };
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    let names = text.names().filter(|names| !names.are_dynamic())?;
+    let names = text.names().filter(|names| !names.are_dynamic(&text.file))?;
     let content = match names.are_local(&text.file) {
         true => Content::Configuration,
         false if text.file.is_yaml() && names.are_all_local() => Content::Part,

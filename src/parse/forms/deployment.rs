@@ -21,9 +21,10 @@ pub(super) const FORM: Form = Form {
 };
 
 /// What makes a closer look worth it.
-const MARKS: [&str; 12] = [
+const MARKS: [&str; 13] = [
     PREFIX,
     "EnvironmentFile=",
+    "ExecStart=",
     "SPILO_CONFIGURATION",
     "configMapGenerator:",
     "envFrom:",
@@ -38,8 +39,8 @@ const MARKS: [&str; 12] = [
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let is_of_role = text.file.is_yaml()
-        && text.text.contains("patroni")
-        && names::at_margin(text.text).any(role::is_mark)
+        && (text.text.contains("patroni") && names::at_margin(text.text).any(role::is_mark)
+            || operator::are_likely_values(text.text))
         && !Names::of_lines(text.text, text.vocabulary).are_surely_local();
     let is_likely =
         || is_of_role || MARKS.iter().any(|mark| text.text.contains(mark)) || operator::is_likely(text.text);
@@ -55,7 +56,7 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let (is_definition, unit) = (tool.is_some(), is_unit.then_some("a unit of systemd"));
     let what = tool.or(unit).or_else(|| (!configurations.is_empty()).then_some("a file of another tool"))?;
     let (documents, mut filled_in) = if is_definition { documents(text.text) } else { Default::default() };
-    if is_of_role {
+    if is_of_role || is_definition && operator::is_likely(text.text) {
         filled_in = template::plain(text.text).filled_in;
     }
     let names = if is_definition { names_of_variables(text.text) } else { Vec::new() };

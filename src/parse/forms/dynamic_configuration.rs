@@ -12,6 +12,6 @@ pub(super) const FORM: Form = Form {
 };
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    text.names()?.are_dynamic().then_some(())?;
+    text.names()?.are_dynamic(&text.file).then_some(())?;
     Some(Ok(Content::View(View { kind: ViewKind::Config, body: text.take_body()?, scope: None, group: None })))
 }

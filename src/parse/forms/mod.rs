@@ -36,6 +36,7 @@ mod log_records;
 mod magic;
 mod member;
 mod metrics;
+mod mustache;
 mod names;
 mod other_tools;
 mod paths;
@@ -82,6 +83,8 @@ use crate::parse::{pasted, yaml};
 pub use crate::parse::forms::names::{FileName, Vocabulary};
 pub(crate) use crate::parse::forms::psql::rows_within as sql_rows_within;
 pub(crate) use crate::parse::forms::session::host_in_prompt;
+pub use crate::parse::forms::unevaluated::is_whole_configuration;
+pub use crate::parse::forms::unfinished::completed;
 
 /// All forms, sorted. A text is of one form of a shape at most, so that their order makes no difference.
 const FORMS: &[&Form] = &[
@@ -243,6 +246,10 @@ pub fn identify(file: RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, D
         let key = unevaluated::setting(&name, bytes).filter(|_| !file.is_documentation())?;
         Some(fail(Problem::NotEvaluated(key.to_owned()), true))
     };
+    let templates = mustache::configurations(&name, &bytes, vocabulary);
+    if !templates.is_empty() {
+        return Ok(Document { form: mustache::NAME.into(), content: Content::Unfinished(templates), name });
+    }
     if file.is_source_code() && !named {
         return Err(not_evaluated(&bytes).unwrap_or_else(|| fail(Problem::Unknown("source code"), false)));
     }
@@ -308,12 +315,6 @@ pub fn identify(file: RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, D
     }
 }
 
-/// The same text as a template, which another program completes; `None`: there is nothing to fill in.
-pub fn as_template(configuration: &Configuration) -> Option<Configuration> {
-    let template = unfinished::configuration(&configuration.text, 0..configuration.text.len())?;
-    template.filled_in.as_ref().is_some_and(|marks| !marks.is_empty()).then_some(template)
-}
-
 /// What a text is that was written in another encoding, as terminals and logs are; Patroni reads no configuration in one.
 fn of_other_encoding(
     file: FileName<'_>,
@@ -346,7 +347,8 @@ fn content(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Result
     }
     let is_access = access::is_ident(file, text).is_some();
     let is_other = is_access || file.is_yaml() || file.is_json() && !session::is_status(text) || file.is_template();
-    if is_other {
+    let is_script = !file.is_named && text.starts_with("#!");
+    if is_other || is_script {
         return content_of(file, text, vocabulary);
     }
     let cleaned = pasted::clean(text);
@@ -412,8 +414,14 @@ fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Res
         Err(error) => {
             let names = Names::of_lines(text, vocabulary);
             let look = other_tools::of_lines(text).filter(|_| !names.are_surely_local()).or(look);
+            // To YAML, a first line with `#!` is a comment.
+            let look = look.filter(|_| !(file.is_yaml() && text.starts_with("#!") && names.are_a_whole_configuration()));
             let is_ours =
-                (names.were_local(&file) || names.are_dynamic() && file.is_named) && look.is_none_or(is_template);
+                (names.were_local(&file) || names.are_dynamic(&file) && file.is_named) && look.is_none_or(is_template);
+            // Patroni is not given a file with statements of a template, so it is not the one that fails to load it.
+            if !file.is_named && template::has_statements(text) {
+                return Err(Problem::Unknown(look.unwrap_or("a template")));
+            }
             if is_ours || file.is_named && file.is_yaml() && look.is_none() {
                 let content = Content::Configuration(Configuration::whole(text.to_owned(), Err(error)));
                 return Ok((configuration::FORM.name, content));
@@ -643,6 +651,8 @@ mod tests {
         check("pg1.yml", "\u{feff}scope: demo\nname: pg1\n", "configuration");
         check("patroni.yml", "restapi: {}\nscpoe: a\nnmae: b\n", "configuration");
         let yaml = "it is YAML, which is not a supported form";
+        check_each("app.yml", "etcd: {ttl: 3}\npostgresql: {url: a}\n", "configuration", "part");
+        check("dcs.yml", "ttl: 30\nloop_wait: 10\ntags: {}\n", "Config of None");
         check("main.yml", "slots: {}\nfirewall: a\nntp: b\n", yaml);
         check_each("a.yml", "watchdog:\n  mode: required\n", "configuration", "part");
         check_each("values.yml", "etcd: {}\npostgresql: {}\nimage: a\nport: 1\nrbac: {}\n", "configuration", yaml);

@@ -64,6 +64,13 @@ impl<'a> FileName<'a> {
         self.is_documentation() && self.stem_and_extension().0.contains(|letter: char| letter.is_lowercase())
     }
 
+    /// Whether it is named as a copy that an editor, a package manager or a person left behind.
+    pub fn is_old_copy(self) -> bool {
+        [".backup", ".bak", ".dpkg-old", ".old", ".orig", ".rpmsave", ".save", "~"]
+            .iter()
+            .any(|end| self.name.ends_with(end))
+    }
+
     /// Whether it is named as JSON.
     pub fn is_json(self) -> bool {
         matches!(self.stem_and_extension().1, "json" | "jsonl")
@@ -84,10 +91,42 @@ impl<'a> FileName<'a> {
         self.is_json() && STEMS.contains(&self.stem_and_extension().0)
     }
 
+    fn is_of_a_node(self) -> bool {
+        matches!(self.name, "patroni.yml" | "patroni.yaml")
+    }
+
     fn mentions_patroni(self) -> bool {
         self.stem_and_extension().0.to_ascii_lowercase().contains("patroni")
     }
 }
+
+/// Keys in the sections of a node's own configuration, of which one that is in use has some.
+const TYPICAL_KEYS: [(&str, &[&str]); 5] = [
+    ("bootstrap", &["dcs", "initdb", "method", "pg_hba", "post_bootstrap", "post_init"]),
+    ("citus", &["group"]),
+    ("kubernetes", &["bypass_api_service", "pod_ip", "role_label", "scope_label", "use_endpoints"]),
+    (
+        "postgresql",
+        &[
+            "authentication",
+            "bin_dir",
+            "callbacks",
+            "connect_address",
+            "create_replica_methods",
+            "data_dir",
+            "listen",
+            "parameters",
+            "pg_hba",
+            "pgpass",
+            "use_pg_rewind",
+            "use_slots",
+        ],
+    ),
+    ("watchdog", &["mode", "safety_margin"]),
+];
+
+/// Settings of the dynamic configuration that many other programs have as well.
+const COMMON_DYNAMIC: [&str; 4] = ["pause", "retry_timeout", "slots", "ttl"];
 
 /// How many of the names at the top of a document are settings of Patroni.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -99,7 +138,13 @@ pub struct Names {
     common: usize,
     /// Of the dynamic configuration alone.
     dynamic: usize,
+    /// Those of `dynamic` that hardly another program has.
+    own_dynamic: usize,
     has_scope: bool,
+    /// Whether `restapi` or `bootstrap` is there.
+    has_own_section: bool,
+    /// Whether a section has one of the [`TYPICAL_KEYS`]; known only of a mapping.
+    has_typical_key: bool,
     /// Whether `postgresql` is there, which both configurations have.
     has_shared: bool,
 }
@@ -107,7 +152,12 @@ pub struct Names {
 impl Names {
     /// Those of a mapping.
     pub fn of(mapping: &Mapping, vocabulary: Vocabulary<'_>) -> Self {
-        Self::count(mapping.effective().map(|entry| entry.key.as_str().unwrap_or_default()), vocabulary)
+        let has_typical_key = mapping.get("restapi").is_some()
+            || TYPICAL_KEYS.iter().any(|(section, keys)| {
+                mapping.get(section).is_some_and(|section| keys.iter().any(|key| section.get(key).is_some()))
+            });
+        let names = mapping.effective().map(|entry| entry.key.as_str().unwrap_or_default());
+        Self { has_typical_key, ..Self::count(names, vocabulary) }
     }
 
     /// Those at the left margin of a text that is not YAML.
@@ -134,6 +184,8 @@ impl Names {
             counted.common += usize::from(is_local && is_common);
             counted.dynamic += usize::from(is_dynamic && !is_local);
             counted.has_shared |= is_local && is_dynamic;
+            counted.own_dynamic += usize::from(is_dynamic && !is_local && !COMMON_DYNAMIC.contains(&name));
+            counted.has_own_section |= matches!(name, "bootstrap" | "restapi");
             counted.has_scope |= name == "scope";
         }
         counted
@@ -148,15 +200,19 @@ impl Names {
         self.unknown() <= self.own + self.common + self.dynamic
     }
 
-    /// Whether they make a dynamic configuration.
-    pub fn are_dynamic(self) -> bool {
-        let has_no_local = self.own == usize::from(self.has_shared) && self.common == 0;
-        0 < self.dynamic && has_no_local && self.are_mostly_known()
+    /// Whether they make a dynamic configuration, in which one key of a node's own may be misplaced.
+    pub fn are_dynamic(self, file: &FileName<'_>) -> bool {
+        let misplaced = self.own + self.common - usize::from(self.has_shared);
+        let outweighing = if self.has_scope || self.has_own_section { 4 } else { 2 };
+        let is_outweighed = misplaced == 1 && outweighing <= self.dynamic && !file.is_of_a_node();
+        let is_patronis =
+            file.is_named || 0 < self.own_dynamic || self.has_typical_key || self.all == self.dynamic + self.own;
+        0 < self.dynamic && (misplaced == 0 || is_outweighed) && is_patronis && self.are_mostly_known()
     }
 
     /// Whether they make a node's own configuration, or a part of one.
     pub fn are_local(self, file: &FileName<'_>) -> bool {
-        if matches!(file.name, "patroni.yml" | "patroni.yaml") && 0 < self.own {
+        if file.is_of_a_node() && 0 < self.own {
             return true;
         }
         if file.is_named {
@@ -167,7 +223,14 @@ impl Names {
             true => 0 < self.own + self.common,
             false => self.has_scope && 1 < self.own + self.common || 0 < self.own && 1 < self.own + self.dynamic,
         };
-        is_patronis && self.are_mostly_known()
+        // Other programs have sections for PostgreSQL, etcd or Kubernetes too, with other keys in them.
+        let is_unmistakable = self.unknown() == 0 && (self.has_scope || file.mentions_patroni());
+        is_patronis && self.are_mostly_known() && (self.has_typical_key || is_unmistakable)
+    }
+
+    /// Whether they are those of a configuration with which a node can start, and not only a part of one.
+    pub fn are_a_whole_configuration(self) -> bool {
+        self.are_surely_local() && self.has_own_section && self.has_shared
     }
 
     /// Whether there are settings of a node's own configuration and nothing else.
@@ -184,7 +247,7 @@ impl Names {
     pub fn were_local(self, file: &FileName<'_>) -> bool {
         match file.is_named || file.mentions_patroni() {
             true => 0 < self.own,
-            false => self.has_scope && 1 < self.own + self.common || 1 < self.own,
+            false => self.has_scope && 1 < self.own + self.common || 1 < self.own && self.has_own_section,
         }
     }
 }

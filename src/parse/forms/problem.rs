@@ -25,6 +25,7 @@ impl DocumentError {
     pub(crate) fn is_partial(&self) -> bool {
         self.is_bound()
             || matches!(self.problem, Problem::NotEvaluated(_) | Problem::CutShort(_) | Problem::Unexplained(_))
+            || matches!(self.problem, Problem::NotRendered(_))
     }
 
     /// Whether nothing is wrong with the file but its size.
@@ -43,6 +44,7 @@ impl miette::Diagnostic for DocumentError {
             Problem::TooManyValues => Some(Box::new("for a dump of many clusters, add --fleet")),
             Problem::Exceeds(_) | Problem::Unreadable(_) | Problem::Unusable(_) | Problem::Malformed { .. } => None,
             Problem::NotEvaluated(_) | Problem::CutShort(_) | Problem::Unexplained(_) => None,
+            Problem::NotRendered(_) => None,
             Problem::NewerFormat(_) => Some(Box::new(NewerFormat::HELP)),
             Problem::Contradiction { .. } => Some(Box::new(ONE_MOMENT)),
             _ => Some(Box::new(EXPECTED)),
@@ -104,6 +106,9 @@ pub enum Problem {
          this file under exclude in patrolint.yml"
     )]
     NotEvaluated(String),
+    /// Helm or Kustomize was asked for its objects and gave none, for this reason.
+    #[error("it was not rendered: {0}")]
+    NotRendered(String),
     /// A table of which a part is missing; the text names the part.
     #[error("{0}")]
     CutShort(String),
@@ -138,6 +143,7 @@ impl Problem {
         match self {
             Self::Unreadable(reason) => format!("cannot read {name}: {reason}"),
             Self::NotEvaluated(_) | Self::CutShort(_) | Self::Unexplained(_) => format!("{name}: {self}"),
+            Self::NotRendered(reason) => format!("cannot render {name}: {reason}"),
             Self::NewerFormat(newer) => format!("cannot read {name}: {newer}"),
             Self::Contradiction { other, what } => format!("{other} and {name} contradict each other: {what}"),
             Self::Exceeds(reason) => format!("{name} exceeds a bound: {reason}"),

@@ -1,6 +1,6 @@
 //! A template from which another program makes a node's configuration: Jinja, Go, ERB, Terraform.
 
-use crate::parse::forms::content::{Configuration, Content};
+use crate::parse::forms::content::Content;
 use crate::parse::forms::names::Names;
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, Shape, Text, unfinished};
@@ -13,9 +13,26 @@ pub(super) const FORM: Form = Form {
 };
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    text.file.is_template().then_some(())?;
-    let configuration = unfinished::configuration(text.text, 0..text.text.len())?;
-    let Configuration { tree: Ok(tree), .. } = &configuration else { return None };
-    let names = Names::of(tree.as_mapping()?, text.vocabulary);
-    names.are_local(&text.file).then_some(Ok(Content::Unfinished(vec![configuration])))
+    let at_margin = || Names::of_lines(text.text, text.vocabulary);
+    // A file such as patroni.yml.sample is copied to its place, and perhaps completed, before Patroni reads it.
+    let is_found_template = || match text.file.is_yaml() {
+        true => has_statements(text.text) && at_margin().were_local(&text.file),
+        false => {
+            !text.file.is_old_copy() && text.text.contains("postgresql:") && at_margin().are_a_whole_configuration()
+        }
+    };
+    (text.file.is_template() || !text.file.is_named && is_found_template()).then_some(())?;
+    let configuration = unfinished::template(text.text)?;
+    let is_ours = match &configuration.tree {
+        Ok(tree) => Names::of(tree.as_mapping()?, text.vocabulary).are_local(&text.file),
+        Err(_) => text.file.name.contains(".y") && at_margin().are_a_whole_configuration(),
+    };
+    is_ours.then_some(Ok(Content::Unfinished(vec![configuration])))
+}
+
+/// Whether a text has conditions, loops or macros of Jinja, ERB or Go outside its comments.
+pub(super) fn has_statements(text: &str) -> bool {
+    const MARKS: [&str; 6] = ["{%", "<%", "{{-", "{{ if ", "{{ range ", "%{ "];
+    let has_mark = |text: &str| MARKS.iter().any(|mark| text.contains(mark));
+    has_mark(text) && text.lines().any(|line| !line.trim_start().starts_with('#') && has_mark(line))
 }

@@ -50,6 +50,18 @@ pub(super) fn setting(path: &str, bytes: &[u8]) -> Option<&'static str> {
     if names_patroni || assigned.len() > 1 { assigned.first().copied() } else { None }
 }
 
+/// Whether a file that sets keys of Patroni holds a node's configuration, and not a default, a command or code that mentions them.
+pub fn is_whole_configuration(path: &str, bytes: &[u8]) -> bool {
+    /// Languages in which the whole configuration is written, with no template beside it.
+    const GENERATORS: [&str; 6] = [".cue", ".dhall", ".jsonnet", ".libsonnet", ".nix", ".pkl"];
+    let contains = |word: &str| memmem::find(bytes, word.as_bytes()).is_some();
+    let file = super::FileName::of(path, false);
+    let is_prose = [".htm", ".html", ".log", ".tex", ".txt"].iter().any(|extension| path.ends_with(extension));
+    let has_sections = || ["restapi:", "postgresql:", "bootstrap:", "data_dir:"].into_iter().all(contains);
+    GENERATORS.iter().any(|extension| path.ends_with(extension))
+        || !file.is_source_code() && !file.is_old_copy() && !is_prose && has_sections() && !contains("<html")
+}
+
 /// Only the file's own name and its folder count, because the folders above belong to the user's machine.
 fn is_test(path: &str) -> bool {
     let mut words = path.rsplit('/').take(2).flat_map(|part| part.split(['_', '-', '.']));

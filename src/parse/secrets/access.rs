@@ -95,7 +95,7 @@ fn hidden_of_line(line: &str, start: usize, found: &mut Vec<Range<usize>>) {
             None if may_be_password => false,
             // A regular expression for names.
             None if text.trim_start_matches('"').starts_with('/') => true,
-            None => text.chars().all(|letter| letter.is_alphanumeric() || "_-./:,+*\"${}% ".contains(letter)),
+            None => text.chars().all(|letter| letter.is_alphanumeric() || "_-./:,+*\"${}%<> ".contains(letter)),
         };
         if !is_shown {
             found.push(start + at..start + at + length);

@@ -85,7 +85,7 @@ fn is_host(item: &str) -> bool {
     let item = item.trim_matches(['"', '\'', '[', ']', '@', '-', '/']);
     let item = item.split_once("://").map_or(item, |(_, host)| host);
     let is_name = |text: &str| {
-        text.len() <= 253 && text.chars().all(|letter| letter.is_alphanumeric() || "._-*$%{}()|".contains(letter))
+        text.len() <= 253 && text.chars().all(|letter| letter.is_alphanumeric() || "._-*$%{}()|<>".contains(letter))
     };
     let is_port = |text: &str| text.len() <= 5 && text.bytes().all(|digit| digit.is_ascii_digit()) || is_mark(text);
     let is_ip6 = |text: &str| text.bytes().all(|byte| byte.is_ascii_hexdigit() || b":.[]%".contains(&byte));
@@ -101,8 +101,8 @@ fn is_host(item: &str) -> bool {
 
 /// What a template replaces.
 fn is_mark(text: &str) -> bool {
-    text.starts_with(['$', '{', '%'])
-        && text.chars().all(|letter| letter.is_alphanumeric() || "_.${}()|%".contains(letter))
+    text.starts_with(['$', '{', '%', '<'])
+        && text.chars().all(|letter| letter.is_alphanumeric() || "_.${}()|%<>".contains(letter))
 }
 
 fn is_plain_path(path: &str) -> bool {

@@ -37,6 +37,24 @@ pub fn masked(text: &str, kept: &Kept) -> Shown {
     Shown::masked(String::from_utf8(bytes).expect("only whole characters were replaced, by ASCII"))
 }
 
+/// The comments between the parts of a text, each up to the end of its line.
+pub fn comments(text: &str, kept: &Kept) -> Vec<Range<usize>> {
+    if !text.contains('#') {
+        return Vec::new();
+    }
+    let parts = merged([whole(text, &kept.visible), whole(text, &kept.hidden)].concat());
+    let (mut found, mut at) = (Vec::new(), 0);
+    for part in parts.into_iter().chain([text.len()..text.len()]) {
+        while let Some(start) = text[at..part.start].find('#').map(|start| at + start) {
+            at = text[start..part.start].find('\n').map_or(part.start, |length| start + length);
+            let is_comment = start == 0 || text[..start].ends_with(char::is_whitespace);
+            found.extend((is_comment && (at < part.start || at == text.len())).then_some(start..at));
+        }
+        at = part.end;
+    }
+    found
+}
+
 /// The text with a mark in place of each hidden part. Equal parts have equal marks, and a number stays a number; the rest can
 /// only be found out with the key, which the caller throws away.
 pub fn redacted(text: &str, kept: &Kept, key: &RandomState) -> String {

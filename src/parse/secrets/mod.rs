@@ -14,7 +14,7 @@ mod unparsed;
 
 use std::ops::Range;
 
-pub use masked::{Kept, masked, redacted};
+pub use masked::{Kept, comments, masked, redacted};
 pub use prose::is_secret_key;
 pub use unparsed::unparsed;
 
@@ -121,6 +121,14 @@ fn is_quantity(text: &str, max_digits: usize) -> bool {
         && (unit == "%" || unit.len() <= 3 && unit.bytes().all(|letter| letter.is_ascii_alphabetic()))
 }
 
+/// Whether a text can only be a switch, or a size or a time with its unit: `on`, `16MB`, `30s`.
+pub fn is_switch_or_measure(text: &str) -> bool {
+    const UNITS: [&str; 11] = ["B", "kB", "MB", "GB", "TB", "us", "ms", "s", "min", "h", "d"];
+    let unit = text.trim_start_matches(|digit: char| digit.is_ascii_digit());
+    ["on", "off", "true", "false", "yes", "no"].iter().any(|word| word.eq_ignore_ascii_case(text))
+        || UNITS.contains(&unit) && is_quantity(text, MAX_NUMBER_DIGITS)
+}
+
 /// What settings accept as words although they contain digits; in lower case.
 const WORDS_WITH_DIGITS: [&str; 14] = [
     "base64",
@@ -153,7 +161,9 @@ fn is_word(text: &str) -> bool {
             && text.split([' ', ':']).all(|part| is_quantity(part, MAX_DIGITS) || is_unit(part))
     };
     let is_listed = || WORDS_WITH_DIGITS.iter().any(|word| word.eq_ignore_ascii_case(text));
-    is_letters || is_listed() || is_quantity(text, MAX_DIGITS) || is_template(text) || is_times()
+    // The letters that stand in for a mark are as many as the mark has bytes.
+    let is_stand_in = || text.bytes().all(|letter| letter == b'x');
+    is_letters || is_stand_in() || is_listed() || is_quantity(text, MAX_DIGITS) || is_template(text) || is_times()
 }
 
 /// A mark that a template engine replaces: `{{ name }}`, `${NAME}`, `$(NAME)`.

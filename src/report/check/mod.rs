@@ -1,5 +1,7 @@
 //! The findings of a check, in every format.
 
+#[cfg(feature = "cli")]
+pub mod concise;
 pub mod github;
 pub mod gitlab;
 pub mod json;
@@ -73,7 +75,7 @@ impl<'a> Report<'a> {
             rules,
             passed: passed.map(|(rule, _)| rule.code().to_owned()).collect(),
             checked,
-            not_applicable: rules.len() - checked - report.unknown.len(),
+            not_applicable: rules.len() - verdict.deselected - checked - report.unknown.len(),
             voided: verdict.voided,
             ..report
         }

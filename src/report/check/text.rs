@@ -40,7 +40,7 @@ pub fn document<'a>(report: &'a Report<'_>, detail: Detail) -> Document<'a> {
     out
 }
 
-/// Findings that differ by nothing but their places, in order of first appearance.
+/// Findings that differ by nothing but their places and addresses, in order of first appearance.
 fn grouped(findings: Vec<&Finding>) -> Vec<Vec<&Finding>> {
     let mut groups: Vec<Vec<&Finding>> = Vec::new();
     let mut known: HashMap<Statement<'_>, usize> = HashMap::new();
@@ -64,10 +64,10 @@ struct Statement<'a> {
     code: &'a str,
     severity: Severity,
     confidence: Confidence,
-    message: &'a str,
-    labels: Vec<&'a str>,
+    message: String,
+    labels: Vec<String>,
     notes: &'a [String],
-    help: Option<&'a str>,
+    help: Option<String>,
     caused_by: Option<&'a str>,
 }
 
@@ -77,13 +77,23 @@ impl<'a> Statement<'a> {
             code: &finding.code,
             severity: finding.severity,
             confidence: finding.confidence,
-            message: &finding.message,
-            labels: finding.labels.iter().map(|label| label.text.as_str()).collect(),
+            message: without_addresses(&finding.message),
+            labels: finding.labels.iter().map(|label| without_addresses(&label.text)).collect(),
             notes: &finding.notes,
-            help: finding.help.as_deref(),
+            help: finding.help.as_deref().map(without_addresses),
             caused_by: finding.caused_by.as_ref().map(|cause| cause.code.as_str()),
         }
     }
+}
+
+/// A text without its IP addresses and its hosts with ports. The same mistake in the files of several nodes differs only in these.
+fn without_addresses(text: &str) -> String {
+    let is_address = |word: &str| {
+        let word = word.trim_end_matches([',', ':', ';']);
+        word.split('/').next().is_some_and(|host| host.parse::<core::net::IpAddr>().is_ok())
+            || word.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok())
+    };
+    text.split(' ').filter(|word| !is_address(word)).collect::<Vec<_>>().join(" ")
 }
 
 /// One line for each release that has known bugs of which nothing shows.
@@ -313,6 +323,12 @@ fn write_summary(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {
         missing.filter_map(|missing| how_to_fetch(missing)).collect::<BTreeSet<_>>().into_iter().collect();
     if !commands.is_empty() {
         out.paragraph(0, 2, format!("To judge more, add the output of: {}", commands.join("; ")));
+    }
+    if !report.snapshot.pins.is_empty() {
+        let pins: Vec<String> = report.snapshot.pins.iter().take(MAX_NAMES).map(ToString::to_string).collect();
+        let more = report.snapshot.pins.len() - pins.len();
+        let pins: Vec<String> = pins.into_iter().chain((0 < more).then(|| format!("{more} more"))).collect();
+        out.paragraph(0, 2, format!("Checked for the pinned {}.", listed(&pins)));
     }
     for assumed in report.snapshot.clusters.iter().flat_map(|cluster| &cluster.assumed) {
         out.paragraph(0, 0, format!("Assumed, as given: {assumed}"));

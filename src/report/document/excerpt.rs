@@ -20,6 +20,8 @@ const MIN_WIDTH: usize = 40;
 const FRAME_WIDTH: usize = 4;
 /// So many places are drawn, and the others counted.
 const MAX_LABELS: usize = 20;
+/// Marks a neighbouring line that is not shown; miette always draws both. No printable text contains it.
+const LEFT_OUT: char = '\0';
 
 /// Draws the places of one source, the most important one first. A place that spans lines is shown by its first line.
 ///
@@ -38,7 +40,16 @@ pub fn draw(look: Look, source: &Source, labels: &[&Label]) -> String {
         drawn += &format!("  and {} more\n", more.len());
     }
     // The first line is that of the message, which is empty here: the finding's headline stands above.
-    drawn.split_once('\n').map_or_else(String::new, |(_, excerpt)| excerpt.to_owned())
+    drawn.split_inclusive('\n').skip(1).filter(|line| !line.contains(LEFT_OUT)).collect()
+}
+
+/// A line without its comment, if that is masked and begins behind `from`.
+fn without_masked_comment(line: &str, from: usize) -> &str {
+    let start = line.trim_end_matches(['*', ' ', '\t']).strip_suffix('#').map(str::len);
+    let is_comment = |start: &usize| {
+        from <= *start && line[*start..].contains('*') && (*start == 0 || line[..*start].ends_with([' ', '\t']))
+    };
+    start.filter(is_comment).map_or(line, |start| line[..start].trim_end())
 }
 
 /// The lines that are shown, and the places in them.
@@ -85,6 +96,14 @@ impl Excerpt {
             }
             if places.iter().any(|(position, ..)| position.line.abs_diff(number) <= 1) {
                 let mut here: Vec<_> = places.iter().filter(|(position, ..)| position.line == number).collect();
+                let labelled = here.iter().map(|(_, span, _)| span.end.saturating_sub(line_start)).max();
+                let (whole, line) = (line, without_masked_comment(line, labelled.unwrap_or(0)));
+                let is_masked =
+                    !source.is_shown(line_start, line_start + line.len()) || line.is_empty() && line != whole;
+                if here.is_empty() && is_masked {
+                    excerpt.text.extend([LEFT_OUT, '\n']);
+                    continue;
+                }
                 here.sort_by_key(|(_, span, _)| span.start);
                 let focus = here.first().map_or(0..0, |(_, span, _)| {
                     span.start.saturating_sub(line_start)..span.end.saturating_sub(line_start)

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::evidence::Snapshot;
 use crate::evidence::node_configuration::NodeConfiguration;
 use crate::input::bounds::max_findings;
 use crate::model::behaviour::{Behaviour, Behaviours};
@@ -12,7 +11,7 @@ use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree::{Node, Span, Style};
 use crate::rules::facts::Subject;
-use crate::rules::functions::{Hit, shown};
+use crate::rules::functions::{Hit, safety, shown};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 
@@ -31,7 +30,7 @@ enum Meaning {
 /// Variables with Patroni's prefix that no release reads, with the name or the setting that is probably meant.
 pub fn unknown_variables(subject: &Subject<'_>) -> Found {
     if subject.configuration.is_none() {
-        return Ok(misspelt_variables(subject.scene.snapshot));
+        return Ok(misspelt_variables(subject));
     }
     let Some(node) = node(subject).filter(is_whole) else { return Ok(Vec::new()) };
     let mut hits = Vec::new();
@@ -46,7 +45,11 @@ pub fn unknown_variables(subject: &Subject<'_>) -> Found {
         };
         if is_unknown {
             let (path, is_dynamic) = name.and_then(setting).unwrap_or_default();
-            let hit = Hit::at(variable.span, "").with("name", variable.name.clone()).with("path", path);
+            let effect = nearest.as_deref().and_then(|meant| lost_with(subject, meant)).unwrap_or_default();
+            let hit = Hit::at(variable.span, "")
+                .with("name", variable.name.clone())
+                .with("path", path)
+                .with("effect", effect);
             hits.push(hit.with("is_dynamic", is_dynamic).with("nearest", nearest.unwrap_or_default()));
         }
     }
@@ -54,14 +57,42 @@ pub fn unknown_variables(subject: &Subject<'_>) -> Found {
 }
 
 /// Those in definitions of containers that are like another one. The rest may be variables of an image.
-fn misspelt_variables(snapshot: &Snapshot) -> Vec<Hit> {
-    let hit = |span: &Span| {
+fn misspelt_variables(subject: &Subject<'_>) -> Vec<Hit> {
+    let snapshot = subject.scene.snapshot;
+    let hit = |(span, beside): (&Span, &Vec<Span>)| {
         let name = snapshot.sources.get(span.source).slice(span.start, span.end);
         let is_unknown = matches!(meaning(name, PatroniVersion::newest()), Meaning::Unknown | Meaning::Role);
         let nearest = nearest(name).filter(|_| is_unknown)?;
-        Some(Hit::at(*span, "").with("name", name).with("path", "").with("is_dynamic", false).with("nearest", nearest))
+        // A script may put the value into a configuration under this name. Then each configuration has the setting.
+        let path = model::path_of_variable(&nearest).map(|(_, path)| path).unwrap_or_default();
+        let documents = || snapshot.configurations.iter().take(MAX_SEARCHED).filter_map(|file| file.document.as_ref());
+        let is_set = match documents().next() {
+            Some(_) => documents().all(|document| document.at(&path).is_some()),
+            None => beside
+                .iter()
+                .take(MAX_SEARCHED)
+                .any(|it| snapshot.sources.get(it.source).reads(&(it.start..it.end), &nearest)),
+        };
+        let effect = lost_with(subject, &nearest).filter(|_| !is_set).unwrap_or_default();
+        let hit = Hit::at(*span, "").with("name", name).with("path", "").with("is_dynamic", false);
+        Some(hit.with("nearest", nearest).with("effect", effect))
     };
-    snapshot.containers.iter().flatten().filter_map(hit).collect()
+    snapshot.containers.iter().flat_map(|names| names.iter().map(move |name| (name, names))).filter_map(hit).collect()
+}
+
+/// So many variables or configurations are searched for one setting.
+const MAX_SEARCHED: usize = 1000;
+
+/// What happens because the variable that was meant is not set, if it is one of a safety feature.
+fn lost_with(subject: &Subject<'_>, meant: &str) -> Option<&'static str> {
+    safety::lost_setting(subject, Document::Local, &model::path_of_variable(meant)?.1)
+}
+
+/// Whether a container of the input sets a variable. Which file it starts Patroni with is not always known.
+pub(super) fn is_set_in_a_container(subject: &Subject<'_>, variable: &str) -> bool {
+    let snapshot = subject.scene.snapshot;
+    let mut names = snapshot.containers.iter().flatten().take(MAX_SEARCHED);
+    names.any(|name| snapshot.sources.get(name.source).reads(&(name.start..name.end), variable))
 }
 
 /// Variables of Patroni that have no effect.

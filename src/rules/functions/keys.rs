@@ -22,6 +22,26 @@ pub enum Home {
     Parameters,
 }
 
+impl Home {
+    /// The configuration and the path at which Patroni reads a key that was found in `document`.
+    pub fn of_key(self, document: Document, key: &str) -> (Document, Vec<&str>) {
+        let (document, section) = match self {
+            Self::Dynamic if key == "use_slots" => (Document::Dynamic, "postgresql"),
+            Self::Dynamic | Self::Below("bootstrap.dcs" | "the root of the dynamic configuration") => {
+                (Document::Dynamic, "")
+            }
+            Self::Parameters => (document, "postgresql.parameters"),
+            Self::Below("postgresql") => (document, "postgresql"),
+            Self::Below("postgresql.parameters of the dynamic configuration") => {
+                (Document::Dynamic, "postgresql.parameters")
+            }
+            Self::Below("the root of patroni.yml") => (Document::Local, ""),
+            Self::Below(section) => (Document::Local, section.trim_end_matches(" of patroni.yml")),
+        };
+        (document, section.split('.').filter(|name| !name.is_empty()).chain([key]).collect())
+    }
+}
+
 /// The key beside the one at `path` that Patroni uses in its place; `root` is the configuration that holds both.
 pub fn replaced_by(root: &Node, document: Document, path: &[&str], version: PatroniVersion) -> Option<&'static str> {
     schema::replacing(document, path).find(|by| {
@@ -167,6 +187,14 @@ pub fn home(document: Document, section: &[&str], key: &str) -> Option<Home> {
         }
         (Document::Local, ["restapi"]) if is_credential => Some(Home::Below("restapi.authentication")),
         (Document::Local, ["ctl"]) if is_credential => Some(Home::Below("ctl.authentication")),
+        (Document::Local, ["restapi", "authentication"]) if knows(Document::Local, &["restapi"]) => {
+            Some(Home::Below("restapi"))
+        }
+        // A wrong indentation puts these below whichever section comes before them.
+        (Document::Local, [_, ..]) if is_tag => Some(Home::Below("tags")),
+        (Document::Dynamic, [_, ..]) if is_tag => Some(Home::Below("tags of patroni.yml")),
+        (_, [_, ..]) if matches!(key, "watchdog" | "tags") => Some(Home::Below("the root of patroni.yml")),
+        (Document::Local, [_, ..]) if is_dynamic && is_cluster_mode(key) => Some(Home::Dynamic),
         (_, [] | ["postgresql"]) if !Parameter::definitions(key).is_empty() => match Controlled::find(key) {
             None => Some(Home::Parameters),
             // Patroni sets it from another key.
@@ -178,20 +206,34 @@ pub fn home(document: Document, section: &[&str], key: &str) -> Option<Home> {
     }
 }
 
-/// Whether people rely on the key for their data or for failover.
-pub fn protects(key: &str) -> bool {
-    key.starts_with("synchronous_")
-        || matches!(
-            key,
-            "failsafe_mode" | "slots" | "permanent_slots" | "watchdog" | "tags" | "maximum_lag_on_failover"
-        )
-        || schema::names_below(Document::Local, &["tags"]).contains(&key)
+/// Whether a key switches synchronous mode or failsafe mode.
+pub fn is_cluster_mode(key: &str) -> bool {
+    matches!(key, "synchronous_mode" | "synchronous_mode_strict" | "synchronous_node_count" | "failsafe_mode")
 }
 
-/// The known name that is most alike, if one is alike at all: at most two letters differ.
+/// The known name that is most alike, if one is alike at all: apart from case and separators, at most two letters differ.
 pub fn nearest(key: &str, known: &[&'static str]) -> Option<&'static str> {
-    let candidates = known.iter().map(|name| (strsim::levenshtein(key, name), *name));
+    let letters = |name: &str| name.replace(['_', '-'], "").to_ascii_lowercase();
+    let key = letters(key);
+    let candidates = known.iter().map(|name| (strsim::damerau_levenshtein(&key, &letters(name)), *name));
     candidates.filter(|(distance, name)| *distance <= 2 && 2 * distance < name.len()).min().map(|(_, name)| name)
+}
+
+/// The known name that a key abbreviates or rearranges, or that has the same meaning in another section. This is only a guess.
+pub fn resembling(key: &str, known: &[&'static str]) -> Option<&'static str> {
+    const MIN_LETTERS: usize = 3;
+    const SYNONYMS: [[&str; 2]; 4] =
+        [["cafile", "cacert"], ["certfile", "cert"], ["keyfile", "key"], ["scheme", "protocol"]];
+    let words: Vec<&str> = key.split(['_', '-']).collect();
+    let is_meant = |name: &&str| {
+        let own: Vec<&str> = name.split('_').collect();
+        let shortens = |(word, own): (&&str, &&str)| word == own || MIN_LETTERS <= word.len() && own.starts_with(word);
+        let is_short = words.len() <= own.len() && words.iter().zip(&own).all(shortens);
+        let is_rearranged = words.len() == own.len() && own.iter().all(|word| words.contains(word));
+        let is_synonym = SYNONYMS.iter().any(|pair| pair.contains(name) && pair.contains(&words.concat().as_str()));
+        is_short || is_rearranged || is_synonym
+    };
+    known.iter().copied().filter(is_meant).min_by_key(|name| name.len())
 }
 
 #[cfg(test)]
@@ -208,6 +250,10 @@ mod tests {
         check("t", None);
         check("tttl", Some("ttl"));
         check("anything", None);
+        check("Fail-Safe-Mode", Some("failsafe_mode"));
+        assert_eq!(resembling("sync_mode", &known), Some("synchronous_mode"));
+        assert_eq!(resembling("synchronous_strict_mode", &known), Some("synchronous_mode_strict"));
+        assert_eq!(resembling("ttl_seconds", &known), None);
     }
 
     #[test]

@@ -9,7 +9,9 @@ pub(super) mod keys;
 mod kubernetes;
 mod nodes;
 mod observations;
+mod operators;
 mod parameters;
+mod safety;
 mod schema;
 mod security;
 mod standby;
@@ -105,6 +107,8 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("observations", observations::observations),
     ("octal_integers", yaml::scalars::octal_integers),
     ("open_rest_apis", security::access::open_rest_apis),
+    ("operator_instances", operators::operator_instances),
+    ("overridden_fields", operators::overridden_fields),
     ("overridden_parts", yaml::layers::overridden_parts),
     ("overridden_settings", parameters::overridden_settings),
     ("overriding_variables", yaml::layers::overriding_variables),
@@ -120,7 +124,9 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("read_only_defaults", parameters::read_only_defaults),
     ("recovery_parameters", parameters::recovery_parameters),
     ("refused_by_mistake", schema::values::refused_by_mistake),
+    ("refused_by_resource", security::hba::refused_by_resource),
     ("refused_by_the_validator", schema::values::refused_by_the_validator),
+    ("refused_fields", operators::refused_fields),
     ("refused_lines", security::hba::refused_lines),
     ("refused_members", security::hba::refused_members),
     ("refused_options", schema::bootstrap::refused_options),
@@ -148,6 +154,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("type_mismatches", schema::values::type_mismatches),
     ("unbounded_slots", parameters::capacity::unbounded_slots),
     ("unexpected_parameters", parameters::unexpected_parameters),
+    ("unknown_fields", operators::unknown_fields),
     ("unknown_keys", schema::placement::unknown_keys),
     ("unknown_variables", environment::unknown_variables),
     ("unparsable_variables", environment::unparsable_variables),

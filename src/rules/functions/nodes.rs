@@ -67,7 +67,8 @@ pub fn duplicate_names(subject: &Subject<'_>) -> Found {
         let started_by = group[0].configuration.cluster;
         let hit = hit.with(
             "are_services",
-            started_by.is_some() && group.iter().all(|it| it.configuration.cluster == started_by),
+            started_by.is_some() && group.iter().all(|it| it.configuration.cluster == started_by)
+                && group.iter().all(|it| it.configuration.environment.is_some()),
         );
         hits.push(hit.with("scope", group[0].scope.unwrap_or_default()).with("is_unknown", addresses.contains(&None)));
     }

@@ -13,7 +13,7 @@ use crate::parse::tree::{Entry, Mapping, Node, Value};
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
 use crate::rules::functions::schema::settings::says_the_same;
-use crate::rules::functions::{Hit, documents, shown};
+use crate::rules::functions::{Hit, documents, safety, shown};
 use crate::rules::place;
 
 type Found = Result<Vec<Hit>, Vec<String>>;
@@ -50,9 +50,17 @@ pub fn unexpected_parameters(subject: &Subject<'_>) -> Found {
         };
         let renamed = RENAMED.iter().find(|(old, _)| old.eq_ignore_ascii_case(name)).map(|(_, new)| *new);
         let nearest = if existed.is_empty() && !is_known { Parameter::nearest(name, postgres) } else { None };
+        let is_of_patroni = schema::names_below(Document::Dynamic, &[]).contains(&name);
+        let effect = match nearest {
+            _ if is_of_patroni => safety::lost(subject, Document::Dynamic, &[name], &entry.value),
+            Some(meant) => safety::lost(subject, Document::Dynamic, &["postgresql", "parameters", meant], &entry.value),
+            None => None,
+        };
         hits.push(
             Hit::at(entry.key.span, "")
                 .with("name", name)
+                .with("is_of_patroni", is_of_patroni)
+                .with("effect", effect.unwrap_or_default())
                 .with("postgres", postgres.map(|version| version.to_string()).unwrap_or_default())
                 .with("is_known", is_known)
                 .with("existed", existed)

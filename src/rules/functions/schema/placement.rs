@@ -16,23 +16,27 @@ use crate::rules::finding::Label;
 use crate::rules::functions::addresses::{advertised, host, is_loopback};
 use crate::rules::functions::keys::{self, Home};
 use crate::rules::functions::schema::values;
-use crate::rules::functions::{Hit, bounded, shown};
+use crate::rules::functions::{Hit, bounded, environment, safety, shown};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 
 /// Keys of no section, with the nearest known name.
 pub fn unknown_keys(subject: &Subject<'_>) -> Found {
-    let hit = |span: Span, key: &str, section: &str, nearest: &str, is_free: bool| {
+    let hit = |span: Span, key: &str, section: &str, nearest: &str, is_free: bool, effect: Option<&str>| {
         let hit = Hit::at(span, "").with("key", key).with("section", section).with("nearest", nearest);
-        hit.with("is_free", is_free)
+        hit.with("is_free", is_free).with("effect", effect.unwrap_or_default())
     };
     let (strangers, left_out) = strangers(subject);
     let mut hits: Vec<Hit> = strangers
         .into_iter()
         .filter(|stranger| stranger.home.is_none())
         .map(|stranger| {
-            let nearest = keys::nearest(&stranger.key, &stranger.siblings).unwrap_or_default();
-            hit(stranger.span, &stranger.key, &stranger.section, nearest, !stranger.present.contains(&nearest))
+            let misspelt = keys::nearest(&stranger.key, &stranger.siblings);
+            let meant = misspelt.or_else(|| keys::resembling(&stranger.key, &stranger.siblings));
+            let path = meant.map(|meant| stranger.path.iter().map(String::as_str).chain([meant]).collect::<Vec<_>>());
+            let effect = path.and_then(|path| safety::lost(subject, stranger.document, &path, &stranger.value));
+            let is_free = misspelt.is_some_and(|name| !stranger.present.contains(&name));
+            hit(stranger.span, &stranger.key, &stranger.section, meant.unwrap_or_default(), is_free, effect)
         })
         .collect();
     // Tags may have any name, but hardly one that differs from Patroni's by a letter or two.
@@ -42,7 +46,9 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
     for entry in tags.into_iter().flat_map(Mapping::effective) {
         let Some(name) = entry.key.as_str().filter(|name| !known.contains(name)) else { continue };
         let is_free = |nearest: &str| tags.is_some_and(|tags| tags.get(nearest).is_none());
-        hits.extend(keys::nearest(name, &known).map(|near| hit(entry.key.span, name, "tags", near, is_free(near))));
+        let Some(near) = keys::nearest(name, &known) else { continue };
+        let effect = safety::lost(subject, model::Document::Local, &["tags", near], &entry.value);
+        hits.push(hit(entry.key.span, name, "tags", near, is_free(near), effect));
     }
     Ok(bounded(hits, left_out, "unknown keys"))
 }
@@ -75,9 +81,8 @@ pub fn misplaced_keys(subject: &Subject<'_>) -> Found {
         let hit = Hit { labels: group.iter().map(label).collect(), fix, ..Hit::default() };
         let keys: Vec<String> = group.iter().map(|stranger| stranger.key.clone()).collect();
         let hit = hit.with("is_parameter", group[0].home == Some(Home::Parameters)).with("in_effect", "");
-        let weighty = keys.iter().any(|key| keys::protects(key));
         let hit = hit.with("keys", keys).with("section", section).with("home", home).with("value", "");
-        hits.push(hit.with("is_dynamic", false).with("weighty", weighty).with("knows_dynamic", false));
+        hits.push(with_harm(hit.with("is_dynamic", false).with("knows_dynamic", false), subject, &group));
     }
     Ok(bounded(hits, left_out, "unknown keys"))
 }
@@ -109,16 +114,24 @@ fn of_dynamic(subject: &Subject<'_>, stranger: &Stranger) -> Hit {
         Value::String(_) | Value::Bool(_) | Value::Int(_) | Value::Float(_) => shown(&stranger.value),
         _ => String::new(),
     };
-    Hit::at(stranger.span, "Patroni reads this key from the dynamic configuration only")
+    let hit = Hit::at(stranger.span, "Patroni reads this key from the dynamic configuration only")
         .with("keys", vec![stranger.key.clone()])
         .with("section", stranger.section.clone())
         .with("home", "")
         .with("is_dynamic", true)
         .with("is_parameter", false)
         .with("value", value)
-        .with("weighty", keys::protects(&stranger.key))
         .with("knows_dynamic", dynamic.is_some())
-        .with("in_effect", in_effect)
+        .with("in_effect", in_effect);
+    with_harm(hit, subject, std::slice::from_ref(stranger))
+}
+
+/// Adds the safety feature that misplaced keys leave off, and whether they only repeat what is set in the right place.
+fn with_harm(hit: Hit, subject: &Subject<'_>, group: &[Stranger]) -> Hit {
+    let homes = || group.iter().filter_map(|it| Some((it.home?.of_key(it.document, &it.key), &it.value)));
+    let effect = homes().find_map(|((document, path), value)| safety::lost(subject, document, &path, value));
+    let is_redundant = homes().all(|((document, path), value)| safety::is_redundant(subject, document, &path, value));
+    hit.with("effect", effect.unwrap_or_default()).with("is_redundant", is_redundant)
 }
 
 /// After so many strangers a text is something else than a configuration, and the others are only counted.
@@ -130,6 +143,9 @@ const MAX_COMPARED: usize = 2000;
 struct Stranger {
     span: Span,
     key: String,
+    document: model::Document,
+    /// The names above the key in its configuration.
+    path: Vec<String>,
     /// The section's path; empty for the root.
     section: String,
     /// What stands above the root of its configuration.
@@ -152,7 +168,9 @@ fn strangers(subject: &Subject<'_>) -> (Vec<Stranger>, usize) {
         let is_unknown = spot.entry.value.as_mapping().is_some()
             && matches!(spot.section(), ["bootstrap" | "postgresql"])
             && subject.scene.snapshot.sources.get(source).is_filled_in(start, end);
-        if spot.key.is_some() || is_anchor || is_unknown {
+        // Tags may have any name, but these are settings of Patroni.
+        let is_stray_mode = spot.section() == ["tags"] && keys::is_cluster_mode(spot.name());
+        if spot.key.is_some() && !is_stray_mode || is_anchor || is_unknown {
             return;
         }
         if MAX_STRANGERS <= strangers.len() {
@@ -169,6 +187,8 @@ fn strangers(subject: &Subject<'_>) -> (Vec<Stranger>, usize) {
             present: present.clone(),
             span: spot.entry.key.span,
             key: spot.name().to_owned(),
+            document: spot.document,
+            path: spot.section().iter().map(|name| (*name).to_owned()).collect(),
             section: spot.shown_section(),
             prefix: spot.prefix,
             value: spot.entry.value.clone(),
@@ -264,7 +284,8 @@ pub fn forbidden_addresses(subject: &Subject<'_>) -> Found {
         // The environment may hold what the file does not.
         let is_written = document.at(path).is_some_and(|node| python::truthy(&node.value));
         let is_certain = is_written || file.environment.as_ref().is_some_and(Environment::is_whole);
-        if !is_certain && !subject.is_whole() {
+        let variable = format!("PATRONI_{}", path.join("_").to_uppercase());
+        if !is_certain && (!subject.is_whole() || environment::is_set_in_a_container(subject, &variable)) {
             continue;
         }
         let mut hit = Hit::at(node.span, "").with("path", path.join(".")).with("host", host.to_owned());
@@ -274,7 +295,6 @@ pub fn forbidden_addresses(subject: &Subject<'_>) -> Found {
             hit.labels.extend(section.map(|section| Label { span: section.key.span, text }));
         }
         let hit = hit.with("is_written", is_written).with("listen", format!("{}.listen", path[0]));
-        let variable = format!("PATRONI_{}", path.join("_").to_uppercase());
         hits.push(hit.with("address", address).with("is_certain", is_certain).with("variable", variable));
     }
     Ok(hits)

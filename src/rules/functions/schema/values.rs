@@ -3,6 +3,7 @@
 use crate::evidence::node_configuration::NodeConfiguration;
 use crate::model::config::schema::{self as model, Document, Key, Kind, Need, Number, Reading, Standing, Truth};
 use crate::model::version::PatroniVersion;
+use crate::parse::deployment::spilo;
 use crate::parse::python;
 use crate::parse::tree::{Mapping, Node, Span, Style, Value};
 use crate::parse::yaml;
@@ -11,7 +12,7 @@ use crate::rules::fault::{Fault, WrongValue};
 use crate::rules::functions::addresses::advertised;
 use crate::rules::functions::keys::{self, Spot};
 use crate::rules::functions::schema::consequences::consequence;
-use crate::rules::functions::{Hit, shown};
+use crate::rules::functions::{Hit, environment, safety, shown};
 use crate::rules::place;
 
 type Found = Result<Vec<Hit>, Vec<String>>;
@@ -180,9 +181,11 @@ pub fn missing_keys(subject: &Subject<'_>) -> Found {
     }
     // The environment may hold what the file does not.
     let is_certain = subject.configuration.is_some_and(|file| file.environment.is_some());
-    let hits = missing(subject, Need::Patroni).into_iter().map(|(path, span)| {
+    let hits = missing(subject, Need::Patroni).into_iter().filter_map(|(path, span)| {
         let variable = variable(&path).unwrap_or_default();
-        Hit::at(span, "").with("path", path).with("variable", variable).with("is_certain", is_certain)
+        let is_elsewhere = !is_certain && environment::is_set_in_a_container(subject, &variable);
+        (!is_elsewhere)
+            .then(|| Hit::at(span, "").with("path", path).with("variable", variable).with("is_certain", is_certain))
     });
     Ok(hits.collect())
 }
@@ -196,6 +199,11 @@ pub fn keys_from_elsewhere(subject: &Subject<'_>) -> Found {
     else {
         return Ok(Vec::new());
     };
+    // The values of a chart and SPILO_CONFIGURATION are meant to be partial, and no option supplies their other half.
+    let source = subject.scene.snapshot.sources.get(document.span.source);
+    if source.origins().is_some() || spilo::is_merged_over_defaults(source.expose(), document.span.start) {
+        return Ok(Vec::new());
+    }
     let mut paths: Vec<String> = missing(subject, Need::Patroni).into_iter().map(|(path, _)| path).collect();
     let mut variables: Vec<String> = paths.iter().filter_map(|path| variable(path)).collect();
     if model::DCS_SECTIONS.iter().all(|section| document.get(section).is_none()) {
@@ -412,6 +420,7 @@ fn faults(subject: &Subject<'_>, pick: impl Fn(&Fault) -> Option<(&'static str, 
         let hit = Hit::at(wrong.span, "").with("path", wrong.path.clone()).with("value", shown(wrong.node));
         let hit = hit.with(name, text.clone()).with("nearest", nearest_word(wrong.key, wrong.node));
         let hit = hit.with("consequence", wrong.consequence).with("is_fatal", wrong.is_fatal);
+        let hit = hit.with("leaves_off", safety::is_switch_left_off(&wrong.path, wrong.node));
         let hit = hit.with("requoted", requoted(wrong).unwrap_or_default());
         Some(hit.with("type", described(&wrong.node.value)))
     });

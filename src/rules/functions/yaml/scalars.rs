@@ -1,11 +1,13 @@
 //! Scalars that YAML 1.1 reads as another type than a person meant.
 
 use std::borrow::Cow;
+use std::cell::Cell;
 
 use crate::model::config::schema::{Kind, Truth};
 use crate::model::postgresql::parameter::{Kind as PostgresKind, Parameter};
+use crate::parse::secrets::is_secret_key;
 use crate::parse::tree::{Node, Span, Style, Value};
-use crate::parse::{python, template};
+use crate::parse::{placeholder, python, template};
 use crate::rules::facts::Subject;
 use crate::rules::functions::keys::{self, Spot};
 use crate::rules::functions::{Hit, shown};
@@ -236,18 +238,33 @@ pub fn strings_used_as_booleans(subject: &Subject<'_>) -> Found {
     Ok(hits)
 }
 
-/// Placeholders of templates in settings that no shell and no PostgreSQL replaces: one finding for a file.
+/// Placeholders in settings that no shell and no PostgreSQL replaces: one finding for a file.
 pub fn template_leftovers(subject: &Subject<'_>) -> Found {
+    /// With so many `<names>` a file is a form for people to fill in, and not a configuration with a forgotten value.
+    const MIN_BLANKS_OF_A_FORM: usize = 3;
+    let (blanks, only_passwords) = (Cell::new(0), Cell::new(true));
     let found = scalars(subject, |path, node, _| {
-        let text = match &node.value {
-            Value::Secret(secret) => python::exposed(secret.expose()),
-            _ => node.as_str()?.to_owned(),
+        let (text, is_secret) = match &node.value {
+            Value::Secret(secret) => (Cow::Owned(python::exposed(secret.expose())), true),
+            Value::String(text) => (Cow::Borrowed(text.expose()), false),
+            _ => return None,
         };
-        let mark = template_mark(&text)?;
-        let is_secret = matches!(node.value, Value::Secret(_));
-        let is_setting = is_identifier(path) || is_address(path) || is_secret;
-        let mark = if is_secret { "a placeholder" } else { mark };
-        is_setting.then(|| Hit::at(node.span, "").with("path", path.join(".")).with("mark", mark))
+        let is_password = is_secret && path.last().is_some_and(|name| is_secret_key(name));
+        let word = match is_password {
+            true => placeholder::is_password(&text).then_some(&*text),
+            false => placeholder::find(&text),
+        };
+        let mark = template_mark(&text).or(word)?;
+        let Span { source, start, end } = node.span;
+        let is_setting = is_identifier(path) || is_address(path) || is_literal(path) || is_password;
+        if !is_setting || subject.scene.snapshot.sources.get(source).is_filled_in(start, end) {
+            return None;
+        }
+        blanks.set(blanks.get() + usize::from(placeholder::in_angle_brackets(&text).is_some()));
+        only_passwords.set(only_passwords.get() && is_password && template_mark(&text).is_none());
+        let is_shown = node.as_str().is_some_and(|shown| shown.contains(mark));
+        let mark = if is_shown { mark } else { "a placeholder" };
+        Some(Hit::at(node.span, "").with("path", path.join(".")).with("mark", mark))
     });
     let paths: Vec<String> = found
         .iter()
@@ -258,6 +275,8 @@ pub fn template_leftovers(subject: &Subject<'_>) -> Found {
     let mut hits = found.into_iter();
     let Some(mut first) = hits.next() else { return Ok(Vec::new()) };
     first.labels.extend(hits.flat_map(|hit| hit.labels));
+    let first =
+        first.with("is_form", MIN_BLANKS_OF_A_FORM <= blanks.get()).with("only_passwords", only_passwords.get());
     Ok(vec![first.with("paths", paths)])
 }
 
@@ -281,6 +300,22 @@ fn is_identifier(path: &[Step<'_>]) -> bool {
             path.as_slice(),
             ["postgresql", "authentication", _, "username"] | [_, "authentication", "username"]
         )
+}
+
+/// Whether Patroni or PostgreSQL takes the setting literally: a file of TLS, a line of `pg_hba`, a timing, or a primary to follow.
+fn is_literal(path: &[Step<'_>]) -> bool {
+    let path: Vec<&str> = path.iter().map(AsRef::as_ref).collect();
+    matches!(
+        path.as_slice(),
+        [
+            "restapi" | "ctl" | "etcd" | "etcd3" | "consul",
+            "certfile" | "keyfile" | "cafile" | "cacert" | "cert" | "key"
+        ] | ["etcd" | "etcd3", "username"]
+            | ["restapi", "allowlist", _]
+            | [.., "pg_hba", _]
+            | ["bootstrap", "dcs", _]
+            | ["bootstrap", "dcs", "standby_cluster", "host" | "port"]
+    )
 }
 
 /// Whether the setting is an address, or a list of them.

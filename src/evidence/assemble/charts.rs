@@ -1,0 +1,25 @@
+//! Adds what Helm charts and Kustomize overlays deploy.
+
+use crate::evidence::assemble::Assembly;
+use crate::input::RawFile;
+use crate::input::render::Renderer;
+use crate::parse::charts;
+use crate::parse::forms::Vocabulary;
+use crate::parse::forms::problem::{DocumentError, Problem};
+
+impl Assembly {
+    /// Returns the files that are still to be read by themselves.
+    pub(super) fn add_charts(
+        &mut self,
+        mut files: Vec<RawFile>,
+        vocabulary: Vocabulary<'_>,
+        renderer: Option<Renderer<'_>>,
+    ) -> Vec<RawFile> {
+        let (evaluation, failures) = charts::evaluate(&files, vocabulary, renderer);
+        self.add_evaluation(evaluation, &mut files, vocabulary);
+        let problem =
+            |(name, reason)| DocumentError { name, problem: Problem::NotRendered(reason), is_known_form: true };
+        self.snapshot.problems.extend(failures.into_iter().map(problem));
+        files
+    }
+}

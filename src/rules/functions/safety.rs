@@ -1,0 +1,127 @@
+//! The settings that protect data or access, and whether a mistake leaves one of them off.
+
+use crate::model::config::schema::{self, Document, Kind};
+use crate::parse::python;
+use crate::parse::tree::{Node, Value};
+use crate::rules::facts::{Subject, bootstrap};
+
+const NO_TLS: &str = "The connection is not protected by TLS as configured.";
+const NO_LOGIN: &str = "Authentication is not set up as configured.";
+
+/// What happens without a setting. `None` if it is no safety feature.
+fn effect(document: Document, path: &[&str]) -> Option<&'static str> {
+    Some(match (document, path) {
+        (Document::Dynamic, ["synchronous_mode"]) => "Replication is asynchronous, so a failover can lose commits.",
+        (Document::Dynamic, ["synchronous_mode_strict"]) => "Without a synchronous standby, the primary commits alone.",
+        (Document::Dynamic, ["synchronous_node_count"]) => "Commits wait for only one standby.",
+        (Document::Dynamic, ["failsafe_mode"]) => "If the DCS is down, the primary steps down.",
+        (Document::Dynamic, ["check_timeline"]) => "A replica on an old timeline can be promoted.",
+        (Document::Dynamic, ["maximum_lag_on_failover"]) => {
+            "The default of 1 MiB decides which replica can be promoted."
+        }
+        (Document::Dynamic, ["slots" | "permanent_slots"]) => "These replication slots do not survive a failover.",
+        (Document::Local, ["watchdog", "mode"]) => "This node can be the leader without a working watchdog.",
+        (Document::Local, ["tags", "nofailover"]) => "This node can be promoted.",
+        (Document::Local, ["tags", "failover_priority"]) => "This node has the default priority in a failover.",
+        (Document::Local, ["tags", "nosync"]) => "This node can become a synchronous standby.",
+        (Document::Local, ["tags", "noloadbalance"]) => "Load balancers send queries to this node.",
+        (Document::Local, ["restapi", "certfile"]) => "The REST API does not use TLS.",
+        (Document::Local, ["restapi", "verify_client"]) => "The REST API requires no client certificate.",
+        (Document::Local, ["restapi", "allowlist"]) => "The REST API accepts requests from every address.",
+        (Document::Local, ["restapi", "authentication", "username" | "password"]) => {
+            "The REST API is not protected by this login."
+        }
+        (
+            Document::Local,
+            ["etcd" | "etcd3" | "consul" | "zookeeper", "protocol" | "scheme" | "use_ssl" | "cacert" | "cert" | "key"],
+        )
+        | (Document::Local, ["postgresql", "authentication", _, "sslmode" | "sslrootcert"])
+        | (_, ["postgresql", "parameters", "ssl"]) => NO_TLS,
+        (Document::Local, ["etcd" | "etcd3" | "consul", "username" | "password" | "token"])
+        | (Document::Local, ["postgresql", "authentication", _, "password"]) => NO_LOGIN,
+        (_, ["postgresql" | "bootstrap", "pg_hba"]) => "These rules do not reach pg_hba.conf.",
+        (_, ["postgresql", "parameters", "archive_mode"]) => "WAL is not archived.",
+        _ => return None,
+    })
+}
+
+/// What happens because `value` was meant for the setting at `path` and does not reach it; a section counts with all that is in it.
+///
+/// `None` if no safety feature is lost: the value asks for none, or the setting is also where Patroni reads it.
+pub fn lost(subject: &Subject<'_>, document: Document, path: &[&str], value: &Node) -> Option<&'static str> {
+    /// No safety feature is nested deeper.
+    const MAX_DEPTH: usize = 4;
+    if let (Document::Local, ["bootstrap", "dcs", rest @ ..]) = (document, path) {
+        return lost(subject, Document::Dynamic, rest, value);
+    }
+    if effect(document, path).is_some() {
+        return lost_setting(subject, document, path).filter(|_| !is_off(document, path, &value.value));
+    }
+    let entries = value.as_mapping().filter(|_| path.len() < MAX_DEPTH)?.effective();
+    entries
+        .into_iter()
+        .find_map(|entry| lost(subject, document, &[path, &[entry.key.as_str()?]].concat(), &entry.value))
+}
+
+/// The same for a value that is not known.
+pub fn lost_setting(subject: &Subject<'_>, document: Document, path: &[&str]) -> Option<&'static str> {
+    let effect = effect(document, path).filter(|_| !is_of_patronictl(subject))?;
+    let is_on = |path: &[&str]| in_place(subject, document, path).any(|node| !is_off(document, path, &node.value));
+    let is_set = match path {
+        [_, "pg_hba"] => {
+            is_on(&["postgresql", "pg_hba"])
+                || is_on(&["bootstrap", "pg_hba"])
+                || is_on(&["postgresql", "parameters", "hba_file"])
+        }
+        _ => is_on(path),
+    };
+    (!is_set).then_some(effect)
+}
+
+/// Whether the same value is also where Patroni reads it.
+pub fn is_redundant(subject: &Subject<'_>, document: Document, path: &[&str], value: &Node) -> bool {
+    in_place(subject, document, path).any(|node| is_same(&node.value, &value.value))
+}
+
+/// Whether a value that Patroni does not understand leaves a safety feature off that it asks for.
+pub fn is_switch_left_off(path: &str, value: &Node) -> bool {
+    let path: Vec<&str> = path.trim_start_matches("bootstrap.dcs.").split('.').collect();
+    let document = match path.as_slice() {
+        ["failsafe_mode" | "synchronous_mode_strict" | "check_timeline"] => Document::Dynamic,
+        ["watchdog", "mode"] | ["restapi", "verify_client" | "allowlist"] => Document::Local,
+        _ => return false,
+    };
+    // Patroni disables the watchdog for `on` and for a misspelt `automatic`, too.
+    !is_off(document, &path, &value.value)
+}
+
+/// The values at the places where Patroni reads a setting. Those below `postgresql` can be in either configuration.
+fn in_place<'a>(subject: &Subject<'a>, document: Document, path: &[&str]) -> impl Iterator<Item = &'a Node> {
+    let is_shared = matches!(path.first(), Some(&("postgresql" | "bootstrap")));
+    let local = subject.configuration.and_then(|file| file.document.as_ref());
+    let local = local.filter(|_| is_shared || document == Document::Local);
+    let dynamic = subject.dynamic.or_else(|| bootstrap(subject.configuration?)).map(|dynamic| dynamic.node);
+    let dynamic = dynamic.filter(|_| is_shared || document == Document::Dynamic);
+    [local, dynamic].map(|root| root?.at(path)).into_iter().flatten()
+}
+
+/// Whether a value asks for no more than the default gives.
+fn is_off(document: Document, path: &[&str], value: &Value) -> bool {
+    const OFF: [&str; 8] = ["allow", "auto", "automatic", "disable", "disabled", "http", "none", "prefer"];
+    let is = |word: &str| is_same(value, &Value::String(word.into()));
+    match schema::find(document, path) {
+        Some(key) if matches!(key.kind, Kind::Integer(_)) => *value == Value::Null || is(key.default),
+        _ => !python::truthy(value) || python::parse_bool(value) == Some(false) || OFF.into_iter().any(is),
+    }
+}
+
+fn is_same(one: &Value, other: &Value) -> bool {
+    python::reads_alike(one, other)
+        || python::parse_bool(one).is_some_and(|truth| python::parse_bool(other) == Some(truth))
+}
+
+/// The file of patronictl starts no server, so nothing in it protects one.
+fn is_of_patronictl(subject: &Subject<'_>) -> bool {
+    let name = subject.configuration.map(|file| subject.scene.snapshot.sources.get(file.source).name.as_str());
+    name.and_then(|name| name.rsplit('/').next()).is_some_and(|name| name.starts_with("patronictl"))
+}
