@@ -128,6 +128,10 @@ const TYPICAL_KEYS: [(&str, &[&str]); 5] = [
 /// Settings of the dynamic configuration that many other programs have as well.
 const COMMON_DYNAMIC: [&str; 4] = ["pause", "retry_timeout", "slots", "ttl"];
 
+/// So many names of a document, and only those up to this length, are compared with Patroni's for misspellings.
+const MAX_COMPARED: usize = 8;
+const MAX_NAME_BYTES: usize = 40;
+
 /// How many of the names at the top of a document are settings of Patroni.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Names {
@@ -138,7 +142,7 @@ pub struct Names {
     common: usize,
     /// Of the dynamic configuration alone.
     dynamic: usize,
-    /// Those of `dynamic` that hardly another program has.
+    /// Those of the dynamic configuration that hardly another program has, also if they are misspelt.
     own_dynamic: usize,
     has_scope: bool,
     /// Whether `restapi` or `bootstrap` is there.
@@ -185,6 +189,14 @@ impl Names {
             counted.dynamic += usize::from(is_dynamic && !is_local);
             counted.has_shared |= is_local && is_dynamic;
             counted.own_dynamic += usize::from(is_dynamic && !is_local && !COMMON_DYNAMIC.contains(&name));
+            let is_misspelt = |known: &&str| {
+                known.contains('_')
+                    && known.len().abs_diff(name.len()) <= 2
+                    && strsim::damerau_levenshtein(name, known) <= 2
+            };
+            let may_be_misspelt =
+                !is_local && !is_dynamic && counted.all <= MAX_COMPARED && name.len() <= MAX_NAME_BYTES;
+            counted.own_dynamic += usize::from(may_be_misspelt && vocabulary.dynamic.iter().any(is_misspelt));
             counted.has_own_section |= matches!(name, "bootstrap" | "restapi");
             counted.has_scope |= name == "scope";
         }
