@@ -5,11 +5,12 @@ use std::ops::Range;
 
 use crate::evidence::ReadFile;
 use crate::evidence::assemble::Assembly;
+use crate::evidence::daemons::add_draft;
 use crate::input::RawFile;
 use crate::input::origins::{Origin, Origins};
 use crate::input::source_map::{Source, SourceId};
 use crate::model::disclosure;
-use crate::parse::forms::content::Content;
+use crate::parse::forms::content::{Content, View, ViewKind};
 use crate::parse::forms::problem::DocumentError;
 use crate::parse::forms::{Vocabulary, identify};
 use crate::parse::rendering::{Evaluation, PartKind, RenderedPart, Rendering};
@@ -72,7 +73,13 @@ impl Assembly {
         }
         self.snapshot.sources.name_rendering(&name, &rendering.template);
         self.renderings.by_name.insert(name.clone(), rendering);
-        self.sort_in(name, content);
+        match content {
+            // It is not yet that of any cluster.
+            Content::View(View { kind: ViewKind::Config, body, .. }) => {
+                add_draft(&mut self.snapshot, &name, &body.text, body.tree, String::new());
+            }
+            content => self.sort_in(name, content),
+        }
     }
 
     /// Adds the files that the renderings come from, once all texts are masked.
@@ -82,7 +89,11 @@ impl Assembly {
         let of_source = |(id, source): (SourceId, &Source)| Some((id, by_name.get(source.rendering()?)?));
         let rendered: Vec<(SourceId, &Rendering)> = sources.iter().filter_map(of_source).collect();
         let mut files: BTreeMap<&str, (SourceId, Kept)> = BTreeMap::new();
+        // A manifest is read as several texts, each of which shows only its own configuration or variables.
+        let mut readings: HashMap<*const Rendering, Vec<SourceId>> = HashMap::new();
+        rendered.iter().for_each(|(id, rendering)| readings.entry(*rendering).or_default().push(*id));
         for (id, rendering) in &rendered {
+            let readings = &readings[&std::ptr::from_ref(*rendering)];
             let mut origins = Vec::with_capacity(rendering.origins.len());
             for part in &rendering.origins {
                 let Some((name, text)) = texts.get_key_value(&part.place.file) else { continue };
@@ -93,7 +104,11 @@ impl Assembly {
                 let (source, kept) =
                     files.entry(name).or_insert_with(|| (sources.add(name, text.as_str()), Kept::default()));
                 let is_verbatim = sources.get(*id).reads(&part.range, &text[written.clone()]);
-                disclose(part, is_verbatim, sources.get(*id), text, kept);
+                if readings.first() == Some(id) {
+                    let masks = |it: &&Source| it.slice(part.range.start, part.range.end).matches('*').count();
+                    let clearest = readings.iter().map(|id| sources.get(*id)).min_by_key(masks);
+                    disclose(part, is_verbatim, clearest.unwrap_or(sources.get(*id)), text, kept);
+                }
                 let is_template = part.kind == PartKind::Template;
                 origins.push(Origin {
                     rendered: part.range.clone(),
@@ -106,7 +121,8 @@ impl Assembly {
             sources.mark_rendered(*id, Origins::new(origins), &rendering.unknown, rendering.is_open);
             sources.mark_conditional(*id, rendering.conditional.clone());
         }
-        for (name, (source, kept)) in files {
+        for (name, (source, mut kept)) in files {
+            kept.visible.extend(tags_without_strings(&texts[name]));
             sources.show(source, disclosure::show_parts(&texts[name], &kept));
             self.snapshot.origin_files.push(source);
         }
@@ -151,4 +167,14 @@ fn name_before(text: &str, value: usize) -> Range<usize> {
     };
     let start = before.trim_end_matches(|letter: char| letter.is_ascii_alphanumeric() || "_.".contains(letter)).len();
     start..before.len()
+}
+
+/// The `{{ name | filter }}` of a text. A tag with a string or a number could hold a secret.
+fn tags_without_strings(text: &str) -> impl Iterator<Item = Range<usize>> {
+    const MAX_BYTES: usize = 200;
+    text.match_indices("{{").filter_map(|(start, _)| {
+        let is_of_expression = |byte: &u8| byte.is_ascii_alphabetic() || b" _.|()-".contains(byte);
+        let end = start + 2 + text[start + 2..].bytes().take(MAX_BYTES).take_while(is_of_expression).count();
+        text[end..].starts_with("}}").then_some(start..end + 2)
+    })
 }

@@ -6,10 +6,13 @@ use crate::input::source_map::SourceId;
 use crate::parse::charts::chart::{Chart, Charts};
 use crate::parse::charts::texts::{Texts, joined, joined_folder, mentions_patroni};
 use crate::parse::charts::values::{entries, items, name, nested, text_at};
+use crate::parse::deployment::{PREFIX, operator};
 use crate::parse::tree::Node;
 
 /// Words in the name of a values file that all environments beside it share.
 const SHARED: [&str; 4] = ["base", "common", "global", "shared"];
+
+const DYNAMIC: [&str; 3] = ["patroni", "bootstrap", "dcs"];
 
 /// One installation of a chart.
 pub(super) struct Layering<'a> {
@@ -19,6 +22,8 @@ pub(super) struct Layering<'a> {
     pub layers: Vec<Layer>,
     /// The file that distinguishes it from the others.
     pub file: SourceId,
+    /// Whether that file holds releases, and nothing else that is to be judged.
+    pub is_of_releases: bool,
 }
 
 pub(super) struct Layer {
@@ -36,8 +41,12 @@ pub(super) fn layerings<'a>(texts: &'a Texts<'a>, charts: &'a Charts<'a>) -> imp
     // A release states the order of its files, so that none of them is guessed at.
     let listed = releases.iter().flat_map(|release| &release.layers).map(|layer| layer.values.span.source);
     let listed: BTreeSet<SourceId> = listed.collect();
-    let alone =
-        |(chart, _): &(&'a Chart<'a>, _)| Layering { chart: Some(*chart), layers: Vec::new(), file: chart.file };
+    let alone = |(chart, _): &(&'a Chart<'a>, _)| Layering {
+        chart: Some(*chart),
+        layers: Vec::new(),
+        file: chart.file,
+        is_of_releases: false,
+    };
     let defaults: Vec<Layering<'a>> = finder.candidates.iter().map(alone).collect();
     let others = files().filter(move |file| !listed.contains(file)).filter_map(move |file| finder.of_file(file));
     defaults.into_iter().chain(releases).chain(others)
@@ -75,11 +84,21 @@ impl<'a> Finder<'a> {
             None => None,
         };
         (chart.is_some_and(|it| self.charts.is_about_patroni(it)) || mentions_patroni(text)).then_some(())?;
-        (chart.is_some() || is_named || has_section()).then_some(())?;
+        if chart.is_none() && !is_named {
+            // These may be the variables of any tool, so only the part that has one meaning everywhere is read.
+            let dynamic = values.at(&DYNAMIC)?;
+            let values = nested(&DYNAMIC, entries(dynamic).next()?.key.span, dynamic.clone());
+            return Some(Layering {
+                chart,
+                layers: vec![Layer { values, is_file: false }],
+                file,
+                is_of_releases: false,
+            });
+        }
         let shared = self.shared(file, around.is_some() && inner.is_empty()).filter(|_| is_named);
         let mut layers: Vec<Layer> = shared.filter_map(|file| self.layer(file)).collect();
-        layers.push(Layer { values, is_file: is_named || chart.is_some() });
-        Some(Layering { chart, layers, file })
+        layers.push(Layer { values, is_file: true });
+        Some(Layering { chart, layers, file, is_of_releases: false })
     }
 
     /// The files beside this one that all environments share, the most general one first.
@@ -136,9 +155,17 @@ impl<'a> Finder<'a> {
         let is_likely = MARKS.iter().any(|mark| text.contains(mark))
             && (!self.candidates.is_empty() || mentions_patroni(text) || text.contains("valueFiles:"));
         let mut found = Vec::new();
-        for document in is_likely.then(|| self.texts.documents(file)).flatten().unwrap_or_default() {
-            let spec = document.at(&["spec", "template", "spec"]).or_else(|| document.get("spec")).unwrap_or(&document);
-            match text_at(&document, &["kind"]) {
+        let documents = is_likely.then(|| self.texts.documents(file)).flatten().unwrap_or_default();
+        let is_release =
+            |it| text_at(it, &["kind"]).is_some_and(|kind| kind.starts_with("Helm") || kind.starts_with("Application"));
+        // The names of variables, and the values of operators, are judged where they stand.
+        let is_of_releases = is_likely
+            && documents.iter().all(is_release)
+            && !text.contains(PREFIX)
+            && !operator::are_likely_values(text);
+        for document in &documents {
+            let spec = document.at(&["spec", "template", "spec"]).or_else(|| document.get("spec")).unwrap_or(document);
+            match text_at(document, &["kind"]) {
                 Some("HelmRelease") => {
                     let chart = text_at(spec, &["chart", "spec", "chart"]).and_then(|it| self.chart_at(file, it));
                     let listed = spec.at(&["chart", "spec"]).map_or(&[][..], |spec| items(spec, "valuesFiles"));
@@ -150,7 +177,7 @@ impl<'a> Finder<'a> {
                     let sources = spec.get("source").into_iter().chain(items(spec, "sources"));
                     found.extend(sources.filter_map(|source| self.of_argo(file, source)));
                 }
-                _ => found.extend(items(&document, "helmCharts").iter().map(|it| (None, self.of_kustomize(file, it)))),
+                _ => found.extend(items(document, "helmCharts").iter().map(|it| (None, self.of_kustomize(file, it)))),
             }
         }
         let is_relevant = |(chart, layers): &(Option<&Chart<'_>>, Vec<Layer>)| {
@@ -158,7 +185,11 @@ impl<'a> Finder<'a> {
             !layers.is_empty()
                 && (chart.is_some_and(|it| self.charts.is_about_patroni(it)) || layers.iter().any(mentions))
         };
-        found.into_iter().filter(is_relevant).map(|(chart, layers)| Layering { chart, layers, file }).collect()
+        found
+            .into_iter()
+            .filter(is_relevant)
+            .map(|(chart, layers)| Layering { chart, layers, file, is_of_releases })
+            .collect()
     }
 
     /// Source: Argo CD, "Helm Value Precedence".

@@ -7,6 +7,7 @@ mod actions;
 mod chart;
 mod kustomization;
 mod layerings;
+mod objects;
 mod output;
 mod overlay;
 mod patches;
@@ -29,7 +30,6 @@ use crate::parse::charts::kustomization::{Closure, Kustomizations};
 use crate::parse::charts::layerings::{Layering, layerings};
 use crate::parse::charts::release::{Installer, Release};
 use crate::parse::charts::texts::{Texts, mentions_patroni};
-use crate::parse::charts::values::text_at;
 use crate::parse::charts::writer::{Traced, Writer};
 use crate::parse::deployment::Place;
 use crate::parse::forms::Vocabulary;
@@ -41,6 +41,9 @@ use crate::parse::tree::{Node, Span};
 /// So many layerings and overlays are evaluated, and so large may their texts be together.
 const MAX_DEPLOYMENTS: usize = 500;
 const MAX_RENDERED_BYTES: usize = 16 << 20;
+
+/// So much of templates and manifests is read for all of them together.
+const MAX_FOLLOWED_BYTES: usize = 128 << 20;
 
 const MANIFESTS: &str = "manifests.yaml";
 
@@ -83,6 +86,7 @@ struct Results {
     of_overlays: BTreeSet<SourceId>,
     deployments: usize,
     bytes: usize,
+    followed_bytes: usize,
 }
 
 /// What the origins of a text point into.
@@ -97,7 +101,9 @@ impl Evaluator<'_> {
     /// Counts a deployment; whether it is within the bounds.
     fn admits(&mut self, file: SourceId) -> bool {
         self.results.deployments += 1;
-        let is_admitted = self.results.deployments <= MAX_DEPLOYMENTS && self.results.bytes <= MAX_RENDERED_BYTES;
+        let is_admitted = self.results.followed_bytes <= MAX_FOLLOWED_BYTES
+            && self.results.deployments <= MAX_DEPLOYMENTS
+            && self.results.bytes <= MAX_RENDERED_BYTES;
         if !is_admitted {
             let reason = "there are too many values files and overlays; this one and later ones are not merged";
             self.results.evaluation.left_out.push((self.texts.path(file).to_owned(), reason.to_owned()));
@@ -105,8 +111,13 @@ impl Evaluator<'_> {
         is_admitted
     }
 
+    fn count<'f>(&mut self, files: impl Iterator<Item = &'f SourceId>) {
+        self.results.followed_bytes += files.map(|file| self.texts.text(*file).len()).sum::<usize>();
+    }
+
     fn add_release(&mut self, layering: &Layering<'_>, mut release: Release) {
         let sources = Sources { file: layering.file, templates: &release.templates, values: &release.values };
+        self.count(release.templates.iter().chain(&release.inputs));
         release.misspelt.drain(..).for_each(|traced| self.add(traced, "patroni.yml", &sources, &[]));
         let mut followed = vec![std::mem::take(&mut release.manifests)];
         followed.append(&mut release.configurations);
@@ -160,10 +171,9 @@ impl Evaluator<'_> {
     }
 
     fn add_overlay<'k>(&mut self, all: &'k Kustomizations<'k>, closure: &Closure<'k>, file: SourceId) {
-        let Some(built) = overlay::build(all, closure) else {
-            let reason = "it has too many objects or patches, so its files are checked one by one";
-            return self.results.evaluation.left_out.push((self.texts.path(file).to_owned(), reason.to_owned()));
-        };
+        self.count(closure.files.iter());
+        // The files of an overlay that is too large to be merged are checked one by one.
+        let built = overlay::build(all, closure).unwrap_or_default();
         self.results.of_overlays.extend(built.inputs);
         let sources = Sources { file, templates: &BTreeSet::new(), values: &[] };
         let objects = match closure.leaves_input && self.renderer.is_some() {
@@ -241,12 +251,3 @@ impl Evaluator<'_> {
 
 const NOT_LOCAL: &str =
     "it needs a plugin, or something that is not among the checked files, such as a remote base or an ignored file";
-
-/// Whether an object may configure Patroni, or is one that Patroni's pods refer to.
-fn is_worth_reading(object: &Node, text: &str) -> bool {
-    match text_at(object, &["kind"]) {
-        Some("ConfigMap" | "Role" | "RoleBinding" | "Secret" | "Service") => true,
-        Some("CustomResourceDefinition" | "HelmRelease" | "Application") | None => false,
-        Some(_) => mentions_patroni(text) || text.contains("envFrom:"),
-    }
-}

@@ -7,9 +7,9 @@ use std::ops::Range;
 
 use crate::input::RawFile;
 use crate::input::source_map::SourceId;
-use crate::parse::charts::is_worth_reading;
+use crate::parse::charts::objects;
 use crate::parse::charts::texts::Texts;
-use crate::parse::charts::writer::{Traced, Writer};
+use crate::parse::charts::writer::Traced;
 use crate::parse::tree::Span;
 
 /// A line of YAML, or `NAME=value`.
@@ -24,14 +24,7 @@ struct Line {
 pub(super) fn objects(output: String) -> Option<Traced> {
     let file = [RawFile { bytes: output.into_bytes(), ..RawFile::default() }];
     let texts = Texts::of_any_size(&file);
-    let mut all = Traced::default();
-    for object in texts.documents(SourceId(0))? {
-        let traced = Writer::document(&texts, &object);
-        if is_worth_reading(&object, &traced.text) {
-            all.append(Traced { origins: Vec::new(), ..traced });
-        }
-    }
-    Some(all)
+    Some(Traced { origins: Vec::new(), ..objects::manifests(&texts, &texts.documents(SourceId(0))?) })
 }
 
 /// Gives each line the origins of the most similar known line, or else `fallback`. Earlier texts win.

@@ -11,8 +11,8 @@ use crate::parse::charts::kustomization::{Closure, Kustomization, Kustomizations
 use crate::parse::charts::patches::{self, Selector};
 use crate::parse::charts::settings::signatures;
 use crate::parse::charts::values::{self, items, mapping, merge, nested, text_at};
-use crate::parse::charts::writer::{Traced, Writer};
-use crate::parse::charts::{is_worth_reading, texts};
+use crate::parse::charts::writer::Traced;
+use crate::parse::charts::{objects, texts};
 use crate::parse::tree::{Entry, Node, Span, Style, Value};
 
 /// So many kustomizations are followed for one overlay, and so many patches are tried on objects.
@@ -23,6 +23,7 @@ const PATCHES: [&str; 3] = ["patchesStrategicMerge", "patches", "patchesJson6902
 const GENERATORS: [(&str, &str, &str); 2] =
     [("configMapGenerator", "ConfigMap", "data"), ("secretGenerator", "Secret", "stringData")];
 
+#[derive(Default)]
 pub(super) struct Overlay {
     pub manifests: Traced,
     /// The files that `manifests` replaces.
@@ -51,13 +52,7 @@ pub(super) fn build<'a>(all: &'a Kustomizations<'a>, closure: &Closure<'a>) -> O
     let mut builder = Builder { all, inputs: BTreeSet::new(), replaced: Vec::new(), steps: 0 };
     let mut objects = Vec::new();
     builder.add(closure.kustomizations.first()?, &mut objects, 0)?;
-    let mut manifests = Traced::default();
-    for object in &objects {
-        let traced = Writer::document(all.texts, object);
-        if is_worth_reading(object, &traced.text) {
-            manifests.append(traced);
-        }
-    }
+    let mut manifests = objects::manifests(all.texts, &objects);
     builder.replaced.iter().for_each(|span| manifests.forget(*span));
     let variables = closure.kustomizations.iter().flat_map(|it| items(&it.tree, "vars"));
     for name in variables.filter_map(|variable| text_at(variable, &["name"])).take(MAX_OBJECTS) {

@@ -176,8 +176,10 @@ impl<'a> Follower<'a> {
         match &output.referent {
             Referent::Value(node) if output.is_yaml => self.indented(output, |it| it.writer.yaml(node)),
             Referent::Value(node) => {
+                // The place of a literal is its action, which has braces of its own.
+                let is_filled_in = matches!(node, Cow::Borrowed(_)) && self.writer.is_filled_in(node);
                 // An empty value is one that the user has to give when installing.
-                let text = printed(node).filter(|text| !text.is_empty() && !self.writer.is_filled_in(node))?;
+                let text = printed(node).filter(|text| !text.is_empty() && !is_filled_in)?;
                 match output.is_quoted {
                     true => self.writer.quote(&text, node.span),
                     false => self.indented(output, |it| it.writer.string(node, &text)),

@@ -51,7 +51,7 @@ impl Installer<'_> {
         let layers: Vec<&Node> = layering.layers.iter().map(|layer| &layer.values).collect();
         self.install(layering.chart, &layers, 0, &mut release);
         let files = layering.layers.iter().filter(|layer| layer.is_file).map(|layer| layer.values.span.source);
-        release.inputs.extend(files);
+        release.inputs.extend(files.chain(layering.is_of_releases.then_some(layering.file)));
         if release.manifests.text.is_empty() && release.configurations.is_empty() && release.of_operator.is_none() {
             release.inputs.clear();
         }

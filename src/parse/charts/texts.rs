@@ -114,7 +114,8 @@ pub(super) fn document_ranges(text: &str) -> impl Iterator<Item = Range<usize>> 
 
 /// Whether a text may configure Patroni.
 pub(super) fn mentions_patroni(text: &str) -> bool {
-    const MARKS: [&str; 7] = ["atroni", "PATRONI_", "SPILO_", "spilo", "loop_wait", "synchronous_mode", "dcs:"];
+    const MARKS: [&str; 8] =
+        ["atroni", "PATRONI_", "SPILO_", "spilo", "loop_wait", "synchronous_mode", "dcs:", "restapi:"];
     MARKS.iter().any(|mark| text.contains(mark)) || operator::is_likely(text)
 }
 
