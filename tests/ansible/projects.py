@@ -49,7 +49,8 @@ SECTIONS = [
         'etcd3:\n  hosts: >-\n    {% for peer in peers -%}\n      {{ peer }}{{ "," if not loop.last }}\n    {%- endfor %}\n\n',
     ],
     [
-        'bootstrap:\n  dcs:\n    ttl: {{ ttl }}\n    loop_wait: {{ loop_wait }}\n    synchronous_mode: {{ is_synchronous | bool | lower }}\n',
+        'bootstrap:\n  dcs:\n    ttl: {{ ttl }}\n    loop_wait: {{ loop_wait }}\n'
+        '    synchronous_mode: {{ is_synchronous | bool | lower }}\n',
         'bootstrap:\n  dcs:\n    ttl: {{ [ttl | int, 25] | max }}\n{% if is_synchronous | bool %}\n    synchronous_mode: true\n'
         '{% elif ttl | int > 30 %}\n    failsafe_mode: true\n{% else %}\n    {# nothing #}\n\n{% endif %}\n',
         '{% import "macros.j2" as macros %}\nbootstrap:\n  dcs:\n{{ macros.setting("ttl", ttl, depth=4) }}\n'
@@ -72,7 +73,7 @@ SECTIONS = [
         '',
         'log:\n  dir: /var/log/{{ ansible_hostname }}\n',
         'log:\n  format: \'{% raw %}{{ not a template }}{% endraw %}\'\n',
-        'log:\n  dir: {{ "/var/%s/%d" % (group_names | join("-"), groups.cluster | length) }}\n',
+        'log:\n  dir: {{ "/var/%s/%d" | format(group_names | join("-"), groups.cluster | length) }}\n',
         'log:\n  dir: {{ lookup("vars", "v" ~ 1, default="none") }}-{{ missing.a.b | default(inventory_hostname_short) }}\n',
         'log:\n  level: {{ "INFO" if missing is defined and missing.level else "DEBUG" }}\n',
     ],

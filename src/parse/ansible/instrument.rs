@@ -37,6 +37,8 @@ pub(super) struct Expression {
     pub has_operator: bool,
     /// Whether it expects that a variable may be undefined.
     pub handles_undefined: bool,
+    /// Whether it is `namespace(…)` and nothing else.
+    pub is_namespace_call: bool,
 }
 
 /// What the value of an expression is used for.
@@ -108,6 +110,10 @@ impl Expression {
             names: names.map(|(_, word)| (*word).to_owned()).collect(),
             has_operator: words.iter().any(|word| OPERATORS.contains(word)) || words.windows(2).any(is_subscript),
             handles_undefined: words.iter().any(|word| matches!(*word, "d" | "default" | "defined" | "undefined")),
+            is_namespace_call: tokens(expression)
+                .filter(|token| token.depth == 0)
+                .map(|token| &expression[token.range])
+                .eq(["namespace", "("]),
             purpose,
             tag,
             written,

@@ -324,6 +324,8 @@ impl Probe {
                 bind(names);
                 match names.len() {
                     count if 1 < count && !is_known => Value::from(vec![unknown(); count]),
+                    // Only the call that makes a namespace may yield one, so that none comes to contain itself.
+                    _ if jinja::has_namespace(&value) && !is_new_namespace(expression, &value) => unknown(),
                     _ => jinja::mutable(value),
                 }
             }
@@ -337,6 +339,11 @@ impl Probe {
             Purpose::Effect => value,
         }
     }
+}
+
+fn is_new_namespace(expression: &Expression, value: &Value) -> bool {
+    let mut attributes = value.try_iter().into_iter().flatten().filter_map(|name| value.get_item(&name).ok());
+    expression.is_namespace_call && !attributes.any(|attribute| jinja::has_namespace(&attribute))
 }
 
 impl std::fmt::Debug for Probe {

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
 use minijinja::Value;
-use minijinja::value::{Enumerator, Object, Rest, ValueKind};
+use minijinja::value::{Enumerator, Object, Rest, ValueKind, ValueOrKwargs};
 
 use crate::input::source_map::SourceId;
 use crate::parse::ansible::definition::{Definition, Layer, Traced, is_template};
@@ -176,9 +176,14 @@ impl Scope {
             "hostvars" if !self.hosts.is_symbolic => {
                 Some(Value::from_object(HostVariables(self.of_layers(Vec::new()))))
             }
-            "lookup" | "query" | "q" => Some(Value::from_function(move |plugin: &str, terms: Rest<Value>| {
+            "lookup" | "query" | "q" => Some(Value::from_function(move |plugin: &str, terms: Rest<ValueOrKwargs>| {
+                let terms = terms.into_values();
                 let term = terms.first().and_then(Value::as_str).filter(|_| plugin.ends_with("vars"));
-                let value = term.zip(scope.upgrade()).and_then(|(name, scope)| scope.variable(name));
+                let default = || {
+                    terms.last().filter(|it| it.is_kwargs())?.get_attr("default").ok().filter(|it| !it.is_undefined())
+                };
+                let name = term.filter(|name| !name.contains(UNKNOWN));
+                let value = name.zip(scope.upgrade()).and_then(|(name, scope)| scope.variable(name).or_else(default));
                 value.unwrap_or_else(|| {
                     scope
                         .upgrade()

@@ -77,7 +77,7 @@ fn locked<T>(content: &Mutex<T>) -> MutexGuard<'_, T> {
 fn adopted<T: 'static>(container: &Arc<Mutable<T>>, item: Value) -> Result<Value, Error> {
     let is_container =
         |value: &Value| value.downcast_object_ref::<Mutable<T>>().is_some_and(|it| std::ptr::eq(it, &**container));
-    if contains_any(&item, &is_container) {
+    if contains_any(&item, &is_container) || has_namespace(&item) {
         return Err(invalid("the value is too large or would contain itself"));
     }
     placed(item, container.depth.load(Relaxed) + 1)
