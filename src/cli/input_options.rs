@@ -333,7 +333,8 @@ impl InputOptions {
                 .collect(),
             None => self.selection.read(&paths)?,
         };
-        let snapshot = Some(self.choice.assemble(files, &paths, Entries::All, None)?).filter(|snapshot| !snapshot.has_nothing());
+        let snapshot =
+            Some(self.choice.assemble(files, &paths, Entries::All, None)?).filter(|snapshot| !snapshot.has_nothing());
         snapshot.ok_or_else(|| {
             Failure::unjudged(format!("{name}: no Patroni configuration, DCS dump or REST answer found"))
         })
@@ -476,13 +477,12 @@ impl ClusterChoice {
             return Ok(Snapshot { skipped: skipped.to_vec(), ..Snapshot::default() });
         }
         let walked = if entries == Entries::OfRepository { paths } else { &[] };
-        let mut snapshot = Snapshot::assemble_deployed(files, self.budget(), self.scope.clone(), walked, renderer).map_err(
-            |SnapshotError::Nothing { help }| {
+        let mut snapshot = Snapshot::assemble_deployed(files, self.budget(), self.scope.clone(), walked, renderer)
+            .map_err(|SnapshotError::Nothing { help }| {
                 let paths = paths.join(", ");
                 Failure::new(format!("{paths}: no Patroni configuration, DCS dump or REST answer found"))
                     .with_help(help)
-            },
-        )?;
+            })?;
         self.options(Given::default()).select(&mut snapshot).inspect_err(|_| {
             // What they hide may be the cluster that was selected.
             snapshot.problems.iter().cloned().map(Failure::from).for_each(|problem| problem.print());

@@ -182,17 +182,22 @@ impl NodeFiles {
 pub(super) fn add_objects(snapshot: &mut Snapshot, file: &str, deployment: &Deployment) -> bool {
     let mut is_used = false;
     for document in &deployment.documents {
-        let Some(mut tree) = role::dynamic(document) else { continue };
-        let text = deployment.text.as_str();
-        let source = snapshot.sources.add(file, text);
-        tree.rebase(source);
-        snapshot.sources.show(source, disclosure::show(text, Some(&mut tree), Origin::Dynamic));
-        snapshot.sources.mark_unfinished(source, deployment.filled_in.clone());
-        let mut dcs = Dcs { extent: Extent::Only(Default::default()), ..Dcs::default() };
-        dcs.take_view(ViewKind::Config, views::keys(ViewKind::Config, source, &tree, "{}"));
+        let Some(tree) = role::dynamic(document) else { continue };
         let scope = document.at(&["metadata", "name"]).and_then(Node::as_str).unwrap_or_default().to_owned();
-        snapshot.drafts.push(ClusterSnapshot { scope, dcs: Some(dcs), ..ClusterSnapshot::default() });
+        let source = add_draft(snapshot, file, &deployment.text, tree, scope);
+        snapshot.sources.mark_unfinished(source, deployment.filled_in.clone());
         is_used = true;
     }
     is_used
+}
+
+/// Adds a dynamic configuration that is judged by itself, and returns its text.
+pub(super) fn add_draft(snapshot: &mut Snapshot, file: &str, text: &str, mut tree: Node, scope: String) -> SourceId {
+    let source = snapshot.sources.add(file, text);
+    tree.rebase(source);
+    snapshot.sources.show(source, disclosure::show(text, Some(&mut tree), Origin::Dynamic));
+    let mut dcs = Dcs { extent: Extent::Only(Default::default()), ..Dcs::default() };
+    dcs.take_view(ViewKind::Config, views::keys(ViewKind::Config, source, &tree, "{}"));
+    snapshot.drafts.push(ClusterSnapshot { scope, dcs: Some(dcs), ..ClusterSnapshot::default() });
+    source
 }

@@ -131,10 +131,10 @@ impl LocalConfiguration {
     }
 
     /// Whether a key that is not in it is missing. It may come from elsewhere if another program completes the file, if a container is
-    /// started with it, or if the file has neither a name nor a DCS, which the environment then supplies.
+    /// started with it, or if the file has no name and lacks the scope or the DCS, which the environment then supplies.
     pub fn is_whole(&self, sources: &SourceMap) -> bool {
         let has = |name: &&str| self.document.as_ref().is_some_and(|document| document.get(name).is_some());
-        let has_identity = || has(&"name") || DCS_SECTIONS.iter().any(has);
+        let has_identity = || has(&"name") || has(&"scope") && DCS_SECTIONS.iter().any(has);
         match &self.environment {
             Some(environment) => environment.is_whole(),
             None => sources.get(self.source).is_whole() && has_identity(),

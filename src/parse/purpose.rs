@@ -37,7 +37,7 @@ mod tests {
         {
             assert!(is_example(path), "{path}");
         }
-        for path in ["patroni.yml", "/home/example/patroni.yml", "demo/patroni.yml", "dockerfiles/patroni.yml"] {
+        for path in ["patroni.yml", "/srv/example/patroni.yml", "demo/patroni.yml", "dockerfiles/patroni.yml"] {
             assert!(!is_example(path), "{path}");
         }
     }

@@ -51,13 +51,6 @@ impl Scalar {
     }
 }
 
-/// All keys and values of a document.
-pub fn scalars(file: &str, document: &Node) -> Vec<Scalar> {
-    let mut found = Vec::new();
-    walk(document, &Arc::from([]), false, &mut |node, names| found.push(Scalar::new(file, node, names)));
-    found
-}
-
 /// Visits the keys and values below a node, each with its [`Scalar::names`].
 pub fn walk(node: &Node, names: &Arc<[String]>, is_item: bool, visit: &mut dyn FnMut(&Node, Arc<[String]>)) {
     const MAX_FIELDS: usize = 8;
@@ -240,7 +233,8 @@ mod tests {
 
     /// The line of `variables` that each word of `rendered` is traced to.
     fn lines<'a>(variables: &str, rendered: &'a str) -> Vec<(&'a str, usize)> {
-        let scalars = scalars("vars.yml", &yaml::parse(SourceId(0), variables).expect("valid YAML"));
+        let (document, mut scalars) = (yaml::parse(SourceId(0), variables).expect("valid YAML"), Vec::new());
+        walk(&document, &Arc::default(), false, &mut |node, names| scalars.push(Scalar::new("vars.yml", node, names)));
         let parts = Tracer::new(&scalars).trace(rendered, 0..rendered.len());
         parts
             .into_iter()

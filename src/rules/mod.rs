@@ -184,7 +184,7 @@ fn verdict(
         findings.iter_mut().for_each(|(_, finding)| relocation::relocate(finding, &snapshot.sources));
         findings.sort_by(|(_, one), (_, two)| (one.span(), &one.message).cmp(&(two.span(), &two.message)));
         // Several nodes may share a file.
-        findings.dedup_by(|(_, one), (_, two)| one.labels == two.labels && one.message == two.message);
+        findings.dedup_by(|(_, one), (_, two)| one.labels.first() == two.labels.first() && one.message == two.message);
     }
     link_causes(snapshot, &mut found);
     let mut judgements = Vec::with_capacity(judged.len());
@@ -202,7 +202,8 @@ fn verdict(
     // This comes last, so that a comment that allows a rule does not count as unused when the rule is left out.
     let mut deselected = HashSet::new();
     if !settings.selection.is_all() {
-        for (rule, is_passed) in rules.iter().zip(&mut is_passed).filter(|(rule, _)| !settings.selection.includes(rule)) {
+        for (rule, is_passed) in rules.iter().zip(&mut is_passed).filter(|(rule, _)| !settings.selection.includes(rule))
+        {
             deselected.insert(rule.code());
             *is_passed = false;
         }

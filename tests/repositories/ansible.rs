@@ -72,7 +72,8 @@ fn project(name: &str, changed: &[(&str, &str)]) -> std::path::PathBuf {
 
 /// The first place of each error and warning, as `file:line`.
 fn places(name: &str, changed: &[(&str, &str)]) -> Vec<String> {
-    let report: Value = serde_json::from_str(&run(&project(name, changed), &["check", ".", "--format", "json"])).unwrap();
+    let report: Value =
+        serde_json::from_str(&run(&project(name, changed), &["check", ".", "--format", "json"])).unwrap();
     let findings = report["findings"].as_array().unwrap().iter().filter(|finding| finding["severity"] != "note");
     let place = |finding: &Value| {
         let label = &finding["labels"][0];
@@ -111,7 +112,8 @@ fn inventories_are_not_compared_with_each_other() {
 
 #[test]
 fn both_branches_of_an_unknown_condition_are_checked() {
-    let tags = "tags:\n{% if ansible_os_family == 'Debian' %}\n  nosinc: true\n{% else %}\n  nofailovr: true\n{% endif %}\n";
+    let tags =
+        "tags:\n{% if ansible_os_family == 'Debian' %}\n  nosinc: true\n{% else %}\n  nofailovr: true\n{% endif %}\n";
     let mut found = places("branches", &[(TEMPLATE_PATH, &format!("{TEMPLATE}{tags}"))]);
     found.sort();
     assert_eq!(found, [30, 32].map(|line| format!("{TEMPLATE_PATH}:{line}")));
@@ -146,7 +148,10 @@ fn secrets_beside_a_mistake_stay_hidden() {
     for arguments in [&["check", "."][..], &["check", ".", "--format", "html"], &["show", "config", "."]] {
         let output = run(&folder, arguments);
         assert!(output.contains("22"), "{output}");
-        assert!(["Hunter77x", "Tr0ub4dor", "Zq8vTn3kLw92hXe5"].iter().all(|secret| !output.contains(secret)), "{output}");
+        assert!(
+            ["Hunter77x", "Tr0ub4dor", "Zq8vTn3kLw92hXe5"].iter().all(|secret| !output.contains(secret)),
+            "{output}"
+        );
     }
 }
 

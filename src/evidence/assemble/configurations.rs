@@ -6,8 +6,8 @@ use crate::evidence::assemble::shell_values::ShellValues;
 use crate::evidence::assemble::{Assembly, NOWHERE};
 use crate::evidence::daemons::{Daemons, add_objects};
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
-use crate::evidence::{AccessFile, ClusterSnapshot, LocalConfiguration, ReadFile, Snapshot, alternatives};
 use crate::evidence::operators;
+use crate::evidence::{AccessFile, ClusterSnapshot, LocalConfiguration, ReadFile, Snapshot, alternatives};
 use crate::input::RawFile;
 use crate::input::bounds::Load;
 use crate::model::disclosure::{self, Origin};
@@ -75,7 +75,8 @@ impl Assembly {
         }
         let folders: BTreeSet<&str> = self.configurations.iter().map(|file| directory(&file.name)).collect();
         let units = self.files.deployments.iter().filter(|(_, deployment)| deployment.documents.is_empty());
-        let started = units.filter_map(|(name, unit)| configuration_directory(name, &unit.text, folders.iter().copied()));
+        let started =
+            units.filter_map(|(name, unit)| configuration_directory(name, &unit.text, folders.iter().copied()));
         let started: HashSet<String> = started.map(str::to_owned).collect();
         for files in NodeFiles::join(std::mem::take(&mut self.configurations), &self.yaml_files, &started) {
             match files.are_recognised() {

@@ -4,8 +4,8 @@ use std::io::{ErrorKind, Read};
 use std::process::Command;
 use std::time::Duration;
 
-use crate::input::offline::reason;
 use crate::input::child_process::{ChildProcess, Termination};
+use crate::input::offline::reason;
 
 /// How `ssh` is run.
 #[derive(Clone, Debug)]

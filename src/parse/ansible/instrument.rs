@@ -37,6 +37,8 @@ pub(super) struct Expression {
     pub has_operator: bool,
     /// Whether it expects that a variable may be undefined.
     pub handles_undefined: bool,
+    /// Whether it adds to a list or a dictionary.
+    pub adds_items: bool,
     /// Whether it is `namespace(…)` and nothing else.
     pub is_namespace_call: bool,
 }
@@ -114,6 +116,7 @@ impl Expression {
                 .filter(|token| token.depth == 0)
                 .map(|token| &expression[token.range])
                 .eq(["namespace", "("]),
+            adds_items: words.iter().any(|word| matches!(*word, "append" | "extend" | "insert" | "update")),
             purpose,
             tag,
             written,

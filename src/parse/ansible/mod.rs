@@ -30,7 +30,8 @@ use crate::parse::rendering::Evaluation;
 pub fn evaluate(files: &[RawFile]) -> Evaluation {
     let is_yaml = |file: &&RawFile| file.name.ends_with(".yml") || file.name.ends_with(".yaml");
     let contains = |file: &RawFile, word: &str| memchr::memmem::find(&file.bytes, word.as_bytes()).is_some();
-    let writes_files = |file: &RawFile| contains(file, "dest") && (contains(file, "template") || contains(file, "content"));
+    let writes_files =
+        |file: &RawFile| contains(file, "dest") && (contains(file, "template") || contains(file, "content"));
     let is_of_ansible = |file: &RawFile| file.name.contains("defaults/main") || writes_files(file);
     if !files.iter().filter(is_yaml).any(is_of_ansible) || !files.iter().any(|file| contains(file, "restapi")) {
         return Evaluation::default();

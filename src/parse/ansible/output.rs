@@ -40,6 +40,8 @@ const POSTGRES_VERSIONS: [&str; 8] = [
 pub(super) enum OutputKind {
     Configuration,
     ClientConfiguration,
+    /// What a task passes to `patronictl edit-config`.
+    DynamicConfiguration,
     Hba,
 }
 
@@ -60,6 +62,7 @@ impl OutputKind {
         match name {
             "pg_hba.conf" => template.within.is_none().then_some(Self::Hba),
             _ if name.starts_with("patronictl.") => Some(Self::ClientConfiguration),
+            _ if is_dynamic_configuration(template.text) => Some(Self::DynamicConfiguration),
             _ => (is_configuration(template.text) || is_yaml && mentions_patroni()).then_some(Self::Configuration),
         }
     }
@@ -68,6 +71,7 @@ impl OutputKind {
         match self {
             Self::Configuration => "patroni.yml",
             Self::ClientConfiguration => "patronictl.yml",
+            Self::DynamicConfiguration => "config.yml",
             Self::Hba => "pg_hba.conf",
         }
     }
@@ -85,6 +89,12 @@ pub(super) fn is_configuration(text: &str) -> bool {
     2 <= SECTIONS.iter().filter(has).count() || text.starts_with("{\n") && text.contains("\"restapi\"") && 3 <= json()
 }
 
+fn is_dynamic_configuration(text: &str) -> bool {
+    const KEYS: [&str; 5] =
+        ["loop_wait:", "retry_timeout:", "synchronous_mode:", "failsafe_mode:", "maximum_lag_on_failover:"];
+    text.lines().any(|line| KEYS.iter().any(|key| line.starts_with(key))) && !is_configuration(text)
+}
+
 /// The file for one host, once for each way through its unknown conditions; none if it cannot be evaluated.
 pub(super) fn render(scope: &Arc<Scope>, template: &TemplateText<'_>, kind: OutputKind) -> Vec<Rendering> {
     let number = scope.templar.number(template.within.is_none().then_some(template.file), template.text);
@@ -93,7 +103,8 @@ pub(super) fn render(scope: &Arc<Scope>, template: &TemplateText<'_>, kind: Outp
         let scope = scope.with_branch(branch);
         let Some(rendered) = scope.render(number) else { break };
         let has_alternative = branch == 0 && scope.evaluated.has_alternative.load(Relaxed);
-        let is_wanted = kind == OutputKind::Hba || is_configuration(&rendered.text);
+        let is_wanted =
+            matches!(kind, OutputKind::Hba | OutputKind::DynamicConfiguration) || is_configuration(&rendered.text);
         let rendering = is_wanted.then(|| Traces { scope: &scope, template, rendered: &rendered }.rendering(kind));
         renderings.extend(rendering.filter(|new| renderings.iter().all(|known| known.text != new.text)));
         if !rendered.record.has_more_branches && !has_alternative {

@@ -45,7 +45,7 @@ impl<'a> Projects<'a> {
         let mut projects = Self { repository, templar, pending, seen, renderings, inputs };
         let playbooks = playbooks(repository);
         let idle = projects.run_on_inventories(&playbooks);
-        projects.run_without_inventory(&idle);
+        projects.run_without_inventory(&playbooks, &idle);
         projects.run_roles();
         projects.finish(playbooks.first().copied())
     }
@@ -80,7 +80,8 @@ impl<'a> Projects<'a> {
         idle
     }
 
-    fn run_without_inventory(&mut self, playbooks: &[&'a str]) {
+    /// Runs the idle playbooks for what is still pending, and the others with each `group_vars` whose inventory is generated.
+    fn run_without_inventory(&mut self, playbooks: &[&'a str], idle: &[&str]) {
         let repository = self.repository;
         let mut groups: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
         for (path, _) in repository.files() {
@@ -88,33 +89,45 @@ impl<'a> Projects<'a> {
             groups.entry(format!("{folder}group_vars")).or_default().extend(name.split(['/', '.']).next());
         }
         let groups: Vec<(String, BTreeSet<&str>)> = groups.into_iter().collect();
+        let is_used = |folder: &str| self.inputs.keys().any(|path| path.starts_with(folder));
+        let unused: BTreeSet<&str> =
+            groups.iter().map(|(folder, _)| folder.as_str()).filter(|it| !is_used(it)).collect();
         let (is_first, pending) = (self.renderings.is_empty(), self.pending.clone());
-        for playbook in playbooks.iter().filter(|_| is_first || !pending.is_empty()) {
-            let plays = repository.tree(playbook).and_then(Node::as_sequence).unwrap_or_default();
-            let patterns = plays.iter().map(host_pattern).collect::<Vec<_>>().join(",");
+        for playbook in playbooks {
+            let is_idle = idle.contains(playbook);
             let mut places: Vec<_> = nearest(playbook, &groups, |(path, _)| path).map(Some).collect();
             places.extend(places.is_empty().then_some(None));
             for place in places {
-                // The host may be in any group. Those that the plays name, and those named after the database, win.
-                let mut names: Vec<String> =
-                    place.iter().flat_map(|(_, names)| names).map(|it| (*it).to_owned()).collect();
-                names.retain(|name| name != "all");
-                let is_named = |name: &str| patterns.split([',', ':', ' ']).any(|group| group == name);
-                names.sort_by_key(|name| {
-                    (["patroni", "postgres", "pg", "db"].iter().any(|it| name.contains(it)), is_named(name))
-                });
-                let mut folders: Vec<&str> =
-                    place.iter().map(|(path, _)| directory(path)).chain([directory(playbook)]).collect();
-                folders.dedup();
-                let inventory = Inventory::default();
-                let mut run =
-                    Run::new(repository, &self.templar, &inventory, Hosts::symbolic(repository, &folders, &names));
-                run.playbook(playbook);
-                let mut outputs = run.outputs;
-                outputs.retain(|output| is_first || pending.contains(output.renderings[0].template.as_str()));
-                self.add(playbook, outputs);
+                let is_unused = place.is_some_and(|(folder, _)| unused.contains(folder.as_str()));
+                let is_wanted = if is_idle { is_first || !pending.is_empty() } else { is_unused };
+                if is_wanted {
+                    let mut outputs = self.run_on_unknown_host(playbook, place);
+                    outputs.retain(|it| !is_idle || is_first || pending.contains(it.renderings[0].template.as_str()));
+                    self.add(playbook, outputs);
+                }
             }
         }
+    }
+
+    /// `place` is a folder `group_vars` with the names of its groups.
+    fn run_on_unknown_host(&self, playbook: &str, place: Option<&(String, BTreeSet<&str>)>) -> Vec<Output> {
+        let repository = self.repository;
+        let plays = repository.tree(playbook).and_then(Node::as_sequence).unwrap_or_default();
+        let patterns = plays.iter().map(host_pattern).collect::<Vec<_>>().join(",");
+        // The host may be in any group. Those that the plays name, and those named after the database, win.
+        let mut names: Vec<String> = place.iter().flat_map(|(_, names)| names).map(|it| (*it).to_owned()).collect();
+        names.retain(|name| name != "all");
+        let is_named = |name: &str| patterns.split([',', ':', ' ']).any(|group| group == name);
+        names.sort_by_key(|name| {
+            (["patroni", "postgres", "pg", "db"].iter().any(|it| name.contains(it)), is_named(name))
+        });
+        let mut folders: Vec<&str> =
+            place.iter().map(|(path, _)| directory(path)).chain([directory(playbook)]).collect();
+        folders.dedup();
+        let inventory = Inventory::default();
+        let mut run = Run::new(repository, &self.templar, &inventory, Hosts::symbolic(repository, &folders, &names));
+        run.playbook(playbook);
+        run.outputs
     }
 
     fn run_roles(&mut self) {

@@ -75,7 +75,7 @@ pub(super) struct Record {
     pub reads: HashMap<ExpressionId, Reads>,
     /// The statements whose condition is unknown, each with its template.
     pub guessed: HashSet<(usize, Range<usize>)>,
-    /// Whether a loop went over unknown items.
+    /// Whether a loop went over unknown items, or such items were added to a list.
     pub has_unknown_items: bool,
     /// Whether an unknown condition has a branch behind the one that was taken.
     pub has_more_branches: bool,
@@ -263,6 +263,7 @@ impl Probe {
         let is_partly_known = value.as_str().is_some() && is_unknown(value);
         let is_doubtful = reads.has_unknown && expression.has_operator && !is_partly_known
             || reads.has_undefined && !expression.handles_undefined;
+        record.has_unknown_items |= is_skipped && expression.adds_items;
         let value = if is_skipped || is_doubtful { unknown() } else { value.clone() };
         let value = self.used(id, expression, value, &reads, &mut record);
         // From here on the value itself shows whether it is unknown.

@@ -1,7 +1,5 @@
 //! The services of Compose files and Swarm stacks.
 
-use std::collections::BTreeMap;
-
 use crate::input::bounds::MAX_EXTENDED;
 use crate::parse::deployment::interpolation::{Variables, interpolated, only_variable, variables};
 use crate::parse::deployment::path::{directory, resolved};

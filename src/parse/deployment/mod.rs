@@ -22,8 +22,8 @@ use crate::input::bounds::{KEPT_VARIABLE, MAX_VARIABLES};
 use crate::parse::tree::{Node, Value};
 
 pub use crate::parse::deployment::path::directory;
-pub use crate::parse::deployment::unit::configuration_directory;
 pub(in crate::parse) use crate::parse::deployment::path::resolved;
+pub use crate::parse::deployment::unit::configuration_directory;
 
 /// What the names of Patroni's variables begin with.
 pub const PREFIX: &str = "PATRONI_";

@@ -46,7 +46,8 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
         || is_of_role || MARKS.iter().any(|mark| text.text.contains(mark)) || operator::is_likely(text.text);
     // A block of text may hold a configuration without the section `postgresql`.
     let has_section = [" dcs:", " restapi:"].iter().any(|mark| text.text.contains(mark)) && text.text.contains(": |");
-    let is_considered = text.text.len() <= MAX_CONFIGURATION_BYTES && !text.file.is_documentation() && (is_likely() || has_section);
+    let is_considered =
+        text.text.len() <= MAX_CONFIGURATION_BYTES && !text.file.is_documentation() && (is_likely() || has_section);
     is_considered.then_some(())?;
     let (configurations, unsearched) = unfinished::configurations(text);
     (!configurations.is_empty() || is_likely()).then_some(())?;
@@ -96,7 +97,8 @@ fn documents(text: &str) -> (Vec<Node>, Vec<Range<usize>>) {
         // A template of OpenShift holds its objects in a list, and fills in its parameters as `${NAME}`.
         let is_template = tree.get("kind").and_then(Node::as_str) == Some("Template");
         if let Some(objects) = tree.get("objects").and_then(Node::as_sequence).filter(|_| is_template) {
-            let marks = template::plain(document).filled_in.into_iter().filter(|mark| document[mark.clone()].contains("${"));
+            let marks =
+                template::plain(document).filled_in.into_iter().filter(|mark| document[mark.clone()].contains("${"));
             filled_in.extend(marks.map(|mark| mark.start + from..mark.end + from));
             documents.extend(objects.iter().take(MAX_OBJECTS).cloned());
         } else {

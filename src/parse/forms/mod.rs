@@ -415,7 +415,8 @@ fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Res
             let names = Names::of_lines(text, vocabulary);
             let look = other_tools::of_lines(text).filter(|_| !names.are_surely_local()).or(look);
             // To YAML, a first line with `#!` is a comment.
-            let look = look.filter(|_| !(file.is_yaml() && text.starts_with("#!") && names.are_a_whole_configuration()));
+            let look =
+                look.filter(|_| !(file.is_yaml() && text.starts_with("#!") && names.are_a_whole_configuration()));
             let is_ours =
                 (names.were_local(&file) || names.are_dynamic(&file) && file.is_named) && look.is_none_or(is_template);
             // Patroni is not given a file with statements of a template, so it is not the one that fails to load it.

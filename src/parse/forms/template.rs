@@ -24,7 +24,10 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     (text.file.is_template() || !text.file.is_named && is_found_template()).then_some(())?;
     let configuration = unfinished::template(text.text)?;
     let is_ours = match &configuration.tree {
-        Ok(tree) => Names::of(tree.as_mapping()?, text.vocabulary).are_local(&text.file),
+        Ok(tree) => {
+            let names = Names::of(tree.as_mapping()?, text.vocabulary);
+            names.are_local(&text.file) && !names.are_dynamic(&text.file)
+        }
         Err(_) => text.file.name.contains(".y") && at_margin().are_a_whole_configuration(),
     };
     is_ours.then_some(Ok(Content::Unfinished(vec![configuration])))

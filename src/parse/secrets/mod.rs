@@ -163,7 +163,15 @@ fn is_word(text: &str) -> bool {
     let is_listed = || WORDS_WITH_DIGITS.iter().any(|word| word.eq_ignore_ascii_case(text));
     // The letters that stand in for a mark are as many as the mark has bytes.
     let is_stand_in = || text.bytes().all(|letter| letter == b'x');
-    is_letters || is_stand_in() || is_listed() || is_quantity(text, MAX_DIGITS) || is_template(text) || is_times()
+    let is_spelt_out = || {
+        const UNITS: [&str; 9] = ["meg", "gig", "kilo", "byte", "sec", "milli", "min", "hour", "day"];
+        let unit = text.trim_start_matches(|letter: char| letter.is_ascii_digit()).trim_start().to_ascii_lowercase();
+        text.len() <= MAX_WORD_LETTERS
+            && unit.bytes().all(|letter| letter.is_ascii_lowercase())
+            && UNITS.iter().any(|start| unit.starts_with(start))
+    };
+    let is_amount = || is_quantity(text, MAX_DIGITS) || is_spelt_out() || is_times();
+    is_letters || is_stand_in() || is_listed() || is_amount() || is_template(text)
 }
 
 /// A mark that a template engine replaces: `{{ name }}`, `${NAME}`, `$(NAME)`.

@@ -203,10 +203,14 @@ fn write_inputs(report: &Report<'_>, out: &mut Document<'_>) {
         let environment = configuration.environment.as_ref();
         lines.extend(environment.map(|environment| format!("{}: environment{node}", name(environment.source()))));
     }
+    lines.dedup();
     // Configurations are listed by node.
     let configurations: HashSet<&str> =
         lines.iter().filter_map(|line| Some(line.split_once(": configuration")?.0)).collect();
-    let read = report.snapshot.read.iter().filter(|file| !configurations.contains(file.name.as_str()));
+    let origins = report.snapshot.origin_files.iter();
+    let origins: HashSet<&str> = origins.map(|source| report.snapshot.sources.get(*source).name.as_str()).collect();
+    let is_listed = |name: &str| configurations.contains(name) && !origins.contains(name);
+    let read = report.snapshot.read.iter().filter(|file| !is_listed(&file.name));
     let read = grouped_by(read, |file| (file.form.clone().into_owned(), file.name.as_str()));
     let read: Vec<String> = read.into_iter().map(|(form, names)| format!("{form}: {}", names.join(", "))).collect();
     lines.extend(read);

@@ -63,11 +63,17 @@ pub fn duplicate_names(subject: &Subject<'_>) -> Found {
         let file = |span: Span| scene.snapshot.sources.get(span.source).name.clone();
         let labels = spans().collect();
         let hit = Hit { labels: self::labels(labels), ..Hit::default() }.with("name", name);
-        let hit = hit.with("files", spans().map(file).collect::<Vec<_>>()).with("collides", 1 < addresses.len());
+        // One deployment writes to different hosts, whether or not their addresses are known.
+        let is_rendered =
+            |node: &&NodeFile<'_>| scene.snapshot.sources.get(node.configuration.source).origins().is_some();
+        let are_hosts = group.iter().all(|node| is_rendered(node) && node.configuration.environment.is_none());
+        let hit =
+            hit.with("files", spans().map(file).collect::<Vec<_>>()).with("collides", are_hosts || 1 < addresses.len());
         let started_by = group[0].configuration.cluster;
         let hit = hit.with(
             "are_services",
-            started_by.is_some() && group.iter().all(|it| it.configuration.cluster == started_by)
+            started_by.is_some()
+                && group.iter().all(|it| it.configuration.cluster == started_by)
                 && group.iter().all(|it| it.configuration.environment.is_some()),
         );
         hits.push(hit.with("scope", group[0].scope.unwrap_or_default()).with("is_unknown", addresses.contains(&None)));
@@ -354,7 +360,14 @@ pub fn different_endpoints(subject: &Subject<'_>) -> Found {
     });
     let loopback =
         |set: &BTreeSet<String>| set.iter().all(|host| host.starts_with("127.") || host.starts_with("localhost"));
-    if !is_one_kind || is_local || sets.iter().any(loopback) {
+    // Each node may ask the server beside it, which tells it the others.
+    let asks_own_host = |(node, set): (&&NodeFile<'_>, &BTreeSet<String>)| {
+        let published = node.document.at(&["restapi", "connect_address"]).and_then(Node::as_str).map(host);
+        let is_own =
+            |server: &str| [Some(node.name), published].iter().flatten().any(|own| own.eq_ignore_ascii_case(server));
+        set.iter().all(|server| is_own(host(server)))
+    };
+    if !is_one_kind || is_local || sets.iter().any(loopback) || with_dcs.iter().zip(&sets).all(asks_own_host) {
         return Ok(Vec::new());
     }
     let values: Vec<String> = sets.iter().map(|set| set.iter().cloned().collect::<Vec<_>>().join(", ")).collect();
@@ -535,6 +548,11 @@ pub fn different_bootstrap(subject: &Subject<'_>) -> Found {
         .into_iter()
         .filter(|node| node.document.at(&["bootstrap", "dcs"]).is_some_and(|dcs| python::truthy(&dcs.value)))
         .collect();
+    // Each group of Citus has its own dynamic configuration.
+    if files.windows(2).any(|pair| pair[0].document.at(&["citus", "group"]) != pair[1].document.at(&["citus", "group"]))
+    {
+        return Ok(Vec::new());
+    }
     let (paths, left_out) = settings(&files, &["bootstrap", "dcs"], |_| true);
     Ok(bounded(compare(subject.scene, &files, &paths, Absent::IsDifferent), left_out, "settings"))
 }

@@ -137,6 +137,7 @@ fn collect_duplicates(node: &Node, hits: &mut Vec<Hit>) {
             for (dropped, kept) in mapping.repeated() {
                 let mut hit = Hit::at(kept.key.span, "this one applies")
                     .with("key", shown(&kept.key))
+                    .with("is_section", dropped.value.as_mapping().is_some() || dropped.value.as_sequence().is_some())
                     .with("same_value", dropped.value == kept.value);
                 hit.labels.push(Label { span: dropped.key.span, text: "this one is dropped".to_owned() });
                 hits.push(hit);

@@ -178,7 +178,10 @@ impl<'a> Server<'a> {
         let (list, is_written_once) = used(scene, configuration)?;
         // The same deployment replaces the file that Patroni wrote at bootstrap.
         let is_rendered = |source| sources.get(source).origins().is_some();
-        if is_written_once && is_rendered(configuration.source) && scene.snapshot.access_files.iter().any(|it| is_rendered(it.source)) {
+        if is_written_once
+            && is_rendered(configuration.source)
+            && scene.snapshot.access_files.iter().any(|it| is_rendered(it.source))
+        {
             return None;
         }
         let major = scene.node_postgres(configuration.node.as_deref(), Some(configuration));
