@@ -2,10 +2,9 @@
 //! that is malformed breaks the build.
 
 #[path = "../src/input"]
-#[allow(dead_code, reason = "pages need a part of it")]
+#[allow(dead_code, unused_imports, reason = "pages need a part of it")]
 mod input {
     pub mod bounds;
-    pub mod origins;
     pub mod source_map;
 }
 #[path = "../src/parse"]

@@ -221,8 +221,8 @@ fn a_value_that_patroni_does_not_take_is_reported_with_its_consequence() {
     let run = patrolint("settings-without-effect", &["check", "patroni.yml"]);
     let expected: [&[&str]; 4] = [
         &["warning", "PTL102", "publishes 0.0.0.0:8008", "patroni.yml:4"],
-        &["warning", "allowlist", "refuses no address", "patroni.yml:5"],
-        &["warning", "mandatory", "disables the watchdog", "patroni.yml:9"],
+        &["error", "allowlist", "refuses no address", "patroni.yml:5"],
+        &["error", "mandatory", "disables the watchdog", "patroni.yml:9"],
         &["warning", "authentication.replication", "KeyError", "patroni.yml:14"],
     ];
     for parts in expected {

@@ -150,7 +150,7 @@ pub fn with_all_but_yaml(format: Arg) -> Arg {
         Format::Prometheus,
     ];
     let mut values: Vec<PossibleValue> = FORMATS.iter().map(possible_value).collect();
-    values.insert(1, PossibleValue::new(OutputFormat::CONCISE).help("One line for each finding"));
+    values.insert(2, PossibleValue::new(OutputFormat::CONCISE).help("One line for each finding"));
     format.value_parser(parser_of(values))
 }
 

@@ -7,7 +7,6 @@ pub mod dcs_server;
 pub mod offline;
 #[cfg(feature = "online")]
 pub mod online;
-pub mod origins;
 pub mod render;
 pub mod source_map;
 

@@ -1,11 +1,13 @@
 //! The texts that spans point into: files, DCS keys, REST answers. Nothing of a text is shown until it is masked.
 
+mod origins;
+
 use std::borrow::Cow;
 use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
-use crate::input::origins::Origins;
+pub use crate::input::source_map::origins::{Origin, Origins};
 
 /// Names one text that findings can point into.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -24,11 +24,11 @@ const MAX_WORDS: usize = 256;
 /// So many times a file may be copied or mounted under another name before it is rendered.
 const MAX_COPIES: usize = 3;
 
-/// The pattern of `s/pattern/…/`, or the first argument of `replace("pattern", …)`.
+/// The pattern of `s/pattern/…/`, the first argument of `replace("pattern", …)`, or the `regexp` of an Ansible task.
 static PATTERN: LazyLock<Regex> = LazyLock::new(|| {
     let sed =
         ['/', '|', '#', '@', '~', ',', '!'].map(|sign| format!(r"[{sign}]([^{sign}\n]{{2,80}})[{sign}]")).join("|");
-    let pattern = format!(r#"["' ;]s(?:{sed})|[rR]eplace[( ] ?["']([^"'\n]{{2,80}})["']"#);
+    let pattern = format!(r#"["' ;]s(?:{sed})|(?:[rR]eplace[( ]|regexp[:=]) ?["']([^"'\n]{{2,80}})["']"#);
     Regex::new(&pattern).expect("the pattern is a constant that the tests compile")
 });
 
@@ -185,7 +185,11 @@ fn is_placeholder(pattern: &str) -> bool {
     let is_word =
         pattern.chars().all(|letter| letter.is_ascii_alphanumeric() || SIGNS.contains(letter) || letter == '-');
     let is_between_signs = pattern.starts_with(|first| SIGNS.contains(first) && first != '[');
-    is_word && pattern.contains(char::is_alphabetic) && (is_between_signs || !pattern.contains(char::is_lowercase))
+    let names_address =
+        ["_ip", "_address", "_hostname"].iter().any(|end| pattern.ends_with(end)) && pattern != "connect_address";
+    is_word
+        && pattern.contains(char::is_alphabetic)
+        && (is_between_signs || names_address || !pattern.contains(char::is_lowercase))
 }
 
 #[cfg(test)]

@@ -67,6 +67,9 @@ impl Snapshot {
 impl Assembly {
     /// Joins the files of each node's configuration; a part without the others is nobody's.
     pub(super) fn join_configurations(&mut self) {
+        let renderings = &self.renderings;
+        self.configurations
+            .retain(|it| !it.content.tree.as_ref().is_ok_and(|tree| renderings.covers(&it.name, tree.span)));
         for file in self.configurations.iter_mut().filter(|file| file.content.filled_in.is_none()) {
             let is_walked = self.projects.is_walked(&file.name);
             if let Some(template) = completed(&file.name, &file.content.text, &self.substitutions, is_walked) {
@@ -97,10 +100,14 @@ impl Assembly {
         let clusters = self.snapshot.clusters.iter().filter(|_| !nodes.is_empty());
         let members = clusters.flat_map(ClusterSnapshot::member_names).map(str::to_owned).collect();
         let (mut of_file, mut left_out) = (daemons.by_configuration(&nodes), 0);
+        let scripts = self.files.programs.iter().filter(|(_, text)| text.contains("export PATRONI_"));
+        let exporting: HashSet<String> = scripts.map(|(name, _)| directory(name).to_owned()).collect();
         let mut shell_values = ShellValues::new(&self.shell_variables);
         for (index, files) in nodes.into_iter().enumerate() {
             let by_file = Self::node_by_file(files.name(), &members);
             let is_of_client = FileName::of(files.name(), false).stem_and_extension().0 == "patronictl";
+            // A script beside the file may set in the environment what the file lacks.
+            let has_entrypoint = exporting.contains(directory(files.name()));
             let read = |file: ConfigurationFile| self.snapshot.local_configuration(&file.name, file.content);
             let mut files: Vec<LocalConfiguration> = files.0.into_iter().map(read).collect();
             files.iter_mut().for_each(|file| shell_values.fill_in(file, &mut self.snapshot.sources));
@@ -111,7 +118,8 @@ impl Assembly {
             let node = configuration.node.clone().or(by_file);
             let mut configuration = LocalConfiguration { node, ..configuration };
             // patronictl needs the DCS alone, and is no node of the cluster.
-            if is_of_client && self.snapshot.sources.get(configuration.source).is_whole() {
+            let is_partial = is_of_client || has_entrypoint;
+            if is_partial && self.snapshot.sources.get(configuration.source).is_whole() {
                 self.snapshot.sources.mark_unfinished(configuration.source, Vec::new());
             }
             configuration.scope.take_if(|_| is_of_client);

@@ -7,14 +7,14 @@ use crate::evidence::ReadFile;
 use crate::evidence::assemble::Assembly;
 use crate::evidence::daemons::add_draft;
 use crate::input::RawFile;
-use crate::input::origins::{Origin, Origins};
-use crate::input::source_map::{Source, SourceId};
+use crate::input::source_map::{Origin, Origins, Source, SourceId};
 use crate::model::disclosure;
 use crate::parse::forms::content::{Content, View, ViewKind};
 use crate::parse::forms::problem::DocumentError;
 use crate::parse::forms::{Vocabulary, identify};
 use crate::parse::rendering::{Evaluation, PartKind, RenderedPart, Rendering};
 use crate::parse::secrets::{Kept, prose};
+use crate::parse::tree::Span;
 
 /// The renderings of a run.
 #[derive(Default)]
@@ -23,6 +23,16 @@ pub(super) struct Renderings {
     by_name: HashMap<String, Rendering>,
     /// The texts of the files that their parts come from.
     texts: HashMap<String, String>,
+}
+
+impl Renderings {
+    /// Whether a block of a file, such as the `content` of a task, was rendered.
+    pub fn covers(&self, file: &str, block: Span) -> bool {
+        let is_within =
+            |part: &RenderedPart| part.place.file == file && (block.start..block.end).contains(&part.place.start);
+        self.texts.contains_key(file)
+            && self.by_name.values().any(|it| it.template == file && it.origins.iter().any(is_within))
+    }
 }
 
 impl Assembly {

@@ -302,7 +302,8 @@ fn with_escapes(expression: &str, kind: TemplateKind) -> String {
     let mut escaped = String::with_capacity(expression.len());
     let mut letters = expression.chars().peekable();
     while let Some(letter) = letters.next() {
-        escaped.push(letter);
+        // Jinja takes a no-break space for a blank.
+        escaped.push(if letter == '\u{a0}' { ' ' } else { letter });
         if letter == '\\' {
             escaped.push(letters.next_if(|next| escapes.contains(*next)).unwrap_or('\\'));
         }

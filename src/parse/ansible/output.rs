@@ -154,7 +154,7 @@ impl Traces<'_> {
             postgres: version(&POSTGRES_VERSIONS),
             ..Rendering::default()
         };
-        let mut guessed: Vec<(&(usize, Range<usize>), Range<usize>)> = Vec::new();
+        let mut guessed: Vec<(_, Range<usize>)> = Vec::new();
         for span in &self.rendered.spans {
             let Ok(number) = span.name().parse() else { continue };
             let Some(written) = self.trace(number, span, &mut rendering) else { continue };

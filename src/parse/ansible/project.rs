@@ -237,14 +237,11 @@ fn playbooks(repository: &Repository) -> Vec<&str> {
 }
 
 /// Those of several files that share most folders with a playbook.
-fn nearest<'t, T, P: AsRef<str>>(
+fn nearest<'t, T, P: AsRef<str> + 't>(
     playbook: &str,
     all: &'t [T],
     path: impl Fn(&'t T) -> &'t P,
-) -> impl Iterator<Item = &'t T>
-where
-    P: 't,
-{
+) -> impl Iterator<Item = &'t T> {
     let depth = move |item: &'t T| shared_depth(playbook, path(item).as_ref());
     let most = all.iter().map(&depth).max();
     all.iter().filter(move |item| Some(depth(item)) == most)

@@ -178,6 +178,11 @@ impl Scope {
             }
             "lookup" | "query" | "q" => Some(Value::from_function(move |plugin: &str, terms: Rest<ValueOrKwargs>| {
                 let terms = terms.into_values();
+                if plugin.ends_with("env") {
+                    // As with a variable that no file defines, a `default` behind it applies, and otherwise it is unknown.
+                    scope.upgrade().inspect(|it| it.templar.note(&Reads { has_undefined: true, ..Reads::default() }));
+                    return Value::UNDEFINED;
+                }
                 let term = terms.first().and_then(Value::as_str).filter(|_| plugin.ends_with("vars"));
                 let default = || {
                     terms.last().filter(|it| it.is_kwargs())?.get_attr("default").ok().filter(|it| !it.is_undefined())

@@ -227,7 +227,8 @@ pub fn keys_of_other_releases(subject: &Subject<'_>) -> Found {
         };
         is_unknown |= version.is_none();
         let is_below_another = model::find(spot.document, spot.section()).is_some_and(|above| !is_read(above));
-        if is_read(key) || is_below_another {
+        let is_empty = key.kind == Kind::Section && !python::truthy(&spot.entry.value.value);
+        if is_read(key) || is_below_another || is_empty {
             return;
         }
         let gone = key.gone_since().filter(|gone| version.is_none_or(|version| *gone <= version));
