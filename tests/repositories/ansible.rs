@@ -161,3 +161,26 @@ fn definitions_without_an_end_are_unknown() {
     let tasks = format!("- include_tasks: main.yml\n{TASKS}");
     assert_eq!(places("endless", &[("group_vars/db.yml", variables), ("roles/db/tasks/main.yml", &tasks)]), [""; 0]);
 }
+
+#[test]
+fn the_default_of_an_environment_variable_is_checked() {
+    let variables = "lease: \"{{ lookup('env', 'TTL') | default(22, true) }}\"\n";
+    assert_eq!(places("environment", &[("group_vars/db.yml", variables)]), ["group_vars/db.yml:1"]);
+}
+
+#[test]
+fn group_vars_without_an_inventory_are_checked() {
+    assert_eq!(places("generated", &[("cloud/group_vars/db.yml", "lease: 22\n")]), ["cloud/group_vars/db.yml:1"]);
+}
+
+#[test]
+fn a_template_for_edit_config_is_a_dynamic_configuration() {
+    let tasks = format!("{TASKS}- template: src=tuning.yml.j2 dest=/tmp/tuning.yml\n");
+    let tuning = "synchronous_mode: true\npostgresql:\n  parameters:\n    work_mem: {{ memory }}\n";
+    let changed = [
+        ("roles/db/tasks/main.yml", tasks.as_str()),
+        ("roles/db/templates/tuning.yml.j2", tuning),
+        ("group_vars/db.yml", "memory: 8 megs\n"),
+    ];
+    assert_eq!(places("dynamic", &changed), ["group_vars/db.yml:1"]);
+}

@@ -46,7 +46,7 @@ const BUILD_FILES: [&str; 12] = [
 const TOOLING: [&str; 8] = [".j2", ".sh", ".tf", "Chart.yaml", "Dockerfile", "Makefile", "Vagrantfile", "ansible.cfg"];
 
 /// Folders that hold nothing but the inputs and expected outputs of tests.
-const FIXTURE_FOLDERS: [&str; 10] = [
+const FIXTURE_FOLDERS: [&str; 12] = [
     "__fixtures__",
     "__mocks__",
     "__snapshots__",
@@ -55,6 +55,8 @@ const FIXTURE_FOLDERS: [&str; 10] = [
     "golden",
     "mocks",
     "test-data",
+    "test-util",
+    "test-utils",
     "test_data",
     "testdata",
 ];

@@ -38,6 +38,10 @@ static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
 pub(super) fn setting(path: &str, bytes: &[u8]) -> Option<&'static str> {
     let contains = |word: &str| memmem::find(bytes, word.as_bytes()).is_some();
     let path = path.to_ascii_lowercase();
+    // Such as the `env` of a task that starts a container.
+    if (path.ends_with(".yml") || path.ends_with(".yaml")) && contains(" PATRONI_SCOPE: ") {
+        return Some("PATRONI_SCOPE");
+    }
     if is_test(&path) || !KEYS.iter().any(|key| contains(key)) {
         return None;
     }
@@ -79,6 +83,7 @@ mod tests {
         assert_eq!(found("db.nix", "services.patroni.settings.use_slots = true;"), Some("use_slots"));
         assert_eq!(found("db.pp", "class { 'patroni': loop_wait => 10 }"), Some("loop_wait"));
         assert_eq!(found("make.py", "c['loop_wait'] = 1\nc['use_slots'] = True"), Some("loop_wait"));
+        assert_eq!(found("main.yml", "- docker_container:\n    env:\n      PATRONI_SCOPE: a\n"), Some("PATRONI_SCOPE"));
         assert_eq!(found("client.tf", "retry_timeout = 3"), None);
         assert_eq!(found("crd.json", r#"{"patroni": {"loop_wait": {"type": "integer"}}}"#), None);
         assert_eq!(found("check.sh", "# patroni\nif [ $loop_wait == 1 ]"), None);
