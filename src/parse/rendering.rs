@@ -64,6 +64,8 @@ pub struct Evaluation {
     pub inputs: Vec<(String, String)>,
     /// The bounds that were reached: a file, and what is not used.
     pub left_out: Vec<(String, String)>,
+    /// The files that could have changed the result but cannot be used, each with the reason.
+    pub unusable: Vec<(String, &'static str)>,
 }
 
 impl std::fmt::Debug for Rendering {

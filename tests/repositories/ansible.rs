@@ -184,3 +184,18 @@ fn a_template_for_edit_config_is_a_dynamic_configuration() {
     ];
     assert_eq!(places("dynamic", &changed), ["group_vars/db.yml:1"]);
 }
+
+#[test]
+fn a_broken_file_of_the_project_gives_no_all_clear() {
+    let (tasks, template) = (format!("{TASKS}- a: [\n"), format!("{TEMPLATE}{{% if x %}}\n"));
+    for broken in [
+        ("group_vars/db.yml", "lease: 22\nx: [\n"),
+        ("site.yml", "- hosts: db\n roles: [db\n"),
+        ("roles/db/tasks/main.yml", tasks.as_str()),
+        (TEMPLATE_PATH, template.as_str()),
+    ] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_patrolint"));
+        let output = command.args(["check", "."]).current_dir(project("broken", &[broken])).output().unwrap();
+        assert!(!output.status.success(), "{}", broken.0);
+    }
+}

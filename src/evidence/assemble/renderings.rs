@@ -43,7 +43,8 @@ impl Assembly {
         files: &mut Vec<RawFile>,
         vocabulary: Vocabulary<'_>,
     ) {
-        let Evaluation { renderings, inputs, left_out } = evaluation;
+        let Evaluation { renderings, inputs, left_out, unusable } = evaluation;
+        unusable.into_iter().for_each(|(name, reason)| self.problem(&name, reason));
         let parts = renderings.iter().flat_map(|rendering| &rendering.origins);
         let traced: HashSet<&str> = parts.map(|part| part.place.file.as_str()).collect();
         for file in files.iter().filter(|file| traced.contains(file.name.as_str())) {

@@ -184,7 +184,13 @@ impl<'a> Projects<'a> {
     }
 
     fn finish(self, playbook: Option<&str>) -> Evaluation {
-        let Self { repository, templar, mut renderings, inputs, .. } = self;
+        let Self { repository, templar, mut renderings, inputs, pending, .. } = self;
+        let broken = repository.broken_files().filter(|_| !renderings.is_empty());
+        let broken = broken.map(|path| (path, "it is not valid YAML, so the configuration was checked without it"));
+        let unrendered = pending.into_iter().filter(|path| repository.role_around(path).is_some());
+        let unrendered =
+            unrendered.map(|path| (path, "it cannot be rendered, so it was checked without its variables"));
+        let unusable = broken.chain(unrendered).map(|(path, reason)| (path.to_owned(), reason)).collect();
         let mut inputs: BTreeMap<String, String> =
             inputs.into_iter().map(|(path, what)| (path, what.to_owned())).collect();
         // A unit or a container may set in the environment what the file lacks.
@@ -200,7 +206,7 @@ impl<'a> Projects<'a> {
         let reason = "its Ansible project is too large to be evaluated completely; check one inventory at a time";
         let culprit = playbook.or(renderings.first().map(|it| it.template.as_str())).unwrap_or("the input");
         let left_out = Vec::from_iter(templar.is_spent().then(|| (culprit.to_owned(), reason.to_owned())));
-        Evaluation { renderings, inputs: inputs.into_iter().collect(), left_out }
+        Evaluation { renderings, inputs: inputs.into_iter().collect(), left_out, unusable }
     }
 }
 

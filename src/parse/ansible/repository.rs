@@ -65,6 +65,21 @@ impl Repository {
         Some(Arc::clone(file.variables.get_or_init(|| layer(path, mapping.effective()))))
     }
 
+    /// The files of variables, tasks and plays that were needed and are not valid YAML.
+    pub fn broken_files(&self) -> impl Iterator<Item = &str> {
+        let is_of_ansible = |path: &str, text: &str| {
+            let is_known_folder = |name| matches!(name, "group_vars" | "host_vars" | "defaults" | "vars" | "tasks");
+            let is_playbook = || {
+                text.lines().any(|line| line.starts_with("- hosts:") || line.starts_with("- name:"))
+                    && !path.contains("templates/")
+            };
+            !text.contains("$ANSIBLE_VAULT;")
+                && (path.rsplit('/').skip(1).take(2).any(is_known_folder) || is_playbook())
+        };
+        let failed = self.files.iter().filter(|(_, file)| matches!(file.tree.get(), Some(None)));
+        failed.filter(move |(path, file)| is_of_ansible(path, &file.text)).map(|(path, _)| path.as_str())
+    }
+
     /// The files of variables that were read since the last call.
     pub fn take_files_of_variables(&self) -> Vec<&str> {
         let read = self.files.iter().filter(|(_, file)| file.is_read_as_variables.swap(false, Relaxed));
