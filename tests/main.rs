@@ -33,6 +33,7 @@ mod losses;
 mod motion;
 mod node_files;
 mod online;
+mod outside;
 mod parsers;
 mod pipelines;
 mod plans;

@@ -20,8 +20,9 @@ import time
 import urllib.error
 import urllib.request
 
+import programs as installed
 from network import Loopback
-from servers import HERE, SECRET, TARGET, Etcd, Etcd2, Servers, end, wait_for
+from servers import HERE, SECRET, Etcd, Etcd2, Servers, end, wait_for
 
 # Patroni takes no shorter ttl.
 TTL_SECONDS = 20
@@ -35,13 +36,17 @@ class Lab:
     """A running cluster `demo` with the nodes pg1, pg2, …
 
     `mode` is that of `synchronous_mode`: off, on or quorum; `tags` are by node, `settings` dynamic ones. With a `network` each node has
-    a host of its own. A `store` is used in place of one etcd.
+    a host of its own. A `store` is used in place of one etcd. `postgresql` is a major version.
     """
     scope = 'demo'
     prefix = f'/service/{scope}/'
 
-    def __init__(self, servers, release, mode='off', nodes=3, dcs='etcd3', tags=None, settings=None, network=None, store=None):
+    def __init__(self, servers, release, mode='off', nodes=3, dcs='etcd3', tags=None, settings=None, network=None, store=None,
+                 scope=None, postgresql=None):
         self.servers, self.release = servers, release
+        if scope:
+            self.scope, self.prefix = scope, f'/service/{scope}/'
+        self.programs = installed.postgresql(postgresql) if postgresql else programs()
         self.environment = environment(release)
         self.owner = owner()
         self.folder = self.make_folder(pathlib.Path(tempfile.mkdtemp(dir=servers.folder, prefix=f'lab-{release}-')))
@@ -96,7 +101,7 @@ class Lab:
         """Runs patronictl."""
         return subprocess.run([self.environment / 'bin' / 'patronictl', '-c', self.configuration, *arguments], cwd='/',
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300,
-                              env={**os.environ, 'COLUMNS': '180', 'LC_ALL': 'C.UTF-8'})
+                              env={**os.environ, 'COLUMNS': '180', 'LC_ALL': 'C.UTF-8', **self.store.variables()})
 
     def set(self, **settings):
         """Changes the dynamic configuration, as patronictl would; `None` removes a key."""
@@ -184,7 +189,7 @@ class Node:
         # `is_down`: on purpose, for now.
         self.process, self.is_down = None, False
         # What is installed there, and further settings of its REST API.
-        self.environment, self.programs, self.restapi = lab.environment, programs(), {}
+        self.environment, self.programs, self.restapi = lab.environment, lab.programs, {}
         self.configure()
 
     def configure(self, rest=None, **sections):
@@ -196,7 +201,7 @@ class Node:
             'scope': self.lab.scope, 'name': self.name,
             'restapi': {'listen': self.rest, 'connect_address': rest or self.rest, **self.restapi},
             **sections,
-            **self.lab.store.section,
+            **self.lab.store.section_of(self),
             'bootstrap': {'dcs': self.lab.settings, 'initdb': [{'encoding': 'UTF8'}, {'locale': 'C.UTF-8'}, 'data-checksums']},
             'postgresql': {
                 'listen': self.postgres, 'connect_address': self.postgres, 'data_dir': str(self.data),
@@ -208,7 +213,7 @@ class Node:
 
     def start(self):
         environment = {'PATH': f'{self.programs}:/usr/bin:/bin', 'HOME': str(self.folder), 'LC_ALL': 'C.UTF-8',
-                       'PYTHONUNBUFFERED': '1'}
+                       'PYTHONUNBUFFERED': '1', **self.lab.store.variables()}
         self.lab.note('start', self.name)
         command = [self.environment / 'bin' / 'patroni', self.configuration]
         owner = self.lab.owner
@@ -282,9 +287,7 @@ class Node:
 @functools.cache
 def environment(release):
     """The Python environment with this release."""
-    # The user postgres has to get there.
-    is_open = all(parent.stat().st_mode & 0o001 for parent in (TARGET, *TARGET.parents) if parent.exists())
-    folder = TARGET / 'live' if is_open else pathlib.Path('/var/tmp/patrolint-live')
+    folder = installed.folder()
     subprocess.run([HERE / 'setup.sh', folder, release], check=True)
     return folder / release
 

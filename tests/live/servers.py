@@ -21,6 +21,8 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
+from stores import Store
+
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parent.parent
 TARGET = pathlib.Path(os.environ.get('CARGO_TARGET_DIR') or TOP / 'target').absolute()
@@ -248,7 +250,7 @@ def respond(connection, status, body, *headers):
     connection.sendall('\r\n'.join(lines).encode() + b'\r\n\r\n' + body)
 
 
-class Etcd:
+class Etcd(Store):
     """A cluster of etcd with so many servers."""
 
     def __init__(self, servers, count=1, certificates=None, quota_bytes=None, host=HOST):
@@ -338,7 +340,7 @@ class Etcd:
         return json.loads(self.checked('get', 'nothing', '-w', 'json'))['header']['revision']
 
 
-class Etcd2:
+class Etcd2(Store):
     """The API v2 of an etcd."""
 
     def __init__(self, etcd):

@@ -46,12 +46,13 @@ fi
 
 for release; do
   venv=$dir/$release
-  [ -e "$venv/complete" ] && continue
+  extras=etcd,etcd3,zookeeper,consul,kubernetes,raft
+  [ "$(cat "$venv/complete" 2>/dev/null)" = "$extras" ] && continue
   mkdir -p "$dir"
-  /usr/bin/python3 -m venv --clear "$venv"
+  [ -e "$venv/complete" ] || /usr/bin/python3 -m venv --clear "$venv"
   # patronictl of older releases cannot be imported with a newer ydiff.
   case $release in [123].* | 4.0.*) ydiff='ydiff==1.2' ;; *) ydiff= ;; esac
   # shellcheck disable=SC2086
-  "$venv/bin/pip" install -q --disable-pip-version-check "patroni[etcd,etcd3,zookeeper]==$release" psycopg2-binary $ydiff
-  touch "$venv/complete"
+  "$venv/bin/pip" install -q --disable-pip-version-check "patroni[$extras]==$release" psycopg2-binary $ydiff
+  echo "$extras" >"$venv/complete"
 done

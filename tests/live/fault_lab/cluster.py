@@ -14,6 +14,7 @@ import urllib.request
 
 from lab import environment, owner
 from network import Network, run
+from programs import postgresql
 from servers import SECRET, Etcd, Servers, end, wait_for
 
 DISK = '1g'
@@ -23,18 +24,8 @@ HBA = ['local all all trust', 'host replication replicator all md5', 'host all a
 QUIET_LOOP = r'no action\. I am'
 
 
-@functools.cache
 def programs(setup):
-    """The folder with the programs of this PostgreSQL. Releases that the system does not have come from conda-forge."""
-    release, major = setup
-    folder = pathlib.Path(f'/usr/lib/postgresql/{major}')
-    if not (folder / 'bin' / 'postgres').exists():
-        folder = environment(release).parent / f'postgresql-{major}'
-    if not (folder / 'bin' / 'postgres').exists():
-        if not shutil.which('micromamba'):
-            raise SystemExit(f'Install micromamba, or install PostgreSQL {major} in /usr/lib/postgresql/{major}.')
-        subprocess.run(['micromamba', 'create', '-qy', '-p', folder, '-c', 'conda-forge', f'postgresql={major}', 'tzdata'], check=True)
-    return folder / 'bin'
+    return postgresql(setup[1])
 
 
 def assign(tree, changes):
