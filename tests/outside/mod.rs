@@ -1,5 +1,8 @@
 //! What real servers and programs answer, and what the consumers of reports accept. `tests/live` runs the servers themselves.
 
+#[cfg(feature = "online")]
+mod server;
+
 use std::path::Path;
 use std::process::{Command, Stdio};
 
