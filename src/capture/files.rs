@@ -204,6 +204,8 @@ fn server(server: &DcsServer) -> Value {
         "latency_ms": server.latency_ms,
         "clock_ahead_seconds": server.clock_ahead_seconds,
         "error": server.error,
+        "not_checked": server.not_checked,
+        "is_learner": server.is_learner,
     })
 }
 

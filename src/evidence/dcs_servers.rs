@@ -124,7 +124,7 @@ impl DcsServers {
             return Self { is_listed: true, ..Self::state_of(cluster) };
         }
         let members = MemberHosts::of(cluster);
-        let listed = cluster.dcs.iter().flat_map(|dcs| &dcs.servers);
+        let listed = cluster.dcs.iter().flat_map(|dcs| &dcs.servers).filter(|server| !server.is_learner);
         let listed = members.place(listed.map(|server| (None, server.endpoint.as_str())));
         let configured = || cluster.configured.iter().filter(|(name, _)| members.of_member.contains_key(name.as_str()));
         let named =

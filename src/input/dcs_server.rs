@@ -21,6 +21,10 @@ pub struct DcsServer {
     pub latency_ms: Option<u64>,
     /// How far its clock is ahead of that of the reader, in seconds.
     pub clock_ahead_seconds: Option<i64>,
-    /// Why it did not answer.
+    /// Why it is down or of no use. A server that refuses to tell its status has no error; see `not_checked`.
     pub error: Option<String>,
+    /// Why it is unknown whether it works, and what to grant or run to find out. It counts neither as down nor as healthy.
+    pub not_checked: Option<String>,
+    /// Whether it has no vote, like a learner of etcd, an observer of ZooKeeper or a non-voter of Consul. It counts for no majority.
+    pub is_learner: bool,
 }

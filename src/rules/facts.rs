@@ -979,5 +979,7 @@ fn server_value(server: &DcsServer) -> Value {
         ("latency_ms", Value::from(server.latency_ms)),
         ("clock_ahead_seconds", Value::from(server.clock_ahead_seconds)),
         ("error", Value::from(server.error.clone())),
+        ("not_checked", Value::from(server.not_checked.clone())),
+        ("is_learner", Value::from(server.is_learner)),
     ])
 }

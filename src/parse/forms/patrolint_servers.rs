@@ -39,6 +39,8 @@ pub fn read_servers(document: &Node) -> Option<Vec<DcsServer>> {
             .and_then(integer)
             .and_then(|ahead| i64::try_from(ahead).ok()),
         error: text(server, "error"),
+        not_checked: text(server, "not_checked"),
+        is_learner: server.get("is_learner").is_some_and(|node| matches!(node.value, Value::Bool(true))),
     };
     Some(document.get("servers").and_then(Node::as_sequence).unwrap_or_default().iter().map(server).collect())
 }
