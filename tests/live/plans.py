@@ -25,7 +25,7 @@ from motion import COMMIT_SECONDS, Writer
 from servers import SECRET, Etcd, Servers, binary, part, patrolint, wait_for
 from situations import FAILSAFE, roles
 from stimuli import perform, sql
-from zookeeper import ZooKeeper, need_kazoo
+from stores.zookeeper import ZooKeeper
 
 # `restart` follows a change of max_connections and max_worker_processes to these values.
 EVERY_TASK = ['reboot {leader}', 'restart 50 8', 'switch-site there={other}', 'dcs', 'change-mode {another_mode}', 'change-mode {mode}', 'pause',
@@ -65,13 +65,6 @@ def follow(lab):
     return standby
 
 
-def zookeeper(servers):
-    need_kazoo()
-    store = ZooKeeper(servers)
-    store.client()
-    return store
-
-
 def state(title, release, mode, prepare='', tasks=EVERY_TASK, **lab):
     return title, release, mode, prepare, tasks, lab
 
@@ -96,7 +89,7 @@ STATES = [
     state('sync-405-3n-nc1, -candidate-not-sync', '4.0.5', 'on'),
     state('sync-415-3n', '4.1.5', 'on'),
     state('sync-415-4n-nc2', '4.1.5', 'on', nodes=4, settings=TWO),
-    state('zookeeper-415-quorum', '4.1.5', 'quorum', store=zookeeper),
+    state('zookeeper-415-quorum', '4.1.5', 'quorum', store=ZooKeeper),
     state('other: a standby cluster', '4.1.5', 'off', follow, ['reboot {leader}', 'promote-standby-cluster', 'demote-to-standby-cluster {source}'], nodes=1),
     state('other: an old release', '2.1.7', 'on', tasks=['restart 30 8', 'upgrade --to 4.1.5']),
     state('other: a strict pair', '4.1.5', 'on', tasks=['upgrade --to 4.0.5', 'reboot {leader}'], nodes=2, settings=STRICT),

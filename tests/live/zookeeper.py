@@ -8,127 +8,20 @@ those of a recorded cluster.
 """
 import contextlib
 import json
-import pathlib
 import socket
 import subprocess
-import sys
-import tempfile
 import threading
 import unittest
 
 import etcd
 import full
-from servers import HOST, SECRET, TARGET, USER, Certificates, Recorded, Servers, end, patrolint, wait_for
-
-# What fills the nodes; it is kept.
-KAZOO = TARGET / 'live' / 'kazoo'
+from servers import HOST, SECRET, USER, Certificates, Recorded, Servers, patrolint, wait_for
+from stores.zookeeper import ZooKeeper, need_kazoo
 
 
 def setUpModule():
     full.build()
     need_kazoo()
-
-
-def need_kazoo():
-    if not (KAZOO / 'kazoo').exists():
-        subprocess.run([sys.executable, '-m', 'pip', 'install', '-q', '--disable-pip-version-check', '--target', KAZOO, 'kazoo'],
-                       check=True)
-    sys.path.insert(0, str(KAZOO))
-
-
-class ZooKeeper:
-    """So many servers of ZooKeeper; the files of `certificates` open another port, for TLS alone."""
-
-    def __init__(self, servers, count=1, certificates=None, settings=None, java=()):
-        self.servers, self.clients = servers, []
-        self.folder = pathlib.Path(tempfile.mkdtemp(dir=servers.folder, prefix='zookeeper-'))
-        ports = [servers.free_port() for _ in range(count)]
-        self.hosts = [f'{HOST}:{port}' for port in ports]
-        self.secure_hosts = [f'{HOST}:{servers.free_port()}' for _ in range(count)]
-        peers = [f'{HOST}:{servers.free_port()}:{servers.free_port()}' for _ in range(count)]
-        self.commands = []
-        for number, port in enumerate(ports):
-            data = self.folder / str(number)
-            data.mkdir()
-            (data / 'myid').write_text(str(number + 1))
-            lines = {'tickTime': 500, 'initLimit': 20, 'syncLimit': 20, 'dataDir': data, 'clientPort': port,
-                     'clientPortAddress': HOST, 'admin.enableServer': 'false', **(settings or {})}
-            if 1 < count:
-                lines |= {f'server.{other}': peer for other, peer in enumerate(peers, 1)}
-            if certificates:
-                pem = self.folder / 'server.pem'
-                pem.write_text(certificates.server.read_text() + certificates.server_key.read_text())
-                lines |= {'serverCnxnFactory': 'org.apache.zookeeper.server.NettyServerCnxnFactory',
-                          'secureClientPort': self.secure_hosts[number].split(':')[1], 'secureClientPortAddress': HOST,
-                          'ssl.keyStore.location': pem, 'ssl.keyStore.type': 'PEM',
-                          'ssl.trustStore.location': certificates.authority, 'ssl.trustStore.type': 'PEM'}
-            configuration = self.folder / f'{number}.cfg'
-            configuration.write_text(''.join(f'{name}={value}\n' for name, value in lines.items()))
-            jars = [self.folder, '/usr/share/java/zookeeper.jar', '/usr/share/java/*']
-            self.commands.append(['java', '-Xmx96m', '-XX:TieredStopAtLevel=1', *java, '-cp', ':'.join(map(str, jars)),
-                                  'org.apache.zookeeper.server.quorum.QuorumPeerMain', configuration])
-        self.processes = [None] * count
-        for number in range(count):
-            self.start(number)
-        self.wait()
-
-    def start(self, number):
-        self.processes[number] = self.servers.start(self.commands[number], self.folder / f'{number}.log')
-
-    def stop(self, number):
-        end(self.processes[number])
-
-    def wait(self):
-        """Until every server serves."""
-        for number in range(len(self.hosts)):
-            wait_for(lambda: 'Mode:' in self.ask(number, 'srvr'), f'ZooKeeper, {self.folder}', 240)
-
-    def ask(self, number, word):
-        try:
-            with socket.create_connection(self.hosts[number].split(':'), timeout=5) as connection:
-                connection.sendall(word.encode())
-                return b''.join(iter(lambda: connection.recv(4096), b'')).decode()
-        except OSError:
-            return ''
-
-    @property
-    def section(self):
-        return {'zookeeper': {'hosts': self.hosts}}
-
-    def client(self, **options):
-        """A session that stays."""
-        from kazoo.client import KazooClient
-        client = KazooClient(','.join(self.hosts), timeout=30, **options)
-        client.start(60)
-        self.servers.ends.callback(client.close)
-        self.servers.ends.callback(client.stop)
-        self.clients.append(client)
-        return client
-
-    def put(self, key, value, **options):
-        client = self.clients[-1] if self.clients else self.client()
-        is_ephemeral = '/members/' in key or key.endswith('/leader')
-        if client.exists(key):
-            client.set(key, value.encode())
-        else:
-            client.create(key, value.encode(), makepath=True, ephemeral=is_ephemeral, **options)
-
-    def walk(self, path='/'):
-        from kazoo.exceptions import NoNodeError
-        try:
-            (data, stat), children = self.clients[0].get(path), self.clients[0].get_children(path)
-        except NoNodeError:
-            return
-        yield path, data, stat
-        for child in children:
-            yield from self.walk(f'{path.rstrip("/")}/{child}')
-
-    def keys(self, prefix):
-        return {path.removeprefix(prefix): data.decode() for path, data, _ in self.walk(prefix.rstrip('/') or '/')}
-
-    def revision(self):
-        """What changes with every write; opening a session changes none of it."""
-        return [(path, stat.mzxid, stat.pzxid, stat.cversion, stat.aversion) for path, _, stat in self.walk()]
 
 
 class ZooKeeperTest(unittest.TestCase):
