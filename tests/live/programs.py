@@ -5,6 +5,7 @@ import functools
 import pathlib
 import shutil
 import subprocess
+import tempfile
 
 from servers import TARGET
 
@@ -36,3 +37,50 @@ def postgresql(major):
     if (system / "postgres").exists():
         return system
     return from_conda_forge(f"postgresql-{major}", "postgres", f"postgresql={major}", "tzdata")
+
+
+def from_debian(suite, program, *packages):
+    """The folder that has `program`, after `packages` of this suite of Debian have been unpacked; the system stays as it is."""
+    prefix = folder() / f"{program}-{suite}"
+    with open(folder() / f"{prefix.name}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (prefix / "usr" / "bin" / program).exists():
+            try:
+                unpack(suite, packages, prefix)
+            except (OSError, LookupError, subprocess.CalledProcessError) as error:
+                shutil.rmtree(prefix, ignore_errors=True)
+                raise SystemExit(f"Unpack {' and '.join(packages)} of Debian {suite} into {prefix} with dpkg-deb -x: {error}") from None
+    return prefix / "usr" / "bin"
+
+
+def unpack(suite, packages, prefix):
+    """Downloads packages from the system's mirror of Debian, with a state of apt that is thrown away."""
+    with tempfile.TemporaryDirectory() as name:
+        state = pathlib.Path(name)
+        state.chmod(0o755)
+        for part in ("lists/partial", "cache/archives/partial", "empty"):
+            (state / part).mkdir(parents=True)
+        (state / "status").touch()
+        (state / "sources.list").write_text(f"deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] {mirror()} {suite} main\n")
+        places = {"Etc::sourcelist": "sources.list", "Etc::sourceparts": "empty", "State::lists": "lists", "State::status": "status",
+                  "Cache": "cache"}
+        apt = ["apt-get", "-qq", "-oAcquire::Languages=none", *(f"-oDir::{option}={state / place}" for option, place in places.items())]
+        subprocess.run([*apt, "update"], check=True)
+        subprocess.run([*apt, "download", *packages], check=True, cwd=state)
+        for package in state.glob("*.deb"):
+            subprocess.run(["dpkg-deb", "-x", package, prefix], check=True)
+
+
+def mirror():
+    """The URL of Debian's main archive in the system's sources."""
+    command = ["apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)"]
+    urls = subprocess.run(command, check=True, capture_output=True, text=True).stdout.split()
+    for url in urls:
+        if url.rstrip("/").endswith("/debian"):
+            return url
+    raise LookupError("apt has no source for Debian")
+
+
+def etcd(suite="trixie"):
+    """The folder with etcd and etcdctl of a suite of Debian; trixie has 3.5.16."""
+    return from_debian(suite, "etcd", "etcd-server", "etcd-client")

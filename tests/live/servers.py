@@ -251,11 +251,13 @@ def respond(connection, status, body, *headers):
 
 
 class Etcd(Store):
-    """A cluster of etcd with so many servers."""
+    """A cluster of etcd with so many servers. `programs` is a folder with another etcd than the system's; `options` gives further
+    arguments for the server with a client URL."""
 
-    def __init__(self, servers, count=1, certificates=None, quota_bytes=None, host=HOST):
-        self.servers, self.certificates = servers, certificates
-        self.user = None
+    def __init__(self, servers, count=1, certificates=None, quota_bytes=None, host=HOST, programs=None, options=lambda url: []):
+        self.servers, self.certificates, self.programs = servers, certificates, programs or pathlib.Path()
+        # Of etcdctl; and the further settings of Patroni.
+        self.user, self.login = None, {}
         scheme = 'https' if certificates else 'http'
         names = [f'etcd{number}' for number in range(1, count + 1)]
         self.endpoints = [f'{scheme}://{host}:{servers.free_port()}' for _ in names]
@@ -263,9 +265,9 @@ class Etcd(Store):
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=servers.folder, prefix='etcd-'))
         self.commands = []
         for name, endpoint, peer in zip(names, self.endpoints, peers):
-            command = ['etcd', '--name', name, '--data-dir', self.folder / name, '--listen-client-urls', endpoint,
+            command = [self.programs / 'etcd', '--name', name, '--data-dir', self.folder / name, '--listen-client-urls', endpoint,
                        '--advertise-client-urls', endpoint, '--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer,
-                       '--initial-cluster', ','.join(map('='.join, zip(names, peers)))]
+                       '--initial-cluster', ','.join(map('='.join, zip(names, peers))), '--bcrypt-cost', '4']
             if has_api_2():
                 command.append('--enable-v2=true')
             if certificates:
@@ -273,7 +275,7 @@ class Etcd(Store):
                             '--trusted-ca-file', certificates.authority, '--client-cert-auth']
             if quota_bytes:
                 command += ['--quota-backend-bytes', quota_bytes]
-            self.commands.append(command)
+            self.commands.append(command + options(endpoint))
         self.processes = [None] * count
         for number in range(count):
             self.start(number)
@@ -290,6 +292,25 @@ class Etcd(Store):
     def stop(self, number):
         end(self.processes[number])
 
+    def lose_majority(self, lab=None):
+        for number in range(len(self.processes) // 2, len(self.processes)):
+            self.stop(number)
+
+    def version(self):
+        told = subprocess.run([self.programs / 'etcd', '--version'], check=True, capture_output=True, text=True)
+        return told.stdout.split()[2]
+
+    def require_login(self, permission):
+        """Enables authentication; `USER` gets this permission on /service/, and no other."""
+        for user in ('root', USER):
+            self.checked('user', 'add', f'{user}:{SECRET}')
+        self.checked('user', 'grant-role', 'root', 'root')
+        self.checked('role', 'add', 'patroni')
+        self.checked('role', 'grant-permission', '--prefix', 'patroni', permission, '/service/')
+        self.checked('user', 'grant-role', USER, 'patroni')
+        self.checked('auth', 'enable')
+        self.user, self.login = f'root:{SECRET}', {'username': USER, 'password': SECRET}
+
     @property
     def hosts(self):
         return [endpoint.split('://')[1] for endpoint in self.endpoints]
@@ -297,10 +318,10 @@ class Etcd(Store):
     @property
     def section(self):
         """Of Patroni's configuration."""
-        return {'etcd3': {'hosts': self.hosts}}
+        return {'etcd3': {'hosts': self.hosts, **self.login}}
 
     def ctl(self, *arguments, stdin=None):
-        command = ['etcdctl', '--endpoints', ','.join(self.endpoints), '--command-timeout', '10s']
+        command = [self.programs / 'etcdctl', '--endpoints', ','.join(self.endpoints), '--command-timeout', '10s']
         if self.certificates:
             command += ['--cacert', self.certificates.authority, '--cert', self.certificates.client,
                         '--key', self.certificates.client_key]
@@ -333,7 +354,12 @@ class Etcd(Store):
 
     def post(self, path, body, timeout=10):
         """The open answer of the first server's JSON gateway."""
-        return urllib.request.urlopen(f'{self.endpoints[0]}/v3/{path}', json.dumps(body).encode(), timeout)
+        headers = {}
+        if self.user and path != 'auth/authenticate':
+            with self.post('auth/authenticate', dict(zip(('name', 'password'), self.user.split(':')))) as answer:
+                headers['Authorization'] = json.load(answer)['token']
+        request = urllib.request.Request(f'{self.endpoints[0]}/v3/{path}', json.dumps(body).encode(), headers)
+        return urllib.request.urlopen(request, timeout=timeout)
 
     def revision(self):
         """Grows with every write."""
@@ -350,6 +376,12 @@ class Etcd2(Store):
     @property
     def section(self):
         return {'etcd': {'hosts': self.etcd.hosts}}
+
+    def version(self):
+        return self.etcd.version()
+
+    def lose_majority(self, lab=None):
+        self.etcd.lose_majority()
 
     def request(self, method, key, query=''):
         request = urllib.request.Request(self.url + key + query, method=method)
