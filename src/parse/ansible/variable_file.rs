@@ -29,7 +29,17 @@ pub(super) fn parse(text: &str) -> Option<Node> {
         "!unsafe" => Some(""),
         _ => None,
     };
-    yaml::parse_with_string_tags(SourceId(0), text, prefix_of).ok()
+    let load = |text: &str| yaml::parse_with_string_tags(SourceId(0), text, prefix_of).ok();
+    load(text).or_else(|| load(&with_inner_tabs_as_spaces(text)))
+}
+
+/// Ansible reads with libyaml, which accepts a tab between the parts of a line. Our parser follows PyYAML, which does not.
+fn with_inner_tabs_as_spaces(text: &str) -> String {
+    let lines = text.split_inclusive('\n').map(|line| {
+        let (indentation, rest) = line.split_at(line.len() - line.trim_start_matches([' ', '\t']).len());
+        indentation.to_owned() + &rest.replace('\t', " ")
+    });
+    lines.collect()
 }
 
 #[cfg(test)]
@@ -46,6 +56,13 @@ mod tests {
         assert_eq!(string("c"), "12");
         let list = document.get("d").expect("a list").span;
         assert_eq!(&text[list.start..list.end], "[x]");
+    }
+
+    #[test]
+    fn a_tab_can_separate_but_not_indent() {
+        let document = parse("a: one\t# first\nb:\ttwo\t\n").expect("libyaml accepts it");
+        assert_eq!(["a", "b"].map(|key| document.get(key).and_then(Node::as_str)), [Some("one"), Some("two")]);
+        assert!(parse("a:\n\tb: 1\n").is_none());
     }
 
     #[test]
