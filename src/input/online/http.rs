@@ -4,6 +4,7 @@
 use std::cell::{Cell, OnceCell};
 use std::error::Error;
 use std::rc::Rc;
+use std::time::Duration;
 
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Client, ClientBuilder, Method, redirect};
@@ -13,6 +14,11 @@ use crate::input::online::address::{Address, Hidden, Voucher, WITHHELD};
 use crate::input::online::clock::{self, Stopwatch};
 use crate::input::online::settings::{Bounds, Credentials, Tls};
 use crate::input::online::{OnlineError, server_words, tls};
+
+/// How often a request is repeated after "429 Too Many Requests".
+const RETRIES: usize = 3;
+/// The wait before that, if the server names none. Consul and etcd do not.
+const RETRY_WAIT: Duration = Duration::from_millis(200);
 
 /// What a server answered.
 #[derive(Clone, Debug)]
@@ -128,7 +134,29 @@ impl Http {
         self.send(Method::POST, address, headers, Some(body.to_string())).await
     }
 
+    /// Asks again while the server answers 429 and its wait fits into the time limit. The last answer is returned as it is.
     async fn send(
+        &self,
+        method: Method,
+        address: &Address,
+        headers: HeaderMap,
+        body: Option<String>,
+    ) -> Result<Answer, OnlineError> {
+        let watch = Stopwatch::start();
+        let time_left = || self.bounds.time.saturating_sub(Duration::from_millis(watch.milliseconds()));
+        let mut answer = self.send_once(method.clone(), address, headers.clone(), body.clone()).await?;
+        for _ in 0..RETRIES {
+            // The other half of the time is for the answer.
+            let Some(wait) = retry_after(&answer).filter(|wait| *wait <= time_left() / 2) else { break };
+            tokio::time::sleep(wait).await;
+            let again = self.send_once(method.clone(), address, headers.clone(), body.clone());
+            let Ok(again) = tokio::time::timeout(time_left(), again).await else { break };
+            answer = again?;
+        }
+        Ok(answer)
+    }
+
+    async fn send_once(
         &self,
         method: Method,
         address: &Address,
@@ -192,6 +220,12 @@ impl Http {
         self.taken.values.set(self.taken.values.get() + values);
         Ok(())
     }
+}
+
+/// How long to wait before the next try, if the server limits the rate of requests.
+fn retry_after(answer: &Answer) -> Option<Duration> {
+    let seconds = answer.headers.get("retry-after").and_then(|value| value.to_str().ok()?.trim().parse().ok());
+    (answer.status == 429).then(|| seconds.map_or(RETRY_WAIT, Duration::from_secs))
 }
 
 /// At least as many as there are values in a text of JSON.
