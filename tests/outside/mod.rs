@@ -1,5 +1,8 @@
 //! What real servers and programs answer, and what the consumers of reports accept. `tests/live` runs the servers themselves.
 
+mod healthy;
+#[cfg(feature = "online")]
+mod rate_limits;
 #[cfg(feature = "online")]
 mod server;
 
