@@ -23,7 +23,7 @@ pub struct DcsServers {
     pub is_listed: bool,
     /// Whether the user supposes that none of them answers.
     pub is_down: bool,
-    /// Whether one of them did not answer, or has an alarm.
+    /// Whether one of them with a vote did not answer, or has an alarm.
     pub has_error: bool,
     /// The address of the one that leads them.
     pub leader: Option<String>,
@@ -101,7 +101,8 @@ impl Snapshot {
                 None if self.clusters.len() == 1 => &only,
                 None => return None,
             };
-            Some((clusters.to_vec(), configuration.node.clone()?, configuration.document.as_ref()?))
+            let clusters = clusters.iter().copied().filter(|index| configuration.fits_group(self.clusters[*index].group));
+            Some((clusters.collect::<Vec<_>>(), configuration.node.clone()?, configuration.document.as_ref()?))
         });
         for (clusters, node, document) in found.collect::<Vec<_>>() {
             let addresses = ConfiguredAddresses::of(document);
@@ -143,7 +144,7 @@ impl DcsServers {
         Self {
             is_down: cluster.assumed.iter().any(|assumed| assumed.stops_dcs()),
             has_error: cluster.dcs_unreachable.is_some()
-                || servers.clone().any(|it| it.error.is_some() || !it.alarms.is_empty()),
+                || servers.clone().any(|it| (it.error.is_some() && !it.is_learner) || !it.alarms.is_empty()),
             leader: servers.find(|server| server.is_leader == Some(true)).map(|server| server.endpoint.clone()),
             ..Self::default()
         }
@@ -230,7 +231,7 @@ fn address(host: &str, port: &str) -> String {
 }
 
 /// Whether a host is reached under this name only from itself, or it is no name of a host.
-fn is_local(host: &str) -> bool {
+pub(crate) fn is_local(host: &str) -> bool {
     let is_local = |address: IpAddr| address.is_loopback() || address.is_unspecified();
     matches!(host, "" | "*" | "localhost") || host.parse().is_ok_and(is_local)
 }

@@ -5,6 +5,10 @@
 pub struct DcsServer {
     /// Its URL or address.
     pub endpoint: String,
+    /// Its further addresses, by which other inputs may name it.
+    pub other_endpoints: Vec<String>,
+    /// Its ID as a member of etcd.
+    pub id: Option<u64>,
     /// Its name among the servers.
     pub name: Option<String>,
     /// Version of the server, such as `3.5.16`.
@@ -15,6 +19,8 @@ pub struct DcsServer {
     pub database_bytes: Option<u64>,
     /// How much of that is in use, in bytes.
     pub database_bytes_in_use: Option<u64>,
+    /// The size at which it refuses writes, in bytes.
+    pub quota_bytes: Option<u64>,
     /// Alarms that are raised, such as `NOSPACE`.
     pub alarms: Vec<String>,
     /// How long its answer took, in milliseconds.
@@ -27,4 +33,14 @@ pub struct DcsServer {
     pub not_checked: Option<String>,
     /// Whether it has no vote, like a learner of etcd, an observer of ZooKeeper or a non-voter of Consul. It counts for no majority.
     pub is_learner: bool,
+}
+
+/// Whether a request failed because the server wants the client certificate that patrolint withheld from it. The server is up then.
+///
+/// It reads the reason in words, because that is all that a capture keeps. With TLS 1.3 the server refuses after the handshake, and
+/// its alert is often lost when it closes the connection.
+pub fn is_certificate_refusal(reason: &str) -> bool {
+    const REFUSALS: [&str; 6] = ["alert", "reset", "broken pipe", "closed", "close_notify", "eof"];
+    let Some((cause, _)) = reason.split_once("(queried without the client certificate") else { return false };
+    REFUSALS.iter().any(|refusal| cause.contains(refusal))
 }

@@ -15,6 +15,7 @@ use crate::evidence::pins::common_release;
 use crate::evidence::upkeep::replay_backlog_bytes;
 use crate::evidence::world::World;
 use crate::evidence::{AccessFile, ClusterSnapshot, Dcs, LocalConfiguration, ReadFrom, RestAnswer, Snapshot};
+use crate::input::dcs_server::is_certificate_refusal;
 use crate::input::source_map::SourceId;
 use crate::model::behaviour::Behaviours;
 use crate::model::cluster::{Cluster, MemberStatus, Raised};
@@ -203,10 +204,12 @@ impl<'a> Outline<'a> {
         };
         let mut by_name: BTreeMap<ClusterName<'_>, Vec<&LocalConfiguration>> = BTreeMap::new();
         for configuration in &snapshot.configurations {
-            by_name.entry(cluster_name(configuration)).or_default().push(configuration);
+            by_name.entry(cluster_name(snapshot, configuration)).or_default().push(configuration);
         }
         let mut scenes = Vec::new();
         let mut taken: BTreeSet<ClusterName<'_>> = BTreeSet::new();
+        let with_keys = snapshot.clusters.iter().filter(|cluster| cluster.dcs.is_some());
+        let scopes_with_keys: BTreeSet<&str> = with_keys.map(|cluster| cluster.scope.as_str()).collect();
         for cluster in &snapshot.clusters {
             let name = |started| (Some(cluster.scope.as_str()), cluster.namespace.as_str(), started);
             let is_known = cluster.dcs.is_some()
@@ -223,6 +226,10 @@ impl<'a> Outline<'a> {
                 configurations.extend(by_name.get(&name).cloned().unwrap_or_default());
                 taken.insert(name);
             }
+            // Each Citus group has its own dynamic configuration. Files alone are compared across the groups.
+            if cluster.group.is_some() && scopes_with_keys.contains(cluster.scope.as_str()) {
+                configurations.retain(|configuration| configuration.fits_group(cluster.group));
+            }
             if !is_known && configurations.is_empty() {
                 continue;
             }
@@ -230,7 +237,7 @@ impl<'a> Outline<'a> {
         }
         // Those of no cluster in the order of the input; files without a scope each by itself.
         for configuration in &snapshot.configurations {
-            let name = cluster_name(configuration);
+            let name = cluster_name(snapshot, configuration);
             match name.0 {
                 None => scenes.push(scene(None, vec![configuration])),
                 Some(_) if !taken.contains(&name) => {
@@ -669,6 +676,8 @@ impl<'a> Scene<'a> {
                     put("reachable", Some(usable.into()));
                     put("rest", self.rest_json(&member.name).map(value));
                 }
+                // The other members show their certificate, so this says nothing about what they get.
+                Some(RestAnswer::Unreachable { reason }) if is_certificate_refusal(reason) => {}
                 Some(RestAnswer::Unreachable { reason }) => {
                     put("reachable", Some(false.into()));
                     put("unreachable_because", Some(reason.clone().into()));
@@ -773,7 +782,15 @@ impl<'a> Subject<'a> {
                 missing(scene.settles("members/"), format_args!("no complete list of the members of {scope}"))
             }
             Need::Members => missing(!scene.releases.is_empty(), format_args!("no member keys of {scope}")),
-            Need::Rest => lacking(&|name| scene.rest(name).is_none()).map(|names| format!("no REST answer of {names}")),
+            Need::Rest => {
+                let refuses = |name: &str| {
+                    matches!(scene.rest(name), Some(RestAnswer::Unreachable { reason }) if is_certificate_refusal(reason))
+                };
+                let why = "because patrolint withheld its client certificate; use https with cacert for the DCS";
+                let refused = || lacking(&refuses).map(|names| format!("{names}, {why}"));
+                let names = lacking(&|name| scene.rest(name).is_none()).or_else(refused);
+                names.map(|names| format!("no REST answer of {names}"))
+            }
             Need::Status => {
                 let known = scene.model().is_some_and(|model| 0 < model.last_lsn);
                 missing(known, format_args!("no WAL position in /status of {scope}"))
@@ -821,7 +838,7 @@ fn relatives(snapshot: &Snapshot) -> Relatives<'_> {
 }
 
 /// The command that fetches what [`Subject::missing`] names.
-pub fn how_to_fetch(missing: &str) -> Option<&'static str> {
+pub fn how_to_fetch(missing: &str, snapshot: &Snapshot) -> Option<&'static str> {
     const COMMANDS: [(&[&str], &str); 5] = [
         (&["no sql.", "no primary"], "patrolint sql | psql -X, as a superuser on each member"),
         (&["no dynamic configuration"], "patronictl show-config"),
@@ -835,7 +852,14 @@ pub fn how_to_fetch(missing: &str) -> Option<&'static str> {
     COMMANDS
         .iter()
         .find(|(starts, _)| starts.iter().any(|start| missing.starts_with(start)))
-        .map(|(_, command)| *command)
+        // No program dumps the keys of Raft.
+        .filter(|(_, command)| !command.starts_with("etcdctl") || !snapshot.clusters.iter().any(|it| it.is_read_through_members))
+        .map(|(_, command)| match snapshot.clusters.as_slice() {
+            [only] if command.starts_with("etcdctl") && crate::evidence::namespace::of_pods(snapshot, only).is_some() => {
+                "kubectl get endpoints,configmaps,pods -o json"
+            }
+            _ => *command,
+        })
 }
 
 /// `bootstrap.dcs` of a configuration file.
@@ -844,10 +868,8 @@ pub fn bootstrap(configuration: &LocalConfiguration) -> Option<Dynamic<'_>> {
     Some(Dynamic { node, origin: "bootstrap.dcs" })
 }
 
-/// `namespace` without slashes at the ends.
-fn cluster_name(configuration: &LocalConfiguration) -> ClusterName<'_> {
-    let namespace = configuration.document.as_ref().and_then(|document| document.get("namespace"));
-    let namespace = namespace.and_then(Tree::as_str).map_or("service", |text| text.trim_matches('/'));
+fn cluster_name<'a>(snapshot: &'a Snapshot, configuration: &'a LocalConfiguration) -> ClusterName<'a> {
+    let namespace = crate::evidence::namespace::of_configuration(snapshot, configuration);
     (configuration.scope.as_deref(), namespace, configuration.cluster)
 }
 
@@ -975,6 +997,7 @@ fn server_value(server: &DcsServer) -> Value {
         ("is_leader", Value::from(server.is_leader)),
         ("database_bytes", Value::from(server.database_bytes)),
         ("database_bytes_in_use", Value::from(server.database_bytes_in_use)),
+        ("quota_bytes", Value::from(server.quota_bytes)),
         ("alarms", server.alarms.iter().map(String::as_str).collect()),
         ("latency_ms", Value::from(server.latency_ms)),
         ("clock_ahead_seconds", Value::from(server.clock_ahead_seconds)),

@@ -1,36 +1,50 @@
 //! What the APIs of etcd have in common: which servers to query, one after the other until one answers, and what to do without a
 //! majority.
 
-use futures_util::future::join_all;
+use std::collections::{BTreeMap, BTreeSet};
+use std::pin::pin;
+
+use futures_util::{StreamExt as _, stream};
 use hickory_resolver::TokioResolver;
 use hickory_resolver::proto::rr::RData;
 use reqwest::header::HeaderMap;
 use serde_json::Value;
+use tokio::time::{Instant, timeout_at};
 
 use crate::input::dcs_server::DcsServer;
 use crate::input::online::address::{Address, Voucher, WITHHELD};
+use crate::input::online::etcd_servers::{self, Member, ServerStatus};
 use crate::input::online::http::Http;
 use crate::input::online::settings::{Etcd, Limits, Tls};
 use crate::input::online::{DcsReader, Keys, OnlineError, Pending, first, server_words};
 
+/// So many leases are queried at a time.
+const LEASES_AT_ONCE: usize = 16;
+
 /// One of the APIs.
 pub(super) trait Api {
-    /// Every key below a path, as a server has it: confirmed by the others, or only its own data.
-    async fn keys(&self, endpoint: &Address, prefix: &str, agreed: bool) -> Result<Keys, OnlineError>;
+    /// What further requests to the same server need.
+    type Connection<'a>;
 
-    /// The servers in a server's member list, including itself, and what their addresses are good for; one that has not
-    /// started yet has no URL.
+    /// Every key below a path, as a server has it: confirmed by the others, or only its own data.
+    async fn keys<'a>(
+        &self,
+        endpoint: &'a Address,
+        prefix: &str,
+        agreed: bool,
+    ) -> Result<(Keys, Self::Connection<'a>), OnlineError>;
+
+    /// The seconds that a lease has left, if the server tells.
+    async fn time_to_live(&self, connection: &Self::Connection<'_>, lease: &str) -> Option<i64>;
+
+    /// The servers in a server's member list, including itself, and what their addresses are good for.
     async fn members(&self, endpoint: &Address) -> Result<(Vec<Member>, Voucher), OnlineError>;
 
     /// Adds the status that a server reports.
-    async fn ask(&self, endpoint: &Address, server: &mut DcsServer) -> Result<(), OnlineError>;
-}
+    async fn ask(&self, endpoint: &Address, status: &mut ServerStatus) -> Result<(), OnlineError>;
 
-/// A server in the member list of another one.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Member {
-    pub name: Option<String>,
-    pub url: String,
+    /// The client for what every server offers over HTTP.
+    fn http(&self) -> &Http;
 }
 
 /// Reads etcd by one of its APIs.
@@ -46,35 +60,19 @@ pub(super) fn reader(settings: &Etcd, limits: Limits, api: impl Api + 'static) -
 }
 
 impl<A: Api> Reader<A> {
-    /// The servers that etcd itself names, each with its name; those of the settings if it names none, or is behind proxies.
-    async fn members(&self) -> Result<Vec<(Option<String>, Address)>, OnlineError> {
-        let endpoints = endpoints(&self.settings, self.limits).await?;
-        let (listed, voucher) = match self.settings.use_proxies {
-            true => Default::default(),
-            false => {
-                let ask = async |endpoint| self.api.members(endpoint).await;
-                first(&endpoints, self.limits.dcs, ask).await.unwrap_or_default()
-            }
-        };
-        if listed.is_empty() {
-            return Ok(endpoints.into_iter().map(|endpoint| (None, endpoint)).collect());
+    /// Adds the time that the keys have left. It only completes them, so a lease that is refused or late is left out.
+    async fn add_times_to_live(&self, connection: &A::Connection<'_>, keys: &mut Keys) {
+        let end = Instant::now() + self.limits.dcs / 4;
+        let leases: BTreeSet<String> = keys.keys.iter().filter_map(|key| key.lease.clone()).collect();
+        let answers = stream::iter(leases).take(self.limits.leases);
+        let answers = answers.map(async |lease| (self.api.time_to_live(connection, &lease).await, lease));
+        let (mut answers, mut seconds) = (pin!(answers.buffer_unordered(LEASES_AT_ONCE)), BTreeMap::new());
+        while let Ok(Some((left, lease))) = timeout_at(end, answers.next()).await {
+            seconds.extend(left.map(|left| (lease, left)));
         }
-        let address = |member: Member| (member.name, Address::reported(&member.url, voucher, &endpoints));
-        Ok(listed.into_iter().map(address).collect())
-    }
-
-    async fn server(&self, name: Option<String>, address: Address) -> DcsServer {
-        if address.url().is_none() {
-            return DcsServer { name, error: Some("it has not started yet".to_owned()), ..DcsServer::default() };
+        for key in &mut keys.keys {
+            key.ttl_seconds = key.ttl_seconds.or_else(|| seconds.get(key.lease.as_ref()?).copied());
         }
-        let mut server = DcsServer { endpoint: address.to_string(), name, ..DcsServer::default() };
-        let asked = tokio::time::timeout(self.limits.dcs, self.api.ask(&address, &mut server)).await;
-        match asked.unwrap_or_else(|_| Err(OnlineError::no_answer(&address, self.limits.dcs))) {
-            Ok(()) => {}
-            Err(OnlineError::Server { reason, .. } | OnlineError::Denied { reason, .. }) => server.error = Some(reason),
-            Err(error) => server.error = Some(error.to_string()),
-        }
-        server
     }
 
     /// Why a server was queried without the credentials of the settings, if it was.
@@ -91,28 +89,29 @@ impl<A: Api> DcsReader for Reader<A> {
             let endpoints = endpoints(&self.settings, self.limits).await?;
             let ask = async |agreed| {
                 let ask = async |endpoint| {
-                    let keys = self.api.keys(endpoint, prefix, agreed).await?;
-                    Ok(Keys { withheld: self.withheld(endpoint), ..keys })
+                    let (keys, connection) = self.api.keys(endpoint, prefix, agreed).await?;
+                    Ok((Keys { withheld: self.withheld(endpoint), ..keys }, connection))
                 };
                 first(&endpoints, self.limits.dcs / 2, ask).await
             };
             match ask(true).await {
-                // Without a majority a server still returns its own data, if the read need not be consistent.
+                Ok((mut keys, connection)) => {
+                    self.add_times_to_live(&connection, &mut keys).await;
+                    Ok(keys)
+                }
+                // Without a majority a server still returns its own data, if the read need not be consistent. Its leases
+                // are not queried, because only a leader knows their time (etcd, v3_server.go, `leaseTimeToLive`).
                 Err(error @ (OnlineError::Server { .. } | OnlineError::NoServer(_))) => match ask(false).await {
-                    Ok(keys) => Ok(Keys { stale: Some(error.to_string()), ..keys }),
+                    Ok((keys, _)) => Ok(Keys { stale: Some(error.to_string()), ..keys }),
                     Err(_) => Err(error),
                 },
-                other => other,
+                Err(error) => Err(error),
             }
         })
     }
 
     fn servers(&self) -> Pending<'_, Vec<DcsServer>> {
-        Box::pin(async move {
-            let members = self.members().await.unwrap_or_default();
-            let queried = members.into_iter().take(self.limits.servers);
-            join_all(queried.map(async |(name, address)| self.server(name, address).await)).await
-        })
+        Box::pin(etcd_servers::read(&self.api, &self.settings, self.limits))
     }
 }
 
@@ -130,7 +129,10 @@ pub(super) async fn endpoints(settings: &Etcd, limits: Limits) -> Result<Vec<Add
         let suffix = settings.srv_suffix.as_deref();
         let ask = from_srv(domain, suffix, |name| discovery.records(name), |url| discovery.client_urls(url));
         match tokio::time::timeout(limits.dcs, ask).await {
-            Ok(Ok(urls)) => return Ok(urls.iter().take(limits.servers).map(|url| of_domain(url, domain)).collect()),
+            Ok(Ok(urls)) => {
+                let addresses = urls.iter().map(|url| of_domain(url, domain, &settings.endpoints));
+                return Ok(addresses.take(limits.servers).collect());
+            }
             Ok(Err(reason)) => none = format!("the SRV records of {domain} name no server of etcd{reason}"),
             Err(_) => none = format!("the SRV records of {domain} cannot be looked up in time"),
         }
@@ -142,8 +144,8 @@ pub(super) async fn endpoints(settings: &Etcd, limits: Limits) -> Result<Vec<Add
 
 /// A server of SRV records. Nothing proves these, but hosts of the configured domain are as good as configured: their addresses come
 /// from the name servers, too.
-fn of_domain(url: &str, domain: &str) -> Address {
-    let found = Address::reported(url, Voucher::default(), &[]);
+fn of_domain(url: &str, domain: &str, configured: &[Address]) -> Address {
+    let found = Address::reported(url, Voucher::default(), configured);
     let host = found.url().and_then(reqwest::Url::host_str).unwrap_or_default();
     let domain = domain.trim_end_matches('.').to_lowercase();
     let is_of_domain = host.strip_suffix(&domain).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'));
@@ -186,6 +188,8 @@ where
                 break;
             }
         }
+        // The target "." says that there is no such service (RFC 2782), and a peer may list Unix sockets.
+        endpoints.retain(|url| url.starts_with("http") && reqwest::Url::parse(url).is_ok());
         if !endpoints.is_empty() {
             endpoints.sort();
             endpoints.dedup();
@@ -208,7 +212,7 @@ impl Discovery {
         let resolver = resolver.map_err(|error| {
             OnlineError::Settings(format!("no name server is usable: {}", server_words::cause(&error)))
         })?;
-        // As Patroni: the peer is queried with the settings' own authorities.
+        // As Patroni: the peer's certificate is not verified, and it is shown none.
         let tls = Tls { insecure: true, ..Tls::default() };
         Ok(Self { resolver, http: Http::new(&tls, limits.of_dcs())? })
     }
@@ -231,18 +235,6 @@ impl Discovery {
     }
 }
 
-/// Why a server is of no use though it answers.
-pub(super) const NO_LEADER: &str = "it has no etcd leader";
-
-/// The servers of an answer with `members`, which both HTTP APIs write alike.
-pub(super) fn listed(answer: &Value) -> Vec<Member> {
-    let member = |member: &Value| Member {
-        name: member["name"].as_str().filter(|name| !name.is_empty()).map(str::to_owned),
-        url: member["clientURLs"].as_array().and_then(|urls| urls.first()?.as_str()).unwrap_or_default().to_owned(),
-    };
-    answer["members"].as_array().into_iter().flatten().map(member).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use std::cell::RefCell;
@@ -252,7 +244,7 @@ mod tests {
     #[test]
     fn records_are_good_for_hosts_of_their_domain() {
         let check =
-            |url: &str, expect: bool| assert_eq!(of_domain(url, "Example.org.").gets_secrets(), expect, "{url}");
+            |url: &str, expect: bool| assert_eq!(of_domain(url, "Example.org.", &[]).gets_secrets(), expect, "{url}");
         for url in ["http://etcd1.example.org:2379", "https://example.org:2379"] {
             check(url, true);
         }
@@ -299,6 +291,7 @@ mod tests {
         ];
         check(None, &[], &all, Err(": no such name"));
         check(None, &[(all[3], "e1", 4001)], &all[..4], Ok(&["http://e1:4001"]));
+        check(None, &[(first, "", 0), (all[1], "e1", 2379)], &all[..2], Ok(&["http://e1:2379"]));
         let suffixed = ["_etcd-client-ssl-eu._tcp.example.org", "_etcd-client-eu._tcp.example.org"];
         check(Some("eu"), &[(suffixed[1], "e1", 2379)], &suffixed, Ok(&["http://e1:2379"]));
     }

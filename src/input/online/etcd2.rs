@@ -2,12 +2,12 @@
 
 use serde_json::Value;
 
-use crate::input::dcs_server::DcsServer;
 use crate::input::online::address::{Address, Voucher};
-use crate::input::online::etcd::{self, Api, Member};
+use crate::input::online::etcd::Api;
+use crate::input::online::etcd_servers::{self, Member, ServerStatus};
 use crate::input::online::http::{Answer, Http, basic, clock_ahead};
 use crate::input::online::settings::{Etcd, Limits};
-use crate::input::online::{Keys, OnlineError, StoredKey, server_words};
+use crate::input::online::{Keys, OnlineError, StoredKey, etcd_health, server_words};
 
 /// The code of etcd for a key that is not there.
 const KEY_NOT_FOUND: u64 = 100;
@@ -37,13 +37,21 @@ impl Etcd2 {
         let body: Option<Value> = serde_json::from_slice(&answer.body).ok();
         match (answer.status, body) {
             (200, Some(body)) => Ok((body, answer.voucher)),
+            (status @ (401 | 403), _) => Err(endpoint.denies(format!("HTTP status {status} to GET {path}"))),
             _ => Err(endpoint.fails(format!("HTTP status {} to GET {path}", answer.status))),
         }
     }
 }
 
 impl Api for Etcd2 {
-    async fn keys(&self, endpoint: &Address, prefix: &str, agreed: bool) -> Result<Keys, OnlineError> {
+    type Connection<'a> = ();
+
+    async fn keys<'a>(
+        &self,
+        endpoint: &'a Address,
+        prefix: &str,
+        agreed: bool,
+    ) -> Result<(Keys, Self::Connection<'a>), OnlineError> {
         let path = format!("/v2/keys{}?recursive=true&quorum={agreed}", escaped(prefix.trim_end_matches('/')));
         let answer = self.get(endpoint, &path).await?;
         let revision = answer.headers.get("x-etcd-index").and_then(|index| index.to_str().ok()?.parse().ok());
@@ -64,15 +72,21 @@ impl Api for Etcd2 {
             }
         }
         keys.keys.sort_by(|one, other| one.path.cmp(&other.path));
-        Ok(keys)
+        Ok((keys, ()))
+    }
+
+    /// There are no leases; each key has its own time.
+    async fn time_to_live(&self, (): &Self::Connection<'_>, _: &str) -> Option<i64> {
+        None
     }
 
     async fn members(&self, endpoint: &Address) -> Result<(Vec<Member>, Voucher), OnlineError> {
         let (answer, voucher) = self.json(endpoint, "/v2/members").await?;
-        Ok((etcd::listed(&answer), voucher))
+        Ok((etcd_servers::listed(&answer), voucher))
     }
 
-    async fn ask(&self, endpoint: &Address, server: &mut DcsServer) -> Result<(), OnlineError> {
+    async fn ask(&self, endpoint: &Address, status: &mut ServerStatus) -> Result<(), OnlineError> {
+        let server = &mut status.server;
         let answer = self.get(endpoint, "/version").await?;
         server.latency_ms = Some(answer.latency_ms);
         server.clock_ahead_seconds = clock_ahead(&answer);
@@ -80,7 +94,18 @@ impl Api for Etcd2 {
         server.version = version["etcdserver"].as_str().and_then(server_words::version);
         let (stats, _) = self.json(endpoint, "/v2/stats/self").await?;
         server.is_leader = stats["state"].as_str().map(|state| state == "StateLeader");
+        status.id = stats["id"].as_str().and_then(|id| u64::from_str_radix(id, 16).ok());
+        // These statistics show neither a lost majority nor a learner: a leader that is left alone stays "StateLeader" in them.
+        if let Err(OnlineError::Server { reason, .. }) = etcd_health::read(&self.http, endpoint, status).await {
+            status.server.not_checked = Some(format!("{reason}; allow that request"));
+        }
+        // The quota applies only to the API v3.
+        status.server.alarms.retain(|alarm| alarm != "NOSPACE");
         Ok(())
+    }
+
+    fn http(&self) -> &Http {
+        &self.http
     }
 }
 

@@ -1,16 +1,15 @@
 //! etcd's API v3 through its JSON gateway, as Patroni uses it.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use reqwest::header::{AUTHORIZATION, HeaderMap};
 use serde_json::{Value, json};
 
-use crate::input::dcs_server::DcsServer;
 use crate::input::online::address::{Address, Hidden, Voucher};
-use crate::input::online::etcd::{self, Api, Member};
+use crate::input::online::etcd::Api;
+use crate::input::online::etcd_servers::{self, Member, NO_LEADER, ServerStatus};
 use crate::input::online::http::{Answer, Http, clock_ahead, token};
 use crate::input::online::settings::{Etcd, Limits};
 use crate::input::online::{Keys, OnlineError, StoredKey, server_words};
@@ -58,6 +57,12 @@ impl Etcd3 {
     pub(super) async fn gateway<'a>(&self, endpoint: &'a Address) -> Result<Gateway<'a>, OnlineError> {
         let answer = self.http.get(&endpoint.at("/version"), HeaderMap::new()).await?;
         let failed = |reason: &str| endpoint.fails(reason);
+        match answer.status {
+            // etcd lets everybody see its version, so a proxy in front of it refuses.
+            401 | 403 => return Err(endpoint.denies(format!("HTTP status {} to GET /version", answer.status))),
+            404 => return Err(failed("it has no /version: is it etcd? A gRPC proxy of etcd requires --grpc")),
+            _ => {}
+        }
         let body: Value =
             serde_json::from_slice(&answer.body).map_err(|_| failed("its /version is not JSON: is it etcd?"))?;
         let text = |name: &str| body[name].as_str().unwrap_or_default().to_owned();
@@ -100,7 +105,10 @@ impl Etcd3 {
             self.authenticate(gateway).await?;
         }
         match self.send(gateway, method, body).await {
-            Err(OnlineError::Denied { .. }) if has_old_token => {
+            // A new token brings no more rights, and each login is an entry in etcd's Raft log.
+            Err(OnlineError::Denied { reason, .. })
+                if has_old_token && gateway.endpoint.gets_secrets() && reason != "permission denied" =>
+            {
                 self.token.replace(None);
                 self.authenticate(gateway).await?;
                 self.send(gateway, method, body).await
@@ -140,7 +148,14 @@ impl Etcd3 {
 }
 
 impl Api for Etcd3 {
-    async fn keys(&self, endpoint: &Address, prefix: &str, agreed: bool) -> Result<Keys, OnlineError> {
+    type Connection<'a> = Gateway<'a>;
+
+    async fn keys<'a>(
+        &self,
+        endpoint: &'a Address,
+        prefix: &str,
+        agreed: bool,
+    ) -> Result<(Keys, Gateway<'a>), OnlineError> {
         let gateway = self.gateway(endpoint).await?;
         let body = json!({
             "key": STANDARD.encode(prefix),
@@ -148,46 +163,50 @@ impl Api for Etcd3 {
             "serializable": !agreed,
         });
         let answer = self.call(&gateway, "/kv/range", &body).await?;
-        let mut keys = keys(&answer).map_err(|what| endpoint.fails(format!("its answer contains {what}")))?;
+        let keys = keys(&answer).map_err(|what| endpoint.fails(format!("its answer contains {what}")))?;
         let revision = number(&answer["header"]["revision"]);
-        drop(answer);
-        let mut ttls = BTreeMap::new();
-        let leases: BTreeSet<_> = keys.iter().filter_map(|key| key.lease.clone()).collect();
-        for lease in leases.into_iter().take(self.limits.leases) {
-            // It only completes the status: without the right to read it, the rest is still usable.
-            let answer = self.call(&gateway, lease_method(&gateway), &json!({ "ID": lease })).await.ok();
-            let ttl = answer.and_then(|answer| answer["TTL"].as_str().and_then(|text| text.parse::<i64>().ok()));
-            ttls.insert(lease, ttl);
-        }
-        for key in &mut keys {
-            key.ttl_seconds = key.lease.as_ref().and_then(|lease| ttls.get(lease).copied().flatten());
-        }
         let voucher = gateway.voucher;
-        Ok(Keys { endpoint: endpoint.to_string(), revision, keys, voucher, ..Keys::default() })
+        Ok((Keys { endpoint: endpoint.to_string(), revision, keys, voucher, ..Keys::default() }, gateway))
+    }
+
+    async fn time_to_live(&self, gateway: &Self::Connection<'_>, lease: &str) -> Option<i64> {
+        let answer = self.send(gateway, lease_method(gateway), &json!({ "ID": lease })).await.ok()?;
+        match answer["TTL"].as_str() {
+            Some(seconds) => seconds.parse().ok(),
+            // The gateway leaves out a zero.
+            None => answer["grantedTTL"].is_string().then_some(0),
+        }
     }
 
     async fn members(&self, endpoint: &Address) -> Result<(Vec<Member>, Voucher), OnlineError> {
         let gateway = self.gateway(endpoint).await?;
         let answer = self.call(&gateway, "/cluster/member/list", &json!({})).await?;
-        Ok((etcd::listed(&answer), gateway.voucher))
+        Ok((etcd_servers::listed(&answer), gateway.voucher))
     }
 
-    async fn ask(&self, endpoint: &Address, server: &mut DcsServer) -> Result<(), OnlineError> {
+    async fn ask(&self, endpoint: &Address, ServerStatus { id, server }: &mut ServerStatus) -> Result<(), OnlineError> {
         let gateway = self.gateway(endpoint).await?;
         server.version = Some(gateway.version.clone());
         server.latency_ms = Some(gateway.latency_ms);
         server.clock_ahead_seconds = gateway.clock_ahead_seconds;
         let status = self.call(&gateway, "/maintenance/status", &json!({})).await?;
         let (own, leader) = (number(&status["header"]["member_id"]), number(&status["leader"]));
+        *id = own;
+        server.is_learner = status["isLearner"] == true;
+        server.quota_bytes = number(&status["dbSizeQuota"]);
         server.is_leader = Some(own.is_some() && own == leader);
         server.database_bytes = number(&status["dbSize"]);
         server.database_bytes_in_use = number(&status["dbSizeInUse"]);
         let errors = status["errors"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        server.alarms = errors.map(server_words::alarm).collect();
+        server.alarms = server_words::alarms(errors);
         match leader {
-            None | Some(0) => Err(endpoint.fails(etcd::NO_LEADER)),
+            None | Some(0) => Err(endpoint.fails(NO_LEADER)),
             Some(_) => Ok(()),
         }
+    }
+
+    fn http(&self) -> &Http {
+        &self.http
     }
 }
 
@@ -197,6 +216,10 @@ impl Api for Etcd3 {
 ///
 /// The server's: what is wrong with it.
 pub fn keys(answer: &Value) -> Result<Vec<StoredKey>, &'static str> {
+    // etcd pages only if the request has a limit. A missing key would read as a missing leader or member.
+    if answer["more"] == true {
+        return Err("only a part of the keys");
+    }
     let mut keys = Vec::new();
     for item in answer["kvs"].as_array().into_iter().flatten() {
         let bytes = |name: &str| match &item[name] {
@@ -218,7 +241,8 @@ pub fn keys(answer: &Value) -> Result<Vec<StoredKey>, &'static str> {
 
 /// The answer's JSON, or the error in it.
 ///
-/// The gateway writes errors as `{"error": …, "message": …, "code": …}`, `error` being an object in old releases.
+/// The gateway writes errors as `{"error": …, "message": …, "code": …}`, `error` being an object in old releases, and missing in
+/// new ones. What etcd refuses before the gateway sees it is plain text.
 fn decode(endpoint: &Address, answer: &Answer) -> Result<Value, OnlineError> {
     let body: Option<Value> = serde_json::from_slice(&answer.body).ok();
     if answer.status < 400 {
@@ -229,7 +253,16 @@ fn decode(endpoint: &Address, answer: &Answer) -> Result<Value, OnlineError> {
     match texts.into_iter().filter_map(Value::as_str).find_map(server_words::message) {
         Some(reason) if is_denial(reason) => Err(endpoint.denies(reason)),
         Some(reason) => Err(endpoint.fails(reason)),
-        None => Err(endpoint.fails(format!("HTTP status {}", answer.status))),
+        None => Err(match answer.status {
+            400 if answer.body.starts_with(b"CommonName of client") => endpoint.denies(server_words::COMMON_NAME),
+            401 | 403 => endpoint.denies(format!("HTTP status {}", answer.status)),
+            404 => endpoint.fails(server_words::NO_GATEWAY),
+            421 => {
+                endpoint.denies("it refuses this host name (HTTP status 421); add the name to etcd's --host-whitelist")
+            }
+            429 => endpoint.fails("too many requests"),
+            status => endpoint.fails(format!("HTTP status {status}")),
+        }),
     }
 }
 

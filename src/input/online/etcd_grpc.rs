@@ -1,15 +1,14 @@
 //! etcd's API v3 through gRPC, for servers whose JSON gateway is turned off or out of reach.
 
-use std::collections::BTreeMap;
-
 use etcd_client::{Certificate, Client, ConnectOptions, Error, GetOptions, Identity, TlsOptions};
 use tokio::net::TcpStream;
 
-use crate::input::dcs_server::DcsServer;
 use crate::input::online::address::{Address, Voucher};
 use crate::input::online::clock::Stopwatch;
-use crate::input::online::etcd::{self, Api, Member};
+use crate::input::online::etcd::Api;
+use crate::input::online::etcd_servers::{Member, NO_LEADER, ServerStatus};
 use crate::input::online::etcd3::is_denial;
+use crate::input::online::http::Http;
 use crate::input::online::settings::{Etcd, Limits, Tls};
 use crate::input::online::{Keys, OnlineError, StoredKey, server_words, tls};
 
@@ -19,11 +18,15 @@ const UNAUTHENTICATED: i32 = 16;
 /// The code of gRPC for what the user may not do.
 const PERMISSION_DENIED: i32 = 7;
 
+/// The code of gRPC for an answer that is too large for the client.
+const OUT_OF_RANGE: i32 = 11;
+
 /// Reads etcd through gRPC.
 pub struct EtcdGrpc {
     settings: Etcd,
     limits: Limits,
     options: ConnectOptions,
+    http: Http,
 }
 
 impl EtcdGrpc {
@@ -32,7 +35,7 @@ impl EtcdGrpc {
     /// A file in the settings is unusable, or they require what the client cannot do.
     pub fn new(settings: &Etcd, limits: Limits) -> Result<Self, OnlineError> {
         let options = ConnectOptions::new().with_connect_timeout(limits.dcs).with_timeout(limits.dcs);
-        Ok(Self { settings: settings.clone(), limits, options })
+        Ok(Self { settings: settings.clone(), limits, options, http: Http::new(&settings.tls, limits.of_dcs())? })
     }
 
     /// A client that is let in.
@@ -70,33 +73,44 @@ impl EtcdGrpc {
 }
 
 impl Api for EtcdGrpc {
-    async fn keys(&self, endpoint: &Address, prefix: &str, agreed: bool) -> Result<Keys, OnlineError> {
-        let mut client = self.client(endpoint).await?;
+    type Connection<'a> = Client;
+
+    async fn keys<'a>(
+        &self,
+        endpoint: &'a Address,
+        prefix: &str,
+        agreed: bool,
+    ) -> Result<(Keys, Self::Connection<'a>), OnlineError> {
+        let client = self.client(endpoint).await?;
         let options = GetOptions::new().with_prefix();
         let options = if agreed { options } else { options.with_serializable() };
         let mut kv = client.kv_client().max_decoding_message_size(self.limits.grpc_bytes);
-        let answer = kv.get(prefix, Some(options)).await.map_err(|error| failure(endpoint, &error))?;
+        let answer = kv.get(prefix, Some(options)).await.map_err(|error| match &error {
+            Error::GRpcStatus(status) if status.code() as i32 == OUT_OF_RANGE => {
+                let mebibytes = self.limits.grpc_bytes >> 20;
+                endpoint.fails(format!("its answer is larger than {mebibytes} MiB; select one cluster, or omit --grpc"))
+            }
+            error => failure(endpoint, error),
+        })?;
         let mut keys = Keys { endpoint: endpoint.to_string(), voucher: self.voucher(endpoint), ..Keys::default() };
         keys.revision = answer.header().and_then(|header| u64::try_from(header.revision()).ok());
-        let mut ttls = BTreeMap::new();
         for item in answer.kvs() {
             let path = item.key_str().map_err(|_| endpoint.fails("its answer contains a malformed key"))?;
             let lease = item.lease();
-            if lease != 0 && ttls.len() < self.limits.leases && !ttls.contains_key(&lease) {
-                // It only completes the status: without the right to read it, the rest is still usable.
-                let ttl = client.lease_time_to_live(lease, None).await.ok().map(|answer| answer.ttl());
-                ttls.insert(lease, ttl);
-            }
             keys.keys.push(StoredKey {
                 path: path.to_owned(),
                 value: item.value().to_vec(),
                 revision: u64::try_from(item.mod_revision()).ok(),
                 lease: (lease != 0).then(|| lease.to_string()),
-                ttl_seconds: ttls.get(&lease).copied().flatten(),
+                ttl_seconds: None,
             });
         }
         keys.keys.sort_by(|one, other| one.path.cmp(&other.path));
-        Ok(keys)
+        Ok((keys, client))
+    }
+
+    async fn time_to_live(&self, client: &Self::Connection<'_>, lease: &str) -> Option<i64> {
+        Some(client.lease_client().time_to_live(lease.parse().ok()?, None).await.ok()?.ttl())
     }
 
     async fn members(&self, endpoint: &Address) -> Result<(Vec<Member>, Voucher), OnlineError> {
@@ -104,26 +118,35 @@ impl Api for EtcdGrpc {
         let answer = client.member_list().await.map_err(|error| failure(endpoint, &error))?;
         let member = |member: &etcd_client::Member| Member {
             name: Some(member.name().to_owned()).filter(|name| !name.is_empty()),
-            url: member.client_urls().first().cloned().unwrap_or_default(),
+            id: Some(member.id()),
+            client_urls: member.client_urls().to_vec(),
+            peer_url: member.peer_urls().first().cloned().unwrap_or_default(),
+            is_learner: member.is_learner(),
         };
         Ok((answer.members().iter().map(member).collect(), self.voucher(endpoint)))
     }
 
-    async fn ask(&self, endpoint: &Address, server: &mut DcsServer) -> Result<(), OnlineError> {
+    async fn ask(&self, endpoint: &Address, ServerStatus { id, server }: &mut ServerStatus) -> Result<(), OnlineError> {
         let watch = Stopwatch::start();
         let mut client = self.client(endpoint).await?;
         let status = client.status().await.map_err(|error| failure(endpoint, &error))?;
         let own = status.header().map(etcd_client::ResponseHeader::member_id);
+        *id = own;
+        server.is_learner = status.is_learner();
         server.latency_ms = Some(watch.milliseconds());
         server.version = server_words::version(status.version());
         server.is_leader = Some(own == Some(status.leader()));
         server.database_bytes = u64::try_from(status.db_size()).ok();
         server.database_bytes_in_use = u64::try_from(status.raft_used_db_size()).ok();
-        server.alarms = status.errors().iter().map(|text| server_words::alarm(text)).collect();
+        server.alarms = server_words::alarms(status.errors().iter().map(String::as_str));
         match status.leader() {
-            0 => Err(endpoint.fails(etcd::NO_LEADER)),
+            0 => Err(endpoint.fails(NO_LEADER)),
             _ => Ok(()),
         }
+    }
+
+    fn http(&self) -> &Http {
+        &self.http
     }
 }
 

@@ -12,7 +12,9 @@ pub mod etcd2;
 pub mod etcd3;
 #[cfg(feature = "etcd-grpc")]
 pub mod etcd_grpc;
+mod etcd_health;
 pub mod etcd_history;
+mod etcd_servers;
 pub mod host;
 pub mod http;
 pub mod journal;
@@ -20,6 +22,7 @@ pub mod journal;
 pub mod kubernetes;
 pub mod log_files;
 pub mod postgresql;
+pub mod raft;
 pub mod rest_api;
 pub mod server_words;
 pub mod settings;
@@ -31,6 +34,10 @@ pub mod zookeeper;
 use std::future::Future;
 use std::pin::Pin;
 use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::input::dcs_server::DcsServer;
 use crate::input::online::address::{Address, Voucher};
@@ -63,6 +70,8 @@ pub struct Keys {
     pub keys: Vec<StoredKey>,
     /// Why they may be old, in words: a server without the consent of a majority gave them.
     pub stale: Option<String>,
+    /// Why there may be more keys than these, in words: access rules hide some.
+    pub incomplete: Option<String>,
     /// What else is to be known about them, in words.
     pub doubts: Vec<String>,
     /// What the server was not sent, and why, in words.
@@ -183,13 +192,17 @@ pub fn reader(dcs: &Dcs, limits: Limits) -> Result<Box<dyn DcsReader>, OnlineErr
         Dcs::ZooKeeper(_) => {
             Err(OnlineError::Settings("this build cannot read ZooKeeper: build with --features zookeeper".to_owned()))
         }
+        Dcs::Raft(_) | Dcs::Exhibitor => Err(OnlineError::Settings("only the members can read this DCS".to_owned())),
         Dcs::Kubernetes(_) => {
             Err(OnlineError::Settings("this build cannot read Kubernetes: build with --features kubernetes".to_owned()))
         }
     }
 }
 
-/// Queries one server after the other until one answers, each for its share of `total`.
+/// Queries one server after the other until one answers within `total`.
+///
+/// The next one is queried when a server fails or has had its share of the time. The slow one may still answer, because a large
+/// answer takes as long from any server.
 ///
 /// A server that denies ends it: the others would, too.
 ///
@@ -201,15 +214,30 @@ async fn first<'a, T>(
     total: Duration,
     ask: impl AsyncFn(&'a Address) -> Result<T, OnlineError>,
 ) -> Result<T, OnlineError> {
+    /// Bounds the memory that unfinished answers take.
+    const AT_ONCE: usize = 3;
     let share = total / u32::try_from(endpoints.len().max(1)).unwrap_or(u32::MAX);
-    let mut failures = Vec::new();
-    for endpoint in endpoints {
-        match tokio::time::timeout(share, ask(endpoint)).await {
-            Ok(Err(error @ OnlineError::Server { .. })) => failures.push(error),
-            Ok(other) => return other,
-            Err(_) => failures.push(OnlineError::no_answer(endpoint, share)),
+    let (end, ask) = (Instant::now() + total, &ask);
+    let attempt = async |(index, endpoint): (usize, &'a Address)| {
+        let start = Instant::now();
+        let end = end.min(start + share * AT_ONCE as u32);
+        let late = |_| Err(OnlineError::no_answer(endpoint, end.saturating_duration_since(start)));
+        (index, timeout_at(end, ask(endpoint)).await.unwrap_or_else(late))
+    };
+    let (mut waiting, mut running, mut failures) = (endpoints.iter().enumerate(), FuturesUnordered::new(), Vec::new());
+    loop {
+        if running.len() < AT_ONCE {
+            running.extend(waiting.next().map(&attempt));
+        }
+        match timeout(share, running.next()).await {
+            Ok(Some((index, Err(error @ OnlineError::Server { .. })))) => failures.push((index, error)),
+            Ok(Some((_, other))) => return other,
+            Ok(None) => break,
+            Err(_) => {}
         }
     }
+    failures.sort_by_key(|(index, _)| *index);
+    let failures: Vec<OnlineError> = failures.into_iter().map(|(_, error)| error).collect();
     match <[OnlineError; 1]>::try_from(failures) {
         Ok([only]) => Err(only),
         Err(failures) => Err(OnlineError::NoServer(failures)),

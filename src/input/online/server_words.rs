@@ -2,7 +2,18 @@
 //!
 //! So a server that repeats a password, a URL or control characters in an error does not bring them into any output.
 
+use std::collections::BTreeSet;
 use std::error::Error;
+
+/// Why etcd's gateway refuses a client certificate.
+///
+/// Source: etcd, server/embed/serve.go, `accessController.ServeHTTP`, 3.5.30.
+pub const COMMON_NAME: &str = "etcd has users, so its JSON gateway refuses a client certificate with a common name (CN); use a \
+                               certificate without one, or read etcd with --grpc";
+
+/// What status 404 means for a method of etcd's API v3.
+pub const NO_GATEWAY: &str = "its JSON gateway is off (HTTP status 404); set enable-grpc-gateway: true in etcd's configuration, or \
+                              read etcd with --grpc";
 
 /// Messages by which etcd and Consul explain a failure. Of two that fit, the first one counts.
 ///
@@ -58,9 +69,29 @@ pub fn message(text: &str) -> Option<&'static str> {
     MESSAGES.into_iter().find(|message| text.contains(message))
 }
 
-/// An alarm's name, in the text of etcd's status: `memberID:… alarm:NOSPACE`.
-pub fn alarm(text: &str) -> String {
-    ALARMS.into_iter().find(|alarm| text.contains(alarm)).unwrap_or("an unknown alarm").to_owned()
+/// An alarm's name: `memberID:… alarm:NOSPACE` in etcd's status, `ALARM NOSPACE` in its health. Both have other texts, too.
+pub fn alarm(text: &str) -> Option<&'static str> {
+    let is_alarm = text.contains("alarm:") || text.starts_with("ALARM ");
+    is_alarm.then(|| ALARMS.into_iter().find(|alarm| text.contains(alarm)).unwrap_or("UNKNOWN"))
+}
+
+/// The alarms among the errors of etcd's status, each once, though every member may have raised it.
+pub fn alarms<'a>(errors: impl Iterator<Item = &'a str>) -> Vec<String> {
+    errors.filter_map(alarm).collect::<BTreeSet<_>>().into_iter().map(str::to_owned).collect()
+}
+
+/// What to do about a DCS that cannot be read for this reason.
+pub fn advice(reason: &str) -> &'static str {
+    if reason.contains(COMMON_NAME) {
+        "Patroni fails in the same way; see patrolint explain PTD320"
+    } else if reason.contains(NO_GATEWAY) {
+        "Patroni fails in the same way; see patrolint explain PTD314"
+    } else if ["permission denied", "user name is empty", "authentication failed"].iter().any(|it| reason.contains(it))
+    {
+        "check the credentials in the configuration, and whether they may read the cluster's keys"
+    } else {
+        "check the address, and whether this host can reach it"
+    }
 }
 
 /// A server's version, such as `3.5.16` or `v1.31.2`, without what follows the numbers.
@@ -82,6 +113,9 @@ pub fn session(text: &str) -> Option<String> {
 
 /// The innermost cause of a client's error, which is what people can act on; never the URL.
 pub fn cause(error: &(dyn Error + 'static)) -> String {
+    if let Some(explanation) = super::tls::explain(error) {
+        return explanation;
+    }
     let mut innermost = error;
     while let Some(source) = innermost.source() {
         innermost = source;
@@ -115,8 +149,10 @@ mod tests {
         for text in ["", "hunter2", "wrong password hunter2", "\u{1b}[31m"] {
             assert_eq!(message(text), None, "{text}");
         }
-        assert_eq!(alarm("memberID:1 alarm:NOSPACE "), "NOSPACE");
-        assert_eq!(alarm("alarm:hunter2"), "an unknown alarm");
+        assert_eq!(alarm("memberID:1 alarm:NOSPACE "), Some("NOSPACE"));
+        assert_eq!(alarm("ALARM CORRUPT"), Some("CORRUPT"));
+        assert_eq!(alarm("alarm:hunter2"), Some("UNKNOWN"));
+        assert_eq!(alarm("etcdserver: no leader"), None);
     }
 
     #[test]

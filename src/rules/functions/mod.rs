@@ -3,6 +3,7 @@
 pub(super) mod addresses;
 mod availability;
 mod clients;
+mod dcs_servers;
 mod environment;
 mod failover;
 pub(super) mod keys;
@@ -56,6 +57,8 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("controlled_parameters", schema::settings::controlled_parameters),
     ("converted_wal_keep", parameters::converted_wal_keep),
     ("date_scalars", yaml::scalars::date_scalars),
+    ("dcs_server_health", dcs_servers::dcs_server_health),
+    ("dcs_voters", dcs_servers::dcs_voters),
     ("deprecated_keys", schema::values::deprecated_keys),
     ("different_bootstrap", nodes::different_bootstrap),
     ("different_credentials", nodes::different_credentials),
@@ -83,6 +86,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("float_identifiers", yaml::scalars::float_identifiers),
     ("forbidden_addresses", schema::placement::forbidden_addresses),
     ("forced_parameters", parameters::forced_parameters),
+    ("fullest_dcs_database", dcs_servers::fullest_dcs_database),
     ("haproxy_backends", clients::haproxy::backends),
     ("haproxy_without_members", clients::haproxy::without_members),
     ("idle_archiving", parameters::idle_archiving),
