@@ -2,7 +2,7 @@ name: patrolint
 description: Check Patroni's configuration before it is deployed
 inputs:
   paths:
-    description: Files and directories to check, separated by blanks or line breaks
+    description: Files and directories to check, separated by blanks or line breaks. A name with a blank needs a line of its own
     default: .
   arguments:
     description: Further options of patrolint check, separated by blanks or line breaks
@@ -12,7 +12,7 @@ inputs:
     default: ""
 outputs:
   sarif:
-    description: The report for github/codeql-action/upload-sarif
+    description: The report for github/codeql-action/upload-sarif; empty if patrolint could not check anything
     value: ${{ steps.check.outputs.sarif }}
 runs:
   using: composite
@@ -39,8 +39,21 @@ runs:
         PATHS: ${{ inputs.paths }}
         ARGUMENTS: ${{ inputs.arguments }}
       run: |
-        read -ra paths <<< "${PATHS//$'\n'/ }"
+        paths=()
+        while read -r line; do
+          read -ra words <<< "$line"
+          if [ -e "$line" ]; then paths+=("$line"); else paths+=("${words[@]}"); fi
+        done <<< "$PATHS"
         read -ra arguments <<< "${ARGUMENTS//$'\n'/ }"
-        echo "sarif=$RUNNER_TEMP/patrolint.sarif" >> "$GITHUB_OUTPUT"
-        patrolint check --output github=- --output "markdown=$GITHUB_STEP_SUMMARY" \
-          --output "sarif=$RUNNER_TEMP/patrolint.sarif" "${arguments[@]}" -- "${paths[@]}"
+        # A job can use the action twice, so each run has a folder of its own.
+        reports=$(mktemp -d "$RUNNER_TEMP/patrolint.XXXXXX")
+        status=0
+        patrolint check --output github=- --output "markdown=$reports/summary.md" \
+          --output "sarif=$reports/patrolint.sarif" "${arguments[@]}" -- "${paths[@]}" || status=$?
+        if [ -f "$reports/patrolint.sarif" ]; then
+          echo "sarif=$reports/patrolint.sarif" >> "$GITHUB_OUTPUT"
+          # GitHub drops a summary of more than 1 MiB.
+          LC_ALL=C awk '(size += length + 1) > 1000000 { print "\nThe other findings are in the log."; exit } 1' \
+            "$reports/summary.md" >> "$GITHUB_STEP_SUMMARY"
+        fi
+        exit "$status"

@@ -390,7 +390,7 @@ fn predictions_of_small_clusters() {
             );
         }
         for way in &prediction.ways {
-            let command = ways::command(&way.measure, &prediction.scope).unwrap_or_default();
+            let command = ways::command(&way.measure, &prediction.scope, None).unwrap_or_default();
             let _ = writeln!(out, "way: {}; {command}; {}", ways::what(way), ways::way(way));
         }
         let _ =
@@ -524,7 +524,8 @@ fn quorums_of_small_clusters() {
                 let _ = writeln!(out, "  without {}: {:?}", margins.names_of(lost).join(" "), outcome.writes);
             }
         }
-        let _ = report.advice().iter().try_for_each(|it| writeln!(out, "advice: {}", words::advice(it, "demo", 3).0));
+        let _ =
+            report.advice().iter().try_for_each(|it| writeln!(out, "advice: {}", words::advice(it, "demo", None, 3).0));
         out.push('\n');
     };
     let fine = || json!({});

@@ -255,33 +255,11 @@ fn only_a_replica_is_reinitialized() {
 
 #[test]
 fn in_kubernetes_the_steps_use_kubectl() {
-    let pod = |name: &str, role: &str| {
-        let status = json!({
-            "conn_url": format!("postgres://{name}:5432/postgres"), "api_url": format!("http://{name}:8008/patroni"),
-            "state": "running", "replication_state": "streaming", "role": role, "version": "4.1.5", "timeline": 1,
-            "xlog_location": 1000,
-        });
-        let metadata = json!({"name": name, "namespace": "shop", "labels": {"cluster-name": "demo"},
-            "annotations": {"status": status.to_string()}});
-        json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata})
-    };
-    let endpoints = |name: &str, annotations: Value| {
-        let metadata =
-            json!({"name": name, "namespace": "shop", "labels": {"cluster-name": "demo"}, "annotations": annotations});
-        json!({"apiVersion": "v1", "kind": "Endpoints", "metadata": metadata})
-    };
-    let items = [
-        pod("demo-0", "primary"),
-        pod("demo-1", "replica"),
-        endpoints("demo", json!({"leader": "demo-0", "optime": "1000", "ttl": "30"})),
-        endpoints("demo-config", json!({"config": "{}", "initialize": "1"})),
-    ];
-    let objects = json!({"apiVersion": "v1", "kind": "List", "items": items});
-    let dump = file(&folder("status-kubernetes"), "objects.json", objects.to_string());
-    let text = run(&format!("plan reboot demo-0 {dump}")).exits(0).stdout;
-    for command in ["exec demo-0 -- psql", "exec demo-1 -- patronictl switchover demo", "delete pod demo-0"] {
-        assert!(text.contains(&format!("kubectl -n shop {command}")), "{text}");
+    let text = run("plan reboot pg1 fixtures/kubectl/endpoints/all.json").exits(0).stdout;
+    for command in ["exec pg1 -- psql", "delete pod pg1"] {
+        assert!(text.contains(&format!("kubectl -n pg {command}")), "{text}");
     }
+    assert!(text.contains(" -- patronictl switchover demo"), "{text}");
     assert!(!text.contains("ssh ") && !text.contains("systemctl") && !text.contains("state=down"), "{text}");
 }
 

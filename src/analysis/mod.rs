@@ -163,6 +163,10 @@ pub enum AnalysisError {
 impl AnalysisError {
     fn no_keys(cluster: &ClusterSnapshot) -> Self {
         let scope = cluster.name().to_owned();
+        if cluster.dcs.as_ref().is_some_and(|dcs| dcs.kind == crate::evidence::DcsKind::Kubernetes) {
+            let help = format!("kubectl -n {} get endpoints,configmaps,pods -o json", quoted(&cluster.namespace));
+            return Self::NoKeys { help, scope };
+        }
         let prefix = quoted(&format!("/{}/{scope}/", cluster.namespace));
         Self::NoKeys { help: format!("etcdctl get --prefix {prefix} -w json"), scope }
     }
@@ -325,7 +329,7 @@ impl Analysis {
         let is_plan = matches!(report, Report::Plan(_));
         let mut covered = CoveredReport::new(report, &self.snapshot, voided);
         if let ([cluster], true) = (self.snapshot.clusters.as_slice(), is_plan) {
-            covered.deployment = Deployment::of(cluster);
+            covered.deployment = Deployment::of(&self.snapshot, cluster);
             if !cluster.probes.is_empty() {
                 covered.readiness = Readiness::of(cluster, &self.check());
             }
@@ -610,6 +614,7 @@ impl Options {
         if let Some(group) = self.group {
             let groups: Vec<u32> = snapshot.clusters.iter().filter_map(|cluster| cluster.group).collect();
             snapshot.clusters.retain(|cluster| cluster.group == Some(group));
+            snapshot.configurations.retain(|configuration| configuration.fits_group(Some(group)));
             if snapshot.clusters.is_empty() {
                 let groups = groups.iter().map(u32::to_string);
                 return Err(AnalysisError::unknown("Citus group", &group.to_string(), groups));

@@ -1,23 +1,25 @@
 //! What was read, as files: a folder for each cluster, with its keys, its members' answers and what describes the capture.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::hash::RandomState;
 use std::sync::LazyLock;
 
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 
-use crate::capture::members::{Asked, folder};
+use crate::capture::clusters::{CapturedCluster, ClusterKey};
+use crate::capture::members::Asked;
 use crate::capture::{Picture, Taken, Target};
 use crate::input::RawFile;
 use crate::input::dcs_server::DcsServer;
 use crate::input::online::address::Address;
 use crate::input::online::settings::Dcs;
-use crate::input::online::{Keys, OnlineError, StoredKey};
+use crate::input::online::{Keys, OnlineError};
 use crate::input::source_map::SourceId;
 use crate::model::disclosure::{self, Origin};
 use crate::model::message::vocabulary::Vocabulary;
 use crate::parse::format_version::CAPTURE_VERSION;
+use crate::parse::key_layout::ClusterName;
 use crate::parse::{json as parse_json, yaml};
 
 /// The source of trees that belong to no source map.
@@ -38,39 +40,44 @@ pub struct Writer<'a> {
 /// What was read of one cluster.
 #[derive(Default)]
 struct Cluster<'a> {
-    keys: Vec<&'a StoredKey>,
+    keys: Vec<ClusterKey<'a>>,
     asked: Vec<&'a Asked>,
 }
 
 impl Writer<'_> {
     /// The files, and what did not work.
-    pub fn write(&self, taken: &Taken) -> Picture {
-        let mut clusters: BTreeMap<String, Cluster<'_>> = BTreeMap::new();
-        if let Some(scope) = &self.target.scope
-            && taken.keys.is_err()
-        {
-            clusters.insert(scope.clone(), Cluster::default());
-        }
-        for key in taken.keys.iter().flat_map(|keys| &keys.keys) {
-            clusters.entry(folder(&key.path, &self.target.namespace)).or_default().keys.push(key);
+    pub fn write(&self, taken: &Taken, captured: &BTreeMap<String, CapturedCluster>) -> Picture {
+        let mut clusters: BTreeMap<&str, Cluster<'_>> = BTreeMap::new();
+        for key in taken.keys.iter().flat_map(|keys| self.target.cluster_keys(keys)) {
+            clusters.entry(key.base).or_default().keys.push(key);
         }
         for asked in &taken.asked {
-            clusters.entry(asked.id.cluster.clone()).or_default().asked.push(asked);
+            clusters.entry(&asked.id.cluster).or_default().asked.push(asked);
         }
         let taken_at = self.ended as u64;
         let mut picture = Picture { files: Vec::new(), failures: failures(taken), taken_at };
-        for (name, cluster) in &clusters {
-            self.write_cluster(name, cluster, taken, &mut picture.files);
+        for (base, captured) in captured {
+            let cluster = clusters.remove(base.as_str()).unwrap_or_default();
+            self.write_cluster(captured, &cluster, taken, &mut picture.files);
         }
         picture
     }
 
-    fn write_cluster(&self, name: &str, cluster: &Cluster<'_>, taken: &Taken, files: &mut Vec<RawFile>) {
-        let folder = file_name(name);
+    fn write_cluster(
+        &self,
+        captured: &CapturedCluster,
+        cluster: &Cluster<'_>,
+        taken: &Taken,
+        files: &mut Vec<RawFile>,
+    ) {
+        let CapturedCluster { name, folder } = captured;
         let mut add = |path: &str, text: String| {
             files.push(RawFile { name: format!("{folder}/{path}"), bytes: text.into_bytes(), ..RawFile::default() });
         };
         match &taken.keys {
+            Ok(keys) if self.target.dcs.is_read_through_members() => {
+                keys.stale.iter().for_each(|reason| add("dcs/UNREACHABLE.txt", format!("{reason}\n")));
+            }
             Ok(keys) => add("dcs/keys.json", pretty(&self.keys(keys, &cluster.keys, &taken.doubts))),
             Err(error) => add("dcs/UNREACHABLE.txt", format!("{error}\n")),
         }
@@ -86,7 +93,9 @@ impl Writer<'_> {
                     Ok(answer) => {
                         let body = String::from_utf8_lossy(&answer.body);
                         let (kind, text) = match *path {
-                            "/metrics" => ("txt", Vocabulary::with([name, &asked.id.name]).redacted(&body)),
+                            "/metrics" => {
+                                ("txt", Vocabulary::with([name.scope.as_str(), &asked.id.name]).redacted(&body))
+                            }
                             "/config" => ("json", redacted(&body, Origin::Dynamic)),
                             _ => ("json", redacted(&body, Origin::Patroni)),
                         };
@@ -110,10 +119,10 @@ impl Writer<'_> {
         });
     }
 
-    fn keys(&self, keys: &Keys, own: &[&StoredKey], doubts: &[String]) -> Value {
-        let key = |key: &&StoredKey| {
+    fn keys(&self, keys: &Keys, own: &[ClusterKey<'_>], doubts: &[String]) -> Value {
+        let key = |ClusterKey { name, stored: key, .. }: &ClusterKey<'_>| {
             let mut told = Map::new();
-            let origin = Origin::of_key(&key.path);
+            let origin = Origin::of_key(name);
             match std::str::from_utf8(&key.value) {
                 Ok(text) => told.insert("value".to_owned(), redacted(text, origin).into()),
                 Err(error) => told.insert("not_utf8_from".to_owned(), error.valid_up_to().into()),
@@ -128,13 +137,13 @@ impl Writer<'_> {
             "dcs": section(&self.target.dcs),
             "revision": keys.revision,
             "doubts": doubts,
+            "incomplete": keys.incomplete,
             "keys": own.iter().map(key).collect::<Map<_, _>>(),
         })
     }
 
     /// What was read, where from, when, and what failed.
-    fn manifest(&self, name: &str, cluster: &Cluster<'_>, taken: &Taken) -> Value {
-        let (scope, group) = scope_and_group(name);
+    fn manifest(&self, name: &ClusterName, cluster: &Cluster<'_>, taken: &Taken) -> Value {
         let mut read = Vec::new();
         match &taken.keys {
             Ok(keys) => read.push(json!({ "what": "keys", "from": keys.endpoint })),
@@ -154,9 +163,9 @@ impl Writer<'_> {
         json!({
             "patrolint_capture": CAPTURE_VERSION,
             "patrolint_version": env!("CARGO_PKG_VERSION"),
-            "scope": scope,
-            "namespace": self.target.namespace,
-            "group": group,
+            "scope": name.scope,
+            "namespace": name.namespace,
+            "group": name.group,
             "dcs": section(&self.target.dcs),
             "capture_started": time(self.started),
             "capture_ended": time(self.ended),
@@ -164,20 +173,6 @@ impl Writer<'_> {
             "read": read,
             "left_out": "values that are not known to be harmless; equal values have equal marks",
         })
-    }
-}
-
-/// The scopes that keys below `prefix` belong to.
-pub fn scopes(keys: &Keys, prefix: &str) -> Vec<String> {
-    let scopes = keys.keys.iter().filter_map(|key| key.path.strip_prefix(prefix)?.split_once('/'));
-    let scopes: BTreeSet<String> = scopes.map(|(scope, _)| scope.to_owned()).collect();
-    scopes.into_iter().collect()
-}
-
-fn scope_and_group(folder: &str) -> (&str, Option<u32>) {
-    match folder.rsplit_once('.').map(|(scope, group)| (scope, group.parse().ok())) {
-        Some((scope, Some(group))) => (scope, Some(group)),
-        _ => (folder, None),
     }
 }
 
@@ -189,6 +184,8 @@ fn section(dcs: &Dcs) -> &'static str {
         Dcs::Consul(_) => "consul",
         Dcs::ZooKeeper(_) => "zookeeper",
         Dcs::Kubernetes(_) => "kubernetes",
+        Dcs::Raft(_) => "raft",
+        Dcs::Exhibitor => "exhibitor",
     }
 }
 
@@ -200,6 +197,7 @@ fn server(server: &DcsServer) -> Value {
         "is_leader": server.is_leader,
         "database_bytes": server.database_bytes,
         "database_bytes_in_use": server.database_bytes_in_use,
+        "quota_bytes": server.quota_bytes,
         "alarms": server.alarms,
         "latency_ms": server.latency_ms,
         "clock_ahead_seconds": server.clock_ahead_seconds,
@@ -217,7 +215,8 @@ fn endpoint(asked: &Asked) -> String {
 /// What did not work, in words.
 fn failures(taken: &Taken) -> Vec<String> {
     let dcs = taken.keys.as_ref().err().map(|error| format!("the DCS: {error}"));
-    let doubts = taken.doubts.iter().map(|doubt| format!("the DCS: {doubt}"));
+    let incomplete = taken.keys.iter().filter_map(|keys| keys.incomplete.as_ref());
+    let doubts = taken.doubts.iter().chain(incomplete).map(|doubt| format!("the DCS: {doubt}"));
     let of_servers = taken
         .servers
         .iter()
@@ -317,6 +316,8 @@ fn time(seconds: f64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     #[test]

@@ -10,6 +10,7 @@ use crate::input::online::settings::Dcs;
 use crate::model::disclosure::Origin;
 use crate::parse::capture_additions::{HistoricValue, KeyHistory};
 use crate::parse::format_version::CAPTURE_VERSION;
+use crate::parse::key_layout::ClusterName;
 
 /// The file in the folder of a cluster.
 pub(super) const KEY_HISTORY: &str = "dcs/key-history.json";
@@ -27,9 +28,8 @@ impl Picture {
                 continue;
             };
             let group = manifest["group"].as_u64().and_then(|group| u32::try_from(group).ok());
-            let parts =
-                [target.namespace.clone(), scope.to_owned(), group.map(|it| it.to_string()).unwrap_or_default()];
-            let prefix: String = parts.iter().filter(|part| !part.is_empty()).map(|part| format!("/{part}")).collect();
+            let namespace = manifest["namespace"].as_str().unwrap_or(&target.namespace);
+            let prefix = ClusterName::new(namespace, scope, group).base();
             let past = etcd_history::read(settings, target.limits, &format!("{prefix}/"), revision).await;
             let history = KeyHistory {
                 patrolint_key_history: CAPTURE_VERSION,
@@ -37,7 +37,7 @@ impl Picture {
                 group,
                 compacted: past.is_compacted,
                 error: past.error.map(|error| error.to_string()),
-                versions: past.keys.into_iter().map(|(name, all)| (name, all.iter().map(hidden).collect())).collect(),
+                versions: past.keys.iter().map(|(name, all)| (name.to_owned(), hidden(name, all))).collect(),
             };
             let bytes = pretty(&json!(history)).into_bytes();
             self.files.push(RawFile { name: format!("{folder}/{KEY_HISTORY}"), bytes, ..RawFile::default() });
@@ -54,6 +54,14 @@ impl Picture {
         manifests.map(|(folder, _)| folder.to_owned()).collect()
     }
 
+    /// The folder of a scope; of a Citus cluster, that of the group with this member.
+    pub fn folder_of(&self, scope: Option<&str>, member: Option<&str>) -> Option<String> {
+        self.cluster_folders().into_iter().rev().max_by_key(|folder| {
+            let manifest = self.json(folder, MANIFEST);
+            (manifest["scope"].as_str() == scope, member.is_some_and(|member| manifest["nodes"].get(member).is_some()))
+        })
+    }
+
     /// A JSON file in the folder of a cluster; null if it is not there.
     pub(super) fn json(&self, folder: &str, path: &str) -> Value {
         let file = self.files.iter().find(|file| file.name.split_once('/') == Some((folder, path)));
@@ -61,10 +69,13 @@ impl Picture {
     }
 }
 
-fn hidden(version: &KeyVersion) -> HistoricValue {
-    let value = version.key.as_ref().map(|key| match str::from_utf8(&key.value) {
-        Ok(text) => redacted(text, Origin::of_key(&key.path)),
-        Err(_) => "***".to_owned(),
-    });
-    HistoricValue { revision: version.revision, value }
+fn hidden(name: &str, versions: &[KeyVersion]) -> Vec<HistoricValue> {
+    let hidden = |version: &KeyVersion| {
+        let value = version.key.as_ref().map(|key| match str::from_utf8(&key.value) {
+            Ok(text) => redacted(text, Origin::of_key(name)),
+            Err(_) => "***".to_owned(),
+        });
+        HistoricValue { revision: version.revision, value }
+    };
+    versions.iter().map(hidden).collect()
 }

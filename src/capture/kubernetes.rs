@@ -46,6 +46,10 @@ fn translate(lists: &Lists, settings: &Settings) -> Result<Keys, OnlineError> {
     let malformed = |reason: String| OnlineError::Server { endpoint: lists.endpoint.clone(), reason };
     let documents = lists.texts.iter().map(|text| json::parse(NOWHERE, text)).collect::<Result<Vec<_>, _>>();
     let documents = documents.map_err(|_| malformed("its answer is not JSON: is it Kubernetes?".to_owned()))?;
+    // The API splits a list only on request, and Patroni reads no second page either.
+    if documents.iter().any(|list| kubernetes::next_page(list).is_some()) {
+        return Err(malformed("it returns only a part of a list, although no limit was requested".to_owned()));
+    }
     let (endpoint, revision) = (lists.endpoint.clone(), one_revision(&documents));
     let mut keys = Keys { endpoint, revision, voucher: lists.voucher, ..Keys::default() };
     let layout = Layout { scope_label: Some(&settings.scope_label), use_endpoints: Some(settings.use_endpoints) };

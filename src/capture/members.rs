@@ -6,7 +6,7 @@ use std::pin::pin;
 use futures_util::future::{join, join_all};
 use futures_util::{StreamExt as _, stream};
 
-use crate::capture::{Progress, Scale};
+use crate::capture::{Progress, Scale, Target};
 use crate::input::online::address::Address;
 use crate::input::online::clock::Stopwatch;
 use crate::input::online::http::Answer;
@@ -15,20 +15,23 @@ use crate::input::online::settings::Limits;
 use crate::input::online::{Keys, OnlineError};
 use crate::input::source_map::SourceId;
 use crate::parse::json;
+use crate::parse::key_layout::ClusterName;
 use crate::parse::tree::Node;
 
 /// The source of trees that belong to no source map.
 const NOWHERE: SourceId = SourceId(u32::MAX);
 
 /// What verdicts need.
-const STATUS: &str = "/patroni";
+pub const STATUS: &str = "/patroni";
+/// What shows the keys of the DCS, the most important first.
+pub const VIEWS: [&str; 3] = ["/cluster", "/config", "/history"];
 /// What else may help.
 const MORE: [&str; 4] = ["/cluster", "/config", "/history", "/metrics"];
 
-/// The folder of a cluster and the name of a member.
+/// A cluster and the name of a member.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct MemberId {
-    /// The scope, or scope and Citus group, as [`crate::capture::files`] names folders.
+    /// The path above the keys of its cluster.
     pub cluster: String,
     /// Name of the member.
     pub name: String,
@@ -43,19 +46,25 @@ pub struct Asked {
     pub answers: Vec<(&'static str, Result<Answer, OnlineError>)>,
 }
 
+impl Asked {
+    pub fn answer(&self, path: &str) -> Option<&Answer> {
+        self.answers.iter().find(|(asked, _)| *asked == path)?.1.as_ref().ok()
+    }
+}
+
 /// The `api_url` or `conn_url` of every member that the DCS names; `own` is that of the configuration.
 pub fn published_urls(
     keys: &Keys,
-    namespace: &str,
+    target: &Target,
     field: &str,
     own: Option<&Address>,
 ) -> BTreeMap<MemberId, Option<Address>> {
     let mut urls = BTreeMap::new();
-    for key in &keys.keys {
-        let Some((_, name)) = key.path.rsplit_once("/members/") else { continue };
-        let value = std::str::from_utf8(&key.value).ok().and_then(|text| json::parse(NOWHERE, text).ok());
+    for key in target.cluster_keys(keys) {
+        let Some(name) = key.name.strip_prefix("members/") else { continue };
+        let value = std::str::from_utf8(&key.stored.value).ok().and_then(|text| json::parse(NOWHERE, text).ok());
         let url = value.as_ref().and_then(|value| value.get(field)).and_then(Node::as_str);
-        let id = MemberId { cluster: folder(&key.path, namespace), name: name.to_owned() };
+        let id = MemberId { cluster: key.base.to_owned(), name: name.to_owned() };
         urls.insert(id, url.map(|url| Address::reported(url, keys.voucher, own.map_or(&[], std::slice::from_ref))));
     }
     urls
@@ -65,14 +74,15 @@ pub fn published_urls(
 pub async fn api_urls_of_view(
     members: &Members,
     own: &Address,
-    scope: Option<&str>,
+    target: &Target,
 ) -> Result<BTreeMap<MemberId, Option<Address>>, OnlineError> {
     // Patroni reads the DCS for `/cluster`: without it that answer is late, or the connection is closed.
     let (view, status) = join(members.get(own, Some("/cluster")), members.get(own, Some(STATUS))).await;
     let voucher = view.as_ref().map(|view| view.voucher).unwrap_or_default();
     let tree = view.ok().and_then(|view| json::parse(NOWHERE, std::str::from_utf8(&view.body).ok()?).ok());
     let text = |node: &Node, name: &str| node.get(name).and_then(Node::as_str).map(str::to_owned);
-    let cluster = scope.map(str::to_owned).or_else(|| text(tree.as_ref()?, "scope")).unwrap_or_default();
+    let scope = target.scope.clone().or_else(|| text(tree.as_ref()?, "scope")).unwrap_or_default();
+    let cluster = ClusterName { scope, ..target.cluster() }.base();
     let mut urls = BTreeMap::new();
     for member in tree.as_ref().and_then(|tree| tree.get("members")).and_then(Node::as_sequence).unwrap_or_default() {
         if let (Some(name), Some(url)) = (text(member, "name"), text(member, "api_url")) {
@@ -136,7 +146,11 @@ async fn ask(members: &Members, id: MemberId, url: Option<Address>, scale: Scale
         let error = OnlineError::Settings("its member key in the DCS has no api_url".to_owned());
         return Asked { id, url, answers: vec![(STATUS, Err(error))] };
     };
-    let more = if scale == Scale::Everything { MORE.as_slice() } else { &[] };
+    let more: &[&str] = match scale {
+        Scale::Verdicts => &[],
+        Scale::Views => &VIEWS,
+        Scale::Everything => &MORE,
+    };
     let paths = std::iter::once(STATUS).chain(more.iter().copied());
     // Its own URL unchanged, because Patroni uses that.
     let ask = async |path| (path, members.get(address, (path != STATUS).then_some(path)).await);
@@ -159,16 +173,6 @@ fn of_patroni(path: &str, url: &Address, answer: Answer) -> Result<Answer, Onlin
         true => Ok(answer),
         false => Err(url.fails(format!("its answer with HTTP status {} is not from Patroni", answer.status))),
     }
-}
-
-/// The folder of the cluster that a key belongs to: its scope, and after a dot its Citus group.
-pub fn folder(path: &str, namespace: &str) -> String {
-    let path = path.trim_start_matches('/');
-    let below = path.strip_prefix(namespace).unwrap_or(path).trim_start_matches('/');
-    let mut parts = below.split('/');
-    let (scope, group) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
-    let is_group = !group.is_empty() && group.bytes().all(|byte| byte.is_ascii_digit());
-    if is_group { format!("{scope}.{group}") } else { scope.to_owned() }
 }
 
 #[cfg(test)]

@@ -5,6 +5,8 @@
 
 pub mod bundle;
 pub mod client_address;
+mod cluster_view;
+mod clusters;
 mod files;
 pub mod host;
 mod key_history;
@@ -25,6 +27,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join;
 
+use crate::capture::cluster_view::{ClusterView, keep_one_view};
 use crate::capture::files::Writer;
 pub use crate::capture::files::{file_name, redacted_configuration};
 use crate::capture::members::{Asked, api_urls_of_view, published_urls};
@@ -35,7 +38,8 @@ use crate::input::online::address::{Address, WITHHELD};
 use crate::input::online::clock;
 use crate::input::online::rest_api::Members;
 use crate::input::online::settings::{Dcs, Limits, Tls};
-use crate::input::online::{self, DcsReader, Keys, OnlineError};
+use crate::input::online::{self, DcsReader, Keys, OnlineError, raft};
+use crate::parse::key_layout::with_single_slashes;
 
 /// How often a picture is taken before a cluster that will not hold still is taken as it is.
 const ATTEMPTS: usize = 3;
@@ -49,6 +53,8 @@ pub struct Target {
     pub namespace: String,
     /// The cluster; `None`: every one below the namespace.
     pub scope: Option<String>,
+    /// The Citus group of the configuration, which is all that the own member shows.
+    pub group: Option<u32>,
     /// TLS of the members' REST APIs.
     pub rest_api: Tls,
     /// A member's REST API that reports the others if the DCS does not answer.
@@ -66,6 +72,8 @@ pub struct Target {
 pub enum Scale {
     /// What verdicts need.
     Verdicts,
+    /// What verdicts need if there are no keys.
+    Views,
     /// Everything that may help a reader without access to the cluster.
     Everything,
 }
@@ -90,12 +98,21 @@ pub enum CaptureError {
     Online(#[from] OnlineError),
     /// Neither the DCS nor a member answers.
     #[error("cannot read the cluster: {dcs}{}", .member.as_ref().map(|reason| format!("; {reason}")).unwrap_or_default())]
-    #[diagnostic(help("check the address, and whether this host can reach it"))]
+    #[diagnostic(help("{}", online::server_words::advice(dcs)))]
     NoAnswer {
         /// The result of reading the DCS.
         dcs: String,
         /// The result of querying the own member, if one is configured.
         member: Option<String>,
+    },
+    /// No member answers, and only members can read the DCS.
+    #[error("cannot read the cluster, because Patroni does not answer: {reason}")]
+    #[diagnostic(help(
+        "start Patroni there, or name another member with --member-url http://HOST:8008; Raft and Exhibitor are read through a member"
+    ))]
+    NoMember {
+        /// The result of querying the own member.
+        reason: String,
     },
     /// The DCS holds no such cluster.
     #[error("the DCS contains no cluster {scope} below /{namespace}")]
@@ -142,7 +159,7 @@ pub async fn take(target: &Target, progress: &dyn Progress) -> Result<Picture, C
         // Without a majority nothing moves.
         let Some(keys) = taken.keys.as_ref().ok().filter(|keys| keys.stale.is_none()) else { break };
         let moved = match readers.keys(&prefix, target).await {
-            Ok(again) => moved(keys, &again),
+            Ok(again) => moved(target, keys, &again),
             Err(error) => vec![format!("it could not be read a second time: {error}")],
         };
         match moved.as_slice() {
@@ -159,14 +176,16 @@ pub async fn take(target: &Target, progress: &dyn Progress) -> Result<Picture, C
     {
         return Err(nothing_there(target, readers.keys.as_ref()).await);
     }
-    let mut picture = Writer { target, started, ended: clock::now() }.write(&taken);
-    probes::add(target, taken.keys.as_ref().ok(), &taken.asked, &mut picture).await;
+    let clusters = target.clusters(taken.keys.as_ref().ok(), &taken.asked);
+    let mut picture = Writer { target, started, ended: clock::now() }.write(&taken, &clusters);
+    probes::add(target, &clusters, taken.keys.as_ref().ok(), &taken.asked, &mut picture).await;
     Ok(picture)
 }
 
 /// The reader of a DCS.
-fn reader(dcs: &Dcs, limits: Limits) -> Result<Box<dyn DcsReader>, OnlineError> {
-    match dcs {
+fn reader(target: &Target, limits: Limits) -> Result<Box<dyn DcsReader>, OnlineError> {
+    match &target.dcs {
+        Dcs::Raft(_) | Dcs::Exhibitor => Ok(Box::new(ClusterView::new(target, limits)?)),
         #[cfg(feature = "kubernetes")]
         Dcs::Kubernetes(settings) => Ok(Box::new(kubernetes::Kubernetes::new(settings, limits))),
         dcs => online::reader(dcs, limits),
@@ -195,14 +214,16 @@ impl Readers {
         // First the list of servers, then their status: together no longer than for the keys.
         let half = Limits { dcs: target.limits.dcs / 2, ..target.limits };
         Ok(Self {
-            keys: reader(&target.dcs, target.limits)?,
-            servers: reader(&target.dcs, half)?,
+            keys: reader(target, target.limits)?,
+            servers: reader(target, half)?,
             members: Members::new(&target.rest_api, target.limits)?,
         })
     }
 
     async fn keys(&self, prefix: &str, target: &Target) -> Result<Keys, OnlineError> {
-        self.keys.keys(prefix).await?.within(target.limits)
+        let mut keys = self.keys.keys(prefix).await?.within(target.limits)?;
+        target.keep_selected(&mut keys);
+        Ok(keys)
     }
 }
 
@@ -213,10 +234,17 @@ async fn once(
     progress: &dyn Progress,
 ) -> Result<Taken, CaptureError> {
     let (told, servers) = join(keys_and_members(target, readers, prefix, progress), readers.servers.servers()).await;
-    let Read { keys, asked, withheld } = told?;
+    let Read { mut keys, asked, withheld } = told?;
+    if let (Ok(keys), Dcs::Raft(_)) = (&mut keys, &target.dcs) {
+        // Patroni reads its own copy of the keys, so its answers do not show that.
+        keys.stale = raft::lost_majority(&servers);
+    }
     let withheld = keys.iter().filter_map(|keys| keys.withheld.clone()).chain(withheld).collect();
     let stale = keys.iter().filter_map(|keys| keys.stale.as_ref());
-    let stale = stale.map(|why| format!("no majority of its servers confirmed it: {why}"));
+    let stale = stale.map(|why| match target.dcs {
+        Dcs::Raft(_) => why.clone(),
+        _ => format!("no majority of its servers confirmed it: {why}"),
+    });
     let doubts = stale.chain(keys.iter().flat_map(|keys| keys.doubts.iter().cloned())).collect();
     Ok(Taken { keys, servers, asked, doubts, withheld })
 }
@@ -237,36 +265,44 @@ async fn keys_and_members(
 ) -> Result<Read, CaptureError> {
     let members = &readers.members;
     members.http().start_over();
+    let is_read_through_members = target.dcs.is_read_through_members();
     let keys = readers.keys(prefix, target).await;
     let urls = match &keys {
-        Ok(keys) => published_urls(keys, &target.namespace, "api_url", target.own_api_url.as_ref()),
+        Ok(keys) => published_urls(keys, target, "api_url", target.own_api_url.as_ref()),
         Err(error @ (OnlineError::File { .. } | OnlineError::Settings(_))) => return Err(error.clone().into()),
         Err(error) => match &target.own_api_url {
-            Some(url) => api_urls_of_view(members, url, target.scope.as_deref()).await.map_err(|member| {
-                CaptureError::NoAnswer { dcs: error.to_string(), member: Some(member.to_string()) }
-            })?,
+            Some(url) => {
+                api_urls_of_view(members, url, target).await.map_err(|member| match is_read_through_members {
+                    true => CaptureError::NoMember { reason: member.to_string() },
+                    false => CaptureError::NoAnswer { dcs: error.to_string(), member: Some(member.to_string()) },
+                })?
+            }
             None => return Err(CaptureError::NoAnswer { dcs: error.to_string(), member: None }),
         },
     };
     let is_withheld = urls.values().flatten().any(|url| members.http().withholds_certificate(url));
     let withheld = is_withheld.then(|| format!("members were queried without the client certificate; {WITHHELD}"));
-    let asked = members::ask_all(members, urls, target.limits, target.scale, progress).await;
+    let needs_views = is_read_through_members && keys.is_ok();
+    let scale = if needs_views && target.scale == Scale::Verdicts { Scale::Views } else { target.scale };
+    let mut asked = members::ask_all(members, urls, target.limits, scale, progress).await;
+    if needs_views {
+        keep_one_view(&mut asked);
+    }
     Ok(Read { keys, asked, withheld })
 }
 
 /// Everything below this path is read.
 fn prefix(target: &Target) -> String {
-    let parts = [target.namespace.as_str(), target.scope.as_deref().unwrap_or_default()];
-    let parts: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
-    if parts.is_empty() { "/".to_owned() } else { format!("/{}/", parts.join("/")) }
+    let base = with_single_slashes(&format!("/{}/{}", target.namespace, target.scope.as_deref().unwrap_or_default()));
+    if base.ends_with('/') { base } else { base + "/" }
 }
 
 /// Which of the keys that decide are others than before.
-fn moved(before: &Keys, after: &Keys) -> Vec<String> {
-    const DECISIVE: [&str; 3] = ["/leader", "/sync", "/failover"];
+fn moved(target: &Target, before: &Keys, after: &Keys) -> Vec<String> {
+    const DECISIVE: [&str; 3] = ["leader", "sync", "failover"];
     let decisive = |keys: &Keys| -> BTreeMap<String, Vec<u8>> {
-        let keys = keys.keys.iter().filter(|key| DECISIVE.iter().any(|end| key.path.ends_with(end)));
-        keys.map(|key| (key.path.clone(), key.value.clone())).collect()
+        let keys = target.cluster_keys(keys).into_iter().filter(|key| DECISIVE.contains(&key.name));
+        keys.map(|key| (key.stored.path.clone(), key.stored.value.clone())).collect()
     };
     let (before, after) = (decisive(before), decisive(after));
     let paths: std::collections::BTreeSet<&String> = before.keys().chain(after.keys()).collect();
@@ -280,7 +316,7 @@ async fn nothing_there(target: &Target, reader: &dyn DcsReader) -> CaptureError 
     let Some(scope) = target.scope.clone() else { return CaptureError::NoClusters { namespace } };
     let all = Target { scope: None, ..target.clone() };
     let prefix = prefix(&all);
-    let found = reader.keys(&prefix).await.map(|keys| files::scopes(&keys, &prefix)).unwrap_or_default();
+    let found = reader.keys(&prefix).await.map(|keys| all.scopes(&keys)).unwrap_or_default();
     let help = match found.is_empty() {
         true => "select another one with --scope, or another namespace in the configuration".to_owned(),
         false => format!("it contains {}", found.join(", ")),

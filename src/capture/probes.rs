@@ -6,7 +6,8 @@ use futures_util::future::{OptionFuture, join};
 use futures_util::{StreamExt as _, stream};
 
 use crate::capture::client_address::ClientAddress;
-use crate::capture::members::{Asked, MemberId, folder, published_urls};
+use crate::capture::clusters::CapturedCluster;
+use crate::capture::members::{Asked, MemberId, published_urls};
 use crate::capture::sql::SqlTarget;
 use crate::capture::{Picture, Target, file_name};
 use crate::input::RawFile;
@@ -30,16 +31,21 @@ pub struct ProbeTarget {
 }
 
 /// Reads the members that were asked for their status, and adds all probes to the picture.
-pub(super) async fn add(target: &Target, keys: Option<&Keys>, asked: &[Asked], picture: &mut Picture) {
+pub(super) async fn add(
+    target: &Target,
+    clusters: &BTreeMap<String, CapturedCluster>,
+    keys: Option<&Keys>,
+    asked: &[Asked],
+    picture: &mut Picture,
+) {
     let wanted = &target.probes;
-    let is_own = |id: &MemberId| {
-        let scope = wanted.own_scope.as_deref();
-        Some(id.cluster.as_str()) == scope || id.cluster.rsplit_once('.').map(|(scope, _)| scope) == scope
-    };
+    let is_own =
+        |id: &MemberId| clusters.get(&id.cluster).is_some_and(|it| wanted.own_scope.as_ref() == Some(&it.name.scope));
     let sql = OptionFuture::from(wanted.sql.as_ref().map(|sql| of_members(sql, target, keys, asked, &is_own)));
     let (sql, client) = join(sql, OptionFuture::from(wanted.client.as_ref().map(ClientAddress::probe))).await;
     let mut add = |cluster: &str, path: String, probe: &Probe| {
-        let (name, bytes) = (format!("{}/{path}.jsonl", file_name(cluster)), probe.to_lines().into_bytes());
+        let Some(CapturedCluster { folder, .. }) = clusters.get(cluster) else { return };
+        let (name, bytes) = (format!("{folder}/{path}.jsonl"), probe.to_lines().into_bytes());
         picture.files.push(RawFile { name, bytes, ..RawFile::default() });
     };
     for (id, probe) in sql.iter().flatten() {
@@ -76,13 +82,11 @@ async fn of_members(
     asked: &[Asked],
     is_own: &dyn Fn(&MemberId) -> bool,
 ) -> BTreeMap<MemberId, Probe> {
-    let published = |keys| published_urls(keys, &target.namespace, "conn_url", sql.published.as_ref());
+    let published = |keys| published_urls(keys, target, "conn_url", sql.published.as_ref());
     let addresses = keys.map(published).unwrap_or_default();
-    let leader_keys = keys.iter().flat_map(|keys| &keys.keys).filter(|key| key.path.ends_with("/leader"));
-    let leaders: BTreeMap<String, &str> = leader_keys
-        .filter(|key| !key.path.ends_with("/optime/leader"))
-        .filter_map(|key| Some((folder(&key.path, &target.namespace), str::from_utf8(&key.value).ok()?)))
-        .collect();
+    let leader_keys = keys.into_iter().flat_map(|keys| target.cluster_keys(keys)).filter(|key| key.name == "leader");
+    let leaders: BTreeMap<&str, &str> =
+        leader_keys.filter_map(|key| Some((key.base, str::from_utf8(&key.stored.value).ok()?))).collect();
     // A member of another cluster can have the name of the own one.
     let elsewhere = sql.away_from_members();
     let (limits, watch) = (target.limits, Stopwatch::start());
@@ -93,7 +97,10 @@ async fn of_members(
             return (id.clone(), probe);
         }
         let sql = if is_own(id) { sql } else { &elsewhere };
-        (id.clone(), sql.probe(id, addresses.get(id).and_then(Option::as_ref), leaders.get(&id.cluster).copied()).await)
+        (
+            id.clone(),
+            sql.probe(id, addresses.get(id).and_then(Option::as_ref), leaders.get(id.cluster.as_str()).copied()).await,
+        )
     };
     stream::iter(asked.iter().enumerate()).map(read).buffer_unordered(limits.members_at_once).collect().await
 }

@@ -20,9 +20,10 @@ use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
 use crate::input::offline::Entries;
+use crate::input::offline::checkout::Checkout;
 use crate::input::offline::revision::Past;
-use crate::report::format::Report;
-use crate::report::monitoring::command_label;
+use crate::report::format::{Format, Report};
+use crate::report::monitoring::{Metric, cluster_state, command_label};
 use crate::report::terminal::{counted, printable};
 use crate::rules::baseline::Baseline;
 use crate::rules::registry::Registry;
@@ -217,11 +218,33 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
 }
 
 fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
-    let analysis = arguments.analysis()?;
-    let report = analysis.covered(Report::Findings(analysis.check()));
+    let (mut judge, snapshot) = arguments.judge_and_snapshot()?;
+    let has_several = 1 < snapshot.clusters.len() || arguments.checked.input.is_of_all_scopes();
+    let clusters = (has_several && arguments.output.writes(&[Format::Prometheus])).then(|| snapshot.clone());
+    let analysis = judge.analysis(snapshot);
+    let mut findings = analysis.check();
+    if arguments.output.writes(&[Format::Sarif, Format::Github, Format::Gitlab, Format::Checkstyle]) {
+        findings.checkout = Some(Checkout::locate(findings.input_names()));
+    }
+    let mut report = analysis.covered(Report::Findings(findings));
+    if let Some(clusters) = clusters {
+        // What one cluster does not need of the settings, another one may.
+        judge.found.settings.is_for_all = false;
+        report.cluster_states = cluster_states(&judge, clusters)?;
+    }
     let threshold = arguments.fail_on.threshold(analysis.settings());
     let exit = Exit::of(&report, threshold).of_input(analysis.snapshot());
     arguments.output.answer(&report, arguments.detail.detail(), exit)
+}
+
+/// Checks each cluster by itself, so that an alert can name the one that is in trouble.
+fn cluster_states(judge: &Judge, snapshot: Snapshot) -> Result<Vec<Metric>, Failure> {
+    let mut states = Vec::new();
+    for analysis in snapshot.into_clusters().map(|cluster| judge.analysis(cluster)) {
+        let state = analysis.covered(Report::Findings(analysis.check())).service(Format::Prometheus)?.state;
+        states.extend(analysis.snapshot().clusters.iter().map(|cluster| cluster_state(cluster, state)));
+    }
+    Ok(states)
 }
 
 fn fleet(arguments: &Arguments) -> Result<Exit, Failure> {
@@ -274,13 +297,18 @@ fn correct(arguments: &Arguments) -> Result<(), Failure> {
 
 impl Arguments {
     fn analysis(&self) -> Result<Analysis, Failure> {
+        self.judge_and_snapshot().map(|(judge, snapshot)| judge.analysis(snapshot))
+    }
+
+    fn judge_and_snapshot(&self) -> Result<(Judge, Snapshot), Failure> {
         let baseline = match (&self.changed_since, &self.baseline) {
             (Some(revision), _) => Some(self.checked.baseline_at(revision)?),
             (None, Some(file)) => Some(read_baseline(file)?),
             (None, None) => None,
         };
         let judge = self.judge(baseline)?;
-        Ok(judge.analysis(self.checked.selected(&judge, None).load()?))
+        let snapshot = self.checked.selected(&judge, None).load()?;
+        Ok((judge, snapshot))
     }
 
     fn judge(&self, baseline: Option<Baseline>) -> Result<Judge, Failure> {

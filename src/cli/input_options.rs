@@ -28,7 +28,7 @@ use crate::model::postgresql::version::PostgresVersion;
 use crate::model::time::{ParsedTime, parse_time};
 use crate::model::version::{PatroniVersion, VersionError};
 use crate::parse::forms::problem::{DocumentError, Problem};
-use crate::report::monitoring::Labels;
+use crate::report::monitoring::{Labels, group_label};
 use crate::report::terminal::counted;
 use crate::rules::settings::Settings;
 
@@ -348,6 +348,7 @@ impl InputOptions {
             let configuration = if self.is_live() { self.node_configuration().ok()? } else { &self.configuration };
             self.online.target(configuration, None, Scale::Verdicts).ok()?.scope
         });
+        let labels = [labels, group_label(self.choice.group)].concat();
         // The paths keep the failures of two offline runs apart.
         Series { scope: scope.unwrap_or_else(|| self.paths.join(",")), labels }
     }

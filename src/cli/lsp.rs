@@ -14,7 +14,7 @@ use crate::cli::files::replace;
 use crate::cli::input_options::PostgresOption;
 use crate::cli::rule_options::RuleOptions;
 use crate::cli::settings_options::SettingsOptions;
-use crate::cli::{Exit, Failure};
+use crate::cli::{Exit, Failure, lsp_transport};
 use crate::editor::{self, Buffer, Position};
 use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
@@ -43,17 +43,25 @@ pub struct Arguments {
 
 /// Serves one editor. As the protocol requires, the exit code is 1 if it leaves without a shutdown.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
-    let mut server = Server { arguments, files: HashMap::new(), is_shut_down: false };
+    let mut server = Server { arguments, files: HashMap::new(), phase: Phase::Uninitialized };
     // The text of such an error quotes the message, and with it the file.
     server.serve().map_err(|error| Failure::new(format!("the connection to the editor fails: {}", error.kind())))?;
-    Ok(if server.is_shut_down { Exit::Clean } else { Exit::Findings })
+    Ok(if server.phase == Phase::ShutDown { Exit::Clean } else { Exit::Findings })
 }
 
 struct Server<'a> {
     arguments: &'a Arguments,
     /// By their URIs.
     files: HashMap<String, OpenFile>,
-    is_shut_down: bool,
+    phase: Phase,
+}
+
+/// Only a running server answers requests and takes notifications.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    Uninitialized,
+    Running,
+    ShutDown,
 }
 
 struct OpenFile {
@@ -66,12 +74,18 @@ struct OpenFile {
 
 impl Server<'_> {
     fn serve(&mut self) -> io::Result<()> {
-        while let Some(message) = Message::read(&mut io::stdin().lock())? {
+        while let Some(message) = lsp_transport::read(&mut io::stdin().lock())? {
             let replies = match message {
-                Message::Request(request) => vec![self.answer(request).into()],
-                Message::Notification(notice) if notice.method == "exit" => break,
-                Message::Notification(notice) => self.note(&notice.method, &notice.params).unwrap_or_default(),
-                Message::Response(_) => Vec::new(),
+                Ok(Message::Request(request)) => vec![self.answer(request).into()],
+                Ok(Message::Notification(notice)) if notice.method == "exit" => break,
+                Ok(Message::Notification(notice)) if self.phase == Phase::Running => {
+                    self.note(&notice.method, &notice.params).unwrap_or_default()
+                }
+                Ok(Message::Notification(_) | Message::Response(_)) => Vec::new(),
+                Err(code) => {
+                    lsp_transport::refuse(code, &mut io::stdout().lock())?;
+                    continue;
+                }
             };
             replies.iter().try_for_each(|reply| reply.write(&mut io::stdout().lock()))?;
         }
@@ -79,12 +93,19 @@ impl Server<'_> {
     }
 
     fn answer(&mut self, Request { id, method, params }: Request) -> Response {
+        let refusal = match (self.phase, method == "initialize") {
+            (Phase::Uninitialized, true) | (Phase::Running, false) => None,
+            (Phase::Uninitialized, false) => Some((ErrorCode::ServerNotInitialized, "it is not initialized")),
+            (Phase::Running, true) => Some((ErrorCode::InvalidRequest, "it is initialized already")),
+            (Phase::ShutDown, _) => Some((ErrorCode::InvalidRequest, "it is shut down")),
+        };
+        if let Some((code, reason)) = refusal {
+            return Response::new_err(id, code as i32, reason.to_owned());
+        }
+        self.phase = Phase::Running;
         let uri = params["textDocument"]["uri"].as_str().unwrap_or_default();
         let (buffer, at) = (self.files.get(uri).and_then(|file| file.buffer.as_ref()), position(&params["position"]));
         let result = match method.as_str() {
-            _ if self.is_shut_down => {
-                return Response::new_err(id, ErrorCode::InvalidRequest as i32, "it is shut down".to_owned());
-            }
             "initialize" => Some(json!({
                 "serverInfo": {"name": "patrolint", "version": env!("CARGO_PKG_VERSION")},
                 "capabilities": {
@@ -96,7 +117,7 @@ impl Server<'_> {
                 },
             })),
             "shutdown" => {
-                self.is_shut_down = true;
+                self.phase = Phase::ShutDown;
                 None
             }
             "textDocument/hover" => buffer.and_then(|buffer| buffer.hover(at)),
@@ -128,7 +149,7 @@ impl Server<'_> {
         match method {
             "textDocument/didOpen" => {
                 let file = OpenFile {
-                    text: document["text"].as_str()?.to_owned(),
+                    text: with_line_feeds(document["text"].as_str()?),
                     version,
                     judge: self.arguments.judge(uri),
                     buffer: None,
@@ -138,7 +159,7 @@ impl Server<'_> {
             "textDocument/didChange" => {
                 let file = self.files.get_mut(uri)?;
                 (file.text, file.version) =
-                    (params["contentChanges"].as_array()?.last()?["text"].as_str()?.to_owned(), version);
+                    (with_line_feeds(params["contentChanges"].as_array()?.last()?["text"].as_str()?), version);
                 Some(vec![file.check(uri)])
             }
             // It may have been patrolint.yml.
@@ -181,6 +202,11 @@ impl OpenFile {
         let params = json!({"uri": uri, "version": self.version, "diagnostics": diagnostics});
         Notification { method: "textDocument/publishDiagnostics".to_owned(), params }.into()
     }
+}
+
+/// In the protocol, as in YAML, a carriage return alone ends a line too.
+fn with_line_feeds(text: &str) -> String {
+    text.split("\r\n").map(|part| part.replace('\r', "\n")).collect::<Vec<_>>().join("\r\n")
 }
 
 fn position(written: &Value) -> Position {

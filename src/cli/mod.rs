@@ -16,6 +16,7 @@ mod fleet_options;
 mod hints;
 mod input_options;
 mod lsp;
+mod lsp_transport;
 mod man;
 #[cfg(feature = "online")]
 mod online_options;
@@ -71,7 +72,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
             let error = if is_answer { error } else { hints::with_hint(error, CommandLine::command(), &given) };
             // There is no place to report that help or a usage error cannot be printed.
             let _ = error.print();
-            return if is_answer { Exit::Clean } else { Exit::Failed };
+            return if is_answer { Exit::Clean } else { output_options::fail_usage(&given, &error) };
         }
     };
     debug_log::start();

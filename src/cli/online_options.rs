@@ -11,8 +11,9 @@ use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::seconds::seconds;
 use crate::cli::sql_options::SqlOptions;
 use crate::input::online;
+use crate::input::online::address::Address;
 use crate::input::online::settings::{Dcs, Limits};
-use crate::model::config::connection;
+use crate::model::config::{connection, consul_variables};
 
 /// Options of every command that can look at a live cluster.
 #[derive(Clone, Debug, Args)]
@@ -25,6 +26,10 @@ pub struct OnlineOptions {
     /// The DCS instead of the configured one, as for patronictl: etcd3://HOST:PORT/NAMESPACE; implies --online
     #[arg(long, visible_alias = "dcs-url", value_name = "URL")]
     pub dcs: Option<String>,
+
+    /// A member's REST API in place of this node's own: for Raft and Exhibitor, or if the DCS does not answer
+    #[arg(long, value_name = "URL")]
+    pub member_url: Option<String>,
 
     /// Read every cluster below the namespace
     #[arg(long, conflicts_with = "scope")]
@@ -74,6 +79,17 @@ impl OnlineOptions {
         Ok(picture)
     }
 
+    /// The context of the kubeconfig through which the cluster is read, unless that is the current one.
+    #[cfg(feature = "kubernetes")]
+    pub(super) fn kubernetes_context(&self, configuration: &ConfigurationOptions) -> Result<Option<String>, Failure> {
+        let (files, environment) = configuration.read()?;
+        let settings = connection::settings(&files, environment.as_ref())?;
+        Ok(match connection::connection(&settings, self.dcs.as_deref())?.dcs {
+            Dcs::Kubernetes(settings) => online::kubernetes::context(&settings).map(str::to_owned),
+            _ => None,
+        })
+    }
+
     /// The same without a word on what failed.
     pub(super) fn read(target: &Target) -> Result<Picture, Failure> {
         let bar = Bar::new();
@@ -96,6 +112,13 @@ impl OnlineOptions {
         let (files, environment) = configuration.read()?;
         let settings = connection::settings(&files, environment.as_ref())?;
         let mut connection = connection::connection(&settings, self.dcs.as_deref())?;
+        if let Dcs::Consul(consul) = &mut connection.dcs {
+            let variable = |name: &str| {
+                let of_service = environment.as_ref().and_then(|environment| environment.value_of(name));
+                of_service.map(str::to_owned).or_else(|| online::consul::shell_variable(name))
+            };
+            consul_variables::apply(consul, self.dcs.is_none().then_some(&settings), variable)?;
+        }
         if self.insecure {
             connection.trust_any();
         }
@@ -104,6 +127,7 @@ impl OnlineOptions {
             _ if self.grpc => return Err(Failure::new("--grpc works only with etcd's v3 API")),
             _ => {}
         }
+        let group = connection.group.filter(|_| scope.is_none() || scope == connection.scope.as_deref());
         let scope = match (self.all_scopes, scope.map(str::to_owned).or(connection.scope)) {
             (true, _) => None,
             (false, Some(scope)) => Some(scope),
@@ -112,17 +136,30 @@ impl OnlineOptions {
                     .with_help("select one with --scope, or all below the namespace with --all-scopes"));
             }
         };
+        let member_url = self.member_url.as_deref().map(member_address).transpose()?;
         let limits = Limits { dcs: self.dcs_timeout, rest_api: self.rest_timeout, ..Limits::default() };
         Ok(Target {
             dcs: connection.dcs,
             namespace: connection.namespace,
             scope,
+            group,
             rest_api: connection.rest_api,
-            own_api_url: connection.own_api_url,
+            own_api_url: member_url.or(connection.own_api_url),
             limits,
             scale,
             probes: self.sql.target(&settings)?,
         })
+    }
+}
+
+/// The error does not repeat the URL, because it can contain a password.
+fn member_address(url: &str) -> Result<Address, Failure> {
+    let address = Address::configured(url);
+    match address.url().map(|url| url.scheme()) {
+        Some("http" | "https") => Ok(address.at("/patroni")),
+        _ => {
+            Err(Failure::new("--member-url is not the URL of a REST API").with_help("for example http://10.0.0.1:8008"))
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Where the report goes and how it looks.
 
 use std::convert::Infallible;
+use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
 use std::str::FromStr;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -273,6 +274,11 @@ impl OutputOptions {
         self.format.base()
     }
 
+    /// Whether any output has one of these formats.
+    pub fn writes(&self, formats: &[Format]) -> bool {
+        self.destinations().any(|(format, _)| formats.contains(&format.base()))
+    }
+
     /// Writes a report into memory, in each format that an option names.
     ///
     /// # Errors
@@ -518,6 +524,26 @@ impl FileOption {
     pub fn is_stdout(&self) -> bool {
         self.output.as_deref().is_none_or(|name| name == Destination::STDOUT)
     }
+}
+
+/// Answers a wrong command line, and gives the exit code.
+///
+/// For Nagios the usual 2 would mean that the cluster is critical. Source: the plugin development guidelines, return codes.
+pub fn fail_usage(arguments: &[OsString], error: &clap::Error) -> Exit {
+    let options = arguments.iter().map(|it| it.to_string_lossy().to_ascii_lowercase()).take_while(|it| it != "--");
+    let options: Vec<String> = options.collect();
+    let is_nagios = options.iter().any(|option| option == "--format=nagios")
+        || options.windows(2).any(|pair| pair == ["--format", "nagios"]);
+    if !is_nagios {
+        return Exit::Failed;
+    }
+    // Nagios shows only standard output. The details stay out of it, because they quote arguments, which may hold a password.
+    let reason = format!("wrong command line: {}", error.kind().as_str().unwrap_or("run it in a shell to see why"));
+    let mut line = Vec::new();
+    write_failure(&reason, None, Format::Nagios, &mut line).expect("writing to memory does not fail");
+    // Standard error has the reason already.
+    let _ = print(&line);
+    Exit::of_state(State::Unknown)
 }
 
 fn not_concise() -> Failure {

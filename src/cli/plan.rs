@@ -196,6 +196,10 @@ impl Arguments {
         {
             report.deployment.options = input.online.sql.repeated();
         }
+        #[cfg(feature = "kubernetes")]
+        if input.online.is_asked() && report.deployment.kubernetes.is_some() {
+            report.deployment.kubernetes_context = input.online.kubernetes_context(input.node_configuration()?)?;
+        }
         if self.strict {
             report.coverage.add_gaps(report.readiness.strict_gaps(analysis.cluster()?));
         }

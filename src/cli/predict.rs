@@ -404,8 +404,8 @@ fn warn_of_endless_wait(prediction: &Prediction) {
     let failure = Failure::new("Patroni does not resolve this refusal by itself; the wait may never end");
     match prediction.ways.first() {
         Some(way) => {
-            let command =
-                ways::command(&way.measure, &prediction.scope).map(|it| format!(": {it}")).unwrap_or_default();
+            let command = ways::command(&way.measure, &prediction.scope, prediction.group);
+            let command = command.map(|it| format!(": {it}")).unwrap_or_default();
             failure.with_help(format!("{}{command}", ways::what(way))).warn();
         }
         None => failure.warn(),

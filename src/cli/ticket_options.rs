@@ -1,6 +1,5 @@
 //! Collecting a ticket: a capture with the logs of a period, from this host or from all members.
 
-use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::time::Duration;
 
@@ -268,9 +267,7 @@ fn configuration_file(options: &ConfigurationOptions, picture: &Picture) -> Resu
     if read.document.as_ref().is_none_or(|document| document.get("postgresql").is_none()) {
         return Ok(None);
     }
-    let folders: BTreeSet<&str> = picture.files.iter().filter_map(|file| Some(file.name.split_once('/')?.0)).collect();
-    let own = |folder: &&&str| read.scope.as_deref().is_some_and(|scope| file_name(scope) == **folder);
-    let folder = folders.iter().find(own).or_else(|| folders.first()).copied().unwrap_or_default();
+    let folder = picture.folder_of(read.scope.as_deref(), read.node.as_deref()).unwrap_or_default();
     let node = file_name(read.node.as_deref().unwrap_or("node"));
     Ok(Some(RawFile { name: format!("{folder}/config/{node}/patroni.yml"), bytes, ..RawFile::default() }))
 }

@@ -59,9 +59,12 @@ impl Ticket {
         let lines: Vec<&str> = lines.iter().map(|(_, RawValue(line))| line.as_str()).collect();
         // A line of YAML sets a value and asks nothing.
         let asking = lines.iter().copied().filter(|line| !is_yaml(line));
-        let is_plain = |text: &&&str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" _-./".contains(&byte));
+        let is_plain = |text: &&str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" _-./".contains(&byte));
         let rows = sql_rows_within(&lines).into_iter().take(MAX_ROWS).map(|row| {
-            COLUMNS.into_iter().filter_map(|name| Some((name, (*row.get(name).filter(is_plain)?).to_owned()))).collect()
+            COLUMNS
+                .into_iter()
+                .filter_map(|name| Some((name, row.get(name).map(|cell| &**cell).filter(is_plain)?.to_owned())))
+                .collect()
         });
         let names = |lines: &mut dyn Iterator<Item = &str>| {
             lines.flat_map(setting_names).take(MAX_NAMES).map(str::to_owned).collect()

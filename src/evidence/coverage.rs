@@ -104,7 +104,8 @@ impl Coverage {
         let members: usize = clusters().map(|cluster| cluster.member_names().len()).sum();
         let answers = clusters().flat_map(|cluster| cluster.rest.values());
         let answered = answers.filter(|answer| matches!(answer, RestAnswer::Answered { .. })).count();
-        let with_state = clusters().filter(|cluster| cluster.dcs.as_ref().is_some_and(|dcs| dcs.settles_state()));
+        let stores = clusters().filter_map(|cluster| cluster.dcs.as_ref());
+        let with_state = stores.filter(|dcs| dcs.settles_state() && !dcs.lacks_leader_object());
         let parsed = snapshot.configurations.iter().filter(|file| file.document.is_some());
         let nodes: BTreeSet<_> = parsed.map(|file| (file.source, &file.node)).collect();
         let has_client_path = |cluster: &&ClusterSnapshot| cluster.client_path().any(|(_, is_compared)| is_compared);

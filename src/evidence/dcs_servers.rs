@@ -101,7 +101,8 @@ impl Snapshot {
                 None if self.clusters.len() == 1 => &only,
                 None => return None,
             };
-            let clusters = clusters.iter().copied().filter(|index| configuration.fits_group(self.clusters[*index].group));
+            let clusters =
+                clusters.iter().copied().filter(|index| configuration.fits_group(self.clusters[*index].group));
             Some((clusters.collect::<Vec<_>>(), configuration.node.clone()?, configuration.document.as_ref()?))
         });
         for (clusters, node, document) in found.collect::<Vec<_>>() {

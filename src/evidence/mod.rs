@@ -16,6 +16,7 @@ mod daemons;
 pub mod dcs_servers;
 pub(crate) mod key_changes;
 pub mod log;
+pub mod namespace;
 pub(crate) mod newer_captures;
 pub mod node;
 pub mod node_configuration;
@@ -179,6 +180,8 @@ pub struct ClusterSnapshot {
     pub assumed: Vec<Assumed>,
     /// Whether keys and answers were read within moments, as by a capture, and not one after the other by hand.
     pub is_read_at_once: bool,
+    /// Whether its DCS is Raft or Exhibitor, whose keys a capture knows only from the members' REST APIs.
+    pub is_read_through_members: bool,
     /// The members whose own configurations require a watchdog.
     pub watched: BTreeSet<String>,
     /// Version of the `patronictl` that would be used, if the input contains it.
@@ -253,6 +256,12 @@ impl Dcs {
             Extent::Only(keys) => keys.contains(if key.starts_with("members/") { "members/" } else { key }),
         };
         self.keys.contains_key(key) || self.stated.contains(key) || is_shown && self.incomplete.is_none()
+    }
+
+    /// Whether it comes from objects of Kubernetes, and the one with the leader key is not among them.
+    pub fn lacks_leader_object(&self) -> bool {
+        let lacks_leader = matches!(&self.extent, Extent::Only(keys) if !keys.contains("leader"));
+        self.kind == DcsKind::Kubernetes && lacks_leader && !self.settles("leader")
     }
 
     /// The views that the keys were read from; none if there is a dump, too.

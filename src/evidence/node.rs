@@ -136,6 +136,24 @@ impl<'a> Node<'a> {
     }
 }
 
+impl super::Snapshot {
+    /// The Citus group, if the input contains one cluster and it is a group.
+    pub fn only_group(&self) -> Option<u32> {
+        self.clusters.first().filter(|_| self.clusters.len() == 1)?.group
+    }
+}
+
+impl LocalConfiguration {
+    /// Whether it can be that of a node in this Citus group.
+    pub fn fits_group(&self, group: Option<u32>) -> bool {
+        let own = self
+            .document
+            .as_ref()
+            .and_then(|document| crate::parse::python::int(&document.at(&["citus", "group"])?.value));
+        own.zip(group).is_none_or(|(own, group)| own == i128::from(group))
+    }
+}
+
 impl ClusterSnapshot {
     /// Its scope for people, also where no input names it.
     pub fn name(&self) -> &str {

@@ -1,7 +1,7 @@
 //! Which files, which dynamic configuration and which release make the configuration of one node.
 
 use crate::evidence::node::{Given, Node, Origin, Statement};
-use crate::evidence::{ClusterSnapshot, LocalConfiguration, Snapshot};
+use crate::evidence::{ClusterSnapshot, LocalConfiguration, Snapshot, namespace};
 use crate::model::behaviour::Behaviours;
 use crate::model::cluster::Raised;
 use crate::model::config::effective::{self, Effective, Environment};
@@ -94,12 +94,12 @@ impl<'a> NodeConfiguration<'a> {
 /// The cluster that the configuration speaks of; the only one, if it speaks of none.
 fn cluster<'a>(snapshot: &'a Snapshot, configuration: &LocalConfiguration) -> Option<&'a ClusterSnapshot> {
     let scope = configuration.scope.as_deref();
-    let namespace = configuration.document.as_ref().and_then(|document| document.get("namespace")?.as_str());
-    let namespace = namespace.map_or("service", |namespace| namespace.trim_matches('/'));
+    let namespace = namespace::of_configuration(snapshot, configuration);
     let fits = |cluster: &&ClusterSnapshot| match scope {
         Some(scope) => {
             // The answer of `GET /config` does not name its cluster.
-            cluster.scope.is_empty() || cluster.scope == scope && cluster.namespace == namespace
+            cluster.scope.is_empty()
+                || cluster.scope == scope && cluster.namespace == namespace && configuration.fits_group(cluster.group)
         }
         None => true,
     };

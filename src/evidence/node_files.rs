@@ -79,6 +79,11 @@ impl NodeFiles {
         self.0.iter().rev().find_map(|file| file.content.text_at(name))
     }
 
+    /// The documents of the files that can be parsed.
+    pub fn documents(&self) -> impl DoubleEndedIterator<Item = &crate::parse::tree::Node> + Clone {
+        self.0.iter().filter_map(|file| file.content.tree.as_ref().ok())
+    }
+
     /// `citus.group`
     pub fn citus_group(&self) -> Option<u32> {
         let group =

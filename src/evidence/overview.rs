@@ -251,6 +251,9 @@ impl Collector<'_> {
             _ if cluster.sync.matches(name) => {
                 (if config.quorum_commit_mode { "quorum standby" } else { "sync standby" }, "sync")
             }
+            _ if node.local.primary && self.snapshot.dcs.as_ref().is_some_and(|dcs| dcs.lacks_leader_object()) => {
+                ("primary", "")
+            }
             _ if node.local.primary => ("primary without the leader key", ""),
             _ => ("replica", ""),
         };

@@ -59,6 +59,14 @@ impl Dcs {
     }
 }
 
+impl View {
+    /// The members that it lists.
+    pub(super) fn member_names(&self) -> impl Iterator<Item = &str> {
+        let listed = self.body.tree.get("members").and_then(Node::as_sequence).unwrap_or_default();
+        listed.iter().filter_map(|member| member.get("name").or_else(|| member.get("member"))?.as_str())
+    }
+}
+
 /// The same view for each Citus group in it: each is a cluster of its own. Of a large text only so many are taken that the copies fit
 /// into [`MAX_DOCUMENT_BYTES`]; the number is that of the others.
 pub(super) fn by_group(view: View) -> (Vec<View>, usize) {

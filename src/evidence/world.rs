@@ -37,6 +37,8 @@ pub struct World {
     pub scope: String,
     /// `namespace`, without slashes at the ends.
     pub namespace: String,
+    /// The Citus group.
+    pub group: Option<u32>,
     /// The nodes by name: every member key, every REST answer, and the leader.
     pub nodes: BTreeMap<String, WorldNode>,
     /// When the snapshot was taken, in seconds since 1970; if unknown, 0.
@@ -248,6 +250,7 @@ impl World {
         Self {
             scope: snapshot.name().to_owned(),
             namespace: snapshot.namespace.clone(),
+            group: snapshot.group,
             nodes,
             now,
             config_key,

@@ -3,6 +3,7 @@
 pub mod bounds;
 #[cfg(any(feature = "cli", feature = "online"))]
 pub mod child_process;
+pub mod consul_health;
 pub mod dcs_server;
 pub mod offline;
 #[cfg(feature = "online")]

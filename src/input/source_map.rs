@@ -47,6 +47,8 @@ pub struct Source {
     origins: Option<Arc<Origins>>,
     /// The parts that stand under a condition, inner ones first.
     conditional: Arc<[Range<usize>]>,
+    /// The input that has it, if it is a key or an answer.
+    read_from: Option<Arc<str>>,
 }
 
 /// In a line that is longer, columns are counted by blocks of so many bytes.
@@ -121,6 +123,16 @@ impl SourceMap {
         name
     }
 
+    /// The file and the first line of a part. Any other name is that of a whole file.
+    pub fn file_of<'a>(&'a self, name: &'a str) -> (&'a str, usize) {
+        self.parts.get(name).map_or((name, 1), |(file, lines_above)| (file, lines_above + 1))
+    }
+
+    /// Notes the input that a key or an answer was read from.
+    pub fn mark_read_from(&mut self, id: SourceId, input: &str) {
+        Arc::make_mut(&mut self.sources)[id.0 as usize].read_from = Some(input.into());
+    }
+
     /// A text that is added under this name is a rendered one, and reports call it by the name of its template.
     pub fn name_rendering(&mut self, name: &str, template: &str) {
         self.renderings.insert(name.to_owned(), template.to_owned());
@@ -150,6 +162,7 @@ impl SourceMap {
             rendering,
             origins: None,
             conditional: Arc::default(),
+            read_from: None,
         });
         id
     }
@@ -270,6 +283,11 @@ impl Source {
     /// The name under which it was added, if it is a rendered text.
     pub fn rendering(&self) -> Option<&str> {
         self.rendering.as_deref()
+    }
+
+    /// The input that has it, if it is a key or an answer.
+    pub fn read_from(&self) -> Option<&str> {
+        self.read_from.as_deref()
     }
 
     /// Where its parts come from, if it is a rendered text.

@@ -2,7 +2,7 @@
 //!
 //! Keys with their values as stored; [`KeyPath`] shows which key belongs to which cluster. What a value means is not known here.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -83,6 +83,9 @@ pub struct KeyDump {
     pub keys: BTreeMap<String, DumpedKey>,
     /// What is known to be missing in it, in words.
     pub incomplete: Option<String>,
+    /// For the path of a cluster whose keys were asked for only in part, those that the dump would show if they existed.
+    /// `members/` stands for all members.
+    pub shown: BTreeMap<String, BTreeSet<String>>,
     /// Why the data may be stale or inconsistent, in words.
     pub doubts: Vec<String>,
 }
@@ -136,7 +139,15 @@ pub struct Malformed {
 
 impl KeyDump {
     pub(super) fn new(kind: DcsKind, form: Form) -> Self {
-        Self { kind, form, revision: None, keys: BTreeMap::new(), incomplete: None, doubts: Vec::new() }
+        Self {
+            kind,
+            form,
+            revision: None,
+            keys: BTreeMap::new(),
+            incomplete: None,
+            shown: BTreeMap::new(),
+            doubts: Vec::new(),
+        }
     }
 
     /// Adds a key; `path` may lack the slash at the start. A path that ends in a slash is a directory and left out.
@@ -199,46 +210,32 @@ impl Malformed {
     }
 }
 
-/// Where a key of Patroni lies: `/<namespace>/<scope>/[<group>/]<key>`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// The keys directly below the path of a cluster.
+///
+/// Source: patroni/dcs/__init__.py, the `_INITIALIZE` … `_FAILSAFE` constants, 4.1.5.
+pub(super) const PLAIN_KEYS: [&str; 8] =
+    ["config", "failover", "failsafe", "history", "initialize", "leader", "status", "sync"];
+
+/// Where a key of Patroni lies. [`crate::parse::key_layout`] decides it with all keys in view.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KeyPath<'a> {
-    /// `namespace`, without slashes at the ends; may be empty.
-    pub namespace: &'a str,
-    /// `scope`
-    pub scope: &'a str,
-    /// Number of the Citus group, if the key belongs to one.
-    pub group: Option<u32>,
+    /// The path of its cluster: `/<namespace>/<scope>[/<group>]`.
+    pub base: &'a str,
     /// The key below, for example `members/pg1`.
     pub key: &'a str,
 }
 
 impl<'a> KeyPath<'a> {
     /// Takes an absolute path apart if it ends in a key that Patroni writes.
-    ///
-    /// A number before the key is a Citus group, unless `is_scope` recognises it as a cluster's name.
-    ///
-    /// Source: patroni/dcs/__init__.py, the `_INITIALIZE` … `_FAILSAFE` constants and `AbstractDCS.client_path`, 4.1.5;
-    /// `citus_group_re` of the DCS modules.
-    pub fn parse(path: &'a str, is_scope: impl Fn(&str) -> bool) -> Option<Self> {
-        const PLAIN: [&str; 8] =
-            ["config", "failover", "failsafe", "history", "initialize", "leader", "status", "sync"];
-        let path = path.strip_prefix('/')?;
-        let (rest, last) = path.rsplit_once('/')?;
-        let (base, key) = match rest.rsplit_once('/') {
-            Some((base, "members")) if !last.is_empty() => (base, &path[base.len() + 1..]),
-            Some((base, "optime")) if last == "leader" => (base, &path[base.len() + 1..]),
-            _ if PLAIN.contains(&last) => (rest, last),
+    pub fn parse(path: &'a str) -> Option<Self> {
+        let (rest, last) = path.rsplit_once('/').filter(|_| path.starts_with('/'))?;
+        let base = match rest.rsplit_once('/') {
+            Some((base, "members")) if !base.is_empty() && !last.is_empty() => base,
+            Some((base, "optime")) if !base.is_empty() && last == "leader" => base,
+            _ if PLAIN_KEYS.contains(&last) => rest,
             _ => return None,
         };
-        let (above, scope) = base.rsplit_once('/').unwrap_or(("", base));
-        if let Some(group) = citus_group(scope)
-            && !above.is_empty()
-            && !is_scope(scope)
-        {
-            let (namespace, scope) = above.rsplit_once('/').unwrap_or(("", above));
-            return Some(Self { namespace, scope, group: Some(group), key });
-        }
-        (!scope.is_empty()).then_some(Self { namespace: above, scope, group: None, key })
+        base.contains(|letter| letter != '/').then(|| Self { base, key: &path[base.len() + 1..] })
     }
 }
 
@@ -276,22 +273,14 @@ mod tests {
 
     #[test]
     fn tells_where_a_key_lies() {
-        fn check(path: &str, expect: Option<(&str, &str, Option<u32>, &str)>) {
-            let found = KeyPath::parse(path, |scope| scope == "17");
-            let found = found.map(|found| (found.namespace, found.scope, found.group, found.key));
-            assert_eq!(found, expect, "{path}");
+        fn check(path: &str, expect: Option<(&str, &str)>) {
+            assert_eq!(KeyPath::parse(path).map(|found| (found.base, found.key)), expect, "{path}");
         }
-        check("/service/demo/config", Some(("service", "demo", None, "config")));
-        check("/service/demo/members/pg1", Some(("service", "demo", None, "members/pg1")));
-        check("/service/demo/members/leader", Some(("service", "demo", None, "members/leader")));
-        check("/service/demo/optime/leader", Some(("service", "demo", None, "optime/leader")));
-        check("/a/b/c/demo/sync", Some(("a/b/c", "demo", None, "sync")));
-        check("/demo/status", Some(("", "demo", None, "status")));
-        check("/service/demo/0/leader", Some(("service", "demo", Some(0), "leader")));
-        check("/service/demo/12/members/w1", Some(("service", "demo", Some(12), "members/w1")));
-        check("/service/demo/012/leader", Some(("service/demo", "012", None, "leader")));
-        check("/service/17/leader", Some(("service", "17", None, "leader")));
-        check("/17/leader", Some(("", "17", None, "leader")));
+        check("/service/demo/config", Some(("/service/demo", "config")));
+        check("/service/demo/members/leader", Some(("/service/demo", "members/leader")));
+        check("/service/demo/optime/leader", Some(("/service/demo", "optime/leader")));
+        check("/service/demo/12/members/w1", Some(("/service/demo/12", "members/w1")));
+        check("/demo/status", Some(("/demo", "status")));
         check("/service/demo", None);
         check("/service/demo/members", None);
         check("/service/demo/members/", None);

@@ -168,7 +168,12 @@ impl Keys {
 
 /// What the keys of a cluster, or of a Citus group, begin with.
 fn cluster(path: &str) -> Option<&str> {
-    path.strip_suffix(KeyPath::parse(path, |_| false)?.key)
+    let mut base = KeyPath::parse(path)?.base;
+    // Of a scope that ends like a folder of keys, one key alone does not show where it belongs. So these stay together.
+    while let Some(shorter) = base.strip_suffix("/members").or_else(|| base.strip_suffix("/optime")) {
+        base = shorter;
+    }
+    path.get(..=base.len())
 }
 
 fn file(name: &str, bytes: Vec<u8>) -> Piece<'static> {

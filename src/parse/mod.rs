@@ -7,6 +7,7 @@ pub mod ansible;
 pub mod backups;
 pub mod capture_additions;
 pub mod charts;
+pub mod citus_command;
 #[cfg(feature = "online")]
 pub mod connection_string;
 pub mod dateutil;
@@ -22,6 +23,7 @@ pub mod grave;
 pub mod haproxy;
 pub mod hba;
 pub mod json;
+pub mod key_layout;
 pub mod log;
 pub mod mail;
 pub mod pasted;

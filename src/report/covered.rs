@@ -34,6 +34,10 @@ pub struct CoveredReport<'a> {
     broken: Vec<VoidedGuarantee>,
     /// When the cluster was read, in seconds since 1970.
     taken_at: Option<f64>,
+    /// The Citus group, if the answer is about one.
+    group: Option<u32>,
+    /// The state of each of several clusters, for Prometheus.
+    pub(crate) cluster_states: Vec<monitoring::Metric>,
     /// What the steps of a plan need to know.
     pub(crate) deployment: Deployment,
     /// How far the checks before a plan got.
@@ -61,7 +65,9 @@ impl<'a> CoveredReport<'a> {
         }
         let broken = voided.iter().filter(|it| it.is_broken_now()).cloned().collect();
         let taken_at = snapshot.clusters.iter().filter_map(|cluster| cluster.taken_at).reduce(f64::min);
-        Self { report, coverage, broken, taken_at, deployment: Deployment::default(), readiness: Readiness::default() }
+        let group = if let [cluster] = snapshot.clusters.as_slice() { cluster.group } else { None };
+        let (deployment, readiness, cluster_states) = Default::default();
+        Self { report, coverage, broken, taken_at, group, cluster_states, deployment, readiness }
     }
 
     /// An answer that rests on no snapshot, or that carries its own coverage.
@@ -193,6 +199,8 @@ impl<'a> CoveredReport<'a> {
         add_to_service(&self.coverage, &mut service);
         if format == Format::Prometheus {
             add_metrics(&self.coverage, self.taken_at, &mut service);
+            service.labels.extend(monitoring::group_label(self.group));
+            service.metrics.extend(self.cluster_states.iter().cloned());
         }
         Ok(service)
     }

@@ -783,9 +783,7 @@ impl<'a> Subject<'a> {
             }
             Need::Members => missing(!scene.releases.is_empty(), format_args!("no member keys of {scope}")),
             Need::Rest => {
-                let refuses = |name: &str| {
-                    matches!(scene.rest(name), Some(RestAnswer::Unreachable { reason }) if is_certificate_refusal(reason))
-                };
+                let refuses = |name: &str| matches!(scene.rest(name), Some(RestAnswer::Unreachable { reason }) if is_certificate_refusal(reason));
                 let why = "because patrolint withheld its client certificate; use https with cacert for the DCS";
                 let refused = || lacking(&refuses).map(|names| format!("{names}, {why}"));
                 let names = lacking(&|name| scene.rest(name).is_none()).or_else(refused);
@@ -853,9 +851,13 @@ pub fn how_to_fetch(missing: &str, snapshot: &Snapshot) -> Option<&'static str> 
         .iter()
         .find(|(starts, _)| starts.iter().any(|start| missing.starts_with(start)))
         // No program dumps the keys of Raft.
-        .filter(|(_, command)| !command.starts_with("etcdctl") || !snapshot.clusters.iter().any(|it| it.is_read_through_members))
+        .filter(|(_, command)| {
+            !command.starts_with("etcdctl") || !snapshot.clusters.iter().any(|it| it.is_read_through_members)
+        })
         .map(|(_, command)| match snapshot.clusters.as_slice() {
-            [only] if command.starts_with("etcdctl") && crate::evidence::namespace::of_pods(snapshot, only).is_some() => {
+            [only]
+                if command.starts_with("etcdctl") && crate::evidence::namespace::of_pods(snapshot, only).is_some() =>
+            {
                 "kubectl get endpoints,configmaps,pods -o json"
             }
             _ => *command,

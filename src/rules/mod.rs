@@ -47,6 +47,7 @@ use crate::evidence::{MANY, Snapshot};
 use crate::input::bounds::max_findings;
 use crate::input::source_map::SourceId;
 use crate::model::guarantee::VoidedGuarantee;
+use crate::parse::citus_command::with_group;
 use crate::parse::edit::Fix;
 use crate::parse::tree::Span;
 use crate::rules::expression::{Compiled, extended};
@@ -351,6 +352,10 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
                     unknown_values::settle(&mut found, rule.page(), subject);
                     if let Some(managed) = scene.cluster.and_then(|cluster| cluster.managed.as_deref()) {
                         found.iter_mut().for_each(|it| operator_advice::adapt(it, managed, &scene.snapshot.sources));
+                    }
+                    if let Some(cluster) = scene.cluster.filter(|cluster| cluster.group.is_some()) {
+                        let texts = found.iter_mut().flat_map(|it| it.help.iter_mut().chain(&mut it.notes));
+                        texts.for_each(|text| *text = with_group(text, cluster.name(), cluster.group));
                     }
                     tally.findings.extend(found.into_iter().map(|finding| (index, finding)));
                 }

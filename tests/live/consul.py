@@ -1,177 +1,250 @@
 #!/usr/bin/env python3
-"""patrolint reads Consul.
+"""patrolint reads real Consul wherever patronictl does, and says what ACLs hide and which servers are down.
 
     tests/live/consul.py
-    PATROLINT_TEST_CONSUL=http://127.0.0.1:8500 tests/live/consul.py
 
-Without that variable a server of this file answers as Consul's HTTP API does. With it the keys are put into that real Consul,
-below `patrolint-test/`, and removed at the end; what only a stand-in can do is skipped. The keys are those of a recorded cluster.
+Most tests put the keys of a recorded cluster into Consul; the last one runs Patroni. tests/outside/consul.rs has what only newer
+releases of Consul answer.
 """
-import base64
-import http.server
 import json
 import os
+import subprocess
 import unittest
-import urllib.parse
-import urllib.request
+from unittest import mock
 
 import etcd
-import full
-from servers import HOST, SECRET, Recorded, Servers
+import lab
+import record_consul
+from health import problems
+from servers import HOST, Certificates, Recorded, Servers, binary, patrolint, wait_for
+from stores.consul import Consul
 
-REAL = os.environ.get('PATROLINT_TEST_CONSUL')
-NAMESPACE = 'patrolint-test'
+RELEASE = '4.1.5'
+READ_KEYS = 'key_prefix "service/demo/" { policy = "read" }\n'
+READ_NODES = 'node_prefix "" { policy = "read" }\n'
+READ_HEALTH = 'operator = "read"\n'
 
 
 def setUpModule():
-    full.build()
-
-
-class StandIn:
-    """Answers as Consul does, as long as `has_leader`; `requests` are what was asked for."""
-
-    def __init__(self, servers, token=None):
-        self.values, self.requests, self.has_leader, self.token = {}, [], True, token
-        stand_in = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            protocol_version = 'HTTP/1.1'
-
-            def do_GET(self):
-                stand_in.requests.append(self.path)
-                status, body = stand_in.answer(self.path, self.headers.get('x-consul-token'))
-                self.send_response(status)
-                self.send_header('Content-Length', str(len(body)))
-                self.send_header('X-Consul-Index', str(100 + len(stand_in.values)))
-                self.end_headers()
-                self.wfile.write(body)
-
-            def log_message(self, *_):
-                pass
-
-        server = http.server.ThreadingHTTPServer((HOST, 0), Handler)
-        server.daemon_threads = True
-        self.url = f'http://{HOST}:{server.server_address[1]}'
-        servers.run(server)
-
-    def answer(self, path, token):
-        parts = urllib.parse.urlsplit(path)
-        query = dict(urllib.parse.parse_qsl(parts.query, keep_blank_values=True))
-        if parts.path == '/v1/status/peers':
-            return 200, json.dumps(['10.0.0.1:8300', '10.0.0.2:8300', '10.0.0.3:8300']).encode()
-        if parts.path == '/v1/status/leader':
-            return 200, json.dumps('10.0.0.2:8300' if self.has_leader else '').encode()
-        if token != self.token:
-            return 403, b'Permission denied: token with AccessorID \'anonymous\' lacks permission \'key:read\' on "service"'
-        if parts.path == '/v1/agent/self':
-            return 200, json.dumps({'Config': {'Version': '1.21.1', 'Datacenter': 'dc1'}}).encode()
-        if not self.has_leader and 'stale' not in query:
-            return 500, b'No cluster leader'
-        prefix = parts.path.removeprefix('/v1/kv/')
-        found = [self.item(number, key) for number, key in enumerate(sorted(self.values), 1)
-                 if 'recurse' in query and key.startswith(prefix)]
-        return (200, json.dumps(found).encode()) if found else (404, b'')
-
-    def item(self, number, key):
-        value = self.values[key]
-        item = {'LockIndex': 0, 'Key': key, 'Flags': 0, 'Value': base64.b64encode(value.encode()).decode() if value else None,
-                'CreateIndex': number, 'ModifyIndex': 10 + number}
-        if '/members/' in key or key.endswith('/leader'):
-            item['Session'] = 'adf4238a-882b-9ddc-4a9d-5b6758e4159e'
-        return item
-
-    def put(self, key, value):
-        self.values[key.lstrip('/')] = value
-
-    def keys(self, prefix):
-        return {f'/{key}'.removeprefix(prefix): value for key, value in self.values.items()}
-
-    def revision(self):
-        return len(self.values)
-
-
-class Real:
-    """Keys in a real Consul."""
-
-    def __init__(self, servers):
-        self.url = REAL.rstrip('/')
-        servers.ends.callback(self.request, 'DELETE', f'{NAMESPACE}/?recurse')
-
-    def request(self, method, path, body=None):
-        request = urllib.request.Request(f'{self.url}/v1/kv/{path}', data=body, method=method)
-        with urllib.request.urlopen(request, timeout=30) as answer:
-            return json.load(answer)
-
-    def put(self, key, value):
-        self.request('PUT', key.lstrip('/'), value.encode())
-
-    def items(self):
-        return self.request('GET', f'{NAMESPACE}/?recurse')
-
-    def keys(self, prefix):
-        return {f'/{item["Key"]}'.removeprefix(prefix): item['Value'] for item in self.items()}
-
-    def revision(self):
-        return [item['ModifyIndex'] for item in self.items()]
+    binary()
+    for name in [name for name in os.environ if name.startswith('CONSUL_')]:
+        del os.environ[name]
 
 
 class ConsulTest(unittest.TestCase):
+    """One Consul for all tests of a class."""
+    count = 3
+
+    @classmethod
+    def setUpClass(cls):
+        cls.servers = cls.enterClassContext(Servers())
+        cls.consul = Consul(cls.servers, cls.count)
+
+    def configuration(self, section):
+        """As patronictl's, so that no member is known without the DCS."""
+        path = self.servers.folder / 'patronictl.yaml'
+        path.write_text(json.dumps({'scope': 'demo', 'consul': section}, default=str))
+        return path
+
+    def section(self, rules, agent=None):
+        return {'host': (agent or self.consul.agent).host, 'token': self.consul.token_with(rules)}
+
+    def patronictl(self, section, *arguments, **variables):
+        """The role of each member that `patronictl list` shows; `None` if it fails."""
+        command = [lab.environment(RELEASE) / 'bin' / 'patronictl', '-c', self.configuration(section), *arguments, 'list', '-f', 'json']
+        ran = subprocess.run(command, env={**os.environ, **variables}, capture_output=True, text=True, timeout=120, check=False)
+        return None if ran.returncode else {row['Member']: row['Role'] for row in json.loads(ran.stdout)}
+
+    def check(self, section, *arguments, **variables):
+        with mock.patch.dict(os.environ, variables):
+            outcome = patrolint('check', '--online', '-c', self.configuration(section), '--format', 'json', *arguments)
+        for token in filter(None, (section.get('token'), variables.get('CONSUL_HTTP_TOKEN'))):
+            self.assertNotIn(token, outcome.text)
+        return outcome
+
+    def assert_both_read(self, section, *arguments, **variables):
+        self.assertIn('Leader', (self.patronictl(section, *arguments, **variables) or {}).values())
+        outcome = self.check(section, *arguments, **variables)
+        self.assertEqual((0, ''), (outcome.code, outcome.stderr), outcome.stdout)
+        self.assertEqual([], severities(outcome, 'PTL505', 'PTL509', 'PTL511'))
+
+    def assert_neither_reads(self, reason, section, **variables):
+        self.assertFalse(self.patronictl(section, **variables))
+        outcome = self.check(section, **variables)
+        self.assertEqual(2, outcome.code, outcome.text)
+        self.assertRegex(' '.join(outcome.stderr.split()), reason)
+        self.assertNotIn('contains no cluster', outcome.stderr)
+
+
+def severities(outcome, *codes):
+    return [finding['severity'] for finding in outcome.json['findings'] if finding['code'] in codes]
+
+
+def errors(outcome):
+    return [finding['code'] for finding in outcome.json['findings'] if finding['severity'] == 'error']
+
+
+class Connections(ConsulTest):
+    count = 1
     predict = etcd.EtcdTest.predict
     assert_works = etcd.EtcdTest.assert_works
-    assert_fails = etcd.EtcdTest.assert_fails
 
     def setUp(self):
-        self.servers = Servers()
-        self.enterContext(self.servers)
+        self.recorded = Recorded(self.servers, etcd.RECORDED).load(self.consul)
+        self.host, self.token = self.consul.agent.host, self.consul.token
 
-    def store(self, **options):
-        return Real(self.servers) if REAL else StandIn(self.servers, **options)
+    def test_every_command_reads_and_nothing_is_written(self):
+        self.assert_works(self.consul, '--online', '-c', self.configuration(self.section(READ_KEYS)))
 
-    def way(self, store, **settings):
-        section = {'consul': {'url': store.url, **settings}}
-        return '--online', '-c', self.servers.configuration(section, namespace=NAMESPACE)
+    def test_another_scope(self):
+        outcome = self.check(self.consul.section['consul'], '--scope', 'other')
+        self.assertRegex(outcome.stderr, 'no cluster other .*\n.*it contains demo')
 
-    def load(self, store):
-        """The recorded cluster, in a namespace of its own."""
-        recorded = Recorded(self.servers, etcd.RECORDED)
-        for path, value in recorded.keys.items():
-            store.put(path.replace('/service/', f'/{NAMESPACE}/'), value)
+    def test_no_token_or_a_wrong_one(self):
+        self.assert_neither_reads('without a token; set consul.token or CONSUL_HTTP_TOKEN', {'host': self.host})
+        self.assert_neither_reads('ACL not found', {'host': self.host, 'token': '6f1c3a52-0d1e-4c59-9a3b-000000000001'})
+        self.assert_neither_reads('may not read keys below service/demo/', self.section('key_prefix "apps/" { policy = "read" }'))
 
-    def test_it_works(self):
-        store = self.store()
-        # What assert_works loads lies elsewhere.
-        put, store.put = store.put, lambda path, value: put(path.replace('/service/', f'/{NAMESPACE}/'), value)
-        way = self.way(store)
-        self.assert_works(store, *way)
-        self.assert_fails('no cluster other .*\n.*it contains demo', *way, '--scope', 'other')
-        if not REAL:
-            self.assertEqual([], [path for path in store.requests if '/kv/' in path and 'consistent' not in path])
+    def test_a_token_that_may_not_read_some_keys(self):
+        leader = self.recorded.keys['/service/demo/leader']
+        for hidden in ('leader', 'config', 'sync', 'failover', 'status', 'members/', f'members/{leader}', 'members/pg2'):
+            with self.subTest(hidden):
+                section = self.section(READ_KEYS + f'key_prefix "service/demo/{hidden}" {{ policy = "deny" }}')
+                outcome = self.check(section)
+                self.assertEqual(([], ['warning']), (errors(outcome), severities(outcome, 'PTL505')), problems(outcome.json))
+                self.assertRegex(outcome.stderr, f'may not read (keys below )?service/demo/{hidden}')
+                nagios = patrolint('check', '--online', '-c', self.configuration(section), '--format', 'nagios')
+                self.assertIn(nagios.code, (1, 3), nagios.text)
+                if hidden == 'leader':
+                    self.assertNotIn('Leader', self.patronictl(section).values())
 
-    def test_without_a_key(self):
-        self.assert_fails(f'no cluster demo below /{NAMESPACE}', *self.way(self.store()))
+    def test_all_scopes_with_a_token_for_one(self):
+        self.assertEqual(['warning'], severities(self.check(self.section(READ_KEYS), '--all-scopes'), 'PTL505'))
+        self.assertEqual([], severities(self.check(self.consul.section['consul'], '--all-scopes'), 'PTL505'))
 
-    @unittest.skipIf(REAL, 'a stand-in is asked')
-    def test_tokens(self):
-        store = self.store(token=SECRET)
-        self.load(store)
-        self.assertEqual('', self.predict(*self.way(store, token=SECRET)).stderr)
-        self.assert_fails('Permission denied.*key:read', *self.way(store, token='not it'))
-        self.assert_fails('Permission denied.*key:read', *self.way(store))
+    def test_the_token_of_the_shell(self):
+        useless = self.consul.token_with(READ_NODES)
+        self.assert_both_read({'host': self.host}, CONSUL_HTTP_TOKEN=self.token)
+        self.assert_both_read({'host': self.host}, '--dcs-url', f'consul://{self.host}', CONSUL_HTTP_TOKEN=self.token)
+        self.assert_both_read({'host': self.host, 'token': self.token}, CONSUL_HTTP_TOKEN=useless)
+        self.assert_neither_reads('may not read', {'host': self.host, 'token': useless}, CONSUL_HTTP_TOKEN=self.token)
+        file = self.servers.folder / 'token'
+        file.write_text(self.token)
+        self.assert_neither_reads('without a token', {'host': self.host}, CONSUL_HTTP_TOKEN_FILE=str(file))
 
-    @unittest.skipIf(REAL, 'a stand-in is asked')
-    def test_without_a_leader(self):
-        store = self.store()
-        self.load(store)
-        store.has_leader = False
-        outcome = self.predict(*self.way(store))
-        self.assertRegex(outcome.stderr, 'no majority of its servers confirmed it: .*No cluster leader')
+    def test_the_address_of_the_shell(self):
+        stranger = self.servers.serve(lambda *_: None)
+        for address in (self.host, f'http://{self.host}'):
+            self.assert_both_read({'token': self.token}, CONSUL_HTTP_ADDR=address)
+        for section in ({'host': self.host}, {'url': f'http://{self.host}'}, {'port': self.consul.agent.ports['http']}):
+            self.assert_both_read({**section, 'token': self.token}, CONSUL_HTTP_ADDR=stranger.url)
+        self.assertEqual([], stranger.requests)
+        self.assert_neither_reads('CONSUL_HTTP_ADDR is not a valid host:port', {'token': self.token}, CONSUL_HTTP_ADDR=f'{HOST}:x')
 
-    @unittest.skipIf(REAL, 'a stand-in is asked')
-    def test_a_datacenter(self):
-        store = self.store()
-        self.load(store)
-        self.predict(*self.way(store, dc='dc7'))
-        self.assertEqual([], [path for path in store.requests if 'dc=dc7' not in path])
+    def test_tls(self):
+        certificates = Certificates(self.servers)
+        agent = self.consul.client('tls', certificates)
+        self.addCleanup(agent.stop)
+        url, token, cacert = {'url': agent.secure_url}, {'token': self.token}, {'cacert': certificates.authority}
+        host = {'host': agent.secure_url.removeprefix('https://')}
+        self.assert_both_read(url | token | cacert)
+        self.assert_both_read(url | token | {'ca_cert': certificates.authority})
+        self.assert_both_read(host | token | {'scheme': 'https', 'verify': False})
+        self.assert_both_read(host | token | cacert, CONSUL_HTTP_SSL='True')
+        self.assert_both_read(token, CONSUL_HTTP_ADDR=agent.secure_url, CONSUL_HTTP_SSL_VERIFY='false')
+        self.assert_both_read({'host': agent.host, 'scheme': 'http'} | token, CONSUL_HTTP_SSL='true')
+        self.assert_neither_reads('certificate', url | token, CONSUL_CACERT=str(certificates.authority))
+        self.assert_neither_reads('certificate', url | token | {'verify': True}, CONSUL_HTTP_SSL_VERIFY='false')
+        self.assert_neither_reads('certificate', url | token | {'verify': False, 'cacert': certificates.itself()[0]})
+
+    def test_client_certificates(self):
+        certificates = Certificates(self.servers)
+        agent = self.consul.client('mutual-tls', certificates, verify_incoming_https=True)
+        self.addCleanup(agent.stop)
+        section = {'url': agent.secure_url, 'token': self.token, 'cacert': certificates.authority}
+        both = certificates.path('both.pem')
+        both.write_text(certificates.client.read_text() + certificates.client_key.read_text())
+        self.assert_both_read(section | {'cert': certificates.client, 'key': certificates.client_key})
+        self.assert_both_read(section | {'cert': both})
+        self.assert_neither_reads('(?i)certificate|connection', section)
+
+    def test_two_datacenters(self):
+        other = Consul(self.servers, 1, 'dc2', primary=self.consul)
+        self.addCleanup(other.agent.stop)
+        wait_for(lambda: other.agent.request('GET', 'kv/service/demo/leader?dc=dc1', token=self.token)[0] == 200, 'the other datacenter')
+        section = self.section(READ_KEYS + READ_NODES, other.agent)
+        self.assert_both_read(section | {'dc': 'dc1'})
+        quorum = patrolint('quorum', '--online', '-c', self.configuration(section | {'dc': 'dc1'}), '--format', 'json', '-v')
+        self.assertNotIn(other.agent.raft_address, quorum.text)
+        self.assertEqual({}, self.patronictl(section))
+        self.assertIn('contains no cluster demo', self.check(section).stderr)
+        self.assert_neither_reads('No path to datacenter', section | {'dc': 'dc3'})
+
+
+class DeadServers(ConsulTest):
+
+    def test_one_server_and_then_the_majority(self):
+        Recorded(self.servers, etcd.RECORDED).load(self.consul)
+        client = self.consul.client('client')
+        operator, gossip, blind = (self.section(READ_KEYS + more, client) for more in (READ_HEALTH, READ_NODES, ''))
+        on_server = blind | {'host': self.consul.agent.host}
+        for section in (operator, gossip, blind, on_server, blind | {'consistency': 'stale'}):
+            self.assert_both_read(section)
+
+        victim = record_consul.stop_follower(self.consul)
+        wait_for(lambda: 'failed' in client.cli('members').stdout, 'the gossip')
+        for section in (operator, gossip):
+            self.assertTrue(self.patronictl(section))
+            outcome = self.check(section)
+            self.assertEqual(['warning'], severities(outcome, 'PTL511'), problems(outcome.json))
+            self.assertIn(f'{victim.raft_address}: it does not answer', outcome.stderr)
+        outcome = self.check(blind)
+        self.assertEqual([], severities(outcome, 'PTL511'))
+        self.assertIn('the token may not read the health', outcome.text)
+
+        self.consul.lose_majority()
+        # patronictl asks for a consistent read, whatever the configuration says.
+        self.assertIsNone(self.patronictl(on_server | {'consistency': 'stale'}))
+        wait_for(lambda: client.cli('members').stdout.count('failed') == 2, 'the gossip')
+        for section in (operator, gossip, blind, on_server):
+            outcome = self.check(section)
+            self.assertEqual(['error'], severities(outcome, 'PTL511'), problems(outcome.json))
+            self.assertEqual(['warning'], severities(outcome, 'PTL505', 'PTL509'), problems(outcome.json))
+        self.assertEqual(2, patrolint('check', '--online', '-c', self.configuration(blind), '--format', 'nagios').code)
+
+
+class RealCluster(ConsulTest):
+
+    def test_each_dump_gives_the_verdict_of_the_live_cluster(self):
+        cluster = lab.Lab(self.servers, RELEASE, mode='on', store=self.consul)
+        record_consul.add_other_keys(self.consul)
+        folder = self.servers.folder
+
+        def verdicts(*source):
+            check = patrolint('check', '--format', 'json', *source)
+            switchovers = [patrolint('predict', 'switchover', '--candidate', name, '--format', 'json', *source) for name in cluster.nodes]
+            return problems(check.json), [outcome.json['verdict'] for outcome in switchovers]
+
+        def save(texts):
+            for name, text in texts.items():
+                (folder / name).write_text(text)
+            return [folder / name for name in texts]
+
+        live = '--online', '-c', self.configuration(self.section(READ_KEYS + READ_HEALTH))
+        answers = save({f'{name}.json': node.ask('GET', '/patroni')[1] for name, node in cluster.nodes.items()})
+        expected = verdicts(*live)
+        self.assertEqual([], expected[0])
+        dumps = save(record_consul.dumps(self.consul.agent))
+        for dump in dumps:
+            self.assertEqual(expected, verdicts(dump, *answers), dump.name)
+
+        record_consul.stop_follower(self.consul)
+        self.assertEqual(['warning'], severities(patrolint('check', '--format', 'json', *live), 'PTL511'))
+        lists = record_consul.server_lists(self.consul.agent)
+        for path in save({name: lists[name] for name in ('members.txt', 'members-detailed.txt', 'api-autopilot-health.json')}):
+            self.assertEqual(['warning'], severities(patrolint('check', '--format', 'json', dumps[0], path), 'PTL511'), path.name)
+        for node in cluster.nodes.values():
+            node.kill()
 
 
 if __name__ == '__main__':

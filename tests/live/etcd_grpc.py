@@ -17,7 +17,7 @@ def setUpModule():
 
 class GrpcTest(etcd.EtcdTest):
     # Of the API v2.
-    test_api_2 = test_other_api = None
+    test_api_2 = test_api_2_without_a_majority = test_other_api = None
 
     def setUp(self):
         super().setUp()
@@ -39,9 +39,13 @@ class GrpcTest(etcd.EtcdTest):
         self.assert_fails('cannot skip the verification of certificates', *way(**own), '--insecure')
 
 
+class NewerGrpcTest(etcd.NewerEtcdTest):
+    transport = ('--grpc',)
+
+
 # They are inherited, and not to run on their own.
 def load_tests(loader, *_):
-    return loader.loadTestsFromTestCase(GrpcTest)
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, (GrpcTest, NewerGrpcTest)))
 
 
 if __name__ == '__main__':

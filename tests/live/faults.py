@@ -120,7 +120,7 @@ class FaultTest(unittest.TestCase):
         yield 'telling a list', serve(telling_a_list).url, 'not from Patroni|no version'
         yield 'telling too deep a tree', serve(telling_too_deep_a_tree).url, 'more than .* values'
         yield 'telling no JSON', serve(telling_no_json).url, 'not from Patroni|not JSON'
-        yield 'nobody', f'http://{HOST}:{self.servers.free_port()}', 'connection refused'
+        yield 'nobody', f'http://{self.servers.closed}', 'connection refused'
 
     def tls_faults(self):
         yield 'expired', self.servers.serve(failing, self.certificates.context(self.certificates.of_the_past)).url, '[Ee]xpired'

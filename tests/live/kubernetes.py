@@ -1,357 +1,356 @@
 #!/usr/bin/env python3
-"""patrolint reads Kubernetes: Endpoints, ConfigMaps and pods from the API, and what kubectl tells of them.
+"""patrolint reads real Patroni clusters from a real kube-apiserver, with Endpoints and with ConfigMaps.
 
-    tests/live/kubernetes.py
-    PATROLINT_TEST_KUBERNETES=~/.kube/config tests/live/kubernetes.py
-
-Without that variable a server of this file stands in for the API: it answers with objects made by hand, as the API would. With
-it, the same objects are put into a namespace of their own in the real Kubernetes of the file's current context, and removed at
-the end; what only a stand-in can do is skipped. The keys are those of a recorded cluster.
+Only the answers that a sound server never gives come from a stand-in. The tests as in a pod need root, for a mount namespace.
 """
+
 import base64
+import contextlib
 import datetime
-import http.server
 import json
 import os
 import pathlib
-import shutil
+import re
+import shlex
+import socket
 import subprocess
 import tempfile
+import threading
 import time
 import unittest
-import urllib.parse
-import uuid
+import unittest.mock
+import urllib.error
 
-import etcd
 import full
-from servers import HOST, SECRET, USER, Certificates, Recorded, Servers, patrolint
+import health
+import record_kubectl
+from lab import Lab
+from servers import HOST, SECRET, USER, Certificates, Servers, binary, patrolint, respond, wait_for
+from stores.kubernetes import LABELS, NAMESPACE, ApiServer, Kubernetes, token
 
-REAL = os.environ.get('PATROLINT_TEST_KUBERNETES')
-KINDS = {'pods': 'Pod', 'endpoints': 'Endpoints', 'configmaps': 'ConfigMap'}
-TTL_SECONDS = 30
+SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
+# Without the members' keys, nothing shows that the lab's loopback addresses are meant.
+LOOPBACK = "PTL102"
+SERVERS = API = None
 
 
 def setUpModule():
+    global SERVERS, API
     full.build()
+    SERVERS = unittest.enterModuleContext(Servers())
+    API = ApiServer(SERVERS)
+    unittest.enterModuleContext(logged_in("admin"))
 
 
-def annotations(keys, scope, use_endpoints, renewed):
-    """What Patroni would keep of these keys: (kind, name, annotations).
-
-    patroni/dcs/kubernetes.py, `Kubernetes._update_leader_with_retry`, `set_sync_state_value` and the others, 4.1.5.
-    """
-    below = {path.split(f'/{scope}/')[1]: value for path, value in keys.items()}
-    kind = 'Endpoints' if use_endpoints else 'ConfigMap'
-    text = {name: below[name] for name in ('config', 'history', 'initialize') if name in below}
-    yield kind, f'{scope}-config', text
-    status = json.loads(below.get('status', '{}'))
-    leader = {name: value if isinstance(value, str) else json.dumps(value) for name, value in status.items()}
-    if 'failsafe' in below:
-        leader['failsafe'] = below['failsafe']
-    if 'leader' in below:
-        leader |= {'leader': below['leader'], 'ttl': str(TTL_SECONDS), 'transitions': '3',
-                   'acquireTime': renewed, 'renewTime': renewed}
-    yield kind, scope if use_endpoints else f'{scope}-leader', leader
-    for name in ('failover', 'sync'):
-        fields = json.loads(below.get(name) or '{}')
-        yield kind, f'{scope}-{name}', {field: str(value) for field, value in fields.items() if value is not None}
-    for path, value in below.items():
-        if path.startswith('members/'):
-            yield 'Pod', path.removeprefix('members/'), {'status': value}
+def logged_in(*arguments, **options):
+    """Makes a new kubeconfig that of this process; see `ApiServer.kubeconfig`."""
+    return unittest.mock.patch.dict(os.environ, API.variables(API.kubeconfig(*arguments, **options)))
 
 
-def objects(keys, scope, namespace, use_endpoints, age_seconds=0, labels=None):
-    now = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(seconds=age_seconds)
-    for number, (kind, name, found) in enumerate(annotations(keys, scope, use_endpoints, now.isoformat()), 100):
-        metadata = {'name': name, 'namespace': namespace, 'resourceVersion': str(number), 'annotations': found,
-                    'labels': {'application': 'patroni', 'cluster-name': scope, **(labels or {})}}
-        yield {'apiVersion': 'v1', 'kind': kind, 'metadata': metadata}
+def program(*command):
+    """A user of a kubeconfig whose credentials come from this command."""
+    return {
+        "exec": {"apiVersion": "client.authentication.k8s.io/v1", "command": command[0], "args": command[1:], "interactiveMode": "Never"}
+    }
 
 
-class StandIn:
-    """Answers as the API does; `objects` are what it holds, `requests` what was asked for."""
-
-    def __init__(self, servers, certificates=None, token=None):
-        self.objects, self.requests = [], []
-        stand_in = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            protocol_version = 'HTTP/1.1'
-
-            def do_GET(self):
-                stand_in.requests.append(f'{self.command} {self.path}')
-                is_known = not token or self.headers.get('authorization') == f'Bearer {token}'
-                status, body = stand_in.answer(self.path) if is_known else stand_in.failure(401, 'Unauthorized')
-                body = json.dumps(body).encode()
-                self.send_response(status)
-                self.send_header('Content-Type', 'application/json')
-                self.send_header('Content-Length', str(len(body)))
-                self.end_headers()
-                self.wfile.write(body)
-
-            def log_message(self, *_):
-                pass
-
-        server = http.server.ThreadingHTTPServer((HOST, 0), Handler)
-        server.daemon_threads = True
-        if certificates:
-            server.socket = certificates.context().wrap_socket(server.socket, server_side=True)
-        self.url = f'{"https" if certificates else "http"}://{HOST}:{server.server_address[1]}'
-        servers.run(server)
-
-    @staticmethod
-    def failure(status, message):
-        return status, {'kind': 'Status', 'apiVersion': 'v1', 'status': 'Failure', 'message': message, 'code': status}
-
-    def answer(self, path):
-        parts = urllib.parse.urlsplit(path)
-        query = dict(urllib.parse.parse_qsl(parts.query))
-        if parts.path == '/version':
-            return 200, {'major': '1', 'minor': '33', 'gitVersion': 'v1.33.1', 'gitCommit': '', 'gitTreeState': '', 'buildDate': '',
-                         'goVersion': '', 'compiler': '', 'platform': ''}
-        if parts.path in ('/api', '/apis'):
-            return 200, ({'kind': 'APIVersions', 'versions': ['v1']} if parts.path == '/api' else
-                         {'kind': 'APIGroupList', 'apiVersion': 'v1', 'groups': []})
-        if parts.path == '/api/v1':
-            resources = [{'name': name, 'singularName': '', 'namespaced': True, 'kind': kind, 'verbs': ['get', 'list']}
-                         for name, kind in KINDS.items()]
-            return 200, {'kind': 'APIResourceList', 'groupVersion': 'v1', 'resources': resources}
-        match parts.path.strip('/').split('/'):
-            case 'api', 'v1', 'namespaces', 'forbidden', kind:
-                return self.failure(403, f'{kind} is forbidden: User "reader" cannot list resource "{kind}" in API group ""')
-            case 'api', 'v1', 'namespaces', namespace, kind if kind in KINDS:
-                items = [{name: value for name, value in it.items() if name not in ('kind', 'apiVersion')}
-                         for it in self.objects if it['kind'] == KINDS[kind] and it['metadata']['namespace'] == namespace
-                         and selected(it, query.get('labelSelector', ''))]
-                return 200, {'kind': f'{KINDS[kind]}List', 'apiVersion': 'v1', 'metadata': {'resourceVersion': '1234'}, 'items': items}
-        return self.failure(404, 'the server could not find the requested resource')
+def way(namespace=NAMESPACE, use_endpoints=True, **settings):
+    """Options that lead to the DCS, and to no member if that fails."""
+    section = {"namespace": namespace, "labels": LABELS, "use_endpoints": use_endpoints, **settings}
+    return "--online", "-c", SERVERS.configuration({"kubernetes": section}, restapi={})
 
 
-def selected(item, selector):
-    """Whether an object's labels are as a selector wants them: `a=b,c`."""
-    labels = item['metadata']['labels']
-    terms = (term.partition('=') for term in selector.split(',') if term)
-    return all(name in labels and (not is_value or labels[name] == value) for name, is_value, value in terms)
+def create_cluster(namespace, scope, members=1, age_seconds=0, padding=""):
+    """The objects of a cluster without processes. Its members publish no address, so nothing is asked of them."""
+    labels = {**LABELS, "cluster-name": scope}
+    renewed = (datetime.datetime.now(datetime.UTC) - datetime.timedelta(seconds=age_seconds)).isoformat()
+    leader = {"leader": f"{scope}-0", "ttl": "300", "acquireTime": renewed, "renewTime": renewed, "optime": "1000"}
+    for name, annotations in (scope, leader), (f"{scope}-config", {"config": "{}", "initialize": "1"}):
+        metadata = {"name": name, "labels": labels, "annotations": annotations}
+        API.request("POST", f"/api/v1/namespaces/{namespace}/endpoints", {"metadata": metadata})
+    for number in range(members):
+        status = json.dumps({"state": "running", "role": "replica" if number else "primary", "timeline": 1, "xlog_location": 1000})
+        variables = [{"name": "PADDING", "value": padding}]
+        API.create_pod(namespace, f"{scope}-{number}", labels, annotations={"status": status}, variables=variables)
 
 
-class Real:
-    """A namespace of its own."""
+class Case(unittest.TestCase):
+    def assert_reads(self, *options):
+        outcome = patrolint("quorum", "--format", "json", *options)
+        self.assertEqual((0, ""), (outcome.code, outcome.stderr), outcome.text)
 
-    def __init__(self, servers):
-        self.namespace = f'patrolint-{uuid.uuid4().hex[:8]}'
-        kubectl('create', 'namespace', self.namespace)
-        servers.ends.callback(kubectl, 'delete', 'namespace', self.namespace, '--wait=false')
-
-    def load(self, found):
-        for item in found:
-            del item['metadata']['resourceVersion']
-            if item['kind'] == 'Pod':
-                # It waits for a node that never comes.
-                item['spec'] = {'nodeSelector': {'patrolint': 'nowhere'}, 'containers': [{'name': 'none', 'image': 'none'}]}
-        kubectl('apply', '-f', '-', '-n', self.namespace, stdin=json.dumps({'apiVersion': 'v1', 'kind': 'List', 'items': found}))
+    def assert_fails(self, reason, *options):
+        outcome = patrolint("predict", "crash", *options)
+        self.assertEqual((2, ""), (outcome.code, outcome.stdout), outcome.text)
+        self.assertRegex(" ".join(outcome.stderr.split()), reason)
 
 
-def kubectl(*arguments, stdin=None):
-    ran = subprocess.run(['kubectl', *arguments], input=stdin or '', capture_output=True, text=True, timeout=120)
-    if ran.returncode:
-        raise RuntimeError(f'kubectl {" ".join(arguments)}: {ran.stderr}')
-    return ran.stdout
+class WithCluster:
+    """What holds for both kinds of objects."""
+
+    @classmethod
+    def setUpClass(cls):
+        servers = cls.enterClassContext(Servers())
+        cls.store = Kubernetes(servers, cls.kind == "endpoints", API, cls.namespace)
+        cls.lab = Lab(servers, "4.1.5", "on", store=cls.store)
+        cls.online = "--online", "-c", cls.lab.configuration
+        API.grant(cls.namespace, "reader", ["list"], ["pods", cls.kind])
+
+    def test_a_role_with_list_alone_reads_a_silent_cluster(self):
+        with logged_in("reader"):
+            health.expect_silence(self.lab)
+
+    def test_the_configuration_is_joined_with_its_cluster(self):
+        self.assertNotIn("no configuration file of demo", patrolint("check", *self.online).text)
+
+    def test_kubectl_prints_nothing_that_gives_a_finding(self):
+        record_kubectl.create_events(self.lab)
+        folder = pathlib.Path(tempfile.mkdtemp(dir=SERVERS.folder))
+        for name, text in record_kubectl.outputs(self.store, self.kind):
+            with self.subTest(name):
+                (folder / name).write_text(text)
+                outcome = patrolint("check", "--format", "json", folder / name, self.lab.configuration)
+                problems = [problem for problem in health.problems(outcome.json) if not problem.startswith(LOOPBACK)]
+                self.assertEqual(([], ""), (problems, outcome.stderr))
+        for command in ("predict", "switchover"), ("predict", "crash"), ("quorum",):
+            live, dumped = (patrolint(*command, *source) for source in (self.online, [folder / "all.json"]))
+            self.assertEqual((live.code, live.stdout.split("  ")[0]), (dumped.code, dumped.stdout.split("  ")[0]), dumped.text)
 
 
-class KubernetesTest(unittest.TestCase):
-    predict = etcd.EtcdTest.predict
-    assert_fails = etcd.EtcdTest.assert_fails
+class ConfigMapsTest(WithCluster, Case):
+    kind, namespace = "configmaps", "maps"
 
-    def setUp(self):
-        self.servers = Servers()
-        self.enterContext(self.servers)
-        self.recorded = Recorded(self.servers, etcd.RECORDED)
-        # kubectl keeps what it learns of the API below the home directory.
-        self.environment(HOME=str(self.servers.folder))
-        self.environment(KUBERNETES_SERVICE_HOST='')
-
-    def environment(self, **variables):
-        for name, value in variables.items():
-            if name in os.environ:
-                self.addCleanup(os.environ.__setitem__, name, os.environ[name])
+    def test_the_commands_of_a_plan_work(self):
+        """Without a kubelet, `exec` gets as far as the pod. Its command then runs here, and the test replaces a deleted pod."""
+        node = self.lab.nodes[self.lab.leader()]
+        plan = patrolint("plan", "reboot", node.name, *self.online)
+        self.assertEqual(0, plan.code, plan.text)
+        self.assertNotRegex(plan.stdout, "ssh |systemctl")
+        commands = re.findall(r"^ +(?:Before|Check|Prepare|Run|Wait) +((?:kubectl|patrolint) .*)", plan.stdout, re.MULTILINE)
+        verbs, is_deleted = [], False
+        for name, *arguments in map(shlex.split, commands):
+            if name == "patrolint":
+                if is_deleted and f"{node.name}.state=up" in arguments:
+                    self.store.create_pod(node)
+                    node.start()
+                    is_deleted = False
+                outcome = patrolint(*arguments, timeout=240)
+                self.assertEqual(0, outcome.code, f"{arguments}: {outcome.text}")
+                continue
+            self.assertEqual(["--context", "kind-kind", "-n", self.namespace], arguments[:4])
+            verbs.append(arguments[4])
+            if arguments[4] == "delete":
+                node.shut_down()
+                API.kubectl(*arguments)
+                is_deleted = True
             else:
-                self.addCleanup(os.environ.pop, name)
-            os.environ[name] = value
+                self.assertIn("does not have a host assigned", API.run("kubectl", *arguments).stdout)
+                self.run_as_in(self.lab.nodes[arguments[5]], arguments[7:])
+        self.assertEqual(["exec", "exec", "delete"], verbs)
+        self.lab.wait_until_healthy()
+        self.assertNotEqual(node.name, self.lab.leader())
 
-    def stand_in(self, context='kind-kind', certificates=None, user=None, cluster=None, **options):
-        """A stand-in and the kubeconfig that leads to it."""
-        api = StandIn(self.servers, certificates, **options)
-        _, name = tempfile.mkstemp(dir=self.servers.folder)
-        pathlib.Path(name).write_text(json.dumps({
-            'apiVersion': 'v1', 'kind': 'Config', 'current-context': context,
-            'contexts': [{'name': context, 'context': {'cluster': 'c', 'user': 'u'}}],
-            'clusters': [{'name': 'c', 'cluster': {'server': api.url, **(cluster or {})}}],
-            'users': [{'name': 'u', 'user': user or {}}]}))
-        self.environment(KUBECONFIG=name)
-        return api
+    def run_as_in(self, node, command):
+        path = f"{node.environment / 'bin'}:{node.programs}:{os.defpath}"
+        variables = {"PATH": path, "PATRONICTL_CONFIG_FILE": str(node.configuration), "PGHOST": str(node.folder), "LC_ALL": "C.UTF-8"}
+        ran = subprocess.run(command, env={**variables, **self.store.variables()}, capture_output=True, text=True, timeout=120)
+        self.assertEqual(0, ran.returncode, ran.stdout + ran.stderr)
 
-    def load(self, use_endpoints, **options):
-        """Puts the recorded cluster there; the namespace."""
-        if REAL:
-            self.environment(KUBECONFIG=str(pathlib.Path(REAL).expanduser()))
-            real = Real(self.servers)
-            real.load(list(objects(self.recorded.keys, 'demo', real.namespace, use_endpoints, **options)))
-            return real.namespace
-        self.api = self.stand_in()
-        self.api.objects = list(objects(self.recorded.keys, 'demo', 'pg', use_endpoints, **options))
-        return 'pg'
 
-    def way(self, namespace, use_endpoints=True, **settings):
-        section = {'namespace': namespace, 'labels': {'application': 'patroni'}, 'use_endpoints': use_endpoints, **settings}
-        if REAL:
-            section.setdefault('context', '')
-        return '--online', '-c', self.servers.configuration({'kubernetes': section})
+class EndpointsTest(WithCluster, Case):
+    kind, namespace = "endpoints", NAMESPACE
 
-    def captured_keys(self, *way):
-        bundle = self.servers.folder / f'{uuid.uuid4()}.tar'
-        outcome = patrolint('capture', '-o', f'{bundle}.zst', *(word for word in way if word != '--online'))
-        self.assertIn(outcome.code, (0, 3), outcome.text)
-        subprocess.run(['zstd', '-qd', f'{bundle}.zst', '-o', bundle], check=True)
-        told = subprocess.run(['tar', 'xOf', bundle, 'demo/dcs/keys.json'], check=True, capture_output=True).stdout
-        return json.loads(told)
+    def test_a_missing_right_is_named_and_is_no_outage(self):
+        for user, granted, missing in ("pods-only", "pods", "endpoints"), ("endpoints-only", "endpoints", "pods"):
+            API.grant(NAMESPACE, user, ["list"], [granted])
+            with self.subTest(user), logged_in(user):
+                self.assert_fails(f"may not list {missing} in the namespace pg; grant it the verb list on {missing}", *way())
+                self.assert_not_checked(f"may not list {missing}")
 
-    def test_endpoints_and_config_maps(self):
-        for use_endpoints in (True, False):
-            with self.subTest(use_endpoints=use_endpoints):
-                namespace = self.load(use_endpoints)
-                way = self.way(namespace, use_endpoints)
-                self.assertEqual('', self.predict(*way).stderr)
-                told = self.captured_keys(*way)
-                found = {path.removeprefix(f'/{namespace}/demo/'): key['value'] for path, key in told['keys'].items()}
-                expect = {path.removeprefix('/service/demo/'): value for path, value in self.recorded.keys.items()}
-                # Patroni deletes no object; an empty one is none.
-                expect = {name: value for name, value in expect.items() if value not in ('', '{}')}
-                self.assertEqual({name: loose(value) for name, value in expect.items()},
-                                 {name: loose(value) for name, value in found.items()})
-                self.assertEqual('kubernetes', told['dcs'])
-                self.assertGreater(told['keys'][f'/{namespace}/demo/leader']['ttl_seconds'], 0)
-                if not REAL:
-                    self.assertEqual(1234, told['revision'])
-                    self.assertEqual([], [request for request in self.api.requests if not request.startswith('GET ')])
+    def test_an_unknown_token(self):
+        with logged_in({"token": f"{SECRET}-unknown"}):
+            self.assert_fails("Unauthorized", *way())
+            self.assert_not_checked("Unauthorized")
 
-    def test_the_other_kind_holds_nothing(self):
-        way = self.way(self.load(use_endpoints=True), use_endpoints=False)
-        # Only the pods are there.
-        self.assertNotIn('leader', ' '.join(self.captured_keys(*way)['keys']))
+    def assert_not_checked(self, reason, *options):
+        """The members still answer. The report is neither an all-clear nor an alarm."""
+        outcome = patrolint("check", "--format", "json", *self.online, *options)
+        errors = {finding["code"] for finding in outcome.json["findings"] if finding["severity"] == "error"}
+        self.assertEqual(set(), errors - {LOOPBACK})
+        self.assertNotEqual(0, outcome.code)
+        self.assertIn(reason, outcome.text)
 
-    def test_all_scopes(self):
-        namespace = self.load(use_endpoints=True)
-        outcome = patrolint('check', '--all-scopes', '--format', 'json', *self.way(namespace))
-        fleet = patrolint('predict', 'crash', '--all-scopes', '--format', 'json', *self.way(namespace))
-        self.assertEqual(fleet.json['clusters'], len(outcome.json['inputs']['clusters']))
-        self.assertIn(outcome.code, (0, 1), outcome.text)
-        self.assert_fails('no cluster other .*\n.*it contains demo', *self.way(namespace), '--scope', 'other')
+    def test_credentials(self):
+        answer = {"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential", "status": {"token": token("reader")}}
+        file = API.folder / "token"
+        file.write_text(token("reader"))
+        for user in program("echo", json.dumps(answer)), {"tokenFile": str(file)}, {"tokenFile": file.name}:
+            with self.subTest(user), logged_in(user):
+                self.assert_reads(*way())
 
-    def test_a_leader_that_does_not_renew_its_record(self):
-        way = self.way(self.load(use_endpoints=True, age_seconds=600))
-        outcome = patrolint('predict', 'crash', *way)
-        self.assertRegex(outcome.stderr, 'pg1 has not renewed /.*/demo/leader, which ended 5[67]. s ago')
-        self.assertNotIn('leader', [path.rsplit('/', 1)[1] for path in self.captured_keys(*way)['keys']])
-
-    def test_kubectl(self):
-        if not shutil.which('kubectl'):
-            self.skipTest('there is no kubectl')
-        namespace = self.load(use_endpoints=True)
-        self.maxDiff = None
-        told = kubectl('get', 'endpoints,configmaps,pods', '-l', 'cluster-name=demo', '-n', namespace, '-o', 'json')
-        dump = self.servers.folder / 'kubectl.json'
-        dump.write_text(told)
-        paths = self.servers.folder / 'paths.json'
-        paths.write_text(json.dumps(self.recorded.keys))
-        for command in (('predict', 'switchover'), ('predict', 'crash'), ('predict', 'failover', '--candidate', 'pg2'), ('quorum',)):
-            one, other = (patrolint(*command, '--format', 'json', file) for file in (dump, paths))
-            self.assertEqual(self.comparable(other.stdout), self.comparable(one.stdout), command)
-            self.assertEqual(other.code, one.code)
-
-    def comparable(self, text):
-        """Without the names of what was read."""
-        text = text.replace(f'{self.servers.folder}/kubectl.json', 'dump').replace(f'{self.servers.folder}/paths.json', 'dump')
-        return text.replace('/service/demo', '/pg/demo').replace('DCS dump (unknown kind)', 'DCS dump (Kubernetes)')
-
-    @unittest.skipIf(REAL, 'a stand-in is asked')
-    def test_ways(self):
-        certificates = Certificates(self.servers)
-        trusting = {'certificate-authority': str(certificates.authority)}
-        self.stand_in(certificates=certificates, cluster=trusting, user={'token': SECRET}, token=SECRET).objects = list(
-            objects(self.recorded.keys, 'demo', 'pg', True))
-        self.assertEqual('', self.predict(*self.way('pg')).stderr)
-        self.stand_in(certificates=certificates, user={'token': SECRET}, token=SECRET)
-        self.assert_fails('(?i)certificate', *self.way('pg'))
-        self.stand_in(certificates=certificates, cluster={'insecure-skip-tls-verify': True}, user={'token': SECRET + ' not'},
-                      token=SECRET)
-        self.assert_fails('Unauthorized', *self.way('pg'))
-        # Patroni uses no proxy, and neither the kubeconfig's nor the environment's password is shown.
-        proxy = f'http://{USER}:{SECRET}@{HOST}:1'
-        self.environment(HTTPS_PROXY=proxy)
-        self.stand_in(cluster={'proxy-url': proxy}).objects = list(objects(self.recorded.keys, 'demo', 'pg', True))
-        self.assertEqual('', self.predict(*self.way('pg')).stderr)
-        self.stand_in()
-        self.assert_fails('its user may not list endpoints in the namespace forbidden', *self.way('forbidden'))
-        self.assert_fails('no cluster demo below /pg', *self.way('pg'))
-
-    @unittest.skipIf(REAL, 'a stand-in is asked')
-    def test_contexts(self):
-        self.stand_in(context='mine').objects = list(objects(self.recorded.keys, 'demo', 'pg', True))
-        self.assertEqual('', self.predict(*self.way('pg', context='mine')).stderr)
-        self.assertEqual('', self.predict(*self.way('pg', context='')).stderr)
-        self.assert_fails('kubernetes.context is not set, so Patroni uses kind-kind', *self.way('pg'))
-        self.assert_fails('kubeconfig is unusable', *self.way('pg', context='yours'))
-        self.environment(KUBECONFIG=str(self.servers.folder / 'nowhere'))
-        self.assert_fails('kubeconfig is unusable', *self.way('pg', context='mine'))
-
-    @unittest.skipIf(REAL, 'a stand-in is asked')
-    def test_pipes(self):
-        """None is waited for."""
-        pipe = self.servers.folder / 'pipe'
-        os.mkfifo(pipe)
-        for named in ({'cluster': {'certificate-authority': str(pipe)}}, {'user': {'tokenFile': str(pipe)}}):
-            self.stand_in(**named)
-            self.assert_fails('cannot use .*/pipe: it is not a regular file', *self.way('pg'))
-        self.environment(KUBECONFIG=str(pipe))
-        self.assert_fails('cannot use .*/pipe: it is not a regular file', *self.way('pg'))
-
-    @unittest.skipIf(REAL, 'a stand-in is asked')
-    def test_secrets_of_a_kubeconfig(self):
-        """`patrolint` sees to it that none is shown."""
-        def execute(*command):
-            return {'exec': {'apiVersion': 'client.authentication.k8s.io/v1', 'command': command[0], 'args': command[1:],
-                             'interactiveMode': 'Never'}}
+    def test_credentials_that_fail_show_no_secret(self):
         encoded = base64.b64encode(SECRET.encode()).decode()
         for user, reason in (
-                ({'token': [SECRET]}, 'it cannot be parsed, line 1 column'),
-                ({'client-certificate-data': encoded, 'client-key-data': encoded}, 'PEM'),
-                (execute('sh', '-c', f'echo {SECRET}; echo {SECRET} >&2; exit 1'), r'credentials program fails \(exit status: 1\)'),
-                (execute('sh', '-c', f'echo "[{SECRET}"'), 'its credentials are unusable'),
-                (execute(f'/nowhere/{SECRET}'), 'cannot be started: no such file'),
-                ({'tokenFile': '/nowhere'}, 'cannot read /nowhere')):
-            with self.subTest(reason):
-                self.stand_in(user=user)
-                self.assert_fails(reason, *self.way('pg'), '--rest-timeout', '1')
+            ({"token": [SECRET]}, "it cannot be parsed, line 1 column"),
+            ({"client-certificate-data": encoded, "client-key-data": encoded}, "PEM"),
+            (program("sh", "-c", f"echo {SECRET}; echo {SECRET} >&2; exit 1"), r"credentials program fails \(exit status: 1\)"),
+            (program("sh", "-c", f'echo "[{SECRET}"'), "its credentials are unusable"),
+            (program(f"/nowhere/{SECRET}"), "cannot be started: no such file"),
+            ({"tokenFile": "/nowhere"}, "cannot read /nowhere"),
+        ):
+            with self.subTest(reason), logged_in(user):
+                self.assert_fails(reason, *way())
 
-    @unittest.skipIf(REAL, 'a stand-in is asked')
-    def test_no_answer(self):
-        namespace = self.load(use_endpoints=True)
-        free = self.servers.free_port()
-        config = pathlib.Path(os.environ['KUBECONFIG'])
-        config.write_text(config.read_text().replace(self.api.url, f'http://{HOST}:{free}'))
-        self.assert_fails(f'{HOST}:{free}: connection refused', *self.way(namespace), '--rest-timeout', '1')
-        silent = self.servers.serve(lambda *_: time.sleep(20))
-        config.write_text(config.read_text().replace(f'http://{HOST}:{free}', silent.url))
-        self.assert_fails('no answer within 2 s', *self.way(namespace), '--dcs-timeout', '2', '--rest-timeout', '1')
+    def test_a_credentials_program_that_hangs(self):
+        with logged_in(program("sh", "-c", "while kill -0 $PPID; do sleep 1; done")):
+            self.assert_fails("credentials program of the kubeconfig has not finished in time", *way(), "--dcs-timeout", "2")
+
+    def test_certificates(self):
+        stranger = str(Certificates(SERVERS).authority)
+        for cluster in {"certificate-authority": stranger}, {"tls-server-name": "other.invalid"}:
+            with self.subTest(cluster), logged_in("reader", cluster=cluster):
+                self.assert_fails("(?i)certificate", *way())
+                self.assert_reads(*way(), "-k")
+        for cluster in {"certificate-authority": None, "insecure-skip-tls-verify": True}, {"tls-server-name": "kubernetes.default.svc"}:
+            with self.subTest(cluster), logged_in("reader", cluster=cluster):
+                self.assert_reads(*way())
+
+    def test_no_proxy_is_used_as_in_patroni(self):
+        server = SERVERS.serve(lambda connection, _: respond(connection, 502, b""))
+        proxy = f"http://{USER}:{SECRET}@{HOST}:{server.port}"
+        with logged_in("reader", cluster={"proxy-url": proxy}), unittest.mock.patch.dict(os.environ, HTTPS_PROXY=proxy):
+            self.assert_reads(*way())
+        self.assertEqual([], server.requests)
+
+    def test_contexts(self):
+        with logged_in("reader", context="mine"):
+            self.assert_reads(*way(context="mine"))
+            self.assert_reads(*way(context=""))
+            self.assert_fails("kubernetes.context is not set, so Patroni uses kind-kind", *way())
+            self.assert_fails("kubeconfig is unusable", *way(context="yours"))
+            for context, command in ("mine", "kubectl --context mine -n pg exec"), ("", "kubectl -n pg exec"):
+                settings = json.loads(self.lab.configuration.read_text())
+                settings["kubernetes"]["context"] = context
+                path = SERVERS.folder / "context.yml"
+                path.write_text(json.dumps(settings))
+                self.assertIn(command, patrolint("plan", "switchover", "--online", "-c", path).text)
+
+    @unittest.skipUnless(os.geteuid() == 0, "a mount namespace needs root")
+    def test_as_in_a_pod(self):
+        """patronictl shows what Patroni accepts."""
+        files = {"token": token("patroni"), "ca.crt": API.authority.read_text(), "namespace": "elsewhere"}
+        cacert = {"cacert": str(API.authority)}
+        for names, settings, variables, reason in (
+            (["token", "ca.crt", "namespace"], {}, {}, None),
+            (["token", "ca.crt"], {}, {}, None),
+            (["token"], cacert, {}, None),
+            (["token"], {}, {"PATRONI_KUBERNETES_CACERT": str(API.authority)}, None),
+            (["token"], {}, {}, "service account is not used, because .*ca.crt"),
+            (["ca.crt"], {}, {}, "service account is not used, because .*token"),
+            (["ca.crt"], {}, {"KUBECONFIG": self.store.kubeconfig}, None),
+        ):
+            with self.subTest(names=names, settings=settings, variables=variables):
+                options, own = way(**settings), {name: files[name] for name in names}
+                theirs = self.in_a_pod(own, variables, self.lab.environment / "bin" / "patronictl", *options[1:], "list")
+                # patrolint takes no variable of Patroni from its own environment.
+                file = SERVERS.folder / "variables"
+                file.write_text("".join(f"{name}={value}\n" for name, value in variables.items()))
+                ours = self.in_a_pod(own, variables, binary(), "quorum", *options, *(["--env-file", file] if variables else []))
+                self.assertEqual((not reason, not reason), (theirs.returncode == 0, ours.returncode == 0), theirs.stderr + ours.stderr)
+                self.assertRegex(" ".join(ours.stderr.split()), reason or "^$")
+
+    def in_a_pod(self, files, variables, *command):
+        """Runs a command that sees only these files of a service account. They are links, as the kubelet makes them."""
+        folder = pathlib.Path(tempfile.mkdtemp(dir=SERVERS.folder))
+        for name, text in files.items():
+            (folder / name).write_text(text)
+        script = f'mount -t tmpfs none /var/run && mkdir -p {SERVICE_ACCOUNT} && ln -s "$0"/* {SERVICE_ACCOUNT} && exec "$@"'
+        environment = {**API.variables(folder / "none"), "KUBERNETES_SERVICE_PORT": str(API.port), "PATH": os.environ["PATH"], **variables}
+        inside = ["unshare", "--mount", "--propagation", "private", "sh", "-c", script, folder, *command]
+        return subprocess.run(inside, env=environment, capture_output=True, text=True, timeout=120)
+
+    def test_throttling(self):
+        """API Priority and Fairness gives the user one seat, and a request whose body never comes takes it."""
+        API.grant(NAMESPACE, "throttled", ["list", "create"], ["pods", "endpoints"])
+        base = "/apis/flowcontrol.apiserver.k8s.io/v1"
+        limited = {"nominalConcurrencyShares": 0, "borrowingLimitPercent": 0, "limitResponse": {"type": "Reject"}}
+        API.request(
+            "POST", f"{base}/prioritylevelconfigurations", {"metadata": {"name": "one"}, "spec": {"type": "Limited", "limited": limited}}
+        )
+        everything = {"verbs": ["*"], "apiGroups": ["*"], "resources": ["*"], "namespaces": ["*"]}
+        rule = {"subjects": [{"kind": "User", "user": {"name": "throttled"}}], "resourceRules": [everything]}
+        schema = {"priorityLevelConfiguration": {"name": "one"}, "matchingPrecedence": 100, "rules": [rule]}
+        API.request("POST", f"{base}/flowschemas", {"metadata": {"name": "one"}, "spec": schema})
+        pods = f"/api/v1/namespaces/{NAMESPACE}/pods"
+        seats = self.enterContext(contextlib.ExitStack())
+
+        def is_throttled():
+            seat = seats.enter_context(API.tls.wrap_socket(socket.create_connection((HOST, API.port)), server_hostname=HOST))
+            headers = f"Host: {HOST}\r\nAuthorization: Bearer {token('throttled')}\r\nContent-Type: application/json\r\nContent-Length: 2"
+            seat.sendall(f"POST {pods} HTTP/1.1\r\n{headers}\r\n\r\n".encode())
+            try:
+                API.request("GET", pods, user="throttled")
+            except urllib.error.HTTPError as error:
+                return error.code == 429
+            return False
+
+        wait_for(is_throttled, "status 429")
+        with logged_in("throttled"):
+            self.assert_fails("429: the API throttles this user", *way(), "--dcs-timeout", "2")
+            self.assert_not_checked("throttles", "--dcs-timeout", "2")
+            threading.Timer(2, seats.close).start()
+            self.assert_reads(*way(), "--dcs-timeout", "50")
 
 
-def loose(text):
-    """JSON as what it means."""
-    try:
-        return json.loads(text)
-    except ValueError:
-        return text
+class ObjectsTest(Case):
+    def test_an_expired_leader_record(self):
+        API.create_namespace("expired")
+        create_cluster("expired", "demo", age_seconds=900)
+        outcome = patrolint("check", "--format", "json", *way("expired"))
+        self.assertRegex(outcome.stderr, r"demo-0 has not renewed /expired/demo/leader, which ended 6\d\d s ago")
+        self.assertIn("PTL401", [finding["code"] for finding in outcome.json["findings"]])
+
+    def test_all_scopes_with_more_pods_than_a_page_of_kubectl(self):
+        API.create_namespace("many")
+        for number in range(60):
+            create_cluster("many", f"c{number}", members=10, padding="x" * 10_000)
+        outcome = patrolint("check", "--all-scopes", "--format", "json", *way("many"), "--dcs-timeout", "60", timeout=240)
+        # Ten members, and /leader, /status, /config and /initialize.
+        self.assertEqual([14] * 60, [cluster["dcs_keys"] for cluster in outcome.json["inputs"]["clusters"]], outcome.stderr)
+        self.assert_fails("no cluster demo .*it contains c0", *way("many"), "--dcs-timeout", "60")
+        page = SERVERS.folder / "page.json"
+        page.write_text(API.kubectl("get", "--raw", "/api/v1/namespaces/many/pods?limit=15"))
+        self.assertIn("one page of a longer list", patrolint("check", page).text)
+
+    def test_a_namespace_without_clusters(self):
+        self.assert_fails("no cluster demo below /nothing", *way("nothing"))
 
 
-if __name__ == '__main__':
+class MisbehaviourTest(Case):
+    def assert_fails_with(self, reason, behave):
+        with logged_in(cluster={"server": SERVERS.serve(behave).url}):
+            self.assert_fails(reason, *way(), "--dcs-timeout", "2")
+
+    def test_answers(self):
+        page = json.dumps({"apiVersion": "v1", "kind": "PodList", "metadata": {"continue": "more"}, "items": []}).encode()
+        self.assert_fails_with("only a part of a list", lambda connection, _: respond(connection, 200, page))
+        self.assert_fails_with("not JSON", lambda connection, _: respond(connection, 200, b"<html>"))
+        self.assert_fails_with("HTTP status 503", lambda connection, _: respond(connection, 503, b"", f"Retry-After: {2**64 - 1}"))
+        self.assert_fails_with("no answer within 2 s", lambda *_: time.sleep(20))
+
+    def test_a_closed_port(self):
+        port = SERVERS.closed_port()
+        with logged_in(cluster={"server": f"https://{HOST}:{port}"}):
+            self.assert_fails(f"{HOST}:{port}: connection refused", *way())
+
+    def test_no_pipe_is_waited_for(self):
+        pipe = SERVERS.folder / "pipe"
+        os.mkfifo(pipe)
+        kubeconfigs = API.kubeconfig(cluster={"certificate-authority": str(pipe)}), API.kubeconfig({"tokenFile": str(pipe)}), pipe
+        for kubeconfig in kubeconfigs:
+            with unittest.mock.patch.dict(os.environ, API.variables(kubeconfig)):
+                self.assert_fails("cannot use .*/pipe: it is not a regular file", *way())
+
+
+if __name__ == "__main__":
     unittest.main()

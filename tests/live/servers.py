@@ -148,6 +148,7 @@ class Servers:
         self.ends.callback(shutil.rmtree, self.folder, ignore_errors=True)
         first = random.randrange(len(PORTS))
         self.ports = itertools.cycle([*PORTS[first:], *PORTS[:first]])
+        self.closed = f'{HOST}:{self.closed_port()}'
 
     def __enter__(self):
         return self
@@ -165,6 +166,12 @@ class Servers:
                 probe.bind((HOST, port))
                 return port
 
+    def closed_port(self):
+        """A port that refuses connections. It is bound, so that no other program can listen there."""
+        reserved = self.ends.enter_context(socket.socket())
+        reserved.bind((HOST, self.free_port()))
+        return reserved.getsockname()[1]
+
     def start(self, command, log, ending=None, **options):
         """Starts a process that is ended with the rest, by `ending(process)` if need be."""
         with open(log, 'ab') as out:
@@ -173,13 +180,13 @@ class Servers:
         self.ends.callback(ending or end, process)
         return process
 
-    def configuration(self, section, own_rest='192.0.2.1:8008', **more):
+    def configuration(self, section, own_rest=None, **more):
         """A file as Patroni's, which leads to the cluster `demo` in the DCS of this section."""
         user = {'username': USER, 'password': SECRET}
         path = pathlib.Path(tempfile.mkdtemp(dir=self.folder, prefix='configuration-')) / 'patroni.yml'
         # JSON is YAML.
         path.write_text(json.dumps({
-            'scope': 'demo', 'name': 'pg1', 'restapi': {'connect_address': own_rest, 'authentication': user},
+            'scope': 'demo', 'name': 'pg1', 'restapi': {'connect_address': own_rest or self.closed, 'authentication': user},
             'postgresql': {'authentication': {'superuser': user, 'replication': user}}, **section, **more}))
         return path
 

@@ -1,8 +1,16 @@
 //! What real servers and programs answer, and what the consumers of reports accept. `tests/live` runs the servers themselves.
 
+#[cfg(feature = "online")]
+mod consul;
+mod consul_outputs;
+#[cfg(feature = "online")]
+mod etcd;
 mod healthy;
+mod kubernetes;
+mod members;
 #[cfg(feature = "online")]
 mod rate_limits;
+mod recorded_outputs;
 #[cfg(feature = "online")]
 mod server;
 

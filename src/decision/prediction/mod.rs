@@ -62,6 +62,8 @@ pub struct Prediction {
     pub question: Question,
     /// `scope` of the cluster.
     pub scope: String,
+    /// Its Citus group.
+    pub(crate) group: Option<u32>,
     /// The present leader.
     pub leader: Option<String>,
     /// The dynamic configuration, as the leader reads it.
@@ -174,6 +176,7 @@ pub fn predict(snapshot: &ClusterSnapshot, question: &Question, given: Given) ->
     Prediction {
         question: question.clone(),
         scope: world.scope.clone(),
+        group: world.group,
         leader: world.leader().map(str::to_owned),
         config: world.read_by_leader().shared_config(),
         verdict,

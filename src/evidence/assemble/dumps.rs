@@ -6,6 +6,7 @@ use crate::evidence::assemble::base;
 use crate::evidence::assemble::parts::{Chosen, Part, split};
 use crate::evidence::assemble::placement::is_id;
 use crate::evidence::assemble::{Assembly, ClusterId, DEFAULT_NAMESPACE};
+use crate::evidence::namespace::ConfiguredNamespace;
 use crate::evidence::{Dcs, DcsKind, Extent, ReadFrom};
 use crate::input::bounds::{Budget, MAX_DOCUMENT_BYTES, max_tree_bytes};
 use crate::input::source_map::one_line;
@@ -13,13 +14,15 @@ use crate::model::dcs_key::DcsKey;
 use crate::model::disclosure::Origin;
 use crate::parse::deployment::directory;
 use crate::parse::dump::{KeyDump, StoredValue};
+use crate::parse::forms::kubernetes;
+use crate::parse::key_layout::{ClusterName, KnownNames};
 
 impl Assembly {
     /// Adds the clusters whose keys are there; gives back the dumps without any key.
     pub(super) fn add_dumps(&mut self) -> Vec<(String, KeyDump)> {
         let dumps = std::mem::take(&mut self.dumps);
         let (empty, dumps): (Vec<_>, Vec<_>) = dumps.into_iter().partition(|(_, dump)| dump.keys.is_empty());
-        let scopes = self.known_scopes();
+        let known = self.known_names();
         let mut parts_of: BTreeMap<ClusterId, Vec<Part>> = BTreeMap::new();
         let mut names_only = Vec::new();
         for (file, dump) in dumps {
@@ -27,7 +30,7 @@ impl Assembly {
                 names_only.push((file, dump));
                 continue;
             }
-            let (parts, left_out) = split(&file, dump, &scopes, &mut self.budget, self.wanted.as_deref());
+            let (parts, left_out) = split(&file, dump, &known, &mut self.budget, self.wanted.as_deref());
             if let Some(first) = left_out.first() {
                 self.exceeds(
                     &file,
@@ -64,7 +67,7 @@ impl Assembly {
             }
         }
         for (file, dump) in names_only {
-            let (parts, _) = split(&file, dump, &scopes, &mut Budget::default(), None);
+            let (parts, _) = split(&file, dump, &known, &mut Budget::default(), None);
             let is_known = |id: &ClusterId| self.snapshot.clusters.iter().any(|cluster| is_id(cluster, id));
             match parts.keys().all(is_known) {
                 true => self.skip(file, "it names keys without their values"),
@@ -74,12 +77,40 @@ impl Assembly {
         empty
     }
 
-    /// Scopes that files other than dumps name; they distinguish a scope that is a number from a Citus group.
-    pub(super) fn known_scopes(&self) -> BTreeSet<String> {
-        let configured = self.nodes.iter().filter_map(|files| files.text_at("scope"));
-        let answered = self.members.iter().filter_map(|(_, answer)| answer.scope.as_deref());
-        let captured = self.captures.iter().map(|(_, capture)| capture.scope.as_str());
-        configured.chain(answered).chain(captured).map(str::to_owned).collect()
+    /// The names in other files than dumps. A path alone does not show where its namespace and its scope end.
+    fn known_names(&self) -> KnownNames {
+        let mut known = KnownNames::default();
+        for (_, (namespace, scope, group)) in self.clusters_with_namespace() {
+            known.add_cluster(ClusterName { namespace, scope, group });
+        }
+        let scopes = self.clusters_without_namespace().map(|(_, scope, _)| scope.as_str());
+        scopes.chain(self.wanted.as_deref()).for_each(|scope| known.add_scope(scope));
+        known
+    }
+
+    /// The clusters that configurations and descriptions of captures name, each with the file.
+    fn clusters_with_namespace(&self) -> Vec<(String, ClusterId)> {
+        let mut named: Vec<(String, ClusterId)> = Vec::new();
+        for files in &self.nodes {
+            let Some(scope) = files.text_at("scope") else { continue };
+            let namespace = ConfiguredNamespace::of(files.documents()).name();
+            named.push((files.name().to_owned(), (namespace.to_owned(), scope.to_owned(), files.citus_group())));
+        }
+        for (file, capture) in &self.captures {
+            let Some(namespace) = &capture.namespace else { continue };
+            named.push((file.clone(), (namespace.clone(), capture.scope.clone(), capture.group)));
+        }
+        named
+    }
+
+    /// The file, scope and Citus group of the other inputs that name a cluster.
+    fn clusters_without_namespace(&self) -> impl Iterator<Item = (&String, &String, Option<u32>)> {
+        let captures = self.captures.iter().filter(|(_, capture)| capture.namespace.is_none());
+        let scopes = captures.map(|(file, capture)| (file, Some(&capture.scope), None));
+        let scopes = scopes.chain(self.members.iter().map(|(file, answer)| (file, answer.scope.as_ref(), None)));
+        let scopes = scopes.chain(self.views.iter().map(|(file, view)| (file, view.scope.as_ref(), view.group)));
+        let scopes = scopes.chain(self.releases.iter().map(|(file, releases)| (file, releases.scope.as_ref(), None)));
+        scopes.filter_map(|(file, scope, group)| Some((file, scope?, group)))
     }
 
     pub(super) fn dcs(&mut self, id: &ClusterId, mut part: Part) -> Dcs {
@@ -113,6 +144,7 @@ impl Assembly {
             }
             tree_bytes += size;
             let (source, json) = self.snapshot.read_json(["dcs:", &path].concat(), &value, Origin::of_key(&name));
+            self.snapshot.sources.mark_read_from(source, &part.file);
             let stat = self.stats.get(directory(&part.file)).and_then(|stats| stats.get(&path));
             let revision = key.revision.or_else(|| stat.and_then(|stat| stat.revision));
             let lease = key.lease.or_else(|| stat.and_then(|stat| stat.session.clone()));
@@ -123,7 +155,10 @@ impl Assembly {
         Dcs {
             kind,
             revision: part.revision,
-            extent: extent(&keys),
+            extent: match part.shown {
+                Some(shown) if !kubernetes::shows_all(&shown) => Extent::Only(shown),
+                _ => extent(&keys),
+            },
             keys,
             read_from: BTreeSet::from([ReadFrom::Dump]),
             incomplete: part.incomplete,
@@ -142,19 +177,14 @@ impl Assembly {
 
     /// Adds the clusters that only configurations, REST answers or descriptions of captures name.
     pub(super) fn add_clusters_without_keys(&mut self) {
-        let mut named: Vec<(String, ClusterId)> = Vec::new();
-        for files in &self.nodes {
-            let Some(scope) = files.text_at("scope") else { continue };
-            let namespace = files.text_at("namespace").unwrap_or(DEFAULT_NAMESPACE).trim_matches('/');
-            named.push((files.name().to_owned(), (namespace.to_owned(), scope.to_owned(), files.citus_group())));
-        }
-        let scopes = self.captures.iter().map(|(file, capture)| (file, Some(&capture.scope), None));
-        let scopes = scopes.chain(self.members.iter().map(|(file, answer)| (file, answer.scope.as_ref(), None)));
-        let scopes = scopes.chain(self.views.iter().map(|(file, view)| (file, view.scope.as_ref(), view.group)));
-        let scopes = scopes.chain(self.releases.iter().map(|(file, releases)| (file, releases.scope.as_ref(), None)));
-        named.extend(scopes.filter_map(|(file, scope, group)| {
-            Some((file.clone(), (DEFAULT_NAMESPACE.to_owned(), scope?.clone(), group)))
-        }));
+        let mut named = self.clusters_with_namespace();
+        let others = self.clusters_without_namespace();
+        named.extend(
+            others.map(|(file, scope, group)| (file.clone(), (DEFAULT_NAMESPACE.to_owned(), scope.clone(), group))),
+        );
+        // A REST answer does not name its Citus group, so it joins the groups that other files name.
+        let has_groups: BTreeSet<String> = named.iter().filter_map(|(_, id)| id.2.map(|_| id.1.clone())).collect();
+        named.sort_by_key(|(_, id)| id.2.is_none() && has_groups.contains(&id.1));
         for (file, id) in named {
             let of_scope = self.of_scope(&id.1, &file);
             let is_of_group = |index: &usize| {

@@ -59,6 +59,7 @@ impl Assembly {
             }
             let (source, json) =
                 self.snapshot.read_json(format!("rest:{name}/patroni"), &answer.body.text, Origin::Patroni);
+            self.snapshot.sources.mark_read_from(source, &file);
             self.snapshot.clusters[cluster].rest.insert(name.clone(), RestAnswer::Answered { source, json });
             self.answer_files.insert((cluster, name), file);
         }
@@ -72,7 +73,7 @@ impl Assembly {
     /// `rest/pg1.json`. The answer may be another member's.
     pub(super) fn asked_member(&self, clusters: &[usize], file: &str) -> Option<String> {
         let mut parts = file.rsplit('/');
-        let stem = parts.next().map(|name| name.split_once('.').map_or(name, |(stem, _)| stem))?;
+        let stem = parts.next().map(|name| self.stem(clusters, name))?;
         let (parent, grandparent) = (parts.next()?, parts.next());
         let name = match (parent, grandparent) {
             ("rest", _) => stem,
@@ -80,6 +81,13 @@ impl Assembly {
             _ => return None,
         };
         self.known_members(clusters).contains(name).then(|| name.to_owned())
+    }
+
+    /// A file's name without its extensions. The name of a member can contain dots, too.
+    fn stem<'a>(&self, clusters: &[usize], file_name: &'a str) -> &'a str {
+        let shortest = file_name.split_once('.').map_or(file_name, |(stem, _)| stem);
+        let longest = file_name.rsplit_once('.').map_or(file_name, |(stem, _)| stem);
+        if longest != shortest && self.known_members(clusters).contains(longest) { longest } else { shortest }
     }
 
     /// The members that keys, captures and lists of silent members name.
@@ -95,7 +103,7 @@ impl Assembly {
     /// or `patroni-pg1.json`.
     pub(super) fn member_by_file(&self, clusters: &[usize], file: &str) -> Option<String> {
         let file_name = file.rsplit('/').next().unwrap_or(file);
-        let stem = file_name.split_once('.').map_or(file_name, |(stem, _)| stem);
+        let stem = self.stem(clusters, file_name);
         let parent = directory(file).rsplit('/').next().unwrap_or_default();
         let short = stem.trim_start_matches("patroni").trim_end_matches("patroni").trim_matches(['-', '_']);
         let known = self.known_members(clusters);

@@ -14,6 +14,7 @@ mod placement;
 mod probes;
 mod projects;
 mod renderings;
+mod server_merge;
 mod shell_values;
 mod tables;
 #[cfg(test)]
@@ -42,6 +43,7 @@ use crate::parse::forms::content::{
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::forms::{FileName, Vocabulary, identify};
 use crate::parse::json;
+use crate::parse::key_layout::ClusterName;
 use crate::parse::mail;
 use crate::parse::pins::PinStatement;
 use crate::parse::probe::Probe;
@@ -311,7 +313,5 @@ impl Assembly {
 ///
 /// Source: patroni/dcs/__init__.py, `AbstractDCS.client_path`, 4.1.5.
 fn base((namespace, scope, group): &ClusterId) -> String {
-    let namespace = if namespace.is_empty() { String::new() } else { format!("/{namespace}") };
-    let group = group.map(|group| format!("/{group}")).unwrap_or_default();
-    format!("{namespace}/{scope}{group}")
+    ClusterName::new(namespace, scope, *group).base()
 }

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use crate::evidence::DcsKind;
 use crate::evidence::assemble::base;
-use crate::evidence::assemble::placement::above;
 use crate::evidence::assemble::{ClusterId, NOWHERE};
 use crate::evidence::coverage::ONE_KEY;
 use crate::input::bounds::{Budget, Load, MAX_DOCUMENT_BYTES};
 use crate::model::time::{ParsedTime, parse_time};
 use crate::parse::deployment::directory;
-use crate::parse::dump::{DumpedKey, KeyDump, KeyPath, StoredValue};
+use crate::parse::dump::{DumpedKey, KeyDump, StoredValue};
 use crate::parse::forms::problem::{DocumentError, Problem};
+use crate::parse::key_layout::{ClusterName, KeyLayout, KnownNames};
 use crate::parse::{json, python};
 
 /// The keys of one cluster in one dump.
@@ -22,6 +22,8 @@ pub(super) struct Part {
     pub revision: Option<u64>,
     pub keys: BTreeMap<String, DumpedKey>,
     pub incomplete: Option<String>,
+    /// The keys that it would show if they existed; `None`: all. See [`KeyDump::shown`].
+    pub shown: Option<BTreeSet<String>>,
     pub doubts: Vec<String>,
 }
 
@@ -43,21 +45,21 @@ impl Part {
 pub(super) fn split(
     file: &str,
     dump: KeyDump,
-    scopes: &BTreeSet<String>,
+    known: &KnownNames,
     budget: &mut Budget,
     wanted: Option<&str>,
 ) -> (BTreeMap<ClusterId, Part>, Vec<String>) {
-    let is_scope = |scope: &str| scopes.contains(scope);
-    let mut ids: BTreeMap<String, (ClusterId, usize)> = BTreeMap::new();
-    for (path, found) in dump.keys.keys().filter_map(|path| Some((path, KeyPath::parse(path, is_scope)?))) {
-        let base = &path[..path.len() - found.key.len() - 1];
-        if !ids.contains_key(base) {
-            ids.insert(base.to_owned(), ((found.namespace.to_owned(), found.scope.to_owned(), found.group), 0));
-        }
-    }
+    let is_empty = |key: &DumpedKey| matches!(&key.value, StoredValue::Text(text) if text.is_empty());
+    let has_below =
+        |start: String| dump.keys.range(start.clone()..).next().is_some_and(|(path, _)| path.starts_with(&start));
+    let directories = dump.keys.iter().filter(|(path, key)| is_empty(key) && has_below(format!("{path}/")));
+    let directories: HashSet<String> = directories.map(|(path, _)| path.clone()).collect();
+    let layout = KeyLayout::of(dump.keys.keys().map(String::as_str).filter(|path| !directories.contains(*path)), known);
+    let id = |ClusterName { namespace, scope, group }| (namespace, scope, group);
+    let mut ids: BTreeMap<String, (ClusterId, usize)> =
+        layout.bases().map(|base| (base.to_owned(), (id(layout.name(base, known)), 0))).collect();
     for (path, key) in &dump.keys {
-        if let Some((_, bytes)) = above(path).find(|above| ids.contains_key(*above)).and_then(|base| ids.get_mut(base))
-        {
+        if let Some((_, bytes)) = layout.split(path).and_then(|found| ids.get_mut(found.base)) {
             *bytes += key.tree_bytes.min(MAX_DOCUMENT_BYTES) + Load::Rows(1).bytes() + Load::Path(path.len()).bytes();
         }
     }
@@ -66,15 +68,11 @@ pub(super) fn split(
     let left_out =
         ids.extract_if(.., |_, (id, bytes)| is_wanted(id) && !admits(*bytes)).map(|(base, _)| base).collect();
     ids.retain(|_, (id, bytes)| is_wanted(id) || admits(*bytes));
-    let is_empty = |key: &DumpedKey| matches!(&key.value, StoredValue::Text(text) if text.is_empty());
-    let has_below =
-        |start: String| dump.keys.range(start.clone()..).next().is_some_and(|(path, _)| path.starts_with(&start));
-    let directories = dump.keys.iter().filter(|(path, key)| is_empty(key) && has_below(format!("{path}/")));
-    let directories: HashSet<String> = directories.map(|(path, _)| path.clone()).collect();
     let mut parts: BTreeMap<&ClusterId, Part> = BTreeMap::new();
     for (path, key) in dump.keys {
-        let Some((base, (id, _))) = above(&path).find_map(|above| ids.get_key_value(above)) else { continue };
-        let name = &path[base.len() + 1..];
+        let Some((name, (id, _))) = layout.split(&path).and_then(|it| Some((it.key, ids.get(it.base)?))) else {
+            continue;
+        };
         let is_directory = name == "members" || name == "optime" || directories.contains(&path);
         if is_directory && is_empty(&key) {
             continue;
@@ -86,6 +84,7 @@ pub(super) fn split(
             revision: dump.revision,
             keys: BTreeMap::new(),
             incomplete: dump.incomplete.clone(),
+            shown: layout.split(&path).and_then(|found| dump.shown.get(found.base)).cloned(),
             doubts: dump.doubts.clone(),
         });
         part.keys.insert(name.to_owned(), key);
@@ -115,13 +114,17 @@ pub(super) struct Contradiction {
 impl Chosen {
     pub(super) fn of(parts: Vec<Part>) -> Option<Self> {
         let (mut richest, mut unused): (Vec<Part>, _) = (Vec::new(), Vec::new());
-        for part in parts {
+        for mut part in parts {
+            // `etcdctl get KEY` prints the same as a dump of one key.
+            if part.keys.len() == 1 && part.shown.is_none() {
+                part.incomplete.get_or_insert_with(|| ONE_KEY.to_owned());
+            }
             let is_other_form =
                 |known: &&mut Part| directory(&known.file) == directory(&part.file) && known.form != part.form;
             match richest.iter_mut().find(is_other_form) {
                 None => richest.push(part),
                 Some(known) => {
-                    let is_poorer = part.form < known.form;
+                    let is_poorer = (part.is_whole(), part.form) < (known.is_whole(), known.form);
                     let poorer = if is_poorer { part } else { std::mem::replace(known, part) };
                     unused.push((poorer.file, format!("it is another form of {}", known.file)));
                 }
@@ -137,11 +140,15 @@ impl Chosen {
     pub(super) fn add(&mut self, part: Part) {
         let known = &self.part;
         let differing = known.differences(&part);
-        if differing.is_empty() && known.incomplete.is_some() && part.incomplete.is_some() {
+        if differing.is_empty() && !known.is_whole() && !part.is_whole() {
             self.joined.push(part.file);
+            if let Some(shown) = &mut self.part.shown {
+                shown.extend(part.shown.filter(|_| part.incomplete.is_none()).into_iter().flatten());
+            }
+            self.part.doubts.extend(part.doubts);
             self.part.keys.extend(part.keys);
         } else if differing.is_empty() {
-            let is_richer = (part.incomplete.is_none(), part.form) > (known.incomplete.is_none(), known.form);
+            let is_richer = (part.is_whole(), part.form) > (known.is_whole(), known.form);
             let poorer = if is_richer { std::mem::replace(&mut self.part, part) } else { part };
             self.unused.push((poorer.file, format!("it holds the same as {}", self.part.file)));
         } else if part.is_later_than(known) {
@@ -161,8 +168,8 @@ impl Chosen {
 
     /// The keys on which the dumps agree. Whether there are others is unknown where they do not.
     pub(super) fn settled(mut self, id: &ClusterId) -> Part {
-        if self.part.keys.len() == 1 {
-            self.part.incomplete.get_or_insert_with(|| ONE_KEY.to_owned());
+        if 1 < self.part.keys.len() && self.part.incomplete.as_deref() == Some(ONE_KEY) {
+            self.part.incomplete = Some("its keys were read one by one".to_owned());
         }
         for contradiction in &self.contradictions {
             self.part.keys.retain(|name, _| !contradiction.keys.contains(name));
@@ -213,12 +220,22 @@ impl Contradiction {
 }
 
 impl Part {
+    fn is_whole(&self) -> bool {
+        self.incomplete.is_none() && self.shown.is_none()
+    }
+
+    /// Whether the absence of this key means that it does not exist.
+    fn would_show(&self, key: &str) -> bool {
+        let key = if key.starts_with("members/") { "members/" } else { key };
+        self.incomplete.is_none() && self.shown.as_ref().is_none_or(|shown| shown.contains(key))
+    }
+
     /// The keys whose values differ. A key that is in one dump alone differs, unless the other one may lack keys.
     pub(super) fn differences(&self, other: &Self) -> BTreeSet<String> {
         let differ = |name: &&String| match (self.keys.get(*name), other.keys.get(*name)) {
             (Some(one), Some(two)) => !are_alike(name, &one.value, &two.value),
-            (Some(_), None) => other.incomplete.is_none(),
-            (None, _) => self.incomplete.is_none(),
+            (Some(_), None) => other.would_show(name),
+            (None, _) => self.would_show(name),
         };
         self.keys.keys().chain(other.keys.keys()).filter(differ).cloned().collect()
     }

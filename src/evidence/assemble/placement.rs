@@ -37,7 +37,12 @@ impl Assembly {
     pub(super) fn with_member(&self, clusters: &[usize], member: &str) -> Option<usize> {
         let has_member = |index: &&usize| {
             let cluster = &self.snapshot.clusters[**index];
-            cluster.rest.contains_key(member) || has_key(cluster, &format!("members/{member}"))
+            let views = self.views.iter().map(|(_, view)| view).filter(|view| view.group.is_some());
+            let mut views =
+                views.filter(|view| view.group == cluster.group && view.scope.as_ref() == Some(&cluster.scope));
+            cluster.rest.contains_key(member)
+                || has_key(cluster, &format!("members/{member}"))
+                || views.any(|view| view.member_names().any(|name| name == member))
         };
         match clusters {
             [only] => Some(*only),

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::evidence::assemble::{Assembly, DEFAULT_NAMESPACE};
+use crate::evidence::assemble::{Assembly, DEFAULT_NAMESPACE, server_merge};
 use crate::evidence::{ClusterSnapshot, Dcs, Extent, ReadFrom, Snapshot, views};
 use crate::input::bounds::MAX_OBSERVATIONS;
 use crate::model::disclosure::{self, Origin};
 use crate::model::time::{ParsedTime, parse_time};
+use crate::parse::dump::DcsServer;
 use crate::parse::forms::content::{ReleasesOf, Standby, ViewKind};
 
 impl Assembly {
@@ -18,6 +19,10 @@ impl Assembly {
             };
             if view.group.is_some() {
                 clusters.retain(|index| self.snapshot.clusters[*index].group == view.group);
+            }
+            // A member of Citus shows its own group without the number.
+            if let Some(cluster) = view.member_names().find_map(|name| self.with_member(&clusters, name)) {
+                clusters = vec![cluster];
             }
             if self.snapshot.clusters.is_empty() && view.kind != ViewKind::History {
                 clusters = vec![self.add_cluster((DEFAULT_NAMESPACE.to_owned(), String::new(), None), None)];
@@ -124,18 +129,33 @@ impl Assembly {
         }
     }
 
-    pub(super) fn add_servers_and_versions(&mut self) {
+    fn add_servers(&mut self) {
+        let mut by_cluster: BTreeMap<usize, Vec<Vec<DcsServer>>> = BTreeMap::new();
+        // A fault of the DCS is reported even if no input shows keys. A capture without keys has its own report of the outage.
+        let mut servers = self.servers.iter().flat_map(|(_, servers)| servers);
+        let must_report = self.unreachable.is_empty() && servers.any(server_merge::has_fault);
+        if must_report && self.snapshot.clusters.is_empty() {
+            self.add_cluster((DEFAULT_NAMESPACE.to_owned(), String::new(), None), None);
+        }
         for (file, servers) in std::mem::take(&mut self.servers) {
             for cluster in self.nearest(&file) {
-                let Some(dcs) = &mut self.snapshot.clusters[cluster].dcs else { continue };
-                for server in &servers {
-                    match dcs.servers.iter_mut().find(|known| known.endpoint == server.endpoint) {
-                        Some(known) => known.version = known.version.take().or_else(|| server.version.clone()),
-                        None => dcs.servers.push(server.clone()),
-                    }
-                }
+                by_cluster.entry(cluster).or_default().push(servers.clone());
             }
         }
+        for (cluster, files) in by_cluster {
+            let servers = server_merge::merge(files);
+            let dcs = &mut self.snapshot.clusters[cluster].dcs;
+            if must_report && servers.iter().any(server_merge::has_fault) {
+                dcs.get_or_insert_with(|| Dcs { extent: Extent::Only(BTreeSet::new()), ..Dcs::default() });
+            }
+            if let Some(dcs) = dcs {
+                dcs.servers = servers;
+            }
+        }
+    }
+
+    pub(super) fn add_servers_and_versions(&mut self) {
+        self.add_servers();
         for (file, version, releases) in std::mem::take(&mut self.patronictl_versions) {
             for cluster in self.nearest(&file) {
                 self.snapshot.clusters[cluster].patronictl_version.get_or_insert_with(|| version.clone());
@@ -171,6 +191,7 @@ impl Assembly {
             for cluster in self.of_scope(&capture.scope, &file) {
                 self.snapshot.clusters[cluster].taken_at.get_or_insert(started);
                 self.snapshot.clusters[cluster].is_read_at_once = true;
+                self.snapshot.clusters[cluster].is_read_through_members |= capture.is_read_through_members;
             }
         }
         for (index, cluster) in self.snapshot.clusters.iter_mut().enumerate() {

@@ -1,6 +1,7 @@
 //! Files, directories, archives and standard input, read whole; bounded in depth, number and size.
 
 pub mod archive;
+pub mod checkout;
 mod exclusion;
 pub mod fleet;
 pub mod revision;

@@ -1,7 +1,7 @@
 //! Which servers get credentials: those that the configuration names, and those whose address such a server gave over a
 //! connection that proved which server it is. All others are queried without.
 //!
-//! There is no request without an [`Address`], and no way to a [`Hidden`] text but [`Address::secret`].
+//! There is no request without an [`Address`], and no way from a [`Hidden`] text to the wire but [`Address::secret`].
 
 use std::fmt;
 
@@ -21,6 +21,11 @@ impl Hidden {
     /// Hides a text.
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
+    }
+
+    /// The password of a key file, which is used on this host and never sent.
+    pub(super) fn for_key_file(&self) -> &[u8] {
+        self.0.as_bytes()
     }
 }
 

@@ -1,6 +1,7 @@
 //! Consul's HTTP API, as Patroni's section `consul` uses it.
 
-use std::net::SocketAddr;
+mod hidden_keys;
+mod servers;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -8,7 +9,7 @@ use reqwest::header::HeaderName;
 use serde_json::Value;
 
 use crate::input::dcs_server::DcsServer;
-use crate::input::online::http::{Answer, Http, clock_ahead, token};
+use crate::input::online::http::{Answer, Http, token};
 use crate::input::online::settings::{Bounds, Consul as Settings, Limits};
 use crate::input::online::{DcsReader, Keys, OnlineError, Pending, StoredKey, server_words};
 
@@ -18,6 +19,11 @@ pub struct Consul {
     settings: Settings,
     limits: Limits,
     http: Http,
+}
+
+/// A variable of this process, such as `CONSUL_HTTP_TOKEN`.
+pub fn shell_variable(name: &str) -> Option<String> {
+    std::env::var(name).ok()
 }
 
 impl Consul {
@@ -30,40 +36,57 @@ impl Consul {
         Ok(Self { settings: settings.clone(), limits, http })
     }
 
-    async fn get(&self, path: &str, query: &[&str]) -> Result<Answer, OnlineError> {
+    /// Any status is an answer.
+    async fn request(&self, path: &str, query: &[&str]) -> Result<Answer, OnlineError> {
         let mut address = self.settings.endpoint.at(path);
         let datacenter = self.settings.datacenter.as_ref().map(|datacenter| ("dc", datacenter.as_str()));
         address.add_query(query.iter().map(|flag| (*flag, "")).chain(datacenter));
         let headers = token(&address, HeaderName::from_static("x-consul-token"), self.settings.token.as_ref());
-        let answer = self.http.get(&address, headers).await?;
-        let message = || std::str::from_utf8(&answer.body).ok().and_then(server_words::message);
-        match answer.status {
-            200 | 404 => Ok(answer),
-            401 | 403 => {
-                let reason = message().unwrap_or("Permission denied");
-                Err(address.denies(format!("{reason}: the token needs key:read for the keys of the cluster")))
+        self.http.get(&address, headers).await
+    }
+
+    async fn get(&self, path: &str, query: &[&str]) -> Result<Answer, OnlineError> {
+        let answer = self.request(path, query).await?;
+        let message = std::str::from_utf8(&answer.body).ok().and_then(server_words::message);
+        let agent = &self.settings.endpoint;
+        match (answer.status, message) {
+            (200 | 404, _) => Ok(answer),
+            (401 | 403, Some("ACL not found")) => {
+                Err(agent
+                    .denies("Consul does not know the token (ACL not found); check consul.token or CONSUL_HTTP_TOKEN"))
             }
-            status => Err(address.fails(match message() {
-                Some(message) => format!("HTTP status {status}: {message}"),
-                None => format!("HTTP status {status}"),
-            })),
+            (401 | 403, _) => Err(agent.denies(
+                "Permission denied; the token needs the policy read for the cluster's key_prefix, or list if \
+                 acl.enable_key_list_policy is on",
+            )),
+            (status, Some(message)) => Err(agent.fails(format!("HTTP status {status}: {message}"))),
+            (status, None) => Err(agent.fails(format!("HTTP status {status}"))),
         }
     }
 
     async fn keys_in(&self, prefix: &str, consistency: &str) -> Result<Keys, OnlineError> {
-        let answer = self.get(&format!("/v1/kv{prefix}"), &["recurse", consistency]).await?;
+        let answer = self.get(&key_path(prefix), &["recurse", consistency]).await?;
         let revision = answer.headers.get("x-consul-index").and_then(|index| index.to_str().ok()?.parse().ok());
         let (endpoint, voucher) = (self.settings.endpoint.to_string(), answer.voucher);
         let mut keys = Keys { endpoint, revision, voucher, ..Keys::default() };
         // Without a single key it is 404, with nothing in it.
-        if answer.status == 404 && answer.body.is_empty() {
-            return Ok(keys);
+        if answer.status != 404 || !answer.body.is_empty() {
+            let malformed = || self.settings.endpoint.fails("its answer is not a list of keys: is it Consul?");
+            let body: Value = serde_json::from_slice(&answer.body).map_err(|_| malformed())?;
+            keys.keys = stored(&body).ok_or_else(malformed)?;
         }
-        let malformed = || self.settings.endpoint.fails("its answer is not a list of keys: is it Consul?");
-        let body: Value = serde_json::from_slice(&answer.body).map_err(|_| malformed())?;
-        keys.keys = stored(&body).ok_or_else(malformed)?;
-        Ok(keys)
+        let keys = keys.within(self.limits)?;
+        match self.hidden_keys(prefix, &keys.keys, &answer).await {
+            // This is no proof that the cluster does not exist.
+            Some(reason) if keys.keys.is_empty() => Err(self.settings.endpoint.denies(reason)),
+            incomplete => Ok(Keys { incomplete, ..keys }),
+        }
     }
+}
+
+/// The path of a key in the API. A scope or a member's name may contain what ends a path.
+fn key_path(key: &str) -> String {
+    format!("/v1/kv{}", key.replace('%', "%25").replace('?', "%3F").replace('\\', "%5C"))
 }
 
 /// The keys of an answer, sorted; `None`: it is no list of keys.
@@ -92,7 +115,7 @@ pub fn stored(answer: &Value) -> Option<Vec<StoredKey>> {
 impl DcsReader for Consul {
     fn keys<'a>(&'a self, prefix: &'a str) -> Pending<'a, Result<Keys, OnlineError>> {
         Box::pin(async move {
-            // patronictl always makes sure.
+            // patronictl ignores `consul.consistency`, too.
             match self.keys_in(prefix, "consistent").await {
                 Err(error @ OnlineError::Server { .. }) => match self.keys_in(prefix, "stale").await {
                     Ok(keys) => Ok(Keys { stale: Some(error.to_string()), ..keys }),
@@ -104,31 +127,6 @@ impl DcsReader for Consul {
     }
 
     fn servers(&self) -> Pending<'_, Vec<DcsServer>> {
-        Box::pin(async move {
-            let peers = match self.get("/v1/status/peers", &[]).await {
-                Ok(peers) => peers,
-                Err(error) => {
-                    let (OnlineError::Server { reason, .. } | OnlineError::Denied { reason, .. }) = error else {
-                        return Vec::new();
-                    };
-                    let endpoint = self.settings.endpoint.to_string();
-                    return vec![DcsServer { endpoint, error: Some(reason), ..DcsServer::default() }];
-                }
-            };
-            let leader = self.get("/v1/status/leader", &[]).await.ok();
-            let leader = leader.and_then(|answer| serde_json::from_slice::<SocketAddr>(&answer.body).ok());
-            let own = self.get("/v1/agent/self", &[]).await.ok();
-            let own: Value = own.and_then(|answer| serde_json::from_slice(&answer.body).ok()).unwrap_or_default();
-            let server = |peer: SocketAddr| DcsServer {
-                is_leader: leader.map(|leader| leader == peer),
-                endpoint: peer.to_string(),
-                version: own["Config"]["Version"].as_str().and_then(server_words::version),
-                latency_ms: Some(peers.latency_ms),
-                clock_ahead_seconds: clock_ahead(&peers),
-                ..DcsServer::default()
-            };
-            let addresses: Vec<SocketAddr> = serde_json::from_slice(&peers.body).unwrap_or_default();
-            addresses.into_iter().take(self.limits.servers).map(server).collect()
-        })
+        Box::pin(self.list_servers())
     }
 }

@@ -91,6 +91,15 @@ impl Http {
         Ok(Self { plain, secure: secure.into(), client_for_others, tls: tls.clone(), bounds, taken: Rc::default() })
     }
 
+    /// A client with other settings of TLS that shares the bounds of this one.
+    ///
+    /// # Errors
+    ///
+    /// As [`Http::new`].
+    pub fn with_tls(&self, tls: &Tls) -> Result<Self, OnlineError> {
+        Ok(Self { taken: Rc::clone(&self.taken), ..Self::new(tls, self.bounds)? })
+    }
+
     fn client(&self, address: &Address) -> Result<&Client, OnlineError> {
         match &self.client_for_others {
             _ if !address.is_https() => Ok(&self.plain),

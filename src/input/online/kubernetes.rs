@@ -1,8 +1,9 @@
 //! Kubernetes' API, as Patroni's section `kubernetes` uses it: lists of objects, as they are.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::error::Error;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use jiff::fmt::rfc2822;
@@ -24,6 +25,13 @@ use crate::input::online::{OnlineError, server_words, tls};
 /// Source: patroni/dcs/kubernetes.py, `Kubernetes.__init__`, 4.1.5.
 const CONTEXT: &str = "kind-kind";
 
+/// The files of a pod's service account.
+const POD_TOKEN: &str = "/var/run/secrets/kubernetes.io/serviceaccount/token";
+const POD_AUTHORITIES: &str = "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt";
+
+/// The shortest wait before a request is repeated.
+const RETRY_WAIT: Duration = Duration::from_millis(500);
+
 /// What the API does not allow; the kind of object follows.
 const FORBIDDEN: &str = "its user may not list";
 
@@ -33,6 +41,8 @@ pub struct Kubernetes {
     limits: Limits,
     /// The API of the kubeconfig, and the client for it.
     server: RefCell<Option<Server>>,
+    /// The status with which the API asked to repeat the current request, which explains a timeout.
+    postponed: Cell<Option<u16>>,
 }
 
 /// The API server, which the kubeconfig or the pod's environment names.
@@ -66,7 +76,7 @@ impl Kubernetes {
     /// Sends no request yet.
     pub fn new(settings: &Settings, limits: Limits) -> Self {
         tls::use_ring();
-        Self { settings: settings.clone(), limits, server: RefCell::default() }
+        Self { settings: settings.clone(), limits, server: RefCell::default(), postponed: Cell::default() }
     }
 
     /// The objects of a cluster; `None`: of every cluster in the namespace.
@@ -87,7 +97,22 @@ impl Kubernetes {
         };
         match tokio::time::timeout(self.limits.dcs, asked).await {
             Ok(answer) => answer,
-            Err(_) => Err(OnlineError::no_answer(&self.endpoint(), self.limits.dcs)),
+            Err(_) => Err(self.timed_out()),
+        }
+    }
+
+    fn timed_out(&self) -> OnlineError {
+        let Some(address) = self.server.borrow().as_ref().map(|server| server.address.clone()) else {
+            let reason = "the credentials program of the kubeconfig has not finished in time";
+            return OnlineError::Settings(format!("{reason}; log in with kubectl first, or raise --dcs-timeout"));
+        };
+        match self.postponed.take() {
+            // The API works, and Patroni has a share of it of its own.
+            Some(429) => {
+                address.denies("HTTP status 429: the API throttles this user; try again, or raise --dcs-timeout")
+            }
+            Some(status) => address.fails(format!("HTTP status {status}")),
+            None => OnlineError::no_answer(&address, self.limits.dcs),
         }
     }
 
@@ -101,11 +126,12 @@ impl Kubernetes {
             Ok::<_, OnlineError>((version, watch.milliseconds()))
         };
         let server = |error| DcsServer { endpoint: self.endpoint().to_string(), error, ..DcsServer::default() };
-        match tokio::time::timeout(self.limits.dcs, asked).await {
-            Ok(Ok((version, latency_ms))) => DcsServer { version, latency_ms: Some(latency_ms), ..server(None) },
-            Ok(Err(OnlineError::Server { reason, .. })) => server(Some(reason)),
-            Ok(Err(error)) => server(Some(error.to_string())),
-            Err(_) => server(Some("no answer in time".to_owned())),
+        match tokio::time::timeout(self.limits.dcs, asked).await.unwrap_or_else(|_| Err(self.timed_out())) {
+            Ok((version, latency_ms)) => DcsServer { version, latency_ms: Some(latency_ms), ..server(None) },
+            // A refusal is an answer, and the version is all that it withholds.
+            Err(OnlineError::Denied { .. }) => server(None),
+            Err(OnlineError::Server { reason, .. }) => server(Some(reason)),
+            Err(error) => server(Some(error.to_string())),
         }
     }
 
@@ -123,7 +149,7 @@ impl Kubernetes {
             OnlineError::Denied { endpoint, reason } if reason == FORBIDDEN => {
                 let namespace = &self.settings.namespace;
                 let reason = format!(
-                    "{reason} {kind} in the namespace {namespace}; to check it, run `kubectl auth can-i list {kind} -n NAMESPACE`"
+                    "{reason} {kind} in the namespace {namespace}; grant it the verb list on {kind}, and check with `kubectl auth can-i list {kind} -n {namespace}`"
                 );
                 OnlineError::Denied { endpoint, reason }
             }
@@ -132,11 +158,23 @@ impl Kubernetes {
     }
 
     async fn get(&self, path: String, parameters: ListParams) -> Result<Answer, OnlineError> {
-        let request = Request::new(path).list(&parameters);
-        let request = request.map_err(|error| OnlineError::Settings(format!("it cannot be requested: {error}")))?;
         let Server { address, client, .. } = self.connect().await?;
-        tracing::debug!("asking GET {address}{}", request.uri().path());
-        let answer = client.send(request.map(Body::from)).await.map_err(|error| address.fails(words(&error)))?;
+        self.postponed.set(None);
+        // The caller's timeout ends the repetitions.
+        let answer = loop {
+            let request = Request::new(&path).list(&parameters);
+            let request = request.map_err(|error| OnlineError::Settings(format!("it cannot be requested: {error}")))?;
+            tracing::debug!("asking GET {address}{}", request.uri().path());
+            let answer = client.send(request.map(Body::from)).await.map_err(|error| address.fails(words(&error)))?;
+            let status = answer.status().as_u16();
+            self.postponed.set([429, 503, 504].contains(&status).then_some(status));
+            if self.postponed.get().is_none() {
+                break answer;
+            }
+            let seconds = answer.headers().get("retry-after").and_then(|value| value.to_str().ok()?.parse().ok());
+            let wait = Duration::from_secs(seconds.unwrap_or(0)).min(self.limits.dcs).max(RETRY_WAIT);
+            tokio::time::sleep(wait).await;
+        };
         let status = answer.status().as_u16();
         let date = answer.headers().get("date").and_then(|date| date.to_str().ok());
         let now = date.and_then(|date| Some(rfc2822::parse(date).ok()?.timestamp().as_second() as f64));
@@ -148,7 +186,10 @@ impl Kubernetes {
         let text = String::from_utf8(body.to_bytes().into()).map_err(|_| address.fails("its answer is not UTF-8"))?;
         match status {
             200 => Ok(Answer { text, now }),
-            401 => Err(address.denies("Unauthorized: the API does not accept the credentials of the kubeconfig")),
+            401 => {
+                Err(address
+                    .denies("Unauthorized: the API does not accept the credentials of the kubeconfig or the pod"))
+            }
             403 => Err(address.denies(FORBIDDEN)),
             _ => Err(address.fails(match server_words::message(&text) {
                 Some(message) => format!("HTTP status {status}: {message}"),
@@ -166,10 +207,12 @@ impl Kubernetes {
         config.read_timeout = Some(self.limits.dcs);
         // Patroni's client uses none either.
         config.proxy_url = None;
+        config.accept_invalid_certs |= self.settings.insecure;
+        // The client's own repetitions would hide why there is no answer.
+        config.default_retry = false;
         let address = Address::configured(&config.cluster_url.to_string());
         let voucher = address.voucher(address.is_https() && !config.accept_invalid_certs);
-        let client = Client::try_from(config)
-            .map_err(|error| OnlineError::Settings(format!("the kubeconfig is unusable: {}", words(&error))))?;
+        let client = client(config).await?;
         let server = Server { address, voucher, client };
         self.server.replace(Some(server.clone()));
         Ok(server)
@@ -179,24 +222,19 @@ impl Kubernetes {
     ///
     /// Source: patroni/dcs/kubernetes.py, `Kubernetes.__init__`, `K8sConfig.load_incluster_config` and `load_kube_config`, 4.1.5.
     async fn config(&self) -> Result<Config, OnlineError> {
-        if let Ok(mut config) = Config::incluster_env() {
-            if let Some(authorities) = &self.settings.authorities {
-                tls::read(authorities)?;
-                config.root_cert_file = Some(authorities.into());
-            }
-            return Ok(config);
-        }
-        let context = self.settings.context.as_deref().unwrap_or(CONTEXT);
-        let options = KubeConfigOptions {
-            context: Some(context.to_owned()).filter(|context| !context.is_empty()),
-            ..KubeConfigOptions::default()
+        let not_as_pod = match as_pod(&self.settings) {
+            Some(Ok(config)) => return Ok(config),
+            Some(Err(reason)) => format!("; the pod's service account is not used, because {reason}"),
+            None => String::new(),
         };
+        let options =
+            KubeConfigOptions { context: context(&self.settings).map(str::to_owned), ..KubeConfigOptions::default() };
         let unusable = |error: KubeconfigError| {
             let default = match &self.settings.context {
                 None => format!(" (kubernetes.context is not set, so Patroni uses {CONTEXT})"),
                 Some(_) => String::new(),
             };
-            OnlineError::Settings(format!("the kubeconfig is unusable: {}{default}", words(&error)))
+            OnlineError::Settings(format!("the kubeconfig is unusable: {}{default}{not_as_pod}", words(&error)))
         };
         for path in kubeconfigs() {
             refuse_special(&path)?;
@@ -212,6 +250,52 @@ impl Kubernetes {
         let server = self.server.borrow();
         server.as_ref().map_or_else(|| Address::configured("kubernetes://api"), |server| server.address.clone())
     }
+}
+
+/// The context of the kubeconfig that is used; `None`: the current one, or the service account of a pod.
+pub fn context(settings: &Settings) -> Option<&str> {
+    let is_pod = matches!(as_pod(settings), Some(Ok(_)));
+    Some(settings.context.as_deref().unwrap_or(CONTEXT)).filter(|context| !context.is_empty() && !is_pod)
+}
+
+/// The way of a pod's service account, or why it is of no use; `None`: this is no pod.
+///
+/// Source: patroni/dcs/kubernetes.py, `K8sConfig.load_incluster_config`, 4.1.5. Unlike kubectl, it needs no file `namespace`.
+fn as_pod(settings: &Settings) -> Option<Result<Config, String>> {
+    let variable = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
+    let (host, port) = (variable("KUBERNETES_SERVICE_HOST")?, variable("KUBERNETES_SERVICE_PORT")?);
+    let authorities = settings.authorities.as_deref().filter(|path| !path.is_empty()).unwrap_or(POD_AUTHORITIES);
+    for path in [authorities, POD_TOKEN] {
+        match tls::read(path) {
+            Ok(content) if content.is_empty() => return Some(Err(format!("{path} is empty"))),
+            Ok(_) => {}
+            Err(error) => return Some(Err(format!("patrolint {error}"))),
+        }
+    }
+    let host = if host.contains(':') && !host.starts_with('[') { format!("[{host}]") } else { host };
+    let Ok(url) = format!("https://{host}:{port}").parse() else {
+        return Some(Err("KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not an address".to_owned()));
+    };
+    let mut config = Config::new(url);
+    // Without a list the client loads the system's authorities, which a container may not have.
+    config.root_cert = Some(Vec::new());
+    config.root_cert_file = Some(authorities.into());
+    config.auth_info.token_file = Some(POD_TOKEN.to_owned());
+    Some(Ok(config))
+}
+
+/// Makes the client in a thread of its own, because that waits for the credentials program, which may never end.
+async fn client(config: Config) -> Result<Client, OnlineError> {
+    let unusable = |reason: String| OnlineError::Settings(format!("the kubeconfig is unusable: {reason}"));
+    let (sender, receiver) = tokio::sync::oneshot::channel();
+    let runtime = tokio::runtime::Handle::current();
+    let make = move || {
+        let _context = runtime.enter();
+        // Nobody listens after a timeout.
+        drop(sender.send(Client::try_from(config).map_err(|error| words(&error))));
+    };
+    std::thread::Builder::new().spawn(make).map_err(|error| unusable(server_words::cause(&error)))?;
+    receiver.await.map_err(|_| unusable("its credentials are unusable".to_owned()))?.map_err(unusable)
 }
 
 /// The kubeconfigs that the client reads.

@@ -1,16 +1,24 @@
 //! The members' REST APIs.
 
+use std::cell::OnceCell;
+
 use reqwest::header::HeaderMap;
 
-use crate::input::online::OnlineError;
 use crate::input::online::address::Address;
 use crate::input::online::http::{Answer, Http};
 use crate::input::online::settings::{Limits, Tls};
+use crate::input::online::{OnlineError, tls};
+
+/// The first release that does not use `restapi.certfile` as a client certificate.
+const WITHOUT_FALLBACK: [u32; 2] = [3, 1];
 
 /// Queries members.
 #[derive(Clone, Debug)]
 pub struct Members {
     http: Http,
+    tls: Tls,
+    /// The client with the fallback certificate. It is made at its first use, because most users may not read that key.
+    fallback: OnceCell<Result<Http, OnlineError>>,
 }
 
 impl Members {
@@ -18,7 +26,7 @@ impl Members {
     ///
     /// A file that the settings name is unusable.
     pub fn new(tls: &Tls, limits: Limits) -> Result<Self, OnlineError> {
-        Ok(Self { http: Http::new(tls, limits.of_members())? })
+        Ok(Self { http: Http::new(tls, limits.of_members())?, tls: tls.clone(), fallback: OnceCell::new() })
     }
 
     /// The client, whose bounds are those of all members together.
@@ -39,7 +47,12 @@ impl Members {
     /// No answer in time, too large a one, or a redirection.
     pub async fn get(&self, api_url: &Address, path: Option<&str>) -> Result<Answer, OnlineError> {
         let address = path.map_or_else(|| api_url.clone(), |path| api_url.at(path));
-        let answer = self.http.get(&address, HeaderMap::new()).await?;
+        let answer = match self.http.get(&address, HeaderMap::new()).await {
+            Err(error) if address.is_https() && tls::may_want_certificate(&error.to_string()) => {
+                self.get_with_fallback(&address, error).await?
+            }
+            answer => answer?,
+        };
         match answer.status {
             300..=399 => {
                 Err(address.fails(format!("it redirects (HTTP {}), which Patroni does not follow", answer.status)))
@@ -47,4 +60,37 @@ impl Members {
             _ => Ok(answer),
         }
     }
+
+    /// Repeats a request that was refused, with `restapi.certfile` as the client certificate.
+    ///
+    /// Only the answer tells the release. That of a later one does not count, because the members and patronictl cannot get it.
+    ///
+    /// Source: patroni/request.py, `PatroniRequest._get_cfg_value`, 2.0.0 to 3.0.4.
+    async fn get_with_fallback(&self, address: &Address, refusal: OnlineError) -> Result<Answer, OnlineError> {
+        let Some(certificate) = &self.tls.fallback_certificate else { return Err(refusal) };
+        let make = || self.http.with_tls(&Tls { certificate: Some(certificate.clone()), ..self.tls.clone() });
+        let http = match self.fallback.get_or_init(make) {
+            Ok(http) => http,
+            Err(error) => {
+                return Err(
+                    address.fails(format!("it requires a client certificate, and ctl.certfile is not set; {error}"))
+                );
+            }
+        };
+        let answer = http.get(address, HeaderMap::new()).await?;
+        if release(&answer).is_some_and(|release| release >= WITHOUT_FALLBACK) {
+            return Err(address.fails(
+                "it requires a client certificate, and since 3.1.0 Patroni does not use restapi.certfile for that; \
+                 set ctl.certfile and ctl.keyfile",
+            ));
+        }
+        Ok(answer)
+    }
+}
+
+/// The first two numbers of Patroni's version, in an answer to `GET /patroni`.
+fn release(answer: &Answer) -> Option<[u32; 2]> {
+    let status: serde_json::Value = serde_json::from_slice(&answer.body).ok()?;
+    let mut numbers = status.pointer("/patroni/version")?.as_str()?.split('.');
+    Some([numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?])
 }

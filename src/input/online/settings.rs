@@ -20,6 +20,8 @@ pub struct Tls {
     pub authorities: Option<String>,
     /// File of the own certificate, in PEM.
     pub certificate: Option<String>,
+    /// File of the certificate that Patroni up to 3.0.4 shows if `certificate` is not set: `restapi.certfile`.
+    pub fallback_certificate: Option<String>,
     /// File of the certificate's key, in PEM; `None`: it is in the certificate's file.
     pub key: Option<String>,
     /// Password of the key.
@@ -155,6 +157,17 @@ pub enum Dcs {
     ZooKeeper(ZooKeeper),
     /// `kubernetes`
     Kubernetes(Kubernetes),
+    /// `raft`, with the addresses of its servers
+    Raft(Vec<Address>),
+    /// `exhibitor`
+    Exhibitor,
+}
+
+impl Dcs {
+    /// Whether the members' REST APIs are read in place of its keys.
+    pub fn is_read_through_members(&self) -> bool {
+        matches!(self, Self::Raft(_) | Self::Exhibitor)
+    }
 }
 
 /// Where etcd is.
@@ -217,4 +230,6 @@ pub struct Kubernetes {
     pub context: Option<String>,
     /// `cacert`: the authorities of the API, inside of a pod.
     pub authorities: Option<String>,
+    /// Whether any certificate of the API is accepted.
+    pub insecure: bool,
 }

@@ -22,6 +22,8 @@ pub struct Connection {
     pub namespace: String,
     /// `scope`
     pub scope: Option<String>,
+    /// `citus.group`
+    pub group: Option<u32>,
     /// TLS of the REST APIs.
     pub rest_api: Tls,
     /// URL of the own REST API, when the configuration is that of a node.
@@ -35,8 +37,11 @@ impl Connection {
             Dcs::Etcd3(etcd) | Dcs::Etcd2(etcd) => Some(&mut etcd.tls),
             Dcs::Consul(consul) => Some(&mut consul.tls),
             Dcs::ZooKeeper(zookeeper) => zookeeper.tls.as_mut(),
-            // The kubeconfig decides.
-            Dcs::Kubernetes(_) => None,
+            Dcs::Raft(_) | Dcs::Exhibitor => None,
+            Dcs::Kubernetes(kubernetes) => {
+                kubernetes.insecure = true;
+                None
+            }
         };
         tls.into_iter().chain([&mut self.rest_api]).for_each(|tls| tls.insecure = true);
     }
@@ -49,10 +54,6 @@ pub enum ConnectionError {
     #[error("it contains no DCS section")]
     #[diagnostic(help("patronictl requires a section etcd3, etcd, consul, zookeeper or kubernetes as well, or --dcs"))]
     NoDcs,
-    /// A DCS that nobody but Patroni can read.
-    #[error("its DCS is {0}, which cannot be read from outside")]
-    #[diagnostic(help("use the members' REST APIs instead: GET /cluster and GET /patroni of each, saved as files"))]
-    Closed(&'static str),
     /// A file that is no YAML to PyYAML.
     #[error("cannot understand {name}: {message}")]
     Unreadable {
@@ -131,6 +132,7 @@ pub fn connection(settings: &Section, dcs_url: Option<&str>) -> Result<Connectio
         dcs,
         namespace: namespace.trim_matches('/').to_owned(),
         scope: text(settings, "scope"),
+        group: citus_group(settings),
         rest_api: rest_api(settings),
         own_api_url: own_api_url(settings),
     })
@@ -145,11 +147,11 @@ fn dcs(settings: &Section) -> Result<Dcs, ConnectionError> {
     } else if let Some(section) = section("etcd3") {
         Dcs::Etcd3(etcd(section, "etcd3")?)
     } else if section("exhibitor").is_some() {
-        return Err(ConnectionError::Closed("ZooKeeper by way of Exhibitor"));
+        Dcs::Exhibitor
     } else if let Some(section) = section("kubernetes") {
         Dcs::Kubernetes(kubernetes(section, settings)?)
-    } else if section("raft").is_some() {
-        return Err(ConnectionError::Closed("Raft"));
+    } else if let Some(section) = section("raft") {
+        Dcs::Raft(raft_servers(section))
     } else if let Some(section) = section("zookeeper") {
         Dcs::ZooKeeper(zookeeper(section)?)
     } else {
@@ -169,7 +171,7 @@ fn dcs_of_url(url: &str) -> Result<(Dcs, Option<String>), ConnectionError> {
     let (scheme, rest) = url.split_once("//").unwrap_or(("", url));
     let (address, path) = rest.split_once('/').unwrap_or((rest, ""));
     let address = address.rsplit_once('@').map_or(address, |(_, address)| address);
-    let (host, port) = match split_host_port(address) {
+    let (host, port) = match url_host_port(address) {
         Some((host, port)) => (host, port),
         None => return Err(odd()),
     };
@@ -187,6 +189,7 @@ fn dcs_of_url(url: &str) -> Result<(Dcs, Option<String>), ConnectionError> {
         "etcd3" => Dcs::Etcd3(etcd("http")),
         // Not an option of patronictl, but a common form of etcd's URL.
         "http" | "https" => Dcs::Etcd3(etcd(scheme)),
+        "exhibitor" => Dcs::Exhibitor,
         "consul" => Dcs::Consul(Consul::at(server("http", &host, port.unwrap_or(8500)))),
         "zookeeper" => Dcs::ZooKeeper(ZooKeeper {
             hosts: vec![format!("{host}:{}", port.unwrap_or(2181))],
@@ -249,13 +252,14 @@ fn consul(section: &Section) -> Result<Consul, ConnectionError> {
         server(&scheme, &host, port(section).or(own).unwrap_or(8500))
     };
     let verify = section.get("verify").and_then(|setting| python::parse_bool(&setting.value()));
+    let authorities = text(section, "cacert").or_else(|| text(section, "ca_cert"));
     Ok(Consul {
         token: text(section, "token").map(Hidden::new),
         datacenter: text(section, "dc"),
         consistency: text(section, "consistency").unwrap_or_else(|| "default".to_owned()),
         tls: Tls {
-            insecure: verify == Some(false) && text(section, "cacert").is_none(),
-            authorities: text(section, "cacert"),
+            insecure: verify == Some(false) && authorities.is_none(),
+            authorities,
             certificate: text(section, "cert"),
             key: text(section, "key"),
             ..Tls::default()
@@ -271,13 +275,15 @@ fn zookeeper(section: &Section) -> Result<ZooKeeper, ConnectionError> {
         return Err(ConnectionError::NoServer("zookeeper"));
     }
     let verify = section.get("verify").is_none_or(Setting::is_truthy);
-    let tls = is_true(section, "use_ssl").then(|| Tls {
+    let tls = section.get("use_ssl").is_some_and(Setting::is_truthy).then(|| Tls {
         authorities: text(section, "cacert"),
         certificate: text(section, "cert"),
         key: text(section, "key"),
         key_password: text(section, "key_password").map(Hidden::new),
         insecure: !verify,
-        any_name: false,
+        // kazoo checks no names. Without `cacert` that would let in every certificate from a public authority.
+        any_name: text(section, "cacert").is_some(),
+        fallback_certificate: None,
     });
     let auth = section.get("auth_data").and_then(Setting::section).into_iter().flat_map(Section::iter);
     let auth = auth.map(|(scheme, data)| (python::exposed(scheme), Hidden::new(python::exposed(&data.value()))));
@@ -300,20 +306,25 @@ fn kubernetes(section: &Section, settings: &Section) -> Result<Kubernetes, Conne
             value => Some(python::exposed(&value)),
         }),
         authorities: text(section, "cacert"),
+        insecure: false,
     })
 }
 
-/// Source: patroni/request.py, `PatroniRequest.reload_config`, 4.1.5: of `restapi` only the CA counts, and with an own
-/// certificate `insecure` spares the name alone. Reading requires no user.
+/// Source: patroni/request.py, `PatroniRequest.reload_config`, 4.1.5: with an own certificate `insecure` spares the name
+/// alone. Reading requires no user. Up to 3.0.4, the certificate, its key and its password each fall back to those of `restapi`.
 fn rest_api(settings: &Section) -> Tls {
     let at = |section: &str, name: &str| settings.get(section).and_then(Setting::section).and_then(|it| text(it, name));
     let ctl = settings.get("ctl").and_then(Setting::section);
     let insecure = ctl.is_some_and(|ctl| is_true(ctl, "insecure"));
     let certificate = at("ctl", "certfile");
+    // Since 3.1.0 a certificate without `ctl.keyfile` has its key in the same file, so the server's key is only for its own.
+    let is_servers = certificate.is_none() || certificate == at("restapi", "certfile");
+    let of_key = |name: &str| at("ctl", name).or_else(|| at("restapi", name).filter(|_| is_servers));
     Tls {
         authorities: at("ctl", "cacert").or_else(|| at("restapi", "cafile")),
-        key: certificate.as_ref().and_then(|_| at("ctl", "keyfile")),
-        key_password: at("ctl", "keyfile_password").map(Hidden::new),
+        fallback_certificate: at("restapi", "certfile").filter(|_| certificate.is_none()),
+        key: of_key("keyfile"),
+        key_password: of_key("keyfile_password").map(Hidden::new),
         insecure: insecure && certificate.is_none(),
         any_name: insecure && certificate.is_some(),
         certificate,
@@ -327,6 +338,21 @@ fn own_api_url(settings: &Section) -> Option<Address> {
     let protocol = if section.get("certfile").is_some_and(Setting::is_truthy) { "https" } else { "http" };
     let (host, port) = split_host_port(&address)?;
     (host != "0.0.0.0" && host != "::").then(|| server(protocol, &host, port.unwrap_or(8008)).at("/patroni"))
+}
+
+/// Source: patroni/dcs/raft.py, `KVStoreTTL.__init__`, 4.1.5: a node may list itself among its partners.
+fn raft_servers(section: &Section) -> Vec<Address> {
+    let written = ["self_addr", "partner_addrs"].into_iter().filter_map(|name| section.get(name)).flat_map(list);
+    let written: std::collections::BTreeSet<String> = written.collect();
+    written
+        .iter()
+        .filter_map(|it| split_host_port(it))
+        .filter_map(|(host, port)| Some(server("tcp", &host, port?)))
+        .collect()
+}
+
+fn citus_group(settings: &Section) -> Option<u32> {
+    u32::try_from(python::int(&settings.get("citus")?.section()?.get("group")?.value())?).ok()
 }
 
 impl Consul {
@@ -384,6 +410,14 @@ pub(crate) fn split_host_port(address: &str) -> Option<(String, Option<u16>)> {
     }
 }
 
+/// The same in a URL, where Python's `urlparse` also accepts `[::1]` and `host:` without a port.
+fn url_host_port(address: &str) -> Option<(String, Option<u16>)> {
+    match address.strip_suffix([']', ':']) {
+        Some(host) => Some((host.trim_matches(['[', ']']).to_owned(), None)),
+        None => split_host_port(address),
+    }
+}
+
 /// Source: patroni/utils.py, `uri`, 4.1.5.
 fn uri(protocol: &str, host: &str, port: u16) -> String {
     if host.contains(':') { format!("{protocol}://[{host}]:{port}") } else { format!("{protocol}://{host}:{port}") }
@@ -401,7 +435,7 @@ fn url_parts(url: &str, default_port: u16) -> Option<(Address, Option<Credential
         Some((user, address)) => (user.split_once(':'), address),
         None => (None, authority),
     };
-    let (host, port) = split_host_port(address)?;
+    let (host, port) = url_host_port(address)?;
     let credentials =
         user.map(|(user, password)| Credentials { user: user.to_owned(), password: Hidden::new(password) });
     (!host.is_empty()).then(|| (server(scheme, &host.to_lowercase(), port.unwrap_or(default_port)), credentials))

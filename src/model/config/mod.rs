@@ -2,6 +2,8 @@
 
 #[cfg(feature = "online")]
 pub mod connection;
+#[cfg(feature = "online")]
+pub mod consul_variables;
 pub mod edit;
 pub mod effective;
 pub mod global;

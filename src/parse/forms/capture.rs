@@ -1,6 +1,6 @@
 //! `capture.json`: the description of a capture.
 
-use crate::parse::dump::DcsKind;
+use crate::parse::dump::{DcsKind, unsigned};
 use crate::parse::forms::content::{Capture, Content};
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, Shape, Text};
@@ -26,5 +26,8 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let nodes = nodes.into_iter().flat_map(Mapping::effective).filter_map(|entry| entry.key.as_str());
     let nodes = nodes.map(str::to_owned).collect();
     let started = string("capture_started").map(str::to_owned);
-    Some(Ok(Content::Capture(Capture { scope, dcs, started, nodes })))
+    let namespace = string("namespace").map(|namespace| namespace.trim_matches('/').to_owned());
+    let group = unsigned(document.get("group")).and_then(|group| u32::try_from(group).ok());
+    let is_read_through_members = matches!(string("dcs"), Some("raft" | "exhibitor"));
+    Some(Ok(Content::Capture(Capture { scope, namespace, group, dcs, is_read_through_members, started, nodes })))
 }

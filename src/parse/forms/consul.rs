@@ -29,7 +29,7 @@ fn read_keys(document: &Node) -> Option<Result<KeyDump, Malformed>> {
     let has_key = |item: &Node| field(item, "key", "Key").is_some();
     let is_item = |item: &Node| has_key(item) && (has_flags(item) || is_pair(item));
     let path = |item: &Node| field(item, "key", "Key").and_then(Node::as_str).map(|path| format!("/{path}"));
-    let is_patronis = |item: &Node| path(item).is_some_and(|path| KeyPath::parse(&path, |_| false).is_some());
+    let is_patronis = |item: &Node| path(item).is_some_and(|path| KeyPath::parse(&path).is_some());
     (!items.is_empty() && items.iter().all(is_item) && (is_whole || items.iter().any(is_patronis))).then(|| {
         let mut dump = KeyDump::new(DcsKind::Consul, dump::Form::Native);
         if !is_whole {

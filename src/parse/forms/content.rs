@@ -327,8 +327,14 @@ pub struct ReleasesOf {
 pub struct Capture {
     /// `scope`
     pub scope: String,
+    /// `namespace`, without slashes at the ends.
+    pub namespace: Option<String>,
+    /// `group`, of Citus.
+    pub group: Option<u32>,
     /// `dcs`: the section of Patroni's configuration.
     pub dcs: DcsKind,
+    /// Whether the DCS is one that patrolint reads through the members' REST APIs.
+    pub is_read_through_members: bool,
     /// `capture_started`, as written.
     pub started: Option<String>,
     /// The names of the nodes.

@@ -4,7 +4,7 @@ use crate::parse::dump::{self, DcsKind, DumpedKey, KeyDump, Malformed, StoredVal
 use crate::parse::forms::content::Content;
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, Shape, Text, keys};
-use crate::parse::tree::Node;
+use crate::parse::tree::{Node, Value};
 
 pub(super) const FORM: Form = Form {
     name: "an answer of etcd v2",
@@ -26,6 +26,9 @@ fn read_keys(document: &Node) -> Option<Result<KeyDump, Malformed>> {
     let mut dump = KeyDump::new(DcsKind::Etcd2, dump::Form::Native);
     if let Some(node) = document.get("node").filter(|node| is_node(node)) {
         let is_get = document.get("action").is_none_or(|action| action.as_str() == Some("get"));
+        if node.get("value").is_some() {
+            dump.incomplete = Some("it is the answer for a single key".to_owned());
+        }
         return is_get.then(|| directory(&mut dump, node).map(|()| dump));
     }
     if is_node(document) {
@@ -46,7 +49,8 @@ fn is_node(document: &Node) -> bool {
 
 /// Adds a key or everything below a directory; the depth is that of the JSON text, which is bounded.
 fn directory(dump: &mut KeyDump, node: &Node) -> Result<(), Malformed> {
-    if let Some(nodes) = node.get("nodes") {
+    // `etcdctl -o json` prints `"nodes":null` beside a value.
+    if let Some(nodes) = node.get("nodes").filter(|nodes| nodes.value != Value::Null) {
         let nodes = nodes.as_sequence().ok_or_else(|| Malformed::at(nodes, "nodes is not a list"))?;
         return nodes.iter().try_for_each(|node| directory(dump, node));
     }
@@ -97,7 +101,7 @@ mod tests {
         assert!(read_text("{}").is_none());
         let node = r#"{"key":"/service/demo/leader","value":"pg1","modifiedIndex":37}"#;
         for (cut, is_part) in
-            [(node.to_owned(), false), (format!("{{\"node\":{node}}}"), false), (format!("[{node}]"), true)]
+            [(node.to_owned(), false), (format!("{{\"node\":{node}}}"), true), (format!("[{node}]"), true)]
         {
             let dump = read_text(&cut).expect("recognised").expect("well-formed");
             assert_eq!((dump.keys.len(), dump.incomplete.is_some()), (1, is_part), "{cut}");

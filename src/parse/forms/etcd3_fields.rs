@@ -8,7 +8,10 @@ use crate::parse::forms::{Form, Shape, Text, keys};
 pub(super) const FORM: Form = Form {
     name: "the output of etcdctl -w fields",
     shape: Shape::Text,
-    example: ("dump.txt", "\"ClusterID\" : 1\n\"Count\" : 0\n"),
+    example: (
+        "dump.txt",
+        "\"ClusterID\" : 1\n\"MemberID\" : 7\n\"Revision\" : 9\n\"RaftTerm\" : 2\n\"More\" : false\n\"Count\" : 0\n",
+    ),
     read,
 };
 
@@ -21,8 +24,10 @@ fn read_fields(text: &str) -> Option<Result<KeyDump, Malformed>> {
     // The lines before the first key are easily lost when somebody copies the rest.
     const FIRST: [&str; 5] = ["\"ClusterID\" :", "\"MemberID\" :", "\"Revision\" :", "\"RaftTerm\" :", "\"Key\" :"];
     let is_of_keys = FIRST.iter().any(|first| text.trim_start().starts_with(first));
-    // `endpoint status` begins alike.
-    (is_of_keys && !text.contains("\"Endpoint\" : ")).then(|| fields(text))
+    // The answers about servers, members, leases and alarms begin alike.
+    let is_other =
+        || ["\n\"Endpoint\" : ", "\n\"ID\" : ", "\n\"AlarmType\" : "].iter().any(|field| text.contains(field));
+    (is_of_keys && !is_other()).then(|| fields(text))
 }
 
 fn fields(text: &str) -> Result<KeyDump, Malformed> {

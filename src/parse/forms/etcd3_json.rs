@@ -4,7 +4,7 @@
 use crate::parse::dump::{DcsKind, DumpedKey, KeyDump, KeyPath, Malformed, StoredValue, base64, integer, unsigned};
 use crate::parse::forms::content::Content;
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, Shape, Text, keys, paths};
+use crate::parse::forms::{Form, Shape, Text, etcd3_alarms, keys, paths};
 use crate::parse::{dump, tree::Node};
 
 pub(super) const FORM: Form = Form {
@@ -18,6 +18,9 @@ pub(super) const FORM: Form = Form {
 };
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
+    if etcd3_alarms::is_empty_list(text) {
+        return None;
+    }
     let dump = read_json(&text.documents).or_else(|| read_items(&text.documents, text.text))?;
     Some(keys(FORM.name, text.text, dump))
 }
@@ -107,7 +110,7 @@ fn read_items(documents: &[Node], text: &str) -> Option<Result<KeyDump, Malforme
         true => path(item),
         false => String::from_utf8(base64(item.get("key")?, "a key").ok()?).ok(),
     };
-    let is_patronis = |item: &Node| decoded_path(item).is_some_and(|path| KeyPath::parse(&path, |_| false).is_some());
+    let is_patronis = |item: &Node| decoded_path(item).is_some_and(|path| KeyPath::parse(&path).is_some());
     (items.iter().all(is_item) && items.iter().any(is_patronis)).then_some(())?;
     let kind = if items.iter().any(is_decoded) { DcsKind::Unknown } else { DcsKind::Etcd3 };
     let mut dump = KeyDump::new(kind, dump::Form::Paths);

@@ -7,7 +7,7 @@ use crate::parse::forms::{Form, Shape, Text};
 pub(super) const FORM: Form = Form {
     name: "a list of leases of etcd",
     shape: Shape::Json,
-    example: ("leases.json", r#"{"cluster_id":1,"leases":[{"id":7}]}"#),
+    example: ("leases.json", r#"{"cluster_id":1,"member_id":7,"revision":9,"raft_term":2,"leases":[{"id":7}]}"#),
     read,
 };
 

@@ -21,15 +21,19 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
 /// A line that looks like a key ends the value before it. `None` if no key is one of Patroni's.
 fn read_simple(text: &str) -> Option<Result<KeyDump, Malformed>> {
     let is_key = |line: &str| {
-        // The name of a member may contain blanks.
+        // A scope and the name of a member may contain blanks.
         let path = line.split("/members/").next().unwrap_or(line);
-        line.starts_with('/') && !path.contains(' ') && !line.contains(['\t', '"', '{', '}'])
+        let has_other_words = path.contains(' ') && (path.contains(" /") || KeyPath::parse(line).is_none());
+        line.starts_with('/') && !has_other_words && !line.contains(['\t', '"', '{', '}'])
     };
     let mut lines = text.lines().skip_while(|line| line.is_empty()).peekable();
     lines.next_if(|line| !is_key(line)).is_none().then_some(())?;
+    // `etcdctl ls --recursive` of API v2 prints one key after the other.
+    let is_listing = 1 < lines.clone().count() && text.trim().lines().all(is_key);
     let mut items: Vec<(&str, Option<String>)> = Vec::new();
     for line in lines {
         match items.last_mut() {
+            _ if is_listing => items.push((line, Some(String::new()))),
             Some((_, value @ None)) => *value = Some(line.to_owned()),
             Some((_, Some(value))) if !is_key(line) => {
                 value.push('\n');
@@ -38,7 +42,26 @@ fn read_simple(text: &str) -> Option<Result<KeyDump, Malformed>> {
             _ => items.push((line, None)),
         }
     }
-    items.iter().any(|(path, _)| KeyPath::parse(path, |_| false).is_some()).then(|| simple(items))
+    items.iter().any(|(path, _)| KeyPath::parse(path).is_some()).then(|| simple(items))
+}
+
+/// Whether a command prints all keys of a cluster. What a pipe or a narrow prefix left out would be taken for absent.
+pub(super) fn prints_cluster(command: &str) -> bool {
+    let is_narrow = |word: &str| word.contains("/members") || KeyPath::parse(word.trim_matches(['"', '\''])).is_some();
+    let has = |part: &str| command.contains(part);
+    has("etcdctl ")
+        && has(" get ")
+        && has("--prefix")
+        && !has("|")
+        && !has("--limit")
+        && !command.split(' ').any(is_narrow)
+}
+
+/// The length of the output that a part of a session begins with: Patroni writes each value on one line.
+pub(super) fn length(text: &str) -> usize {
+    let lines =
+        text.split_inclusive('\n').enumerate().take_while(|(index, line)| index % 2 == 1 || line.starts_with('/'));
+    lines.map(|(_, line)| line.len()).sum()
 }
 
 fn simple(items: Vec<(&str, Option<String>)>) -> Result<KeyDump, Malformed> {

@@ -1,6 +1,7 @@
-//! Keys read one by one in a terminal: `consul kv get service/demo/leader`, and `get /service/demo/leader` in zkCli.
+//! Keys read one by one in a terminal: `consul kv get service/demo/leader`, `etcdctl get /service/demo/leader`, and `get` in zkCli.
 
 use crate::parse::dump::{self, DcsKind, DumpedKey, KeyDump, KeyPath, StoredValue};
+use crate::parse::forms::consul_lines;
 
 /// Reads the keys; `None`: there are none. `is_end` recognises the line behind an answer.
 pub(super) fn read(text: &str, is_end: impl Fn(&str) -> bool) -> Option<KeyDump> {
@@ -8,15 +9,25 @@ pub(super) fn read(text: &str, is_end: impl Fn(&str) -> bool) -> Option<KeyDump>
     let mut dump: Option<KeyDump> = None;
     while let Some(line) = lines.next() {
         let Some((kind, path)) = requested(line) else { continue };
+        // API v3 of etcd repeats the key above its value. With `-o extended`, API v2 prints a header and an empty line.
+        if kind == DcsKind::Unknown
+            && lines.next_if(|line| line.trim() == path).is_none()
+            && lines.next_if(|line| line.starts_with("Key: ")).is_some()
+        {
+            lines.find(|line| line.trim().is_empty());
+        }
         let mut value = String::new();
-        while let Some(line) = lines.next_if(|line| !is_end(line) && !is_stat(line) && requested(line).is_none()) {
+        while let Some(line) =
+            lines.next_if(|line| !is_end(line) && !is_of_zookeeper(line) && requested(line).is_none())
+        {
             // zkCli prints what it does before the value.
-            if !line.starts_with("WATCHER::") && !line.starts_with("WatchedEvent ") {
+            if !line.starts_with("WATCHER::") && !line.starts_with("WatchedEvent ") && !line.starts_with("{\"level\"") {
                 value.push_str(line);
                 value.push('\n');
             }
         }
-        let value = value.trim();
+        let decoded = line.contains("-base64").then(|| consul_lines::decoded(&value)).flatten();
+        let value = decoded.as_deref().unwrap_or(&value).trim();
         let is_missing = value.is_empty() || value.starts_with("Error") || value.starts_with("Node does not exist");
         if !is_missing {
             let dump = dump.get_or_insert_with(|| KeyDump::new(kind, dump::Form::Simple));
@@ -31,16 +42,23 @@ pub(super) fn read(text: &str, is_end: impl Fn(&str) -> bool) -> Option<KeyDump>
 fn requested(line: &str) -> Option<(DcsKind, String)> {
     let (kind, arguments) = match line.split_once("consul kv get ") {
         Some((_, arguments)) => (DcsKind::Consul, arguments),
+        // Other formats name their keys themselves.
+        None if line.contains("etcdctl ")
+            && !["-w", "--write-out", "--prefix", "json", "|"].iter().any(|it| line.contains(it)) =>
+        {
+            (DcsKind::Unknown, line.split_once(" get ")?.1)
+        }
         None => (DcsKind::ZooKeeper, line.strip_prefix("[zk: ")?.split_once("] get ")?.1),
     };
     let path = arguments.split_whitespace().find(|argument| !argument.starts_with('-'))?;
     let path = format!("/{}", path.trim_start_matches('/'));
-    (!arguments.contains("-recurse") && KeyPath::parse(&path, |_| false).is_some()).then_some((kind, path))
+    let has_names = arguments.contains("-recurse") || arguments.contains("-detailed");
+    (!has_names && KeyPath::parse(&path).is_some()).then_some((kind, path))
 }
 
-/// Whether a line is one of those that zkCli before 3.5 prints below a value.
-fn is_stat(line: &str) -> bool {
-    line.starts_with("cZxid = ")
+/// Whether a line is zkCli's next prompt, or begins the stat below a value.
+fn is_of_zookeeper(line: &str) -> bool {
+    line.starts_with("[zk: ") || line.starts_with("cZxid = ")
 }
 
 #[cfg(test)]

@@ -13,6 +13,8 @@
 //! | pods | `status` | `/members/<pod>` |
 //!
 //! A key's path begins with the objects' namespace; a Citus group stands after the scope, and after a hyphen in the names.
+//!
+//! People often ask for some objects only. The absence of a key is a fact only if its object was asked for; see [`KeyDump::shown`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,6 +50,17 @@ const GROUP_LABEL: &str = "citus-group";
 /// `scope_label`, if the configuration sets none.
 const SCOPE_LABEL: &str = "cluster-name";
 
+/// The keys in each of Patroni's objects. `members/` stands for all pods.
+const LEADER_KEYS: [&str; 3] = ["leader", "status", "failsafe"];
+const CONFIG_KEYS: [&str; 3] = ["config", "history", "initialize"];
+const OTHER_KEYS: [&str; 2] = ["failover", "sync"];
+const MEMBERS: &str = "members/";
+
+/// Whether these are all the keys that Patroni keeps in Kubernetes.
+pub fn shows_all(shown: &BTreeSet<String>) -> bool {
+    LEADER_KEYS.iter().chain(&CONFIG_KEYS).chain(&OTHER_KEYS).chain([&MEMBERS]).all(|key| shown.contains(*key))
+}
+
 /// What a configuration states about the objects; the rest is guessed from them.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Layout<'a> {
@@ -58,6 +71,8 @@ pub struct Layout<'a> {
 }
 
 /// Reads objects; `None` if the documents are something else, or hold nothing that Patroni wrote.
+///
+/// An annotation whose value is null exists, but was not printed whole.
 ///
 /// Whether the leader still renews its record cannot be derived from it: [`DumpedKey::expiration`] is the time until which it counts.
 pub fn read_objects(documents: &[Node], layout: Layout<'_>) -> Option<Result<KeyDump, Malformed>> {
@@ -81,12 +96,21 @@ pub fn read_objects(documents: &[Node], layout: Layout<'_>) -> Option<Result<Key
     let mut dump = KeyDump::new(DcsKind::Kubernetes, dump::Form::Native);
     let only_members = layout.scope_label.is_none();
     for (id, cluster) in &clusters {
-        let translation = Translation { id: *id, dump: &mut dump };
+        let translation = Translation { id: *id, dump: &mut dump, shown: BTreeSet::new() };
         if let Err(malformed) = translation.cluster(cluster, layout.use_endpoints, only_members) {
             return Some(Err(malformed));
         }
     }
-    (!dump.keys.is_empty()).then_some(Ok(dump))
+    if documents.iter().any(|list| next_page(list).is_some()) {
+        dump.incomplete = Some("it is one page of a longer list".to_owned());
+    }
+    let has_cut_status = objects.iter().any(|object| object.kind == Kind::Pod && object.is_cut("status"));
+    (!dump.keys.is_empty() || has_cut_status).then_some(Ok(dump))
+}
+
+/// The token for the rest of a list, if the API has returned only a part of it.
+pub fn next_page(list: &Node) -> Option<&str> {
+    list.at(&["metadata", "continue"])?.as_str().filter(|token| !token.is_empty())
 }
 
 /// The kinds of objects that Patroni uses.
@@ -115,6 +139,8 @@ struct Object<'a> {
     namespace: &'a str,
     metadata: &'a Mapping,
     status: Option<&'a Node>,
+    /// Whether it is an item of a list, which then has the cluster's other objects of this kind too.
+    is_listed: bool,
 }
 
 /// Namespace, scope and Citus group.
@@ -137,7 +163,10 @@ struct Cluster<'a> {
 /// items out.
 fn collect<'a>(document: &'a Node, objects: &mut Vec<Object<'a>>) -> Option<()> {
     if let Some(items) = document.as_sequence() {
-        return items.iter().try_for_each(|item| collect(item, objects));
+        let known = objects.len();
+        items.iter().try_for_each(|item| collect(item, objects))?;
+        objects[known..].iter_mut().for_each(|object| object.is_listed = true);
+        return Some(());
     }
     document.get("apiVersion")?;
     let kind = document.get("kind")?.as_str()?;
@@ -148,7 +177,7 @@ fn collect<'a>(document: &'a Node, objects: &mut Vec<Object<'a>>) -> Option<()> 
     let of_list = kind.strip_suffix("List")?;
     for item in items {
         let kind = item.get("kind").and_then(Node::as_str).unwrap_or(of_list);
-        objects.extend(Object::new(item, kind));
+        objects.extend(Object::new(item, kind).map(|object| Object { is_listed: true, ..object }));
     }
     Some(())
 }
@@ -174,7 +203,8 @@ impl<'a> Object<'a> {
         let metadata = node.get("metadata")?.as_mapping()?;
         let text = |name: &str| metadata.get(name).and_then(Node::as_str);
         let namespace = text("namespace").unwrap_or("default");
-        Some(Self { kind: Kind::of(kind)?, name: text("name")?, namespace, metadata, status: node.get("status") })
+        let (kind, name) = (Kind::of(kind)?, text("name")?);
+        Some(Self { kind, name, namespace, metadata, status: node.get("status"), is_listed: false })
     }
 
     fn labels(&self) -> Option<&'a Mapping> {
@@ -187,6 +217,11 @@ impl<'a> Object<'a> {
 
     fn annotation(&self, name: &str) -> Option<&'a str> {
         self.metadata.get("annotations")?.get(name)?.as_str()
+    }
+
+    fn is_cut(&self, annotation: &str) -> bool {
+        let value = self.metadata.get("annotations").and_then(|annotations| annotations.get(annotation));
+        value.is_some_and(|node| matches!(node.value, Value::Null))
     }
 
     /// Why Patroni may not run in this pod, as `kubectl get pods` names it.
@@ -242,6 +277,8 @@ impl<'a> Object<'a> {
 struct Translation<'a> {
     id: Id<'a>,
     dump: &'a mut KeyDump,
+    /// The keys that the objects would show if they existed.
+    shown: BTreeSet<&'static str>,
 }
 
 impl Translation<'_> {
@@ -256,6 +293,14 @@ impl Translation<'_> {
             true => (&cluster.endpoints, ""),
             false => (&cluster.config_maps, "leader"),
         };
+        // With a configuration, patrolint has asked for all objects itself.
+        let is_all = !only_members;
+        if is_all || kinds.iter().any(|object| object.is_listed && object.is_written_by_patroni()) {
+            self.shown.extend(LEADER_KEYS.into_iter().chain(CONFIG_KEYS).chain(OTHER_KEYS));
+        }
+        if is_all || cluster.pods.iter().any(|pod| pod.is_listed) {
+            self.shown.insert(MEMBERS);
+        }
         for object in kinds {
             match object.role(self.id.scope) {
                 Some("config") => self.config(object)?,
@@ -267,7 +312,7 @@ impl Translation<'_> {
         }
         for pod in &cluster.pods {
             let status = pod.annotation("status");
-            if let Some(state) = status.and(pod.trouble()) {
+            if let Some(state) = pod.trouble().filter(|_| status.is_some() || pod.is_cut("status")) {
                 let (scope, name) = (self.id.scope, pod.name);
                 self.dump.doubts.push(format!(
                     "{scope}: the pod {name} is in the state {state}, and its member key does not expire"
@@ -277,7 +322,18 @@ impl Translation<'_> {
                 self.add(pod, &format!("members/{}", pod.name), status.unwrap_or_default().to_owned())?;
             }
         }
+        let shown = self.shown.iter().map(|key| (*key).to_owned()).collect();
+        if !shows_all(&shown) {
+            self.dump.shown.insert(self.path(), shown);
+        }
         Ok(())
+    }
+
+    /// Records that an object settles these keys, unless their annotations are cut.
+    fn show(&mut self, object: &Object<'_>, keys: &[&'static str]) {
+        if object.is_written_by_patroni() {
+            self.shown.extend(keys.iter().filter(|key| !object.is_cut(key)));
+        }
     }
 
     /// Whether the objects that Patroni wrote are Endpoints. Of both, those whose leader renewed them last.
@@ -300,6 +356,7 @@ impl Translation<'_> {
     }
 
     fn config(&mut self, object: &Object<'_>) -> Result<(), Malformed> {
+        self.show(object, &CONFIG_KEYS);
         for (name, when_empty) in [("config", "{}"), ("history", "[]"), ("initialize", "")] {
             if let Some(text) = object.annotation(name) {
                 let text = if text.is_empty() { when_empty } else { text };
@@ -310,6 +367,7 @@ impl Translation<'_> {
     }
 
     fn leader(&mut self, object: &Object<'_>) -> Result<(), Malformed> {
+        self.show(object, &["leader", "failsafe"]);
         // Patroni deletes nothing here: without a leader the annotation is gone, or empty.
         if let Some(leader) = object.annotation("leader").filter(|leader| !leader.is_empty()) {
             let mut key = DumpedKey::new(StoredValue::Text(leader.to_owned()));
@@ -325,7 +383,11 @@ impl Translation<'_> {
     }
 
     /// A key whose value is an object of these annotations; if there are none, Patroni takes it for deleted.
-    fn object(&mut self, object: &Object<'_>, key: &str, names: &[&str]) -> Result<(), Malformed> {
+    fn object(&mut self, object: &Object<'_>, key: &'static str, names: &[&str]) -> Result<(), Malformed> {
+        if names.iter().any(|name| object.is_cut(name)) {
+            return Ok(());
+        }
+        self.show(object, &[key]);
         let fields = names.iter().filter_map(|name| Some(field(name, object.annotation(name)?)));
         let fields: Vec<String> = fields.collect();
         match fields.is_empty() {
@@ -341,9 +403,13 @@ impl Translation<'_> {
     }
 
     fn insert(&mut self, key: &str, stored: DumpedKey) -> Result<(), Malformed> {
+        self.dump.insert(&format!("{}/{key}", self.path()), stored)
+    }
+
+    fn path(&self) -> String {
         let Id { namespace, scope, group } = self.id;
-        let group = group.map(|group| format!("{group}/")).unwrap_or_default();
-        self.dump.insert(&format!("/{namespace}/{scope}/{group}{key}"), stored)
+        let group = group.map(|group| format!("/{group}")).unwrap_or_default();
+        format!("/{namespace}/{scope}{group}")
     }
 }
 

@@ -1,17 +1,17 @@
-//! Kubernetes objects as people print them: `kubectl get … -o yaml`, one or several documents, and `kubectl describe pod`.
-
-use serde_json::{Map, Value, json};
+//! Kubernetes objects as people print them: `kubectl get … -o yaml`, one or several documents, `-o json` with kubectl's warnings, and
+//! `kubectl describe`.
 
 use crate::input::bounds::{MAX_CONFIGURATION_BYTES, MAX_OBJECTS};
-use crate::parse::forms::content::Content;
+use crate::parse::dump::{KeyDump, Malformed};
+use crate::parse::forms::content::{Content, Passage};
 use crate::parse::forms::kubernetes::{Layout, read_objects};
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, NOWHERE, Shape, Text, keys};
+use crate::parse::forms::{Form, NOWHERE, Shape, Text, deployment, json_documents, keys, kubernetes_describe};
 use crate::parse::tree::Node;
-use crate::parse::{json as json_text, yaml};
+use crate::parse::yaml;
 
 pub(super) const FORM: Form = Form {
-    name: "Kubernetes objects in YAML",
+    name: "Kubernetes objects as kubectl prints them",
     shape: Shape::Text,
     example: (
         "objects.yaml",
@@ -20,23 +20,67 @@ pub(super) const FORM: Form = Form {
     read,
 };
 
+/// What a description is in which no key is printed whole.
+const WITHOUT_KEYS: &str = "the output of kubectl describe, which cuts Patroni's status short; use kubectl get \
+                            endpoints,configmaps,pods -o json";
+
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    let is_short = text.text.len() <= MAX_CONFIGURATION_BYTES;
-    let (documents, count) = match text.text {
-        shown if is_short && shown.contains("apiVersion:") && shown.contains("annotations:") => {
-            (of_yaml(shown), shown.split("\n---").count())
+    let (dump, count) = state(text.text)?;
+    if let Ok(dump) = &dump
+        && dump.keys.is_empty()
+    {
+        let unused = Content::Unused(WITHOUT_KEYS);
+        return Some(Ok(if dump.doubts.is_empty() { unused } else { with_failing_pod(unused) }));
+    }
+    let dump = dump.map(|mut dump| {
+        if MAX_OBJECTS < count {
+            dump.incomplete.get_or_insert_with(|| "it has too many objects".to_owned());
         }
-        shown if shown.contains("\nAnnotations:") && shown.contains("\nLabels:") => {
-            (described(shown), shown.matches("\nAnnotations:").count())
-        }
-        _ => return None,
-    };
-    let dump = read_objects(&documents, Layout::default())?.map(|mut dump| {
-        dump.incomplete =
-            dump.incomplete.or_else(|| (MAX_OBJECTS < count).then(|| "it has too many objects".to_owned()));
         dump
     });
-    Some(keys(FORM.name, text.text, dump).map(|content| content.within(MAX_OBJECTS, count, "objects")))
+    let state = keys(FORM.name, text.text, dump).map(|content| content.within(MAX_OBJECTS, count, "objects"));
+    // A pod also shows how Patroni is started in it.
+    let Some(Ok(manifest)) = deployment::content(text) else { return Some(state) };
+    let whole = |form, content| Passage { first_line: 1, form, content };
+    Some(state.map(|state| Content::Passages(vec![whole(FORM.name, state), whole(deployment::FORM.name, manifest)])))
+}
+
+/// Keeps a text that shows no key, but a pod that does not run, from being ignored.
+pub(super) fn with_failing_pod(content: Content) -> Content {
+    const REASON: &str = "it shows a pod that is not ready, but not the state of Patroni; add the output of kubectl get \
+                          endpoints,configmaps,pods -o json, or run patrolint diagnose";
+    Content::CutShort(Box::new(content), REASON)
+}
+
+/// The keys that Patroni wrote into the objects of a text, and how many documents it has.
+pub(super) fn state(text: &str) -> Option<(Result<KeyDump, Malformed>, usize)> {
+    let output = without_messages(text);
+    let (documents, count) = if output.starts_with('{') {
+        (json_documents::documents(output).ok()?, 1)
+    } else if output.len() <= MAX_CONFIGURATION_BYTES
+        && output.contains("apiVersion:")
+        && output.contains("annotations:")
+    {
+        (of_yaml(output), output.split("\n---").count())
+    } else if output.contains("\nAnnotations:") && output.contains("\nLabels:") {
+        (kubernetes_describe::objects(output), output.matches("\nAnnotations:").count())
+    } else {
+        return None;
+    };
+    Some((read_objects(&documents, Layout::default())?, count))
+}
+
+/// The text without the lines that kubectl writes to its standard error before and after its output.
+fn without_messages(text: &str) -> &str {
+    let is_around = |line: &&str| line.trim().is_empty() || is_message(line);
+    let rest = &text[text.split_inclusive('\n').take_while(is_around).map(str::len).sum()..];
+    &rest[..rest.len() - rest.split_inclusive('\n').rev().take_while(is_around).map(str::len).sum::<usize>()]
+}
+
+/// Whether a line is a warning of the API, a refusal of one of several kinds, or logged by the client: `E1227 00:51:25.270363 …`.
+pub(super) fn is_message(line: &str) -> bool {
+    let is_logged = matches!(line.as_bytes(), [b'I' | b'W' | b'E', b'0' | b'1', _, _, _, b' ', _, _, b':', ..]);
+    is_logged || line.starts_with("Warning: ") || line.starts_with("Error from server (Forbidden): ")
 }
 
 /// The documents of a text that are sound.
@@ -45,64 +89,9 @@ fn of_yaml(text: &str) -> Vec<Node> {
     documents.filter_map(|document| yaml::parse(NOWHERE, document.trim_start_matches("---")).ok()).collect()
 }
 
-/// What `kubectl describe` prints of each object, as the object that it is.
-fn described(text: &str) -> Vec<Node> {
-    let mut objects = Vec::new();
-    let mut metadata = Map::new();
-    let mut section = None;
-    for line in text.lines() {
-        let (name, value) = match line.split_once(':') {
-            Some((name, value)) if !line.starts_with([' ', '\t']) => (name, value.trim()),
-            // Labels and annotations go on below the first one.
-            _ => (section.unwrap_or_default(), line.trim()),
-        };
-        section = match name {
-            "Labels" => Some("Labels"),
-            "Annotations" => Some("Annotations"),
-            _ => None,
-        };
-        match name {
-            "Name" => {
-                finish(&mut metadata, &mut objects);
-                metadata.insert("name".to_owned(), value.into());
-            }
-            "Namespace" => drop(metadata.insert("namespace".to_owned(), value.into())),
-            "Labels" | "Annotations" => {
-                let separator = if name == "Labels" { '=' } else { ':' };
-                let Some((key, value)) = value.split_once(separator) else { continue };
-                let entries = metadata.entry(name.to_lowercase()).or_insert_with(|| Map::new().into());
-                if let Value::Object(entries) = entries {
-                    entries.insert(key.trim().to_owned(), value.trim().into());
-                }
-            }
-            _ => {}
-        }
-    }
-    finish(&mut metadata, &mut objects);
-    objects
-}
-
-/// Adds a pod: of other objects, `describe` shows the same, but nobody describes them.
-fn finish(metadata: &mut Map<String, Value>, objects: &mut Vec<Node>) {
-    let metadata = std::mem::take(metadata);
-    if !metadata.contains_key("annotations") || objects.len() == MAX_OBJECTS {
-        return;
-    }
-    let object = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata});
-    objects.extend(json_text::parse(NOWHERE, &object.to_string()));
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_described_pod_is_a_member() {
-        let text = "Name:         demo-0\nNamespace:    db\nLabels:       application=patroni\n              cluster-name=demo\n\
-                    Annotations:  status: {\"state\":\"running\",\"role\":\"master\"}\nStatus:       Running\n";
-        let dump = read_objects(&described(text), Layout::default()).expect("it is a member").expect("it is sound");
-        assert_eq!(dump.keys.keys().collect::<Vec<_>>(), ["/db/demo/members/demo-0"]);
-    }
 
     #[test]
     fn several_documents_are_one_dump() {

@@ -10,7 +10,10 @@ mod cluster;
 mod commands;
 mod configuration;
 mod consul;
+mod consul_details;
 mod consul_lines;
+mod consul_servers;
+mod consul_transcript;
 pub mod content;
 mod control_data;
 mod deployment;
@@ -20,16 +23,20 @@ mod etcd3_alarms;
 mod etcd3_fields;
 mod etcd3_json;
 mod etcd3_lease_list;
+mod etcd3_lease_text;
 pub mod etcd3_leases;
 mod etcd3_server_text;
 mod etcd3_servers;
 mod etcd3_simple;
+mod etcd_server_rows;
 pub mod haproxy;
 mod history;
 mod json_documents;
 mod key_transcript;
 pub mod kubernetes;
+mod kubernetes_describe;
 mod kubernetes_events;
+mod kubernetes_table;
 mod kubernetes_text;
 mod log;
 mod log_records;
@@ -44,6 +51,7 @@ mod patrolint_keys;
 pub mod patrolint_servers;
 mod patronictl_history;
 mod patronictl_list;
+mod patronictl_query;
 mod patronictl_table;
 mod patronictl_version;
 mod pgbackrest;
@@ -51,6 +59,7 @@ pub mod pgbouncer;
 mod probe;
 pub mod problem;
 mod psql;
+mod psql_table;
 mod request_transcript;
 mod session;
 mod silent;
@@ -62,6 +71,7 @@ mod unfinished;
 mod unreachable;
 pub mod vip_manager;
 mod walg;
+mod zookeeper_server;
 pub mod zookeeper_stats;
 
 use std::borrow::Cow;
@@ -81,7 +91,7 @@ use crate::parse::tree::{Mapping, Node, Value, size_of_json};
 use crate::parse::{pasted, yaml};
 
 pub use crate::parse::forms::names::{FileName, Vocabulary};
-pub(crate) use crate::parse::forms::psql::rows_within as sql_rows_within;
+pub(crate) use crate::parse::forms::psql_table::rows_within as sql_rows_within;
 pub(crate) use crate::parse::forms::session::host_in_prompt;
 pub use crate::parse::forms::unevaluated::is_whole_configuration;
 pub use crate::parse::forms::unfinished::completed;
@@ -95,15 +105,20 @@ const FORMS: &[&Form] = &[
     &commands::FORM,
     &configuration::FORM,
     &consul::FORM,
+    &consul_details::FORM,
     &consul_lines::FORM,
+    &consul_servers::HEALTH,
+    &consul_servers::TABLE,
     &control_data::FORM,
     &deployment::FORM,
     &dynamic_configuration::FORM,
     &etcd2::FORM,
     &etcd3_alarms::FORM,
+    &etcd3_alarms::JSON,
     &etcd3_fields::FORM,
     &etcd3_json::FORM,
     &etcd3_lease_list::FORM,
+    &etcd3_lease_text::FORM,
     &etcd3_leases::FORM,
     &etcd3_server_text::FORM,
     &etcd3_servers::FORM,
@@ -112,6 +127,7 @@ const FORMS: &[&Form] = &[
     &history::FORM,
     &kubernetes::FORM,
     &kubernetes_events::FORM,
+    &kubernetes_table::FORM,
     &kubernetes_text::FORM,
     &log::FORM,
     &log_records::FORM,
@@ -122,6 +138,7 @@ const FORMS: &[&Form] = &[
     &patrolint_servers::FORM,
     &patronictl_history::FORM,
     &patronictl_list::FORM,
+    &patronictl_query::FORM,
     &patronictl_table::FORM,
     &patronictl_version::FORM,
     &pgbackrest::FORM,
@@ -133,6 +150,7 @@ const FORMS: &[&Form] = &[
     &unreachable::FORM,
     &vip_manager::FORM,
     &walg::FORM,
+    &zookeeper_server::FORM,
     &zookeeper_stats::FORM,
 ];
 
@@ -364,12 +382,19 @@ fn content(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Result
 /// What a text is that holds one thing.
 fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Result<Recognised, Problem> {
     let plain = text.trim_start_matches('\u{feff}');
-    if plain.trim().is_empty() {
+    if plain.trim().is_empty() && !etcd3_alarms::is_named_after_alarms(file) {
         return Err(Problem::Empty);
     }
     let may_be_yaml = (file.is_named || file.is_yaml()) && text.len() <= MAX_CONFIGURATION_BYTES;
     let mut read = Text { file, text: plain, documents: Vec::new(), vocabulary };
     let mut not_json = None;
+    // The warnings of etcdctl are JSON, whatever the format of its answer.
+    if is_json_like(text)
+        && etcd3_server_text::has_messages(plain)
+        && let Some(content) = etcd3_server_text::read_servers(plain)
+    {
+        return Ok((etcd3_server_text::FORM.name, content?));
+    }
     if is_json_like(text) {
         match json_documents::documents(plain) {
             Ok(documents) => {

@@ -17,7 +17,7 @@ pub(super) const FORM: Form = Form {
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let dump = read_values(text.document()?, text.text)?;
     Some(match keys(FORM.name, text.text, dump) {
-        Ok(Content::Keys(dump)) if !dump.keys.keys().any(|path| KeyPath::parse(path, |_| false).is_some()) => {
+        Ok(Content::Keys(dump)) if !dump.keys.keys().any(|path| KeyPath::parse(path).is_some()) => {
             Err(Problem::Unknown("a JSON object of paths, none of which is a key of Patroni"))
         }
         read => read,

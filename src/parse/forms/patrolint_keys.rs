@@ -29,6 +29,7 @@ fn read_keys(document: &Node) -> Result<KeyDump, Malformed> {
     let mut dump = KeyDump::new(kind.unwrap_or(DcsKind::Unknown), dump::Form::Native);
     dump.revision = unsigned(document.get("revision"));
     dump.doubts = texts(document.get("doubts"));
+    dump.incomplete = document.get("incomplete").and_then(Node::as_str).map(str::to_owned);
     let keys = document.get("keys").and_then(Node::as_mapping);
     for entry in keys.ok_or_else(|| Malformed::at(document, "keys is not an object"))?.effective() {
         let path = entry.key.as_str().unwrap_or_default();

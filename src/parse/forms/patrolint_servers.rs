@@ -32,6 +32,7 @@ pub fn read_servers(document: &Node) -> Option<Vec<DcsServer>> {
         },
         database_bytes: unsigned(server.get("database_bytes")),
         database_bytes_in_use: unsigned(server.get("database_bytes_in_use")),
+        quota_bytes: unsigned(server.get("quota_bytes")),
         alarms: texts(server.get("alarms")),
         latency_ms: unsigned(server.get("latency_ms")),
         clock_ahead_seconds: server
@@ -41,6 +42,7 @@ pub fn read_servers(document: &Node) -> Option<Vec<DcsServer>> {
         error: text(server, "error"),
         not_checked: text(server, "not_checked"),
         is_learner: server.get("is_learner").is_some_and(|node| matches!(node.value, Value::Bool(true))),
+        ..DcsServer::default()
     };
     Some(document.get("servers").and_then(Node::as_sequence).unwrap_or_default().iter().map(server).collect())
 }

@@ -26,7 +26,10 @@ pub(super) const FORM: Form = Form {
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let table = find(text.text, 0)?;
-    let is_all = |rest: &str| rest.trim().is_empty();
+    // The table of `history` has a plain rule on top, where that of `list` has its title.
+    let is_all = |rest: &str| {
+        rest.lines().map(str::trim).all(|line| line.is_empty() || table.kind == ViewKind::History && is_rule(line))
+    };
     (is_all(&text.text[..table.place.start]) && is_all(&text.text[table.place.end..])).then_some(())?;
     let content = Content::View(view(table.kind, Body { text: text.text.to_owned(), tree: table.tree }));
     let content = match table.damage {
@@ -40,7 +43,8 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
 pub(super) fn view(kind: ViewKind, body: Body) -> View {
     let first = || body.tree.get("members")?.as_sequence()?.first()?.get("cluster");
     let scope = body.tree.get("cluster").or_else(first).and_then(Node::as_str).map(str::to_owned);
-    View { kind, body, scope, group: None }
+    let group = body.tree.get("group").and_then(Node::as_str).and_then(|group| group.parse().ok());
+    View { kind, body, scope, group }
 }
 
 /// A table in a text.
@@ -223,6 +227,8 @@ fn tags(cell: &Cell) -> Node {
 struct Title {
     name: Option<(String, Range<usize>)>,
     identifier: Option<(String, Range<usize>)>,
+    /// The Citus group.
+    group: Option<(String, Range<usize>)>,
     /// Where `Cluster` stands.
     words: Range<usize>,
     place: Range<usize>,
@@ -243,15 +249,24 @@ impl Title {
         let start = start + outside.trim_end_matches(is_separator).len();
         let begin = mark + MARK.len();
         let line = text[begin..part.end].split('\n').next().unwrap_or_default();
-        let end = [" (", " -", " +", " |"].iter().filter_map(|sign| line.find(sign)).min();
+        // A scope may contain any of the signs that follow it.
+        let is_details = |text: &str| {
+            text.starts_with(|it: char| it.is_ascii_digit())
+                || text.starts_with("group: ")
+                || text.contains("initializ")
+        };
+        let details =
+            line.rfind(" (").filter(|at| line[at + 2..].split_once(')').is_some_and(|(inner, _)| is_details(inner)));
+        let end = details.or_else(|| [" (", " -", " +", " |"].iter().filter_map(|sign| line.find(sign)).min());
         let name = match end {
             Some(end) => Some(&line[..end]),
             // Without a blank behind it, the table was too narrow for the name.
             None => Some(line.trim_end()).filter(|name| !name.ends_with(['+', '|'])),
         };
         let name = name.filter(|name| !name.is_empty());
-        let identifier =
-            line.find(" (").map(|at| &line[at + 2..]).and_then(|rest| rest.split_once(')')).map(|(inner, _)| inner);
+        let identifier = details.and_then(|at| line[at + 2..].split_once(')')).map(|(inner, _)| inner);
+        // With --group, the table has no column for it.
+        let group = identifier.and_then(|inner| Some(inner.strip_prefix("group: ")?.split_once(',')?.0));
         let identifier = identifier.map(|inner| inner.rsplit(' ').next().unwrap_or(inner));
         let identifier = identifier.filter(|text| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()));
         let placed = |part: &str| {
@@ -261,6 +276,7 @@ impl Title {
         Some(Self {
             name: name.map(placed),
             identifier: identifier.map(placed),
+            group: group.map(placed),
             words,
             place: start..begin + line.len(),
         })
@@ -270,7 +286,9 @@ impl Title {
         let entry = |name, found: Option<(String, Range<usize>)>| {
             found.map(|(text, place)| entry(name, string(&text, place), self.words.clone()))
         };
-        [entry("cluster", self.name), entry("initialize", self.identifier)].into_iter().flatten()
+        [entry("cluster", self.name), entry("initialize", self.identifier), entry("group", self.group)]
+            .into_iter()
+            .flatten()
     }
 }
 
@@ -382,7 +400,7 @@ mod tests {
         };
         check("+ Cluster: demo ----+", r#", "cluster": "demo""#);
         check("+ Cluster: my db (uninitialized) +", r#", "cluster": "my db""#);
-        check("+ Citus cluster: demo (group: 0, 73) --+", r#", "cluster": "demo", "initialize": "73""#);
+        check("+ Citus cluster: demo (group: 0, 73) --+", r#", "cluster": "demo", "initialize": "73", "group": "0""#);
         check("+ Cluster: a-long-name-that-is-c+", "");
         check("The cluster: it is broken", "");
         let below = "+----+\n| Member | Role |\n+ Cluster: demo (73) +\n| a | Leader |\n+----+\n";

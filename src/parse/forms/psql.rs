@@ -1,13 +1,12 @@
-//! What psql prints of PostgreSQL's views: aligned, expanded (`\x`), unaligned and as CSV; and `patronictl query`.
+//! What psql prints of PostgreSQL's views, in any layout, and `patronictl query`.
 //!
 //! `pg_stat_replication` shows where each standby is in the WAL, and whether it streams; `pg_stat_wal_receiver` the same of one. Slots
 //! and parameters are observations, which rules compare with the DCS.
 
-use std::collections::BTreeMap;
-
 use crate::input::bounds::MAX_ROWS;
 use crate::parse::forms::content::{Content, Observation, Observed, Standby};
 use crate::parse::forms::problem::Problem;
+use crate::parse::forms::psql_table::{Row, SHOWN, rows};
 use crate::parse::forms::{Form, Shape, Text};
 
 pub(super) const FORM: Form = Form {
@@ -15,23 +14,33 @@ pub(super) const FORM: Form = Form {
     shape: Shape::Text,
     example: (
         "replication.txt",
-        " application_name |   state   | sent_lsn\n------------------+-----------+-----------\n pg2              | streaming | 0/3000060\n(1 row)\n",
+        " application_name |   state   | sent_lsn  \n------------------+-----------+-----------\n pg2              | streaming | 0/3000060\n(1 row)\n",
     ),
     read,
 };
 
-/// The cells of a row by the names of their columns.
-type Row<'t> = BTreeMap<&'t str, &'t str>;
-
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let rows = rows(text.text)?;
+    if rows.is_empty() && text.text.lines().any(|line| line.trim_end() == "(0 rows)") {
+        return Some(Ok(Content::Unused("a result without rows")));
+    }
+    Some(Ok(content(&rows)?.within(MAX_ROWS, text.text.trim().lines().count(), "lines")))
+}
+
+/// What the rows of a view show; `None`: the view is none of those that are read.
+pub(super) fn content(rows: &[Row<'_>]) -> Option<Content> {
     let first = rows.first()?;
     let has = |names: &[&str]| names.iter().all(|name| first.contains_key(*name));
     let observed = |found: Vec<Observation>| match found.is_empty() {
         true => Content::Unused("a list of parameters on which no decision depends"),
         false => Content::Observations(found),
     };
-    let content = if has(&["application_name", "state"]) {
+    let content = if has(&["application_name", "state"])
+        && rows.iter().all(|row| row.get("state").is_some_and(|it| it.is_empty()))
+    {
+        // PostgreSQL shows other users the names alone.
+        Content::Unused("a list of standbys without their state; query it as a superuser, or grant pg_read_all_stats")
+    } else if has(&["application_name", "state"]) {
         Content::Standbys(rows.iter().filter_map(standby).collect())
     } else if has(&["status", "conninfo"]) {
         Content::Standbys(rows.iter().filter_map(receiver).collect())
@@ -39,7 +48,9 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
         let fields = ["slot_name", "slot_type", "active", "wal_status"];
         observed(
             rows.iter()
-                .map(|row| Observation::of(Observed::Slot, fields.map(|name| (name, row.get(name).copied()))))
+                .map(|row| {
+                    Observation::of(Observed::Slot, fields.map(|name| (name, row.get(name).map(|cell| &**cell))))
+                })
                 .collect(),
         )
     } else if has(&["name", "setting"]) {
@@ -48,14 +59,13 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
         // SHOW names its column after the parameter.
         observed(vec![first.iter().find_map(|(name, value)| setting(name, value))?])
     };
-    Some(Ok(content.within(MAX_ROWS, text.text.trim().lines().count(), "lines")))
+    Some(content)
 }
 
 /// A parameter that decides whether commits wait.
 fn setting(name: &str, value: &str) -> Option<Observation> {
     let fields = [("name", Some(name)), ("setting", Some(value))];
-    matches!(name, "synchronous_standby_names" | "synchronous_commit")
-        .then(|| Observation::of(Observed::Setting, fields))
+    SHOWN.contains(&name).then(|| Observation::of(Observed::Setting, fields))
 }
 
 /// Releases before PostgreSQL 10 call positions locations.
@@ -64,7 +74,7 @@ fn standby(row: &Row<'_>) -> Option<Standby> {
     let received =
         [["write_lsn", "write_location"], ["flush_lsn", "flush_location"], ["replay_lsn", "replay_location"]];
     Some(Standby {
-        name: Some(*row.get("application_name")?).filter(|name| !name.is_empty())?.to_owned(),
+        name: row.get("application_name").filter(|name| !name.is_empty())?.to_string(),
         is_streaming: *row.get("state")? == "streaming",
         sent: position(["sent_lsn", "sent_location"]),
         received: received.into_iter().filter_map(position).max(),
@@ -93,86 +103,6 @@ fn lsn(text: &str) -> Option<i128> {
     let (high, low) = text.split_once('/')?;
     let part = |text: &str| u32::from_str_radix(text, 16).ok().map(i128::from);
     Some((part(high)? << 32) | part(low)?)
-}
-
-/// The rows of a result; `None`: the text is none.
-fn rows(text: &str) -> Option<Vec<Row<'_>>> {
-    let lines: Vec<&str> = text.lines().skip_while(|line| line.trim().is_empty()).take(MAX_ROWS).collect();
-    match lines.as_slice() {
-        [first, ..] if is_record(first) => Some(expanded(&lines)),
-        [header, rule, rows @ ..] if is_rule(rule) => {
-            let rows = rows.iter().take_while(|row| !row.trim().is_empty() && !row.starts_with('('));
-            Some(rows.map(|row| aligned(header, row)).collect())
-        }
-        [header, rows @ ..] => {
-            let separator = separator(header)?;
-            let names: Vec<&str> = header.split(separator).collect();
-            let rows = rows.iter().take_while(|row| !row.trim().is_empty());
-            Some(
-                rows.map(|row| {
-                    names.iter().copied().zip(row.split(separator).map(|it| it.trim_matches('"'))).collect()
-                })
-                .collect(),
-            )
-        }
-        _ => None,
-    }
-}
-
-/// The rows of all aligned and expanded results among the lines of a pasted session.
-pub(crate) fn rows_within<'t>(lines: &[&'t str]) -> Vec<Row<'t>> {
-    let (mut found, mut at) = (Vec::new(), 0);
-    while let Some([first, rest @ ..]) = lines.get(at..) {
-        let rows = |lines: &[&str]| lines.iter().take_while(|line| line.contains('|') || is_record(line)).count();
-        at += match rest {
-            _ if is_record(first) => {
-                found.extend(expanded(&lines[at..=at + rows(rest)]));
-                rows(rest) + 1
-            }
-            [rule, rest @ ..] if is_rule(rule) => {
-                found.extend(rest[..rows(rest)].iter().map(|row| aligned(first, row)));
-                rows(rest) + 2
-            }
-            _ => 1,
-        };
-    }
-    found
-}
-
-fn aligned<'t>(header: &'t str, row: &'t str) -> Row<'t> {
-    header.split('|').map(str::trim).zip(row.split('|').map(str::trim)).collect()
-}
-
-fn expanded<'t>(lines: &[&'t str]) -> Vec<Row<'t>> {
-    let mut rows: Vec<Row<'_>> = Vec::new();
-    for line in lines {
-        match (is_record(line), line.split_once('|'), rows.last_mut()) {
-            (true, ..) => rows.push(Row::new()),
-            (_, Some((name, value)), Some(row)) => drop(row.insert(name.trim(), value.trim())),
-            _ => {}
-        }
-    }
-    rows
-}
-
-/// Whether a line begins a record of `\x`: `-[ RECORD 1 ]---+---`.
-pub(super) fn is_record(line: &str) -> bool {
-    line.starts_with("-[ RECORD ")
-}
-
-/// Whether a line separates the names of columns from the rows.
-pub(super) fn is_rule(line: &str) -> bool {
-    let line = line.trim_end();
-    line.starts_with("--") && line.bytes().all(|byte| matches!(byte, b'-' | b'+'))
-}
-
-/// What separates the names of columns in a line that holds nothing else: CSV, `psql -A`, or `patronictl query`.
-pub(super) fn separator(line: &str) -> Option<char> {
-    [',', '|', '\t'].into_iter().find(|sign| line.contains(*sign) && line.trim_end().split(*sign).all(is_column))
-}
-
-fn is_column(name: &str) -> bool {
-    !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_')
 }
 
 #[cfg(test)]

@@ -8,10 +8,12 @@ use std::ops::Range;
 use crate::input::bounds::{MAX_PARTS, MAX_PARTS_BYTES};
 use crate::parse::forms::content::{Content, Passage, ViewKind};
 use crate::parse::forms::names::FileName;
-use crate::parse::forms::table_damage;
 use crate::parse::forms::{
-    Recognised, Vocabulary, content_of, control_data, key_transcript, log, patronictl_table, psql, request_transcript,
+    Recognised, Vocabulary, content_of, control_data, key_transcript, log, patronictl_table, psql_table,
+    request_transcript,
 };
+use crate::parse::forms::{consul_servers, consul_transcript, table_damage};
+use crate::parse::forms::{etcd3_lease_text, etcd3_server_text, etcd3_simple, zookeeper_server};
 use crate::parse::grave;
 
 /// What such a text is.
@@ -91,6 +93,7 @@ pub(super) fn has_mark(text: &str) -> bool {
                 || is_status(line)
                 || line.trim_start().starts_with("patronictl ")
                 || line.starts_with("[zk: ")
+                || zookeeper_server::has_no_majority(line)
                 || line.starts_with("postgres=#")
                 || command(line).is_some()
         })
@@ -111,7 +114,9 @@ fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>)
             continue;
         }
         // A name that is no evidence for any form, and allows them all.
-        let file = FileName { name: "part.yml", is_named: false };
+        // Only its command tells an empty list of alarms from an empty dump.
+        let is_of_alarms = text[..block.start].lines().next_back().is_some_and(|line| line.contains(" alarm list"));
+        let file = FileName { name: if is_of_alarms { "alarms.yml" } else { "part.yml" }, is_named: false };
         let Ok((form, mut content)) = content_of(file, &text[block.clone()], vocabulary) else { continue };
         if matches!(&content, Content::View(view) if view.kind == ViewKind::List) {
             let above = text[..block.start].lines().rev().find(|line| !line.trim().is_empty());
@@ -208,34 +213,50 @@ struct Blocks<'t> {
 impl Blocks<'_> {
     /// Adds the blocks of a part of the text in which there is no table.
     fn between(&mut self, part: Range<usize>) {
+        let is_end = |line: &str| is_fence(line) || command(line).is_some();
         let mut at = part.start;
         while at < part.end {
             let end = self.text[at..part.end].find('\n').map_or(part.end, |length| at + length + 1);
             let line = &self.text[at..end];
             let block = match line.trim_start() {
+                bare if etcd3_server_text::begins(bare) => {
+                    Some(self.while_lines(at..part.end, |_, line| etcd3_server_text::continues(line)))
+                }
                 bare if bare.starts_with(['{', '[']) => self.json(at + line.len() - bare.len()..part.end),
                 bare if bare.starts_with("patronictl version ") => Some(self.versions(at..part.end)),
                 bare if bare.starts_with("+--") || bare.starts_with('|') => {
                     Some(self.while_lines(at..part.end, |_, line| line.trim_start().starts_with(['+', '|'])))
                 }
-                bare if psql::is_record(bare) => {
-                    Some(self.while_lines(at..part.end, |_, line| line.contains('|') || psql::is_record(line)))
+                bare if psql_table::is_record(bare) => {
+                    Some(self.while_lines(at..part.end, |_, line| line.contains('|') || psql_table::is_record(line)))
                 }
                 // A header above its rule.
-                _ if self.text[end..part.end].lines().next().is_some_and(psql::is_rule) => {
-                    Some(self.while_lines(at..part.end, |index, line| {
-                        index < 2 || line.contains('|') || index == 2 && line.starts_with(' ')
-                    }))
+                _ if self.text[end..part.end].lines().next().is_some_and(psql_table::is_underline) => {
+                    Some(at..at + psql_table::length(&self.text[at..part.end], is_end))
                 }
-                bare if is_health(bare) => Some(self.while_lines(at..part.end, |_, line| is_health(line))),
+                bare if psql_table::begins_unaligned(bare) => {
+                    Some(at..at + psql_table::length(&self.text[at..part.end], is_end))
+                }
+                bare if etcd3_lease_text::of_line(bare).is_some() || zookeeper_server::has_no_majority(bare) => {
+                    Some(at..end)
+                }
+                _ if command(line).is_some_and(etcd3_simple::prints_cluster) => {
+                    Some(end..end + etcd3_simple::length(&self.text[end..part.end])).filter(|block| !block.is_empty())
+                }
+                bare if consul_servers::is_header(bare) => Some(self.while_lines(at..part.end, |index, line| {
+                    index == 0 || line.contains("  ") && line.contains(':') && !is_end(line)
+                })),
+                _ if command(line).is_some_and(consul_transcript::prints_keys) => {
+                    Some(end..end + consul_transcript::output_length(&self.text[end..part.end], is_end))
+                }
                 bare if bare.starts_with("memberID:") => {
                     Some(self.while_lines(at..part.end, |_, line| line.contains("memberID:")))
                 }
                 bare if control_data::begins(bare) => {
                     Some(self.while_lines(at..part.end, |_, line| line.contains(':') && command(line).is_none()))
                 }
-                bare if psql::separator(bare).is_some() => {
-                    let sign = psql::separator(bare);
+                bare if psql_table::separator(bare).is_some() => {
+                    let sign = psql_table::separator(bare);
                     let is_row = |line: &str| sign.is_some_and(|sign| line.contains(sign)) && command(line).is_none();
                     Some(self.while_lines(at..part.end, |_, line| is_row(line)))
                 }
@@ -299,11 +320,6 @@ impl Blocks<'_> {
         let length: usize = lines.map(|(_, line)| line.len()).sum();
         part.start..part.start + self.text[part.start..part.start + length].trim_end().len()
     }
-}
-
-/// Whether a line is one of `etcdctl endpoint health`.
-fn is_health(line: &str) -> bool {
-    line.contains(" is healthy:") || line.contains(" is unhealthy:")
 }
 
 /// Whether a line is `name:`, `name: value` or `- name: value`.

@@ -3,7 +3,8 @@
 use std::io::{self, Write};
 
 use crate::report::check::Report;
-use crate::report::check::list::{entries, is_file};
+use crate::report::check::anchor::{Anchor, AnchorFile, message_with_place};
+use crate::report::check::list::entries;
 
 /// Writes a command for each finding.
 ///
@@ -14,17 +15,16 @@ pub fn write(report: &Report<'_>, out: &mut impl Write) -> io::Result<()> {
     for entry in entries(report) {
         let kind = if entry.severity == "note" { "notice" } else { entry.severity };
         let title = property(&format!("{} {}", entry.code, entry.slug));
-        let mut text = entry.message;
+        let anchor = Anchor::of(report, &entry);
+        let mut text = if anchor.is_line_of_repository() { entry.message.clone() } else { message_with_place(&entry) };
         let mut place = String::new();
-        if is_file(&entry.file) {
-            let (begin, end) = (entry.begin, entry.end);
-            place = format!("file={},line={},endLine={}", property(&entry.file), begin.line, end.line);
+        // An annotation without a file belongs to the whole job.
+        if let Anchor { file: AnchorFile::Inside(path), begin, end, .. } = &anchor {
+            place = format!("file={},line={},endLine={}", property(path), begin.line, end.line);
             if begin.line == end.line {
                 place.push_str(&format!(",col={},endColumn={}", begin.column, end.column));
             }
             place.push(',');
-        } else if !entry.file.is_empty() {
-            text = format!("{}: {text}", entry.file);
         }
         if !entry.details.is_empty() {
             text = format!("{text}\n{}", entry.details);

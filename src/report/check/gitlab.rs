@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use serde_json::{Value, json};
 
 use crate::report::check::Report;
+use crate::report::check::anchor::{Anchor, message_with_place};
 use crate::report::check::list::{Entry, entries};
 
 /// Writes the report as one JSON list and a line break.
@@ -13,25 +14,26 @@ use crate::report::check::list::{Entry, entries};
 ///
 /// The writer fails.
 pub fn write(report: &Report<'_>, out: &mut impl Write) -> io::Result<()> {
-    let issues: Vec<Value> = entries(report).iter().map(issue).collect();
+    let issues: Vec<Value> = entries(report).iter().map(|entry| issue(entry, &Anchor::of(report, entry))).collect();
     serde_json::to_writer_pretty(&mut *out, &issues)?;
     writeln!(out)
 }
 
-fn issue(entry: &Entry<'_>) -> Value {
+fn issue(entry: &Entry<'_>, anchor: &Anchor) -> Value {
     let severity = match entry.severity {
         "error" => "major",
         "warning" => "minor",
         _ => "info",
     };
+    let description = if anchor.is_line_of_repository() { entry.message.clone() } else { message_with_place(entry) };
     json!({
         "type": "issue",
         "check_name": entry.code,
-        "description": entry.message,
+        "description": description,
         "content": { "body": entry.details },
         "categories": ["Bug Risk"],
         "severity": severity,
         "fingerprint": entry.fingerprint,
-        "location": { "path": entry.file, "lines": { "begin": entry.begin.line, "end": entry.end.line } },
+        "location": { "path": anchor.relative_path(), "lines": { "begin": anchor.begin.line, "end": anchor.end.line } },
     })
 }

@@ -22,6 +22,9 @@ pub struct Entry<'a> {
     pub severity: &'static str,
     /// The file, or what else it stands in: `dcs:/service/demo/sync`, `rest:pg2/patroni`. Empty if nothing can be pointed at.
     pub file: Cow<'a, str>,
+    /// The same place in the text that was read.
+    #[serde(skip)]
+    pub span: Option<Span>,
     /// Where it begins and ends; 1 and 1 without a place.
     pub begin: Place,
     /// One past the last character.
@@ -62,6 +65,7 @@ pub fn entries<'a>(report: &'a Report<'_>) -> Vec<Entry<'a>> {
         slug: "not-understood",
         severity: Severity::Error.name(),
         file: file(index).unwrap_or_default(),
+        span: None,
         begin: Place::START,
         end: Place::START,
         message: match file(index) {
@@ -80,6 +84,22 @@ pub fn entries<'a>(report: &'a Report<'_>) -> Vec<Entry<'a>> {
     entries
 }
 
+/// Keeps at most `limit` items, the most severe ones, in their order. Returns how many are left out.
+pub fn keep_most_severe<T>(items: &mut Vec<T>, limit: usize, severity: impl Fn(&T) -> &'static str) -> usize {
+    let left_out = items.len().saturating_sub(limit);
+    let mut excess = left_out;
+    items.reverse();
+    for level in [Severity::Note, Severity::Warning, Severity::Error] {
+        items.retain(|item| {
+            let is_dropped = 0 < excess && severity(item) == level.name();
+            excess -= usize::from(is_dropped);
+            !is_dropped
+        });
+    }
+    items.reverse();
+    left_out
+}
+
 fn entry<'a>(report: &'a Report<'_>, finding: &'a Finding) -> Entry<'a> {
     let (file, begin, end) =
         finding.span().map_or((Cow::default(), Place::START, Place::START), |span| place(report, span));
@@ -91,6 +111,7 @@ fn entry<'a>(report: &'a Report<'_>, finding: &'a Finding) -> Entry<'a> {
         slug: &finding.slug,
         severity: finding.severity.name(),
         file,
+        span: finding.span(),
         begin,
         end,
         message: printable(&finding.message).into_owned(),

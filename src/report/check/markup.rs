@@ -1,6 +1,7 @@
 //! Findings in the formats that are mostly text: each is a template. What goes into one whose name ends with .xml is escaped.
 
 use std::borrow::Cow;
+use std::collections::{HashMap, HashSet};
 use std::io::{self, Write};
 
 use minijinja::value::Serde;
@@ -8,7 +9,8 @@ use minijinja::{Environment, Value, context};
 use serde::Serialize;
 
 use crate::report::check::Report;
-use crate::report::check::list::{Entry, entries, file_name};
+use crate::report::check::anchor::{Anchor, message_with_place};
+use crate::report::check::list::{Entry, entries, file_name, keep_most_severe};
 use crate::report::check::text::grouped_by;
 use crate::report::document::markdown;
 use crate::report::terminal::counted;
@@ -19,11 +21,22 @@ const JUNIT: (&str, &str) = ("junit.xml", include_str!("junit.xml"));
 const CHECKSTYLE: (&str, &str) = ("checkstyle.xml", include_str!("checkstyle.xml"));
 const MARKDOWN: (&str, &str) = ("summary.md", include_str!("summary.md"));
 
+/// GitLab reads no JUnit file above 30 MB. A test case takes about 1 kB.
+const MAX_TEST_CASES: usize = 10_000;
+
 /// What is wrong in one file.
 #[derive(Serialize)]
-struct File<'a> {
+struct File<'a, T> {
     name: Cow<'a, str>,
-    entries: Vec<&'a Entry<'a>>,
+    entries: Vec<T>,
+}
+
+/// A finding with a name that no other one in its file has.
+#[derive(Serialize)]
+struct TestCase<'a> {
+    name: String,
+    #[serde(flatten)]
+    entry: &'a Entry<'a>,
 }
 
 /// Writes the findings for the readers of JUnit's XML.
@@ -32,7 +45,24 @@ struct File<'a> {
 ///
 /// The writer fails.
 pub fn write_junit(report: &Report<'_>, out: &mut impl Write) -> io::Result<()> {
-    write(report, JUNIT, out)
+    let mut entries = entries(report);
+    // A dump does not pass if one of its keys fails.
+    let sources = &report.snapshot.sources;
+    let inputs = entries.iter().filter_map(|entry| sources.get(entry.span?.source).read_from()).map(file_name);
+    let with_findings: HashSet<Cow<'_, str>> = inputs.chain(entries.iter().map(|entry| entry.file.clone())).collect();
+    let left_out = keep_most_severe(&mut entries, MAX_TEST_CASES, |entry| entry.severity);
+    let mut counts: HashMap<(&str, String), usize> = HashMap::new();
+    let cases = entries.iter().map(|entry| {
+        let name = format!("{} {}, line {}", entry.code, entry.slug, entry.begin.line);
+        // GitLab shows only the first of the test cases that have the same name.
+        let count = counts.entry((entry.file.as_ref(), name.clone())).or_default();
+        *count += 1;
+        let name = if *count == 1 { name } else { format!("{name} ({count})") };
+        (entry.file.clone(), TestCase { name, entry })
+    });
+    let mut files = by_file(report.snapshot.read.iter().map(|file| file_name(&file.name)), cases);
+    files.retain(|file| !file.entries.is_empty() || !with_findings.contains(&file.name));
+    write(JUNIT, context! { files => Value::from(Serde(files)), left_out }, out)
 }
 
 /// Writes the findings for the readers of Checkstyle's XML.
@@ -41,7 +71,13 @@ pub fn write_junit(report: &Report<'_>, out: &mut impl Write) -> io::Result<()> 
 ///
 /// The writer fails.
 pub fn write_checkstyle(report: &Report<'_>, out: &mut impl Write) -> io::Result<()> {
-    write(report, CHECKSTYLE, out)
+    let entries = entries(report).into_iter().map(|entry| {
+        let anchor = Anchor::of(report, &entry);
+        let message = if anchor.is_exact { entry.message.clone() } else { message_with_place(&entry) };
+        (Cow::Owned(anchor.path()), Entry { begin: anchor.begin, message, ..entry })
+    });
+    let read = report.snapshot.read.iter().map(|file| Cow::Owned(Anchor::of_input(report, &file.name).path()));
+    write(CHECKSTYLE, context! { files => Value::from(Serde(by_file(read, entries))) }, out)
 }
 
 /// Writes the findings as Markdown, for a comment or the summary of a job.
@@ -50,30 +86,28 @@ pub fn write_checkstyle(report: &Report<'_>, out: &mut impl Write) -> io::Result
 ///
 /// The writer fails.
 pub fn write_markdown(report: &Report<'_>, out: &mut impl Write) -> io::Result<()> {
-    write(report, MARKDOWN, out)
-}
-
-fn write(report: &Report<'_>, (name, template): (&str, &str), out: &mut impl Write) -> io::Result<()> {
-    let entries = entries(report);
-    let read = report.snapshot.read.iter().map(|file| (file_name(&file.name), None));
-    let files = grouped_by(read.chain(entries.iter().map(|entry| (entry.file.clone(), Some(entry)))), |file| file);
-    let files =
-        files.into_iter().map(|(name, entries)| File { name, entries: entries.into_iter().flatten().collect() });
-    let files: Vec<File<'_>> = files.collect();
     let counts =
         [Severity::Error, Severity::Warning, Severity::Note].map(|severity| (severity, report.count(severity)));
     let counts = counts.into_iter().filter(|(_, count)| 0 < *count);
     let counts: Vec<String> = counts.map(|(severity, count)| counted(count, severity.name())).collect();
+    write(MARKDOWN, context! { entries => Value::from(Serde(entries(report))), counts }, out)
+}
+
+/// The files that were read, and then the other places that have entries.
+fn by_file<'a, T>(
+    read: impl Iterator<Item = Cow<'a, str>>,
+    entries: impl Iterator<Item = (Cow<'a, str>, T)>,
+) -> Vec<File<'a, T>> {
+    let all = read.map(|name| (name, None)).chain(entries.map(|(name, entry)| (name, Some(entry))));
+    let files = grouped_by(all, |file| file).into_iter();
+    files.map(|(name, entries)| File { name, entries: entries.into_iter().flatten().collect() }).collect()
+}
+
+fn write((name, template): (&str, &str), values: Value, out: &mut impl Write) -> io::Result<()> {
     let mut environment = Environment::new();
     environment.add_filter("markdown", markdown::escaped);
-    let text = environment.render_named_str(
-        name,
-        template,
-        context! {
-            files => Value::from(Serde(files)),
-            entries => Value::from(Serde(&entries)),
-            counts,
-        },
-    );
-    writeln!(out, "{}", text.map_err(io::Error::other)?.trim_end())
+    let text = environment.render_named_str(name, template, values).map_err(io::Error::other)?;
+    // XML 1.0 allows none of these characters, not even escaped.
+    let is_forbidden = |it: char| matches!(it, '\u{fffe}' | '\u{ffff}') || it < ' ' && it != '\n';
+    writeln!(out, "{}", text.trim_end().replace(is_forbidden, "\u{fffd}"))
 }

@@ -1,5 +1,6 @@
 //! The findings of a check, in every format.
 
+mod anchor;
 #[cfg(feature = "cli")]
 pub mod concise;
 pub mod github;
@@ -13,6 +14,7 @@ pub mod text;
 use crate::evidence::Snapshot;
 use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
 use crate::evidence::node::Given;
+use crate::input::offline::checkout::Checkout;
 use crate::input::source_map::Position;
 use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::tree::Span;
@@ -33,6 +35,8 @@ pub struct Report<'a> {
     pub(crate) rules: &'a [Rule],
     /// The codes of the rules on probes that were evaluated and found nothing.
     pub(crate) passed: Vec<String>,
+    /// Where the inputs lie on disk, if they were looked for.
+    pub(crate) checkout: Option<Checkout>,
     /// The findings, in the order in which they are printed.
     pub findings: Vec<Finding>,
     /// Rules that could not be judged, by code.
@@ -90,6 +94,7 @@ impl<'a> Report<'a> {
             snapshot,
             rules: &[],
             passed: Vec::new(),
+            checkout: None,
             findings: Vec::new(),
             unknown: Vec::new(),
             checked: 0,
@@ -132,6 +137,15 @@ impl<'a> Report<'a> {
             coverage.gaps.extend(stopped.map(gap));
         }
         coverage
+    }
+
+    /// The names of the files that a finding can be attached to.
+    #[cfg(feature = "cli")]
+    pub(crate) fn input_names(&self) -> impl Iterator<Item = &'a str> + use<'a> {
+        let Snapshot { sources, read, problems, .. } = self.snapshot;
+        let of_sources = sources.iter().map(|(_, source)| source.read_from().unwrap_or(&source.name));
+        let of_files = read.iter().map(|file| file.name.as_str()).chain(problems.iter().map(|it| it.name.as_str()));
+        of_sources.chain(of_files).map(|name| crate::rules::fingerprint::file_name(sources.file_of(name).0))
     }
 
     /// Where a span begins: the name of its text, line and column.

@@ -323,8 +323,11 @@ fn write_summary(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {
         out.paragraph(2, 4, line);
     }
     let missing = report.unknown.iter().flat_map(|rule| &rule.missing);
-    let commands: Vec<&str> =
-        missing.filter_map(|missing| how_to_fetch(missing)).collect::<BTreeSet<_>>().into_iter().collect();
+    let commands: Vec<&str> = missing
+        .filter_map(|missing| how_to_fetch(missing, report.snapshot))
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .collect();
     if !commands.is_empty() {
         out.paragraph(0, 2, format!("To judge more, add the output of: {}", commands.join("; ")));
     }

@@ -272,7 +272,8 @@ fn incident_document<'a>(
     }
     // When it is over, all that is left to do is to prevent it.
     let advice = explanation.fixes.iter().chain(explanation.prevention.iter().filter(|_| !explanation.is_ongoing));
-    let (advice, ways) = (advice.map(Advice::in_one_line), words::ways_out(incident, explanation, scope).into_iter());
+    let ways = words::ways_out(incident, explanation, scope, report.group).into_iter();
+    let advice = advice.map(Advice::in_one_line);
     let ways_out =
         if words::is_race_first(incident) { ways.chain(advice).collect() } else { advice.chain(ways).collect() };
     let candidates = explanation.candidates.iter().map(|it| OpenDocument {

@@ -18,6 +18,7 @@ use crate::evidence::coverage::{Coverage, GapKind};
 use crate::evidence::key_changes::KeyChange;
 use crate::evidence::log::timeline::LogEvent;
 use crate::evidence::log::unexplained;
+use crate::parse::citus_command::with_group;
 use crate::report::prediction::BugRule;
 use crate::report::words::diagnosis as words;
 use crate::rules::finding::Finding;
@@ -39,6 +40,8 @@ pub struct Report {
     pub(crate) explanations: Vec<Explanation>,
     /// The changes in the DCS that a capture shows, the oldest first.
     pub(crate) key_changes: Vec<KeyChange>,
+    /// The Citus group, if the input is of one.
+    group: Option<u32>,
     /// What the user stated.
     assumed: Vec<String>,
     /// The rule on the bug that refuses named candidates, if an incident is due to it.
@@ -59,6 +62,7 @@ impl Report {
             findings: Vec::new(),
             explanations: Vec::new(),
             key_changes: Vec::new(),
+            group: None,
             assumed: assumed.iter().map(ToString::to_string).collect(),
             bug,
         };
@@ -68,6 +72,11 @@ impl Report {
 
     /// Sets the coverage, where `snapshot` holds what was given beside the logs.
     pub(crate) fn cover(&mut self, snapshot: &Snapshot) {
+        self.group = snapshot.only_group();
+        let advice = self.explanations.iter_mut().flat_map(|it| it.fixes.iter_mut().chain(&mut it.prevention));
+        for command in advice.flat_map(|advice| &mut advice.run) {
+            *command = with_group(command, self.diagnosis.scope.as_deref().unwrap_or_default(), self.group);
+        }
         let (material, mut coverage) = (&self.diagnosis.material, Coverage::of(snapshot));
         coverage.inputs_used = coverage.inputs_used.max(material.files.len());
         // A ticket has prose, and files in forms that only the reader of logs knows.

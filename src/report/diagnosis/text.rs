@@ -96,7 +96,7 @@ impl Text<'_> {
             );
         }
         self.section("Impact", &explanation.impact);
-        let ways = words::ways_out(incident, explanation, self.report.diagnosis.scope.as_deref());
+        let ways = words::ways_out(incident, explanation, self.report.diagnosis.scope.as_deref(), self.report.group);
         let (ways, fixes) = (ways.into_iter().map(Advice::from), explanation.fixes.iter().cloned());
         let fixes =
             if words::is_race_first(incident) { ways.chain(fixes).collect() } else { fixes.chain(ways).collect() };

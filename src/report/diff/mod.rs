@@ -13,6 +13,7 @@ use crate::evidence::node::Given;
 use crate::evidence::{Lacking, LocalConfiguration, Overlaid, Snapshot, Start, UNNAMED};
 use crate::input::source_map::SourceMap;
 use crate::model::config::effective::Origin;
+use crate::parse::citus_command::with_group;
 use crate::report::terminal::counted;
 use crate::report::{configuration, words};
 use crate::rules::check;
@@ -79,7 +80,10 @@ impl<'a> Report<'a> {
     /// The steps in words, each with its command if there is one.
     pub fn worded_steps(&self) -> Vec<(String, Option<String>)> {
         let scope = self.cluster.scope.as_deref().filter(|scope| !scope.is_empty()).unwrap_or(UNNAMED);
-        self.steps.iter().map(|step| words::change::step(step, scope, self.edit.as_deref())).collect()
+        let steps = self.steps.iter().map(|step| words::change::step(step, scope, self.edit.as_deref()));
+        steps
+            .map(|(what, command)| (what, command.map(|it| with_group(&it, scope, self.before.only_group()))))
+            .collect()
     }
 
     /// The changes, alike ones together, the most disruptive first.

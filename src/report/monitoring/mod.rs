@@ -58,6 +58,19 @@ pub fn command_label(command: &str) -> Labels {
     vec![("command", command.to_owned())]
 }
 
+/// The label that tells the groups of a Citus cluster apart. Other clusters have none.
+pub fn group_label(group: Option<u32>) -> Labels {
+    group.map(|group| ("group", group.to_string())).into_iter().collect()
+}
+
+/// The state of one of the clusters that a run has checked.
+#[cfg(feature = "cli")]
+pub fn cluster_state(cluster: &crate::evidence::ClusterSnapshot, state: State) -> Metric {
+    let names = vec![("scope", cluster.scope.clone()), ("dcs_namespace", cluster.namespace.clone())];
+    let help = "State of one of several clusters: 0 ok, 1 warning, 2 critical, 3 unknown.";
+    Metric { name: "cluster_state", help, labels: [names, group_label(cluster.group)].concat(), value: state as u64 }
+}
+
 /// When the cluster was read, or when the attempt failed. An alert on its age notices a file that is no longer written.
 pub fn timestamp(seconds: u64) -> Metric {
     let help = "When the cluster was read, or the attempt failed, in seconds since 1970.";
@@ -85,7 +98,7 @@ pub struct Metric {
     pub name: &'static str,
     /// What the number means, in one sentence.
     pub help: &'static str,
-    /// Names and values of labels beside `scope`.
+    /// Names and values of labels. They replace those of the service that have the same name.
     pub labels: Vec<(&'static str, String)>,
     /// The number itself.
     pub value: u64,
@@ -132,8 +145,9 @@ pub fn write_prometheus(service: &Service, out: &mut impl Write) -> io::Result<(
             writeln!(out, "# HELP patrolint_{} {}\n# TYPE patrolint_{} gauge", metric.name, metric.help, metric.name)?;
             for same in metrics.iter().filter(|same| same.name == metric.name) {
                 let scope = ("scope", service.scope.clone());
-                let of_run = service.labels.iter().filter(|label| !same.labels.contains(label));
-                let labels = std::iter::once(&scope).chain(&same.labels).chain(of_run);
+                let is_free = |label: &&(&str, String)| same.labels.iter().all(|(name, _)| *name != label.0);
+                let of_run = service.labels.iter().filter(is_free);
+                let labels = std::iter::once(&scope).filter(is_free).chain(&same.labels).chain(of_run);
                 let labels: Vec<String> =
                     labels.map(|(name, value)| format!("{name}=\"{}\"", escaped(value))).collect();
                 writeln!(out, "patrolint_{}{{{}}} {}", same.name, labels.join(","), same.value)?;

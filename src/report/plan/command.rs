@@ -80,7 +80,10 @@ impl Commands<'_> {
     }
 
     fn kubectl(&self) -> Option<String> {
-        self.deployment.kubernetes.as_ref().map(|namespace| format!("kubectl -n {}", quoted(namespace)))
+        let namespace = quoted(self.deployment.kubernetes.as_ref()?);
+        // The current context may lead to another Kubernetes cluster, with pods of the same names.
+        let context = self.deployment.kubernetes_context.as_ref().map(|name| format!(" --context {}", quoted(name)));
+        Some(format!("kubectl{} -n {namespace}", context.unwrap_or_default()))
     }
 
     /// The same if patronictl does it.

@@ -6,13 +6,15 @@ use serde_json::Value;
 
 use crate::decision::plan::estimates::replay_seconds;
 use crate::evidence::probes::Endpoint;
-use crate::evidence::{ClusterSnapshot, DcsKind};
+use crate::evidence::{ClusterSnapshot, Snapshot, namespace};
 
 /// Where a cluster runs, and what depends on it. The default is a cluster on hosts, of which nothing else is known.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Deployment {
     /// The namespace of its pods, if it runs in Kubernetes.
     pub kubernetes: Option<String>,
+    /// The context of the kubeconfig through which it was read, unless that is the current one.
+    pub kubernetes_context: Option<String>,
     /// The port of each member's PostgreSQL.
     pub ports: BTreeMap<String, u16>,
     /// The REST API of each member.
@@ -34,14 +36,14 @@ pub(crate) struct Deployment {
 }
 
 impl Deployment {
-    pub(crate) fn of(cluster: &ClusterSnapshot) -> Self {
+    pub(crate) fn of(snapshot: &Snapshot, cluster: &ClusterSnapshot) -> Self {
         let (probes, names) = (&cluster.probes, cluster.member_names());
         let leader = cluster.leader().and_then(|leader| probes.sql.get(leader));
         let is_logical = |slot: &&Value| slot["type"] == "logical" && slot["active"] == true;
         let slots = leader.and_then(|probe| probe.sections.get("slots")?.as_array());
-        let is_kubernetes = cluster.dcs.as_ref().is_some_and(|dcs| dcs.kind == DcsKind::Kubernetes);
         Self {
-            kubernetes: is_kubernetes.then(|| cluster.namespace.clone()),
+            kubernetes: namespace::of_pods(snapshot, cluster).map(str::to_owned),
+            kubernetes_context: None,
             ports: names
                 .iter()
                 .filter_map(|it| Some(((*it).to_owned(), cluster.postgres_endpoint(it)?.port)))

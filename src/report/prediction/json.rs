@@ -233,7 +233,7 @@ fn document(report: &Report) -> Document<'_> {
             .iter()
             .map(|way| WayDocument {
                 what: ways_words::what(way),
-                command: ways_words::command(&way.measure, &prediction.scope),
+                command: ways_words::command(&way.measure, &prediction.scope, prediction.group),
                 outcome: ways_words::way(way),
                 winners: &way.winners,
                 losses: way.losses.as_ref().map(losses),

@@ -191,7 +191,8 @@ impl Text<'_> {
 
     fn ways(&mut self) {
         let ways = self.prediction.ways.iter().map(|way| {
-            (format!("{}: {}", ways::what(way), ways::way(way)), ways::command(&way.measure, &self.prediction.scope))
+            let command = ways::command(&way.measure, &self.prediction.scope, self.prediction.group);
+            (format!("{}: {}", ways::what(way), ways::way(way)), command)
         });
         self.out.steps("Ways out, each predicted on this snapshot", ways);
     }

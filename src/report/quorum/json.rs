@@ -313,7 +313,8 @@ fn document<'a>(report: &'a QuorumReport<'a>) -> Document<'a> {
 }
 
 fn advice(advice: &Advice, situation: &Situation<'_>) -> AdviceDocument {
-    let (what, command) = words::advice(advice, &situation.world.scope, situation.world.nodes.len());
+    let world = &situation.world;
+    let (what, command) = words::advice(advice, &world.scope, world.group, world.nodes.len());
     AdviceDocument { what, command }
 }
 

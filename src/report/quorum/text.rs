@@ -605,8 +605,8 @@ impl<'a> Text<'a, '_> {
 
     fn advice(&mut self) {
         let (advice, world) = (self.report.advice(), self.report.situation.world);
-        self.out
-            .steps("What to do", advice.iter().map(|advice| words::advice(advice, &world.scope, world.nodes.len())));
+        let worded = |advice| words::advice(advice, &world.scope, world.group, world.nodes.len());
+        self.out.steps("What to do", advice.iter().map(worded));
     }
 
     fn evidence(&mut self) {

@@ -7,7 +7,7 @@ use crate::evidence::overview::{Known, Topic};
 use crate::model::time::format_time;
 use crate::report::coverage::{add_metrics, add_to_service, coverage_json};
 use crate::report::format::Format;
-use crate::report::monitoring::{Metric, Service, command_label};
+use crate::report::monitoring::{Metric, Service, command_label, group_label};
 use crate::report::readiness::finding_json;
 use crate::report::status::{Outlook, Status, fact, words};
 use crate::rules::finding::{Finding, Severity};
@@ -84,7 +84,7 @@ pub fn service(status: &Status, format: Format) -> Service {
     }));
     let mut service = Service {
         scope: status.overview.scope.clone(),
-        labels: command_label("status"),
+        labels: [command_label("status"), group_label(status.group)].concat(),
         state: status.state(),
         summary: words::summary(status),
         details: status.findings.iter().map(|it| format!("{} {}: {}", it.code, it.slug, it.message)).collect(),

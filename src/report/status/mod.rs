@@ -28,6 +28,8 @@ const TITLE: &str = "Cluster status";
 #[derive(Debug)]
 pub struct Status {
     overview: Overview,
+    /// The Citus group.
+    group: Option<u32>,
     /// The host of each member's PostgreSQL.
     hosts: BTreeMap<String, String>,
     /// The version of PostgreSQL on each member that SQL shows.
@@ -115,8 +117,9 @@ impl Status {
         Self {
             versions: cluster.probes.sql.iter().filter_map(version).collect(),
             hosts: overview.members.keys().filter_map(host).collect(),
-            has_state: cluster.dcs.as_ref().is_some_and(|dcs| dcs.settles_state()),
+            has_state: cluster.dcs.as_ref().is_some_and(|dcs| dcs.settles_state() && !dcs.lacks_leader_object()),
             overview,
+            group: cluster.group,
             crash,
             switchover,
             voided: report.voided.clone(),

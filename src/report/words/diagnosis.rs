@@ -7,6 +7,7 @@ use crate::diagnosis::{Action, Check, Incident, Open, Outcome, Possible};
 use crate::evidence::UNNAMED;
 use crate::model::cluster::Limitation;
 use crate::model::message::Message;
+use crate::parse::citus_command::with_group;
 use crate::parse::log::Stamp;
 use crate::parse::shell::quoted;
 use crate::report::terminal::listed;
@@ -207,17 +208,21 @@ fn limited(member: &str, why: Limitation) -> String {
 }
 
 /// What can be done, one sentence each.
-pub fn ways_out(incident: &Incident, explanation: &Explanation, scope: Option<&str>) -> Vec<String> {
+pub fn ways_out(
+    incident: &Incident,
+    explanation: &Explanation,
+    scope: Option<&str>,
+    group: Option<u32>,
+) -> Vec<String> {
     let scope = scope.unwrap_or(UNNAMED);
     let mut found: Vec<String> =
         own_causes(incident, explanation).flat_map(|cause| ways_after(cause, incident, scope)).collect();
     for way in incident.prediction.iter().flat_map(|prediction| &prediction.ways) {
-        let command = ways::command(&way.measure, scope).map(|command| format!(": {command}")).unwrap_or_default();
+        let command = ways::command(&way.measure, scope, group).map(|it| format!(": {it}")).unwrap_or_default();
         found.push(format!("{}{command}", ways::what(way)));
     }
     let mut known = std::collections::HashSet::new();
-    found.retain(|way| known.insert(way.clone()));
-    found
+    found.iter().map(|way| with_group(way, scope, group)).filter(|way| known.insert(way.clone())).collect()
 }
 
 fn ways_after(cause: &Cause, incident: &Incident, scope: &str) -> Vec<String> {

@@ -376,7 +376,7 @@ pub fn supposition(supposition: &Supposition, report: &QuorumReport<'_>) -> Stri
 }
 
 /// What to do, with the command for it if there is one.
-pub fn advice(advice: &Advice, scope: &str, members: usize) -> (String, Option<String>) {
+pub fn advice(advice: &Advice, scope: &str, group: Option<u32>, members: usize) -> (String, Option<String>) {
     match advice {
         Advice::NoSwitchover { leader_repairs } => {
             let until = match leader_repairs {
@@ -385,9 +385,11 @@ pub fn advice(advice: &Advice, scope: &str, members: usize) -> (String, Option<S
             };
             (format!("do not switch over now: a new leader may lack acknowledged commits, {until}"), None)
         }
-        Advice::Way(way) => (format!("{}: {}", ways::what(way), ways::way(way)), ways::command(&way.measure, scope)),
+        Advice::Way(way) => {
+            (format!("{}: {}", ways::what(way), ways::way(way)), ways::command(&way.measure, scope, group))
+        }
         Advice::Widen { measure, effects } if effects.is_empty() => {
-            (format!("{}: until then it counts as lost", ways::measure(measure)), ways::command(measure, scope))
+            (format!("{}: until then it counts as lost", ways::measure(measure)), ways::command(measure, scope, group))
         }
         Advice::Widen { measure, effects } => {
             let (better, worse): (Vec<&Effect>, Vec<&Effect>) = effects.iter().partition(|it| it.before < it.after);
@@ -396,7 +398,7 @@ pub fn advice(advice: &Advice, scope: &str, members: usize) -> (String, Option<S
                 texts.join("; ")
             };
             let price = if worse.is_empty() { String::new() } else { format!("; but {}", text(worse)) };
-            (format!("{}: {}{price}", ways::measure(measure), text(better)), ways::command(measure, scope))
+            (format!("{}: {}{price}", ways::measure(measure), text(better)), ways::command(measure, scope, group))
         }
     }
 }

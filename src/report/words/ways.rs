@@ -4,6 +4,7 @@ use crate::decision::prediction::measure::Measure;
 use crate::decision::prediction::ways::Way;
 use crate::model::cluster::{Restriction, SyncKey};
 use crate::model::config::global::SupposedSetting;
+use crate::parse::citus_command::with_group;
 use crate::parse::shell::quoted;
 use crate::report::terminal::listed;
 use crate::report::words::losses;
@@ -61,7 +62,11 @@ fn tag(restriction: Restriction) -> &'static str {
 }
 
 /// The command for it, or the one that shows when the wait is over.
-pub fn command(measure: &Measure, scope: &str) -> Option<String> {
+pub fn command(measure: &Measure, scope: &str, group: Option<u32>) -> Option<String> {
+    command_without_group(measure, scope).map(|command| with_group(&command, scope, group))
+}
+
+fn command_without_group(measure: &Measure, scope: &str) -> Option<String> {
     let scope = quoted(scope);
     match measure {
         Measure::AwaitSync | Measure::AwaitWal(_) => Some(format!("patronictl list {scope}")),

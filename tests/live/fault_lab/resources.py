@@ -1,14 +1,12 @@
 """Disk, memory and other resources, and the permissions of Kubernetes."""
-import http.server
-import json
 import os
 import signal
 import subprocess
-import threading
 
 from demotion import has_healed
 from fault import DISK_FULL, FREE_SPACE, MIDDLE, NEW, OLD, both, faults_of
 from joining import restarted_with, small_wal
+from stores import kubernetes
 
 fault = faults_of('resources', member='primary')
 NO_SPACE = 'No space left on device'
@@ -139,95 +137,20 @@ def connections_used_up(cluster):
         client.communicate()
 
 
-class Kubernetes(http.server.ThreadingHTTPServer):
-    """As much of the API server as one member needs. It refuses the pairs of verb and resource in `forbidden`."""
-    daemon_threads = True
-
-    def __init__(self, member, forbidden):
-        super().__init__((member.cluster.network.address, 6443), KubernetesRequest)
-        self.forbidden, self.changed, self.history, self.objects = forbidden, threading.Condition(), [], {'pods': {}, 'configmaps': {}}
-        self.store('pods', member.name, {'labels': {'application': 'patroni', 'cluster-name': 'demo'}})
-
-    def store(self, resource, name, metadata):
-        with self.changed:
-            old = self.objects[resource].get(name, {}).get('metadata', {})
-            merged = {part: {key: value for key, value in {**old.get(part, {}), **(metadata.get(part) or {})}.items() if value is not None}
-                      for part in ('labels', 'annotations')}
-            new = {'kind': 'Pod' if resource == 'pods' else 'ConfigMap',
-                   'metadata': {'name': name, 'resourceVersion': str(len(self.history) + 1), **merged}}
-            self.objects[resource][name] = new
-            self.history.append((resource, new))
-            self.changed.notify_all()
-        return new
-
-    def handle_error(self, *_):
-        """Patroni drops its watches without notice."""
-
-
-class KubernetesRequest(http.server.BaseHTTPRequestHandler):
-    protocol_version = 'HTTP/1.1'
-
-    def answer(self):
-        path, _, query = self.path.partition('?')
-        resource, _, name = path.removeprefix('/api/v1/namespaces/default/').partition('/')
-        body = json.loads(self.rfile.read(int(self.headers.get('Content-Length', 0))) or '{}')
-        verb = {'GET': 'watch' if 'watch=' in query else 'list', 'POST': 'create', 'PATCH': 'patch'}[self.command]
-        if (verb, resource) in self.server.forbidden:
-            subject = f'{resource} "{name}"' if name else resource
-            self.send(403, {'kind': 'Status', 'apiVersion': 'v1', 'metadata': {}, 'status': 'Failure', 'message': (
-                f'{subject} is forbidden: User "system:serviceaccount:default:patroni" cannot {verb} resource "{resource}" '
-                'in API group "" in the namespace "default"'), 'reason': 'Forbidden', 'details': {'kind': resource}, 'code': 403})
-        elif resource not in self.server.objects:
-            self.send(200, body)
-        elif verb == 'list':
-            self.send(200, {'kind': 'List', 'metadata': {'resourceVersion': str(len(self.server.history))},
-                            'items': list(self.server.objects[resource].values())})
-        elif verb == 'watch':
-            self.watch(resource)
-        else:
-            self.send(200, self.server.store(resource, name or body['metadata']['name'], body['metadata']))
-
-    do_GET = do_POST = do_PATCH = answer
-
-    def send(self, status, value):
-        body = json.dumps(value, separators=(',', ':')).encode()
-        self.send_response(status)
-        self.send_header('Content-Type', 'application/json')
-        self.send_header('Content-Length', str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    def watch(self, resource):
-        self.send_response(200)
-        self.send_header('Transfer-Encoding', 'chunked')
-        self.end_headers()
-        seen = 0
-        while True:
-            with self.server.changed:
-                self.server.changed.wait_for(lambda seen=seen: seen < len(self.server.history))
-                changed, item = self.server.history[seen]
-            seen += 1
-            if changed == resource:
-                line = json.dumps({'type': 'MODIFIED', 'object': item}).encode() + b'\n'
-                self.wfile.write(b'%x\r\n%s\r\n' % (len(line), line))
-
-    def log_message(self, *_):
-        pass
-
-
 def forbidden(cluster, verb, resource):
+    """Patroni's role has all that it needs, except this verb on this resource."""
     member = cluster.primary
-    server = cluster.servers.run(Kubernetes(member, {(verb, resource)}))
-    (member.etc / 'kubeconfig').write_text(json.dumps({
-        'current-context': 'lab', 'contexts': [{'name': 'lab', 'context': {'cluster': 'lab', 'user': 'patroni'}}],
-        'clusters': [{'name': 'lab', 'cluster': {'server': f'http://{cluster.network.address}:6443'}}],
-        'users': [{'name': 'patroni', 'user': {}}]}))
-    member.variables = {'KUBECONFIG': str(member.etc / 'kubeconfig')}
-    member.set({'etcd3': None, 'kubernetes': {'context': 'lab', 'namespace': 'default', 'labels': {'application': 'patroni'}}})
+    api = kubernetes.ApiServer(cluster.servers, cluster.network.address)
+    api.create_pod('default', member.name, {**kubernetes.LABELS, 'cluster-name': 'demo'})
+    for each in kubernetes.PATRONI_RESOURCES:
+        verbs = [other for other in kubernetes.PATRONI_VERBS if (other, each) != (verb, resource)]
+        api.grant('default', kubernetes.SERVICE_ACCOUNT, verbs, [each])
+    member.variables = api.variables(api.kubeconfig(kubernetes.SERVICE_ACCOUNT, 'lab'))
+    member.set({'etcd3': None, 'kubernetes': {'context': 'lab', 'namespace': 'default', 'labels': kubernetes.LABELS}})
     cluster.ctl_section = {}
     member.start()
     yield member.says('Permission denied|Can not get cluster from dcs', 2)
-    server.forbidden = set()
+    api.grant('default', kubernetes.SERVICE_ACCOUNT, [verb], [resource])
 
 
 RBAC = r'forbid|permission|RBAC|may not|not allowed|403|service ?account'

@@ -27,6 +27,7 @@ from fault import FAULTS
 from lab import environment
 from network import run
 from servers import TOP, binary, patrolint
+from stores import kubernetes
 
 MODULES = 'joining', 'first_start', 'settings', 'demotion', 'resources', 'takeover', 'pairs', 'healthy'
 FIXTURES = TOP / 'fixtures' / 'faults'
@@ -238,6 +239,8 @@ def main():
     for setup in {fault.setup for fault in faults}:
         environment(setup[0])
         programs(setup)
+    if any(fault.name.startswith('kubernetes') for fault in faults):
+        kubernetes.binaries()
     if options.diagnose:
         binary()
     with tempfile.TemporaryDirectory(prefix='faults-') as scratch:

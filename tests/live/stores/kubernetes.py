@@ -8,6 +8,7 @@ import pathlib
 import ssl
 import subprocess
 import tempfile
+import time
 import urllib.request
 
 import programs
@@ -18,8 +19,9 @@ from stores import Store
 RELEASE = "1.34.3"
 NAMESPACE = "pg"
 LABELS = {"application": "patroni"}
+SERVICE_ACCOUNT = "system:serviceaccount:default:patroni"
 # Each has the token `token(user)`. Only admin has rights from the start.
-USERS = ("admin", "patroni", "reader", "pods-only", "endpoints-only", "throttled")
+USERS = ("admin", "patroni", "reader", "pods-only", "endpoints-only", "throttled", SERVICE_ACCOUNT)
 PATRONI_VERBS = ("get", "list", "watch", "create", "patch", "update", "delete", "deletecollection")
 PATRONI_RESOURCES = ("pods", "endpoints", "configmaps", "services")
 
@@ -33,9 +35,9 @@ def token(user):
 
 
 class ApiServer:
-    """The server, with RBAC. `flags` are further options of kube-apiserver."""
+    """The server, with RBAC."""
 
-    def __init__(self, servers, host=HOST, flags=()):
+    def __init__(self, servers, host=HOST):
         self.servers, self.host, self.port = servers, host, servers.free_port()
         self.url = f"https://{host}:{self.port}"
         self.etcd = Etcd(servers)
@@ -61,7 +63,7 @@ class ApiServer:
             # No controller creates the default service account.
             "disable-admission-plugins": "ServiceAccount",
         }
-        command = [binaries() / "kube-apiserver", *(f"--{name}={value}" for name, value in options.items()), *flags]
+        command = [binaries() / "kube-apiserver", *(f"--{name}={value}" for name, value in options.items())]
         self.process = servers.start(command, self.folder / "log", env={"PATH": os.defpath})
         wait_for(self.is_ready, "kube-apiserver", 300)
 
@@ -91,13 +93,16 @@ class ApiServer:
     def create_namespace(self, name):
         self.request("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
 
-    def create_pod(self, namespace, name, labels, address=None, annotations=None):
+    def create_pod(self, namespace, name, labels, address=None, annotations=None, variables=()):
         """A pod. With an address it gets the status that a kubelet reports of a pod that runs."""
         pods = f"/api/v1/namespaces/{namespace}/pods"
         metadata = {"name": name, "labels": labels, "annotations": annotations or {}}
-        self.request("POST", pods, {"metadata": metadata, "spec": {"containers": [{"name": "patroni", "image": "patroni"}]}})
+        self.request(
+            "POST", pods, {"metadata": metadata, "spec": {"containers": [{"name": "patroni", "image": "patroni", "env": variables}]}}
+        )
         if address:
-            container = {"name": "patroni", "image": "patroni", "imageID": "", "ready": True, "restartCount": 0, "state": {"running": {}}}
+            state = {"running": {"startedAt": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())}}
+            container = {"name": "patroni", "image": "patroni", "imageID": "", "ready": True, "restartCount": 0, "state": state}
             ready = [{"type": "Ready", "status": "True"}]
             status = {"phase": "Running", "podIP": address, "conditions": ready, "containerStatuses": [container]}
             self.request("PATCH", f"{pods}/{name}/status", {"status": status})
@@ -137,10 +142,13 @@ class ApiServer:
         """That of an administrator's shell. kubectl keeps a cache below the home directory."""
         return {**self.variables(self.kubeconfig()), "HOME": str(self.folder), "PATH": f"{binaries()}:{os.defpath}", "TZ": "UTC"}
 
+    def run(self, *command):
+        environment = self.kubectl_environment
+        return subprocess.run(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120)
+
     def kubectl(self, *arguments):
         """What kubectl prints in a terminal: its warnings too."""
-        command = [binaries() / "kubectl", *arguments]
-        ran = subprocess.run(command, env=self.kubectl_environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120)
+        ran = self.run("kubectl", *arguments)
         if ran.returncode:
             raise RuntimeError(f"kubectl {' '.join(arguments)}: {ran.stdout}")
         return ran.stdout
@@ -165,9 +173,19 @@ class Kubernetes(Store):
         """Creates the node's pod the first time. Its address is only written into the Endpoints; nothing connects to it."""
         if node.name not in self.addresses:
             self.addresses[node.name] = f"192.0.2.{10 + len(self.addresses)}"
-            self.api.create_pod(self.namespace, node.name, {**LABELS, "cluster-name": node.lab.scope}, self.addresses[node.name])
+            self.create_pod(node)
         own = {"pod_ip": self.addresses[node.name], "ports": [{"name": "postgresql", "port": 5432}]} if self.use_endpoints else {}
         return {"kubernetes": {**self.section["kubernetes"], **own}}
+
+    def create_pod(self, node):
+        """Like a real pod, it has variables of Patroni, so that its YAML is also a manifest."""
+        use_endpoints = json.dumps(self.use_endpoints)
+        values = {"SCOPE": node.lab.scope, "KUBERNETES_LABELS": json.dumps(LABELS), "KUBERNETES_USE_ENDPOINTS": use_endpoints}
+        fields = {"NAME": "metadata.name", "KUBERNETES_NAMESPACE": "metadata.namespace", "KUBERNETES_POD_IP": "status.podIP"}
+        variables = [{"name": f"PATRONI_{name}", "value": value} for name, value in values.items()]
+        variables += [{"name": f"PATRONI_{name}", "valueFrom": {"fieldRef": {"fieldPath": path}}} for name, path in fields.items()]
+        labels = {**LABELS, "cluster-name": node.lab.scope}
+        self.api.create_pod(self.namespace, node.name, labels, self.addresses[node.name], variables=variables)
 
     def variables(self):
         return self.api.variables(self.kubeconfig)

@@ -9,6 +9,7 @@ import sys
 import tempfile
 
 from servers import HOST, TARGET, end, wait_for
+
 from stores import Store
 
 JAR = pathlib.Path('/usr/share/java/zookeeper.jar')
@@ -49,7 +50,7 @@ class ZooKeeper(Store):
             (data / 'myid').write_text(str(number + 1))
             lines = {'tickTime': 500, 'maxSessionTimeout': 60_000, 'initLimit': 20, 'syncLimit': 20, 'dataDir': data,
                      'clientPort': port, 'clientPortAddress': HOST, 'admin.enableServer': 'false', **(settings or {})}
-            if 1 < count:
+            if count > 1:
                 lines |= {f'server.{other}': peer for other, peer in enumerate(peers, 1)}
             if certificates:
                 pem = self.folder / 'server.pem'
@@ -77,7 +78,7 @@ class ZooKeeper(Store):
     def wait(self):
         """Until every server serves."""
         for number in range(len(self.hosts)):
-            wait_for(lambda: 'Mode:' in self.ask(number, 'srvr'), f'ZooKeeper, {self.folder}', 240)
+            wait_for(lambda number=number: 'Mode:' in self.ask(number, 'srvr'), f'ZooKeeper, {self.folder}', 240)
 
     def ask(self, number, word):
         try:

@@ -177,6 +177,12 @@ impl Environment {
         self.index.get(name).filter(|_| name.starts_with(PREFIX)).map(|at| &self.variables[*at])
     }
 
+    /// The value of any variable, for the connection to a server. It may be a secret.
+    #[cfg(all(feature = "online", feature = "cli"))]
+    pub(crate) fn value_of(&self, name: &str) -> Option<&str> {
+        self.index.get(name).map(|at| self.variables[*at].value.as_str())
+    }
+
     /// The configuration that Patroni makes of the variables.
     ///
     /// Source: patroni/config.py, `Config._build_environment_configuration`, 2.0.0 to 4.1.5.

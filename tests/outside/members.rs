@@ -1,0 +1,169 @@
+//! Scopes, Citus groups, and the stores that are read through the members.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::{Outcome, run};
+use crate::cli::file;
+use crate::folder::folder;
+
+fn clusters(outcome: &Outcome) -> BTreeSet<String> {
+    let name = |cluster: &Value| format!("{} {}", cluster["scope"].as_str().unwrap_or("?"), cluster["group"]);
+    outcome.json()["clusters"].as_array().expect("a report lists its clusters").iter().map(name).collect()
+}
+
+/// The keys of a paused cluster with one member, as paths and values.
+fn keys(base: &str, member: &str, api_url: &str) -> Vec<(String, String)> {
+    let value = json!({"api_url": api_url, "state": "running", "role": "primary", "timeline": 1, "version": "4.1.5"});
+    vec![
+        (format!("{base}/config"), r#"{"ttl":30,"pause":true}"#.to_owned()),
+        (format!("{base}/initialize"), "7723779768773073231".to_owned()),
+        (format!("{base}/leader"), member.to_owned()),
+        (format!("{base}/members/{member}"), value.to_string()),
+    ]
+}
+
+/// As `etcdctl get --prefix` prints them.
+fn dump(bases: &[&str]) -> String {
+    let keys = bases.iter().flat_map(|base| keys(base, "pg1", "http://10.0.0.1:8008/patroni"));
+    keys.map(|(path, value)| format!("{path}\n{value}\n")).collect()
+}
+
+/// Patroni puts any scope into the path of its keys.
+#[test]
+fn a_dump_joins_the_configuration_of_any_scope() {
+    for scope in ["db-13.4", "15/main", "a/1", "17", "x/members", "members", "config", "my db", "Größe"] {
+        let top = folder("outside", "members-dump", &[]);
+        file(&top, "keys.txt", &dump(&[&format!("/service/{scope}")]));
+        file(&top, "patroni.yml", &format!("scope: '{scope}'\nname: pg1\netcd3: {{host: 'e:2379'}}\nrestapi: {{}}\n"));
+        let outcome = run(&top, &["check", "--format", "json", "keys.txt", "patroni.yml"]);
+        assert_eq!(clusters(&outcome), [format!("{scope} null")].into());
+    }
+}
+
+/// Without `--group`, `patronictl resume` changes the group of the node on which it runs.
+#[test]
+fn commands_for_citus_name_the_group() {
+    let top = folder("outside", "members-citus", &[]);
+    file(&top, "keys.txt", &dump(&["/service/demo/0", "/service/demo/1"]));
+    let outcome = run(&top, &["check", "--format", "json", "--group", "1", "keys.txt"]);
+    assert_eq!(clusters(&outcome), ["demo 1".to_owned()].into());
+    let commands: Vec<&str> = outcome.stdout.lines().filter(|line| line.contains("patronictl resume")).collect();
+    assert!(!commands.is_empty() && commands.iter().all(|line| line.contains("--group 1")), "{commands:?}");
+}
+
+/// `patronictl list --group 1` names the group in the title, and has no column for it.
+#[test]
+fn a_table_of_citus_names_its_group_in_the_title() {
+    let top = folder("outside", "members-table", &[]);
+    let table = "+ Citus cluster: demo (group: 1, 7723779768773073231) -+\n\
+                 | Member | Host     | Role   | State   | TL | Lag in MB |\n\
+                 +--------+----------+--------+---------+----+-----------+\n\
+                 | w1     | 10.0.0.1 | Leader | running |  1 |           |\n\
+                 +--------+----------+--------+---------+----+-----------+\n";
+    file(&top, "list.txt", table);
+    assert_eq!(clusters(&run(&top, &["check", "--format", "json", "list.txt"])), ["demo 1".to_owned()].into());
+}
+
+#[cfg(feature = "online")]
+mod online {
+    use std::net::TcpListener;
+
+    use super::*;
+    use crate::outside::server::{Request, Response, serve};
+
+    /// A healthy primary without replicas. It is dead for those who call it `localhost`.
+    fn member(scope: &'static str) -> u16 {
+        serve(|port| {
+            move |request: &Request| {
+                let api_url = format!("http://127.0.0.1:{port}/patroni");
+                let listed =
+                    json!({"name": "pg1", "role": "leader", "state": "running", "api_url": api_url, "timeline": 1});
+                match request.target.as_str() {
+                    _ if request.headers.contains("host: localhost") => Response::new(502, ""),
+                    "/cluster" => Response::new(200, json!({"members": [listed], "scope": scope})),
+                    "/config" => Response::new(200, json!({"ttl": 30, "loop_wait": 10, "retry_timeout": 10})),
+                    "/history" => Response::new(200, "[]"),
+                    _ => Response::new(
+                        200,
+                        json!({"state": "running", "role": "primary", "timeline": 1, "xlog": {"location": 67_109_000},
+                               "patroni": {"version": "4.1.5", "scope": scope, "name": "pg1"}}),
+                    ),
+                }
+            }
+        })
+    }
+
+    fn ask(name: &str, own: &str, dcs: Value, arguments: &[&str]) -> Outcome {
+        let top = folder("outside", name, &[]);
+        let mut configuration = json!({"scope": "demo", "name": "pg1", "restapi": {"connect_address": own}});
+        configuration.as_object_mut().expect("it is an object").extend(dcs.as_object().cloned().unwrap_or_default());
+        file(&top, "patroni.yml", &configuration.to_string());
+        run(&top, &[arguments, &["--online", "-c", "patroni.yml"]].concat())
+    }
+
+    /// Raft with so many servers that listen, and so many that have stopped.
+    fn raft(up: usize, down: usize) -> (Value, Vec<TcpListener>) {
+        let mut listeners: Vec<_> =
+            (0..up + down).map(|_| TcpListener::bind("127.0.0.1:0").expect("a port is free")).collect();
+        let addresses: Vec<_> = listeners.iter().map(|it| it.local_addr().expect("it is bound").to_string()).collect();
+        listeners.truncate(up);
+        (json!({"raft": {"self_addr": addresses[0], "partner_addrs": addresses[1..]}}), listeners)
+    }
+
+    /// patronictl reads Raft and Exhibitor, and every member shows the same at `/cluster` and `/config`.
+    #[test]
+    fn raft_and_exhibitor_are_read_through_the_members() {
+        let (raft, _listeners) = raft(3, 0);
+        let own = format!("127.0.0.1:{}", member("demo"));
+        for dcs in [raft, json!({"exhibitor": {"hosts": ["127.0.0.1"], "port": member("other")}})] {
+            let outcome = ask("members-raft", &own, dcs, &["status", "--no-sql", "--format", "json"]);
+            assert_eq!((outcome.json()["leader"].as_str(), outcome.stderr.as_str()), (Some("pg1"), ""));
+        }
+    }
+
+    /// Without a majority, Patroni goes on answering from its own copy of Raft's keys, as if nothing had happened.
+    #[test]
+    fn a_lost_majority_of_raft_is_reported() {
+        let own = format!("127.0.0.1:{}", member("demo"));
+        for (up, down, is_reported) in [(1, 2, true), (3, 0, false), (0, 3, false)] {
+            let (raft, _listeners) = raft(up, down);
+            let outcome = ask("members-majority", &own, raft, &["check", "--format", "json"]);
+            assert_eq!(outcome.problems().contains(&"PTL511".to_owned()), is_reported, "{up} up, {down} down");
+        }
+    }
+
+    /// The other members go on answering when the local Patroni is down.
+    #[test]
+    fn another_member_answers_for_a_dead_one() {
+        let port = member("demo");
+        let (own, other) = (format!("localhost:{port}"), format!("http://127.0.0.1:{port}"));
+        let status = ["status", "--no-sql", "--format", "json"];
+        let (raft, _listeners) = raft(3, 0);
+        assert_eq!(ask("members-dead", &own, raft, &status).json()["leader"], "pg1");
+        let exhibitor = json!({"exhibitor": {"hosts": ["127.0.0.1"], "port": port}});
+        let arguments = [&status[..], &["--member-url", &other]].concat();
+        assert_eq!(ask("members-dead", &own, exhibitor, &arguments).json()["leader"], "pg1");
+    }
+
+    /// The prefix of the scope `15` also returns the keys of `15/main`, and a scope can end like the folder of a Citus group.
+    #[test]
+    fn a_live_scope_is_one_cluster() {
+        for (scope, other) in [("db-13.4", None), ("15/main", None), ("a/1", None), ("15", Some("15/main"))] {
+            let api_url = format!("http://127.0.0.1:{}/patroni", member(scope));
+            let keys = [scope].into_iter().chain(other).flat_map(|it| keys(&format!("/service/{it}"), "pg1", &api_url));
+            let nodes: Vec<Value> =
+                keys.map(|(key, value)| json!({"key": key, "value": value, "modifiedIndex": 5})).collect();
+            let answer =
+                json!({"action": "get", "node": {"key": format!("/service/{scope}"), "dir": true, "nodes": nodes}});
+            let etcd = serve(|_| move |_: &Request| Response::new(200, &answer));
+            let url = format!("etcd://127.0.0.1:{etcd}");
+            let outcome = run(
+                folder("outside", "members-live", &[]),
+                &["check", "--format", "json", "--dcs", &url, "--scope", scope],
+            );
+            assert_eq!(clusters(&outcome), [format!("{scope} null")].into());
+        }
+    }
+}
