@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Records what kubectl prints of healthy clusters in fixtures/kubectl, and their captures in fixtures/healthy."""
+"""Records what kubectl prints of healthy clusters in fixtures/outputs/kubectl, and their captures in fixtures/healthy."""
 
 import os
 import shutil
@@ -12,7 +12,7 @@ from lab import Lab
 from servers import TOP, Servers
 from stores.kubernetes import Kubernetes
 
-FOLDER = TOP / "fixtures" / "kubectl"
+FOLDER = TOP / "fixtures" / "outputs" / "kubectl"
 SELECTOR = "-l cluster-name=demo"
 # File → arguments of kubectl, for each kind of object that holds the state.
 OUTPUTS = {

@@ -5,7 +5,7 @@ use std::fs;
 use super::{Outcome, run};
 use crate::folder::folder;
 
-const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/kubectl");
+const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/outputs/kubectl");
 const CONFIGURATION: &str = "scope: demo\nname: pg1\nkubernetes:\n  namespace: pg\n  labels: {application: patroni}\n";
 const DUMP: &str = "kubectl get endpoints,configmaps,pods -o json";
 
@@ -134,7 +134,7 @@ fn a_plan_uses_kubectl() {
         outcome.stdout
     );
 
-    let capture = format!("{RECORDED}/../healthy/kubernetes-endpoints");
+    let capture = format!("{RECORDED}/../../healthy/kubernetes-endpoints");
     let files = ["rest/pg1/cluster.json", "rest/pg1/config.json", "config/pg1/patroni.yml"];
     let plan = words(&run(capture, &[&["plan", "reboot", "pg1", "--patroni-version", "4.1.5"][..], &files].concat()));
     assert!(plan.contains("kubectl -n pg delete pod pg1") && !plan.contains("ssh "), "{plan}");
