@@ -5,7 +5,8 @@ import subprocess
 
 from servers import TOP, patrolint
 
-TRUST = ["--sql-trust", "all"]
+# On a busy machine a login can take longer than the default timeout.
+TRUST = ["--sql-trust", "all", "--sql-timeout", "30"]
 
 
 def problems(report):

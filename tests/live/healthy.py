@@ -11,9 +11,11 @@ from health import expect_silence, record
 from lab import Lab
 from predict_then_do import Trial
 from servers import Etcd, Servers
+from stores.raft import Raft
+from stores.zookeeper import ZooKeeper
 
 RELEASE = "4.1.5"
-RECORDED = {"standby-cluster", "cascade", "postgresql-18"}
+RECORDED = {"standby-cluster", "zookeeper", "cascade", "raft", "postgresql-18"}
 
 
 def on_postgresql(major, servers):
@@ -34,6 +36,8 @@ def standby_cluster(servers):
 CLUSTERS = {
     "standby-cluster": standby_cluster,
     "cascade": cascade,
+    "raft": lambda servers: Lab(servers, RELEASE, "on", store=Raft(servers)),
+    "zookeeper": lambda servers: Lab(servers, RELEASE, "on", store=ZooKeeper(servers, 3)),
     **{f"postgresql-{major}": functools.partial(on_postgresql, major) for major in range(13, 19)},
 }
 

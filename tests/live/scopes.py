@@ -23,6 +23,7 @@ CLUSTERS = [
     ("pg//eu/1", "main", None),
     ("", "top", None),
 ]
+STATE = {"state": "running", "role": "primary", "timeline": 1}
 WRITER = """
 import json, sys
 from patroni.dcs import get_dcs
@@ -38,7 +39,19 @@ for configuration, member in json.load(sys.stdin):
 
 
 def names(outcome):
-    return sorted((cluster["scope"], cluster.get("group")) for cluster in outcome.json["clusters"])
+    return sorted((cluster["scope"], cluster["group"]) for cluster in outcome.json["inputs"]["clusters"])
+
+
+def rest_api(scope, name):
+    """Answers as the only member of a paused cluster does."""
+    answers = {
+        "/patroni": json.dumps({**STATE, "xlog": {"location": 1 << 24}, "patroni": {"version": RELEASE, "scope": scope, "name": name}}),
+        "/cluster": json.dumps({"members": [{**STATE, "name": name, "role": "leader"}], "pause": True, "scope": scope}),
+        "/config": json.dumps({"ttl": 30, "pause": True}),
+        "/history": "[]",
+        "/metrics": "",
+    }
+    return lambda connection, path: respond(connection, 200, answers[path].encode())
 
 
 class Keys(unittest.TestCase):
@@ -49,15 +62,13 @@ class Keys(unittest.TestCase):
         cls.files, written = {}, []
         for number, (namespace, scope, group) in enumerate(CLUSTERS):
             name = f"pg{number}.example.org"
-            state = {"state": "running", "role": "primary", "timeline": 1}
-            status = json.dumps({**state, "xlog": {"location": 1 << 24}, "patroni": {"version": RELEASE, "scope": scope, "name": name}})
-            server = cls.servers.serve(lambda connection, _, status=status: respond(connection, 200, status.encode()))
-            member = {**state, "api_url": f"{server.url}/patroni", "conn_url": f"postgres://{server.url[7:]}/postgres", "version": RELEASE}
+            server = cls.servers.serve(rest_api(scope, name))
+            member = {**STATE, "api_url": f"{server.url}/patroni", "conn_url": f"postgres://{server.url[7:]}/postgres", "version": RELEASE}
             citus = {} if group is None else {"citus": {"group": group, "database": "citus"}}
             configuration = {"namespace": f"/{namespace}/", "scope": scope, "name": name, **cls.etcd.section, **citus}
             cls.files[namespace, scope, group] = cls.servers.configuration(configuration, own_rest=server.url[7:])
             written.append((configuration, member))
-        subprocess.run([cls.programs / "python", "-c", WRITER], input=json.dumps(written), text=True, check=True)
+        subprocess.run([cls.programs / "python", "-I", "-c", WRITER], input=json.dumps(written), text=True, check=True)
 
     def check(self, *arguments):
         return patrolint("check", "--format", "json", *arguments)

@@ -38,7 +38,7 @@ class Raft(Store):
             self.controllers.append(servers.start(command, self.folder / f"{name}.log"))
         settings = json.dumps({"partner_addrs": list(self.addresses.values()), "password": SECRET})
         self.client = subprocess.Popen(
-            [self.programs / "python", "-c", CLIENT, settings], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+            [self.programs / "python", "-I", "-c", CLIENT, settings], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
         )
         servers.ends.enter_context(self.client)
         servers.ends.callback(end, self.client)
