@@ -58,6 +58,7 @@ def insecure(title, server, **more):
 
 UNTRUSTED = 'not from a trusted authority.*set cacert'
 NO_NAME = 'has no subjectAltName.*reissue'
+INVALID_AUTHORITY = 'put a valid authority into cacert'
 PASSWORD = {'keyfile_password': SECRET}
 
 # For etcd and for the REST API.
@@ -70,8 +71,12 @@ ROWS = [
     Row('cacert replaces SSL_CERT_FILE', cacert='other-ca.crt', variables={'SSL_CERT_FILE': 'ca.crt'}, refused=UNTRUSTED),
     *(Row(f'server: {kind}', kind) for kind in ('rsa', 'p384', 'p521', 'ed25519')),
     Row('an authority on P-521', 'below-p521', cacert='p521-ca.crt'),
+    Row('an authority of X.509 version 1', 'below-v1', cacert='v1-ca.crt'),
+    Row('an expired authority', 'below-expired', cacert='expired-ca.crt', refused=INVALID_AUTHORITY),
+    Row('an authority that is not marked as one', 'below-unmarked', cacert='unmarked-ca.crt', refused=INVALID_AUTHORITY),
     Row('an intermediate authority', 'below-intermediate'),
     Row('self-signed, as cacert', 'self-signed', cacert='self-signed.crt'),
+    Row('self-signed with CA:FALSE, as cacert', 'self-signed-unmarked', cacert='self-signed-unmarked.crt'),
     Row('self-signed, in SSL_CERT_FILE', 'self-signed', cacert=None, variables={'SSL_CERT_FILE': 'self-signed.crt'}),
     Row('self-signed, not trusted', 'self-signed', refused='no trusted authority.*add the authority'),
     Row('marked as an authority', 'marked-as-authority'),
@@ -81,6 +86,11 @@ ROWS = [
     Row('a name only in the common name', 'common-name', 'localhost', refused=NO_NAME),
     Row('server: X.509 version 1', 'v1', 'localhost', refused=NO_NAME),
     Row('expired', 'expired', refused='(?i)expired'),
+    Row('a bad signature', 'damaged', refused='BadSignature'),
+    Row('P-521: another authority', 'below-p521', refused=UNTRUSTED),
+    Row('P-521: a wrong name', 'p521-wrong-name', cacert='p521-ca.crt', refused='not valid for this name'),
+    Row('P-521: expired', 'p521-expired', cacert='p521-ca.crt', refused='(?i)expired'),
+    Row('P-521: a bad signature', 'p521-damaged', cacert='p521-ca.crt', refused='BadSignature'),
     Row('SHA-512 with P-256', 'sha512', cacert='other-ca.crt', differs='cannot verify.*reissue the certificate with SHA-256'),
     *(client(kind, kind) for kind in ('v1', 'rsa', 'p384', 'p521', 'ed25519', 'below-intermediate')),
     client('PKCS#1', 'rsa', 'traditional'),
@@ -104,6 +114,11 @@ REST_ROWS = [
     insecure('X.509 version 1', 'v1'),
     insecure('version 1, expired', 'v1-expired', refused='(?i)expired'),
     insecure('version 1, from an authority of the same name', 'v1-of-namesake', refused='no trusted authority'),
+    insecure('version 1, a bad signature', 'v1-damaged', refused='no trusted authority'),
+    insecure('version 1 on P-521', 'v1-p521', cacert='p521-ca.crt'),
+    insecure('version 1 on P-521, a bad signature', 'v1-p521-damaged', cacert='p521-ca.crt', refused='no trusted authority'),
+    # etcd does not start with such a key.
+    *(insecure(f'a bad handshake: {name}', name, refused='BadSignature') for name in ('wrong-key', 'p521-wrong-key', 'v1-wrong-key')),
     insecure('version 1, below an intermediate', 'v1-below-intermediate', differs='add the authority that signed it to cacert'),
     insecure('version 1, the intermediate in cacert', 'v1-below-intermediate', cacert='intermediate.crt+ca.crt'),
     insecure('a wrong name', 'wrong-name'),
@@ -112,7 +127,6 @@ REST_ROWS = [
     Row('client: a password, one file', verify_client='required', cert='rsa.traditional-aes+rsa.crt', ctl=PASSWORD),
     client('a wrong password', 'rsa', 'pkcs8-aes', ctl={'keyfile_password': 'wrong'}, refused='password does not decrypt'),
     client('a cipher of PKCS#12', 'rsa', 'pkcs12-des3', ctl=PASSWORD, differs='unsupported cipher; convert it'),
-    client('Ed448', 'ed448', differs='kind of key is not supported; use RSA'),
     Row('PATRONI_CTL_*', verify_client='required', cacert=None, variables={
         'PATRONI_CTL_CACERT': 'ca.crt', 'PATRONI_CTL_CERTFILE': 'rsa.crt', 'PATRONI_CTL_KEYFILE': 'rsa.pkcs8-aes',
         'PATRONI_CTL_KEYFILE_PASSWORD': SECRET}),
@@ -183,7 +197,7 @@ class ConnectionsTest(unittest.TestCase):
             ctl = subprocess.Popen([environment(release) / 'bin' / 'patronictl', '-c', configuration, *command], text=True,
                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
             self.addCleanup(end, ctl)
-            ours = patrolint('quorum', '--online', '-c', configuration, '--env-file', env_file, '--rest-timeout', 20, '--dcs-timeout', 30)
+            ours = patrolint('check', '--online', '-c', configuration, '--env-file', env_file, '--rest-timeout', 20, '--dcs-timeout', 30)
         theirs = ''
         with ctl.stdout:
             for line in ctl.stdout:
@@ -191,6 +205,8 @@ class ConnectionsTest(unittest.TestCase):
                 # It would try again for ever.
                 if 'Failed to get list of machines' in line:
                     end(ctl)
+        for line in (line for name in (row.cert, row.key) if name for line in self.pki.key_lines(name)):
+            self.assertFalse(line in ours.text, 'patrolint prints a key')
         self.assertEqual(row.refused is None, bool(re.search(success, theirs)), f'patronictl: {theirs}')
         if reason := row.refused or row.differs:
             # Long messages are wrapped.
@@ -261,9 +277,8 @@ class ConnectionsTest(unittest.TestCase):
         sections = [{'etcd3': section} for section in (
             {'hosts': [HOST], 'port': port},
             {'host': HOST, 'port': port},
-            {'url': f'{url}/a/path', 'hosts': ['not a host'], 'protocol': 'https'},
-            {'proxy': url, 'url': 'not a URL'},
-            {'host': address, 'cacert': '/nowhere', 'cert': '/nowhere'},
+            {'url': f'{url}/a/path', 'host': self.servers.closed, 'protocol': 'https'},
+            {'proxy': url, 'url': f'http://{self.servers.closed}'},
         )]
         if has_api_2():
             request = urllib.request.Request(f'{url}/v2/keys/service/demo/config', b'value={"ttl": 30}', method='PUT')
@@ -272,15 +287,23 @@ class ConnectionsTest(unittest.TestCase):
         for section in sections:
             with self.subTest(section):
                 self.compare_etcd(Row(''), section)
+        for row, section in (
+            (Row('url and hosts', differs='connection refused'), {'url': f'http://{self.servers.closed}', 'hosts': [url]}),
+            (Row('a missing file without TLS', differs='cannot use /nowhere'), {'host': address, 'cacert': '/nowhere'}),
+        ):
+            with self.subTest(row.title):
+                self.compare_etcd(row, {'etcd3': section})
 
         for command in (f'user add root:{SECRET}', 'user grant-role root root', f'user add {USER}:{SECRET}', 'role add reader',
                         'role grant-permission reader read --prefix /service/', f'user grant-role {USER} reader', 'auth enable'):
             etcd.checked(*command.split())
         user = {'username': USER, 'password': SECRET}
+        variables = {f'PATRONI_ETCD3_{name.upper()}': it for name, it in user.items()}
         for row, section in (
             (Row('a user'), {'host': address, **user}),
             (Row('a user in the URL'), {'url': f'http://{USER}:{SECRET}@{address}'}),
-            (Row('a user in variables', variables={f'PATRONI_ETCD3_{name.upper()}': it for name, it in user.items()}), {'host': address}),
+            (Row('a user in variables', variables={**variables, 'PATRONI_ETCD3_HOST': address}), {'host': address}),
+            (Row('a user in variables needs another variable', variables=variables, refused='user name is empty'), {'host': address}),
             (Row('url drops the user of the section', refused='user name is empty'), {'url': url, **user}),
             (Row('a wrong password', refused='authentication failed'), {'host': address, **user, 'password': 'wrong'}),
         ):

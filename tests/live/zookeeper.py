@@ -8,10 +8,12 @@ those of a recorded cluster.
 """
 import contextlib
 import json
+import os
 import socket
 import subprocess
 import threading
 import unittest
+import unittest.mock
 
 import etcd
 import full
@@ -111,16 +113,30 @@ class ZooKeeperTest(unittest.TestCase):
         zookeeper = ZooKeeper(self.servers, certificates=certificates)
         Recorded(self.servers, etcd.RECORDED).load(zookeeper)
 
-        def way(**settings):
-            files = {name: str(value) for name, value in settings.items()}
-            return self.way(hosts=zookeeper.secure_hosts, use_ssl=True, **files)
+        def way(hosts=zookeeper.secure_hosts, **settings):
+            files = {name: value and str(value) for name, value in settings.items()}
+            return self.way(hosts=hosts, use_ssl=True, **files)
         own = {'cert': certificates.client, 'key': certificates.client_key}
         self.assertEqual('', self.predict(*way(cacert=certificates.authority, **own)).stderr)
         self.assert_fails('TLS fails', *way(cacert=certificates.authority))
         self.assert_fails('TLS fails', *way(cacert=certificates.client, **own))
         self.assert_fails('cannot use .*nowhere.crt', *way(cacert='nowhere.crt', **own))
-        self.assert_fails('set zookeeper.cacert to them', *way(**own))
-        self.assert_fails('cannot skip the verification of certificates', *way(cacert=certificates.authority, **own), '--insecure')
+        self.assert_fails('not from a trusted authority.*set cacert', *way(**own))
+        self.assertEqual('', self.predict(*way(**own), '--insecure').stderr)
+        self.assertEqual('', self.predict(*way(verify=False, **own)).stderr)
+        encrypted = certificates.path('encrypted.key')
+        certificates.openssl('pkcs8', '-topk8', '-v2', 'aes256', '-passout', f'pass:{SECRET}', '-in', own['key'], '-out', encrypted)
+        locked = {**own, 'cacert': certificates.authority, 'key': encrypted}
+        self.assertEqual('', self.predict(*way(key_password=SECRET, **locked)).stderr)
+        self.assert_fails('password does not decrypt', *way(key_password=f'{SECRET}!', **locked))
+        # The certificate names only the IP address. kazoo checks no name.
+        by_name = [host.replace(HOST, 'localhost') for host in zookeeper.secure_hosts]
+        self.assertEqual('', self.predict(*way(by_name, cacert=certificates.authority, **own)).stderr)
+        with unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=str(certificates.authority)):
+            self.assertEqual('', self.predict(*way(**own)).stderr)
+            self.assert_fails('not valid for this name', *way(by_name, **own))
+        server, = json.loads(self.captured(*way(cacert=certificates.authority, **own))['demo/dcs/servers.json'])['servers']
+        self.assertEqual((True, None), (server['is_leader'], server['error']))
 
     def test_an_endless_answer(self):
         """`patrolint` sees to it that little of it is held."""
@@ -156,6 +172,21 @@ class ZooKeeperTest(unittest.TestCase):
         self.assert_fails(f'{zookeeper.hosts[2]}: no session can be opened: it accepts no client', *way, '--rest-timeout', '1')
         zookeeper.stop(2)
         self.assert_fails('none of 3 servers answers.*connection refused', *way, '--rest-timeout', '1')
+
+    def test_an_observer_and_read_only_mode(self):
+        # Without local sessions, a server in read-only mode opens no session for any client.
+        settings = {'localSessionsEnabled': 'true', 'localSessionsUpgradingEnabled': 'true'}
+        zookeeper = ZooKeeper(self.servers, count=3, observers=1, settings=settings, java=['-Dreadonlymode.enabled=true'])
+        Recorded(self.servers, etcd.RECORDED).load(zookeeper)
+        way = *self.way(hosts=zookeeper.hosts), '--dcs-timeout', '30'
+        servers = json.loads(self.captured(*way)['demo/dcs/servers.json'])['servers']
+        self.assertEqual([False, False, True], [server.get('is_learner', False) for server in servers])
+        zookeeper.stop(0)
+        wait_for(lambda: 'Mode: read-only' in zookeeper.ask(1, 'srvr'), 'read-only mode')
+        outcome = patrolint('check', *way)
+        self.assertIn('PTL511', outcome.stdout)
+        self.assertIn(' is in read-only mode', outcome.text)
+        self.assertIn('demo/dcs/keys.json', self.captured(*way))
 
 
 if __name__ == '__main__':

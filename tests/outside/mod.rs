@@ -5,6 +5,7 @@ mod consul;
 mod consul_outputs;
 #[cfg(feature = "online")]
 mod etcd;
+mod formats;
 mod healthy;
 mod kubernetes;
 mod members;
@@ -13,6 +14,8 @@ mod rate_limits;
 mod recorded_outputs;
 #[cfg(feature = "online")]
 mod server;
+#[cfg(feature = "online")]
+mod tls;
 
 use std::path::Path;
 use std::process::{Command, Stdio};

@@ -27,7 +27,7 @@ pub mod rest_api;
 pub mod server_words;
 pub mod settings;
 pub mod ssh;
-mod tls;
+pub mod tls;
 #[cfg(feature = "zookeeper")]
 pub mod zookeeper;
 

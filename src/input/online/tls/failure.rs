@@ -30,7 +30,7 @@ pub fn explain(error: &(dyn std::error::Error + 'static)) -> Option<String> {
         ),
         Error::AlertReceived(Alert::HandshakeFailure | Alert::ProtocolVersion | Alert::InsufficientSecurity) => (
             "it requires a client certificate, or uses a key or cipher that patrolint does not support",
-            "the server needs TLS 1.2 or 1.3, ECDHE with AES-GCM or ChaCha20, and an RSA, P-256, P-384, P-521 or Ed25519 key",
+            "the server needs TLS 1.2 or 1.3, ECDHE with AES-GCM or ChaCha20, and an RSA, P-256, P-384 or Ed25519 key; P-521 needs TLS 1.3",
         ),
         Error::InvalidMessage(_) => ("it does not answer with TLS", "check the protocol and the port"),
         _ => return None,

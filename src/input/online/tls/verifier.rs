@@ -6,12 +6,12 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::verify_tls13_signature_with_raw_key;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName, SignatureVerificationAlgorithm, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName, SignatureVerificationAlgorithm, TrustAnchor, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, RootCertStore, SignatureScheme};
 use x509_cert::der::oid::db::rfc5280::{ID_CE_NAME_CONSTRAINTS, ID_CE_SUBJECT_ALT_NAME, ID_KP_SERVER_AUTH};
 use x509_cert::der::{Decode, Encode};
-use x509_cert::ext::pkix::ExtendedKeyUsage;
+use x509_cert::ext::pkix::{BasicConstraints, ExtendedKeyUsage, KeyUsage};
 use x509_cert::spki::{AlgorithmIdentifierOwned, ObjectIdentifier, SubjectPublicKeyInfoOwned};
 use x509_cert::{Certificate, Version};
 
@@ -32,6 +32,11 @@ pub(super) enum Refusal {
          directly; add the authority that signed it to cacert"
     )]
     NoDirectIssuer,
+    #[error(
+        "the trusted certificate that signed its certificate has expired, is not valid yet, or is not marked as an authority; \
+         put a valid authority into cacert"
+    )]
+    InvalidAuthority,
 }
 
 impl From<Refusal> for Error {
@@ -114,44 +119,87 @@ impl ServerCertVerifier for Verifier {
 }
 
 #[derive(Debug)]
-struct Authorities {
-    certificates: Vec<CertificateDer<'static>>,
-    roots: RootCertStore,
-}
+struct Authorities(Vec<Authority>);
 
 impl Authorities {
     fn new(certificates: Vec<CertificateDer<'static>>) -> Self {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(certificates.iter().cloned());
-        Self { certificates, roots }
+        Self(certificates.into_iter().filter_map(Authority::new).collect())
     }
 
     fn from_pem(pem: &[u8]) -> Result<Self, &'static str> {
         let certificates = CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>();
         let authorities = Self::new(certificates.map_err(|_| "it contains a malformed certificate")?);
-        if authorities.roots.is_empty() { Err("it contains no valid certificate") } else { Ok(authorities) }
+        if authorities.0.is_empty() { Err("it contains no valid certificate") } else { Ok(authorities) }
     }
 
     /// Verifies everything but the name.
     fn verify(&self, der: &CertificateDer<'_>, others: &[CertificateDer<'_>], now: UnixTime) -> Result<(), Error> {
-        let algorithms = PROVIDER.signature_verification_algorithms.all;
-        let verified = ParsedCertificate::try_from(der).and_then(|parsed| {
-            verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, others, now, algorithms)
-        });
-        let Err(error) = verified else { return Ok(()) };
-        let Ok(certificate) = Certificate::from_der(der) else { return Err(error) };
-        let fields = certificate.tbs_certificate();
-        let is_version_1 = fields.version() == Version::V1 && fields.extensions().is_none();
-        if !is_version_1 && !is_authority(&error) {
-            return Err(error);
-        }
-        verify_dates_and_purpose(&certificate, now)?;
-        let mut issuers = self.certificates.iter().filter_map(|issuer| Certificate::from_der(issuer).ok());
-        if self.certificates.contains(der) || issuers.any(|issuer| has_issued(&issuer, &certificate, der)) {
-            return Ok(());
-        }
-        Err(Refusal::NoDirectIssuer.into())
+        // A server's own certificate needs no right to sign others.
+        let (valid, invalid): (Vec<_>, Vec<_>) = self.0.iter().partition(|it| it.der == *der || it.may_sign(now));
+        verify_chain(&valid, der, others, now).map_err(|error| match verify_chain(&invalid, der, others, now) {
+            Ok(()) => Refusal::InvalidAuthority.into(),
+            Err(_) => error,
+        })
     }
+}
+
+/// A certificate that the settings or the system trust.
+#[derive(Debug)]
+struct Authority {
+    der: CertificateDer<'static>,
+    anchor: TrustAnchor<'static>,
+    /// `None`: only rustls can read it.
+    parsed: Option<Certificate>,
+}
+
+impl Authority {
+    fn new(der: CertificateDer<'static>) -> Option<Self> {
+        let mut store = RootCertStore::empty();
+        store.add(der.clone()).ok()?;
+        Some(Self { anchor: store.roots.pop()?, parsed: Certificate::from_der(&der).ok(), der })
+    }
+
+    /// rustls takes only the name and the key of a trusted certificate. OpenSSL also checks its dates, and that it is an authority.
+    ///
+    /// Source: OpenSSL, crypto/x509/v3_purp.c, `check_ca`, 3.0.
+    fn may_sign(&self, now: UnixTime) -> bool {
+        let Some(certificate) = &self.parsed else { return true };
+        let fields = certificate.tbs_certificate();
+        let is_authority = match (fields.get_extension::<BasicConstraints>(), fields.get_extension::<KeyUsage>()) {
+            (_, Ok(Some((_, usage)))) if !usage.key_cert_sign() => false,
+            (Ok(Some((_, constraints))), _) => constraints.ca,
+            (Ok(None), Ok(Some(_))) => true,
+            _ => fields.version() == Version::V1 && fields.subject() == fields.issuer(),
+        };
+        is_authority && verify_dates(certificate, now).is_ok()
+    }
+}
+
+fn verify_chain(
+    authorities: &[&Authority],
+    der: &CertificateDer<'_>,
+    others: &[CertificateDer<'_>],
+    now: UnixTime,
+) -> Result<(), Error> {
+    let roots: RootCertStore = authorities.iter().map(|authority| authority.anchor.clone()).collect();
+    let algorithms = PROVIDER.signature_verification_algorithms.all;
+    let verified = ParsedCertificate::try_from(der)
+        .and_then(|parsed| verify_server_cert_signed_by_trust_anchor(&parsed, &roots, others, now, algorithms));
+    let Err(error) = verified else { return Ok(()) };
+    let Ok(certificate) = Certificate::from_der(der) else { return Err(error) };
+    let fields = certificate.tbs_certificate();
+    let is_version_1 = fields.version() == Version::V1 && fields.extensions().is_none();
+    if !is_version_1 && !is_authority(&error) {
+        return Err(error);
+    }
+    verify_dates(&certificate, now)?;
+    verify_purpose(&certificate)?;
+    let is_trusted_itself = authorities.iter().any(|authority| authority.der == *der);
+    let mut issuers = authorities.iter().filter_map(|authority| authority.parsed.as_ref());
+    if is_trusted_itself || issuers.any(|issuer| has_issued(issuer, &certificate, der)) {
+        return Ok(());
+    }
+    Err(Refusal::NoDirectIssuer.into())
 }
 
 /// Whether a server's certificate is refused because it is an authority's: rustls has no variant for it.
@@ -164,7 +212,7 @@ fn is_authority(error: &Error) -> bool {
     }
 }
 
-fn verify_dates_and_purpose(certificate: &Certificate, now: UnixTime) -> Result<(), CertificateError> {
+fn verify_dates(certificate: &Certificate, now: UnixTime) -> Result<(), CertificateError> {
     let fields = certificate.tbs_certificate();
     if now.as_secs() < fields.validity().not_before.to_unix_duration().as_secs() {
         return Err(CertificateError::NotValidYet);
@@ -172,7 +220,11 @@ fn verify_dates_and_purpose(certificate: &Certificate, now: UnixTime) -> Result<
     if now.as_secs() > fields.validity().not_after.to_unix_duration().as_secs() {
         return Err(CertificateError::Expired);
     }
-    match fields.get_extension::<ExtendedKeyUsage>() {
+    Ok(())
+}
+
+fn verify_purpose(certificate: &Certificate) -> Result<(), CertificateError> {
+    match certificate.tbs_certificate().get_extension::<ExtendedKeyUsage>() {
         Ok(None) => Ok(()),
         Ok(Some((_, purposes))) if purposes.0.contains(&ID_KP_SERVER_AUTH) => Ok(()),
         _ => Err(CertificateError::InvalidPurpose),
