@@ -2,10 +2,10 @@ name: patrolint
 description: Check Patroni's configuration before it is deployed
 inputs:
   paths:
-    description: Files and directories to check, separated by blanks or line breaks. A name with a blank needs a line of its own
+    description: Files and directories to check, separated by spaces or line breaks. A name with a space needs a line of its own
     default: .
   arguments:
-    description: Further options of patrolint check, separated by blanks or line breaks
+    description: Further options of patrolint check, separated by spaces or line breaks
     default: ""
   version:
     description: If it is set, the job fails unless this release is installed. The tag after @ in uses selects the release

@@ -108,7 +108,8 @@ fn in_junit(output: &str) -> Found {
                 }
                 _ => "note",
             };
-            (code, line.parse().expect("a number"), kind)
+            // A counter follows the line if the name would repeat.
+            (code, line.split(' ').next().and_then(|line| line.parse().ok()).expect("a number"), kind)
         })
         .collect()
 }

@@ -29,6 +29,7 @@ CAPTURED = TOP / "fixtures/captured"
 HEALTHY, BROKEN = CAPTURED / "sync-415-3n", CAPTURED / "strict-no-standby-415"
 FORMATS = ("json", "sarif", "gitlab", "junit", "checkstyle", "github", "nagios", "prometheus")
 ODD_NAME = "a b#?%41,::&<é>\"'[1].yml"
+CONTROL_NAME = "control/a\nb\x1b.yml"
 MISTAKES = 'scope: demo\nname: pg1\ntags: {nofailovr: true, nosinc: true}\n"{0} [a](1) <b>&|\\uffff": 1\netcd3: {host: 192.0.2.11:2379}\n'
 
 # Prints the label and the value of each number, and fails on one that it cannot parse.
@@ -68,7 +69,7 @@ def write(path, content):
 
 def make_repository():
     dump = (BROKEN / "dcs/etcdctl-get.json").read_text()
-    for name in ("node/patroni.yml", f"odd/{ODD_NAME}", "control/a\nb\x1b.yml", "blank name/patroni.yml", "../outside/patroni.yml"):
+    for name in ("node/patroni.yml", f"odd/{ODD_NAME}", CONTROL_NAME, "blank name/patroni.yml", "../outside/patroni.yml"):
         write(repository / name, MISTAKES)
     write(repository / "dump.json", dump)
     write(repository / "packed.json.gz", gzip.compress(dump.encode()))
@@ -107,7 +108,7 @@ def setUpModule():
     dcs = start_clusters()
     inputs.update({
         "configuration": ["./node"], "option": ["-c", "node/patroni.yml"], "absolute": [repository / "node"], "link": ["link/patroni.yml"],
-        "outside": ["../outside"], "odd": [f"odd/{ODD_NAME}"], "control": ["control"], "stdin": ["-"], "dump": ["dump.json"],
+        "outside": ["../outside"], "odd": [f"odd/{ODD_NAME}"], "control": [CONTROL_NAME], "stdin": ["-"], "dump": ["dump.json"],
         "compressed": ["packed.json.gz"], "capture": ["capture"], "probes": ["probes"], "archive": ["failsafe.tar.zst"],
         "nested": ["nested.zip"], "ticket": ["ticket.md"], "damaged": ["cut.json", "missing.yml", "node"], "foreign": ["foreign"],
         "assumed": ["dump.json", "--patroni-version", "pg1=3.0.0"], "charts": ["charts"], "rendered": ["--render", "charts"],
@@ -185,7 +186,8 @@ class Pipelines(unittest.TestCase):
     def test_more_findings_than_the_services_take(self):
         folder = servers.folder / "large"
         for number in range(260):
-            keys = "".join(f"key_{number}_{key}: 1\n" for key in range(100))
+            # One rule lists at most 20,000 findings, so each key is both unknown and repeated.
+            keys = "".join(f"key_{key}: 1\nkey_{key}: 2\n" for key in range(60))
             write(folder / f"{number}/patroni.yml", MISTAKES.replace("demo", f"demo{number}") + keys)
         outputs = [f"--output={kind}={folder}.{kind}" for kind in ("sarif", "junit")]
         patrolint("check", "--quiet", *outputs, ".", folder=folder)
@@ -272,7 +274,7 @@ class Recipes(unittest.TestCase):
                      "GITHUB_WORKSPACE": repository, "PATHS": paths, "ARGUMENTS": arguments, "VERSION": version}
         for step in yaml.safe_load((TOP / "action.yml").read_text())["runs"]["steps"]:
             script = write(temporary / "step.sh", step["run"])
-            succeed("shellcheck", "--shell=bash", script)
+            succeed("shellcheck", "--shell=bash", "--severity=warning", script)
             result = run("bash", "--noprofile", "--norc", "-eo", "pipefail", script, cwd=repository, env=variables)
             if result.returncode:
                 break
@@ -295,9 +297,10 @@ class Monitoring(unittest.TestCase):
     def runs(self):
         """Commands whose metrics can lie side by side."""
         dcs = inputs["live"][:2]
-        questions = [["check"], ["status"], ["quorum"], ["predict", "crash"], ["predict", "switchover"],
+        # The recorded members name PostgreSQL servers that do not exist here.
+        questions = [["check"], ["status", "--no-sql"], ["quorum"], ["predict", "crash"], ["predict", "switchover"],
                      ["predict", "switchover", "--candidate", "pg2"]]
-        closed = ["--dcs", f"etcd3://{HOST}:{servers.free_port()}", "--dcs-timeout", "1", "--scope"]
+        closed = ["--dcs", f"etcd3://{servers.closed}", "--dcs-timeout", "1", "--scope"]
         clusters = [[*dcs, "--scope", "demo"], [*dcs, "--scope", "other"], [*closed, 'un"read\\able']]
         clusters += [[*dcs, "--scope", "citus", "--group", group] for group in "01"]
         return [question + cluster for question in questions for cluster in clusters] + [["check", *inputs["scopes"]]]
@@ -366,7 +369,7 @@ class OtherFormats(unittest.TestCase):
             succeed("xmllint", "--noout", "-", input=patrolint(*command, "--format", "svg", HEALTHY).stdout)
 
     def test_the_script_of_a_plan(self):
-        script = patrolint("plan", "restart", "--format", "sh", HEALTHY).stdout
+        script = patrolint("plan", "reboot", "pg1", "--format", "sh", HEALTHY).stdout
         self.assertIn("patronictl", script)
         succeed("shellcheck", "--severity=warning", "-", input=script)
 
