@@ -49,6 +49,10 @@ impl ClusterView {
     /// Where other members usually listen: on the hosts of Raft's servers, at the port of the own REST API.
     fn partners(&self) -> Vec<Address> {
         let mut partners = Vec::new();
+        // All groups of Citus share one Raft and one scope, and no answer of a member names its group.
+        if self.cluster.group.is_some() {
+            return partners;
+        }
         for server in &self.raft_servers {
             let Some(mut url) = self.own.url().cloned() else { break };
             let is_set = url.set_host(server.url().and_then(|url| url.host_str())).is_ok();

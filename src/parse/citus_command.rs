@@ -9,6 +9,9 @@ use crate::parse::shell::quoted;
 
 const PROGRAM: &str = "patronictl ";
 
+/// After these, a command is meant to be run, even if the sentence goes on behind it.
+const INTRODUCTIONS: [&str; 5] = ["run ", "with ", ": ", "(", "`"];
+
 const COMMANDS_WITH_GROUP: [&str; 14] = [
     "edit-config",
     "failover",
@@ -33,8 +36,9 @@ pub fn with_group(text: &str, scope: &str, group: Option<u32>) -> String {
     let mut parts = text.split(PROGRAM);
     let mut aimed = parts.next().unwrap_or_default().to_owned();
     for part in parts {
+        let is_introduced = INTRODUCTIONS.iter().any(|words| aimed.ends_with(words));
         aimed.push_str(PROGRAM);
-        match end_of_cluster(part, &scope).filter(|_| !part.contains("--group ")) {
+        match end_of_cluster(part, &scope, is_introduced).filter(|_| !part.contains("--group ")) {
             Some(end) => aimed.extend([&part[..end], " --group ", &group.to_string(), &part[end..]]),
             None => aimed.push_str(part),
         }
@@ -43,10 +47,11 @@ pub fn with_group(text: &str, scope: &str, group: Option<u32>) -> String {
 }
 
 /// Where the subcommand and the scope end, if the text begins with a command.
-fn end_of_cluster(text: &str, scope: &str) -> Option<usize> {
+fn end_of_cluster(text: &str, scope: &str, is_introduced: bool) -> Option<usize> {
     let arguments = COMMANDS_WITH_GROUP.iter().find_map(|command| text.strip_prefix(command))?;
     let ends_word = |rest: &&str| !rest.starts_with(|letter: char| letter.is_alphanumeric() || "-_/".contains(letter));
-    let without_scope = (arguments.is_empty() || arguments.starts_with(" -")).then_some(arguments);
+    let is_command = is_introduced || arguments.is_empty() || arguments.starts_with(" -");
+    let without_scope = Some(arguments).filter(|rest| is_command && ends_word(rest));
     Some(text.len() - arguments.strip_prefix(scope).filter(ends_word).or(without_scope)?.len())
 }
 
@@ -58,6 +63,7 @@ mod tests {
     fn commands_get_the_group_and_sentences_do_not() {
         let check = |text: &str, expect: &str| assert_eq!(with_group(text, "demo", Some(1)), expect);
         check("run patronictl edit-config -s ttl=30", "run patronictl edit-config --group 1 -s ttl=30");
+        check("run patronictl resume when it is done", "run patronictl resume --group 1 when it is done");
         check(
             "patronictl pause demo; patronictl restart demo w1",
             "patronictl pause demo --group 1; patronictl restart demo --group 1 w1",

@@ -10,7 +10,7 @@ use crate::folder::folder;
 
 fn clusters(outcome: &Outcome) -> BTreeSet<String> {
     let name = |cluster: &Value| format!("{} {}", cluster["scope"].as_str().unwrap_or("?"), cluster["group"]);
-    outcome.json()["clusters"].as_array().expect("a report lists its clusters").iter().map(name).collect()
+    outcome.json()["inputs"]["clusters"].as_array().expect("a report lists its clusters").iter().map(name).collect()
 }
 
 /// The keys of a paused cluster with one member, as paths and values.
@@ -66,28 +66,49 @@ fn a_table_of_citus_names_its_group_in_the_title() {
     assert_eq!(clusters(&run(&top, &["check", "--format", "json", "list.txt"])), ["demo 1".to_owned()].into());
 }
 
+/// The released program described these scopes wrongly in `capture.json`, and put a configuration into the first group's folder.
+#[test]
+fn captures_of_earlier_releases_have_only_their_real_clusters() {
+    let captures = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/released/7dcedbe/scopes");
+    for (archive, expect) in [
+        ("dot.tar.zst", &[("db-13.4", None)][..]),
+        ("slash.tar.zst", &[("15/main", None)]),
+        ("slash-number.tar.zst", &[("a/1", None)]),
+        ("citus.tar.zst", &[("db-13", Some(0)), ("db-13", Some(4))]),
+    ] {
+        let report = run(captures, &["check", "--format", "json", archive]).json();
+        let found = report["inputs"]["clusters"].as_array().expect("a report lists its clusters").iter();
+        let found: Vec<_> = found.map(|it| (it["scope"].as_str().unwrap_or("?"), it["group"].as_u64())).collect();
+        assert_eq!(found, expect, "{archive}");
+    }
+}
+
 #[cfg(feature = "online")]
 mod online {
-    use std::net::TcpListener;
+    use tokio::net::TcpSocket;
 
     use super::*;
     use crate::outside::server::{Request, Response, serve};
 
-    /// A healthy primary without replicas. It is dead for those who call it `localhost`.
+    /// A healthy primary without replicas.
     fn member(scope: &'static str) -> u16 {
+        leader_in_role(scope, "primary")
+    }
+
+    /// The only member of a cluster. It has the leader key, whatever the role of its PostgreSQL is.
+    fn leader_in_role(scope: &'static str, role: &'static str) -> u16 {
         serve(|port| {
             move |request: &Request| {
                 let api_url = format!("http://127.0.0.1:{port}/patroni");
                 let listed =
                     json!({"name": "pg1", "role": "leader", "state": "running", "api_url": api_url, "timeline": 1});
                 match request.target.as_str() {
-                    _ if request.headers.contains("host: localhost") => Response::new(502, ""),
                     "/cluster" => Response::new(200, json!({"members": [listed], "scope": scope})),
                     "/config" => Response::new(200, json!({"ttl": 30, "loop_wait": 10, "retry_timeout": 10})),
                     "/history" => Response::new(200, "[]"),
                     _ => Response::new(
                         200,
-                        json!({"state": "running", "role": "primary", "timeline": 1, "xlog": {"location": 67_109_000},
+                        json!({"state": "running", "role": role, "timeline": 1, "xlog": {"location": 67_109_000},
                                "patroni": {"version": "4.1.5", "scope": scope, "name": "pg1"}}),
                     ),
                 }
@@ -104,18 +125,25 @@ mod online {
     }
 
     /// Raft with so many servers that listen, and so many that have stopped.
-    fn raft(up: usize, down: usize) -> (Value, Vec<TcpListener>) {
-        let mut listeners: Vec<_> =
-            (0..up + down).map(|_| TcpListener::bind("127.0.0.1:0").expect("a port is free")).collect();
-        let addresses: Vec<_> = listeners.iter().map(|it| it.local_addr().expect("it is bound").to_string()).collect();
-        listeners.truncate(up);
-        (json!({"raft": {"self_addr": addresses[0], "partner_addrs": addresses[1..]}}), listeners)
+    fn raft(up: usize, down: usize) -> (Value, Vec<TcpSocket>) {
+        let closed: Vec<_> = (0..down).map(|_| closed("127.0.0.1:0")).collect();
+        let ports = (0..up).map(|_| serve(|_| |_: &Request| Response::new(400, "")));
+        let ports = ports.chain(closed.iter().map(|socket| socket.local_addr().expect("it is bound").port()));
+        let addresses: Vec<_> = ports.map(|port| format!("127.0.0.1:{port}")).collect();
+        (json!({"raft": {"self_addr": addresses[0], "partner_addrs": addresses[1..]}}), closed)
+    }
+
+    /// Refuses connections. It is bound, so that no other program can listen there.
+    fn closed(address: &str) -> TcpSocket {
+        let socket = TcpSocket::new_v4().expect("a socket can be made");
+        socket.bind(address.parse().expect("it is an address")).expect("the address is free");
+        socket
     }
 
     /// patronictl reads Raft and Exhibitor, and every member shows the same at `/cluster` and `/config`.
     #[test]
     fn raft_and_exhibitor_are_read_through_the_members() {
-        let (raft, _listeners) = raft(3, 0);
+        let (raft, _closed) = raft(3, 0);
         let own = format!("127.0.0.1:{}", member("demo"));
         for dcs in [raft, json!({"exhibitor": {"hosts": ["127.0.0.1"], "port": member("other")}})] {
             let outcome = ask("members-raft", &own, dcs, &["status", "--no-sql", "--format", "json"]);
@@ -128,20 +156,34 @@ mod online {
     fn a_lost_majority_of_raft_is_reported() {
         let own = format!("127.0.0.1:{}", member("demo"));
         for (up, down, is_reported) in [(1, 2, true), (3, 0, false), (0, 3, false)] {
-            let (raft, _listeners) = raft(up, down);
+            let (raft, _closed) = raft(up, down);
             let outcome = ask("members-majority", &own, raft, &["check", "--format", "json"]);
             assert_eq!(outcome.problems().contains(&"PTL511".to_owned()), is_reported, "{up} up, {down} down");
         }
     }
 
+    /// When Raft loses its majority, the primary demotes itself. It keeps the leader key, and nobody reports `cluster_unlocked`.
+    #[test]
+    fn a_demoted_leader_of_raft_is_an_outage() {
+        let own = format!("127.0.0.1:{}", leader_in_role("demo", "replica"));
+        let (raft, _closed) = raft(1, 2);
+        let outcome = ask("members-demoted", &own, raft, &["status", "--no-sql", "--format", "nagios"]);
+        assert_eq!(outcome.code, 2, "{}", outcome.stdout);
+    }
+
     /// The other members go on answering when the local Patroni is down.
     #[test]
+    #[cfg(target_os = "linux")] // Other systems have no second address on loopback.
     fn another_member_answers_for_a_dead_one() {
         let port = member("demo");
-        let (own, other) = (format!("localhost:{port}"), format!("http://127.0.0.1:{port}"));
+        let (own, other) = (format!("127.0.0.2:{port}"), format!("http://127.0.0.1:{port}"));
+        let _dead = closed(&own);
         let status = ["status", "--no-sql", "--format", "json"];
-        let (raft, _listeners) = raft(3, 0);
-        assert_eq!(ask("members-dead", &own, raft, &status).json()["leader"], "pg1");
+        let (raft, _closed) = raft(3, 0);
+        assert_eq!(ask("members-dead", &own, raft.clone(), &status).json()["leader"], "pg1");
+        // With Citus, that member may belong to another group.
+        let citus = json!({"raft": raft["raft"], "citus": {"group": 1, "database": "citus"}});
+        assert!(ask("members-dead", &own, citus, &["status", "--no-sql"]).stderr.contains("--member-url"));
         let exhibitor = json!({"exhibitor": {"hosts": ["127.0.0.1"], "port": port}});
         let arguments = [&status[..], &["--member-url", &other]].concat();
         assert_eq!(ask("members-dead", &own, exhibitor, &arguments).json()["leader"], "pg1");

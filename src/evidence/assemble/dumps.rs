@@ -177,6 +177,7 @@ impl Assembly {
 
     /// Adds the clusters that only configurations, REST answers or descriptions of captures name.
     pub(super) fn add_clusters_without_keys(&mut self) {
+        self.name_captures_after_their_keys();
         let mut named = self.clusters_with_namespace();
         let others = self.clusters_without_namespace();
         named.extend(
@@ -190,9 +191,27 @@ impl Assembly {
             let is_of_group = |index: &usize| {
                 id.2.is_none() || self.snapshot.clusters[*index].group.is_none_or(|group| Some(group) == id.2)
             };
-            let fitting: Vec<usize> = of_scope.into_iter().filter(is_of_group).collect();
+            let mut fitting: Vec<usize> = of_scope.into_iter().filter(is_of_group).collect();
+            // Earlier releases put a node's configuration into the folder of the first group.
+            if fitting.is_empty() {
+                let all = self.scopes.get(&id.1).into_iter().flatten().copied();
+                fitting.extend(all.filter(|index| is_id(&self.snapshot.clusters[*index], &id)));
+            }
             let clusters = if fitting.is_empty() { vec![self.add_cluster(id, None)] } else { fitting };
             clusters.into_iter().for_each(|cluster| self.place(&file, cluster));
+        }
+    }
+
+    /// Earlier releases described the scope `db-13.4` as group 4 of `db-13`, and `15/main` as `15`. The keys were right.
+    fn name_captures_after_their_keys(&mut self) {
+        for (file, capture) in &mut self.captures {
+            let keys = format!("{}dcs", file.strip_suffix("capture.json").unwrap_or(file));
+            let mut beside = self.places.range((keys.clone(), 0)..=(keys, usize::MAX));
+            let (Some((_, only)), None) = (beside.next(), beside.next()) else { continue };
+            let cluster = &self.snapshot.clusters[*only];
+            if cluster.scope != capture.scope && cluster.scope.starts_with(&capture.scope) {
+                (capture.scope, capture.group) = (cluster.scope.clone(), cluster.group);
+            }
         }
     }
 

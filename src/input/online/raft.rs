@@ -16,10 +16,12 @@ use crate::input::online::settings::Limits;
 pub async fn servers(addresses: &[Address], limits: Limits) -> Vec<DcsServer> {
     let addresses = addresses.iter().filter_map(Address::host_and_port).take(limits.servers);
     let mut servers = join_all(addresses.map(|(host, port)| server(host, port, limits.dcs))).await;
-    if servers.iter().all(|server| server.error.is_some()) {
+    if servers.iter().all(|server| server.error.is_some() || server.not_checked.is_some()) {
         for server in &mut servers {
             server.error = None;
-            server.not_checked = Some("this host reaches no Raft port; run patrolint on a member".to_owned());
+            server
+                .not_checked
+                .get_or_insert_with(|| "this host reaches no Raft port; run patrolint on a member".to_owned());
         }
     }
     servers
@@ -34,12 +36,16 @@ pub fn lost_majority(servers: &[DcsServer]) -> Option<String> {
 }
 
 async fn server(host: &str, port: u16, timeout: Duration) -> DcsServer {
+    let endpoint = if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
     let error = match tokio::time::timeout(timeout, TcpStream::connect((host, port))).await {
         Ok(Ok(_)) => None,
         Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => Some("connection refused".to_owned()),
+        Ok(Err(error)) if error.kind() == ErrorKind::PermissionDenied => {
+            let reason = "this host forbids the connection; run patrolint as Patroni's user on a member";
+            return DcsServer { endpoint, not_checked: Some(reason.to_owned()), ..DcsServer::default() };
+        }
         Ok(Err(error)) => Some(format!("cannot connect: {error}")),
         Err(_) => Some(format!("no answer within {} s", timeout.as_secs_f64())),
     };
-    let endpoint = if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
     DcsServer { endpoint, error, ..DcsServer::default() }
 }

@@ -1,5 +1,6 @@
 //! Whether there is a primary now, and whether a replica can come back.
 
+use crate::evidence::Dcs;
 use crate::evidence::wal_retention::{SlotLifetime, WalRetention};
 use crate::parse::python;
 use crate::rules::facts::Subject;
@@ -8,10 +9,16 @@ use crate::rules::functions::Hit;
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 
-/// The members that see no leader, if the input lacks the keys of the DCS and no member answers as a primary.
+/// The members that see no leader, if the keys of the DCS are missing or unconfirmed and no member answers as a primary.
 pub fn members_without_leader(subject: &Subject<'_>) -> Found {
     let scene = subject.scene;
-    let Some(cluster) = scene.cluster.filter(|_| !scene.settles_state()) else { return Ok(Vec::new()) };
+    let Some(cluster) = scene.cluster else { return Ok(Vec::new()) };
+    let has_stale_leader = scene.leader().is_some() && cluster.dcs.as_ref().is_some_and(Dcs::is_unconfirmed);
+    // Without a majority, each member of Raft keeps the old leader key in its own copy, and never reports `cluster_unlocked`.
+    let has_own_copies = cluster.is_read_through_members && cluster.dcs_unreachable.is_some();
+    if scene.settles_state() && !has_stale_leader && !has_own_copies {
+        return Ok(Vec::new());
+    }
     let (mut hit, mut names) = (Hit::default(), Vec::new());
     for (name, answer) in cluster.rest.keys().filter_map(|name| Some((name, scene.rest_json(name)?))) {
         let flag = |field: &str| answer.get(field).filter(|node| python::truthy(&node.value));
@@ -21,7 +28,7 @@ pub fn members_without_leader(subject: &Subject<'_>) -> Found {
         if leads || flag("failsafe_mode_is_active").is_some() {
             return Ok(Vec::new());
         }
-        if let Some(node) = flag("cluster_unlocked") {
+        if let Some(node) = flag("cluster_unlocked").or_else(|| flag("role").filter(|_| has_own_copies)) {
             hit.labels.push(Label { span: node.span, text: String::new() });
             names.push(name.clone());
         }
