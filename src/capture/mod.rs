@@ -39,6 +39,7 @@ use crate::input::online::clock;
 use crate::input::online::rest_api::Members;
 use crate::input::online::settings::{Dcs, Limits, Tls};
 use crate::input::online::{self, DcsReader, Keys, OnlineError, raft};
+use crate::parse::dump::UNCONFIRMED;
 use crate::parse::key_layout::with_single_slashes;
 
 /// How often a picture is taken before a cluster that will not hold still is taken as it is.
@@ -233,17 +234,21 @@ async fn once(
     prefix: &str,
     progress: &dyn Progress,
 ) -> Result<Taken, CaptureError> {
-    let (told, servers) = join(keys_and_members(target, readers, prefix, progress), readers.servers.servers()).await;
+    let (told, mut servers) = join(keys_and_members(target, readers, prefix, progress), readers.servers.servers()).await;
     let Read { mut keys, asked, withheld } = told?;
     if let (Ok(keys), Dcs::Raft(_)) = (&mut keys, &target.dcs) {
         // Patroni reads its own copy of the keys, so its answers do not show that.
         keys.stale = raft::lost_majority(&servers);
     }
+    if let (Ok(_), Dcs::Kubernetes(_)) = (&keys, &target.dcs) {
+        // One address stands for all API servers. The lists needed a majority of etcd, so a single server's failure is no outage.
+        servers.iter_mut().for_each(|server| server.error = None);
+    }
     let withheld = keys.iter().filter_map(|keys| keys.withheld.clone()).chain(withheld).collect();
     let stale = keys.iter().filter_map(|keys| keys.stale.as_ref());
     let stale = stale.map(|why| match target.dcs {
         Dcs::Raft(_) => why.clone(),
-        _ => format!("no majority of its servers confirmed it: {why}"),
+        _ => format!("{UNCONFIRMED}: {why}"),
     });
     let doubts = stale.chain(keys.iter().flat_map(|keys| keys.doubts.iter().cloned())).collect();
     Ok(Taken { keys, servers, asked, doubts, withheld })

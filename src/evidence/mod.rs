@@ -258,6 +258,11 @@ impl Dcs {
         self.keys.contains_key(key) || self.stated.contains(key) || is_shown && self.incomplete.is_none()
     }
 
+    /// Whether one server gave the keys without a majority. No key expires then, so the leader key outlives the primary.
+    pub fn is_unconfirmed(&self) -> bool {
+        self.doubts.iter().any(|doubt| doubt.starts_with(crate::parse::dump::UNCONFIRMED))
+    }
+
     /// Whether it comes from objects of Kubernetes, and the one with the leader key is not among them.
     pub fn lacks_leader_object(&self) -> bool {
         let lacks_leader = matches!(&self.extent, Extent::Only(keys) if !keys.contains("leader"));

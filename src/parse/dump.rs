@@ -70,6 +70,9 @@ pub enum Form {
     Native,
 }
 
+/// How the doubt about keys begins that one server gave without a majority. Captures contain it, so it must not change.
+pub const UNCONFIRMED: &str = "no majority of its servers confirmed it";
+
 /// Keys of a DCS, not yet separated by cluster.
 #[derive(Clone, Debug)]
 pub struct KeyDump {

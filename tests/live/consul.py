@@ -20,6 +20,7 @@ from servers import HOST, Certificates, Recorded, Servers, binary, patrolint, wa
 from stores.consul import Consul
 
 RELEASE = '4.1.5'
+HEALTHY = 'sync-415-3n'
 READ_KEYS = 'key_prefix "service/demo/" { policy = "read" }\n'
 READ_NODES = 'node_prefix "" { policy = "read" }\n'
 READ_HEALTH = 'operator = "read"\n'
@@ -65,7 +66,7 @@ class ConsulTest(unittest.TestCase):
     def assert_both_read(self, section, *arguments, **variables):
         self.assertIn('Leader', (self.patronictl(section, *arguments, **variables) or {}).values())
         outcome = self.check(section, *arguments, **variables)
-        self.assertEqual((0, ''), (outcome.code, outcome.stderr), outcome.stdout)
+        self.assertEqual((0, ''), (outcome.code, outcome.stderr), outcome.stdout and problems(outcome.json))
         self.assertEqual([], severities(outcome, 'PTL505', 'PTL509', 'PTL511'))
 
     def assert_neither_reads(self, reason, section, **variables):
@@ -90,7 +91,8 @@ class Connections(ConsulTest):
     assert_works = etcd.EtcdTest.assert_works
 
     def setUp(self):
-        self.recorded = Recorded(self.servers, etcd.RECORDED).load(self.consul)
+        self.consul.delete('/service/demo/', recurse=True)
+        self.recorded = Recorded(self.servers, HEALTHY).load(self.consul)
         self.host, self.token = self.consul.agent.host, self.consul.token
 
     def test_every_command_reads_and_nothing_is_written(self):
@@ -184,7 +186,7 @@ class Connections(ConsulTest):
 class DeadServers(ConsulTest):
 
     def test_one_server_and_then_the_majority(self):
-        Recorded(self.servers, etcd.RECORDED).load(self.consul)
+        Recorded(self.servers, HEALTHY).load(self.consul)
         client = self.consul.client('client')
         operator, gossip, blind = (self.section(READ_KEYS + more, client) for more in (READ_HEALTH, READ_NODES, ''))
         on_server = blind | {'host': self.consul.agent.host}
@@ -211,6 +213,7 @@ class DeadServers(ConsulTest):
             self.assertEqual(['error'], severities(outcome, 'PTL511'), problems(outcome.json))
             self.assertEqual(['warning'], severities(outcome, 'PTL505', 'PTL509'), problems(outcome.json))
         self.assertEqual(2, patrolint('check', '--online', '-c', self.configuration(blind), '--format', 'nagios').code)
+        self.assertEqual(3, patrolint('predict', 'switchover', '--online', '-c', self.configuration(blind)).code)
 
 
 class RealCluster(ConsulTest):

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Records what the program `consul` and Consul's API print about a real cluster, into fixtures/outputs/consul.
+"""Records what the program `consul` and Consul's API print about a real cluster, into fixtures/outputs/consul and fixtures/healthy/consul.
 
 tests/live/record_consul.py
 """
 
+import health
 from lab import Lab
 from servers import TOP, Servers, wait_for
 from stores.consul import Consul
@@ -75,5 +76,5 @@ def record(consul):
 if __name__ == "__main__":
     with Servers() as servers:
         store = Consul(servers)
-        Lab(servers, "4.1.5", mode="on", store=store)
+        health.record(Lab(servers, "4.1.5", mode="on", store=store), "consul")
         record(store)

@@ -5,7 +5,8 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::server::{Request, Response, serve};
-use super::{Outcome, run_with};
+use super::{Outcome, run, run_with};
+use crate::folder::folder;
 
 const TOKEN: &str = "hunter2";
 
@@ -151,4 +152,32 @@ fn a_dead_server_is_reported_or_not_checked() {
 fn a_lost_majority_is_an_error() {
     let outcome = Consul { has_leader: false, allows_operator: false, ..HEALTHY }.check();
     assert_eq!(severity(&outcome, "PTL511").as_deref(), Some("error"));
+}
+
+/// A capture of a cluster whose Consul has no leader, in which pg1 answers with these fields.
+fn without_majority(name: &str, mut answer: Value) -> std::path::PathBuf {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/healthy/consul/dcs/keys.json");
+    let mut keys: Value = serde_json::from_str(&fs::read_to_string(path).expect("it is recorded")).expect("it is JSON");
+    keys["doubts"] = json!(["no majority of its servers confirmed it: HTTP status 500: No cluster leader"]);
+    answer["state"] = json!("running");
+    answer["cluster_unlocked"] = json!(true);
+    answer["patroni"] = json!({"version": "4.1.5", "scope": "demo", "name": "pg1"});
+    folder("consul", name, &[("dcs/keys.json", &keys.to_string()), ("rest/pg1/patroni.json", &answer.to_string())])
+}
+
+/// Without a majority no session expires, so a stale read still has the leader key after the primary has demoted itself.
+#[test]
+fn a_stale_leader_key_does_not_hide_an_outage() {
+    let top = without_majority("demoted", json!({"role": "replica", "xlog": {"received_location": 9}}));
+    assert_eq!(severity(&run(&top, &["check", "--format", "json", "."]), "PTL452").as_deref(), Some("error"));
+    assert_eq!(run(&top, &["status", "--format", "nagios", "."]).code, 2);
+    assert_eq!(run(&top, &["predict", "switchover", "."]).code, 3);
+}
+
+/// In failsafe mode the primary keeps running, but the DCS is as unavailable.
+#[test]
+fn a_stale_leader_key_does_not_end_failsafe_mode() {
+    let answer = json!({"role": "primary", "xlog": {"location": 9}, "failsafe_mode_is_active": true});
+    let outcome = run(without_majority("failsafe", answer), &["check", "--format", "json", "."]);
+    assert_eq!((severity(&outcome, "PTL501").as_deref(), severity(&outcome, "PTL452")), (Some("error"), None));
 }

@@ -179,6 +179,10 @@ impl Assembly {
                 }
             }
         }
+        // Patroni can neither take nor renew the leader key there, so these keys are no state to predict from.
+        for cluster in self.snapshot.clusters.iter_mut().filter(|it| it.dcs.as_ref().is_some_and(Dcs::is_unconfirmed)) {
+            cluster.dcs_unreachable.get_or_insert_with(|| "no majority of its servers confirmed the keys".to_owned());
+        }
     }
 
     /// When each cluster was read: from the description of the capture, else when a member last saw the DCS or as the

@@ -169,7 +169,9 @@ pub fn failsafe_members(subject: &Subject<'_>) -> Found {
         }
     }
     let primary = scene.world().and_then(|world| Failsafe::of(world)?.primary).unwrap_or_default();
-    Ok(if names.is_empty() { Vec::new() } else { vec![hit.with("names", names).with("primary", primary)] })
+    let is_unconfirmed = scene.cluster.and_then(|cluster| cluster.dcs.as_ref()).is_some_and(|dcs| dcs.is_unconfirmed());
+    let hit = hit.with("primary", primary).with("is_unconfirmed", is_unconfirmed);
+    Ok(if names.is_empty() { Vec::new() } else { vec![hit.with("names", names)] })
 }
 
 /// The request in `/failover`, as Patroni reads it.

@@ -136,8 +136,8 @@ class Consul(Store):
     def put(self, key, value):
         self.agent.json("PUT", "kv" + urllib.parse.quote(key), value.encode())
 
-    def delete(self, key):
-        self.agent.json("DELETE", "kv" + urllib.parse.quote(key))
+    def delete(self, key, recurse=False):
+        self.agent.json("DELETE", "kv" + urllib.parse.quote(key) + ("?recurse" if recurse else ""))
 
     def items(self, prefix):
         status, text = self.agent.request("GET", f"kv{urllib.parse.quote(prefix)}?recurse&stale")
