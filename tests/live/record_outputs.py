@@ -30,13 +30,22 @@ def run(command, variables, stdin=""):
                           env={**os.environ, "LC_ALL": "C.UTF-8", **variables}, timeout=120, check=False).stdout
 
 
+def without_folder(text, folder):
+    """Replaces a path by one of the same length, so that tables stay aligned. psql may have wrapped it at any letter."""
+    pattern = r"((?:[.…]│?\n[ |│]*[.…])?)".join(map(re.escape, folder))
+    neutral = "/srv/".ljust(len(folder), "x")
+    return re.sub(pattern, lambda found: "".join(letter + wrap for letter, wrap in zip(neutral, [*found.groups(), ""])), text)
+
+
 def write(name, outputs, servers):
     path = OUTPUTS / f"{name}.txt"
     path.parent.mkdir(parents=True, exist_ok=True)
     text = "".join(f"$ {command}\n{output}" for command, output in outputs)
     # etcdctl logs each of up to 100 attempts; the first one shows what they look like.
     text = re.sub(r'(?m)^{"level".*"attempt":[1-9].*\n', "", text)
-    path.write_text(text.replace(str(servers.folder), "/srv").replace(SECRET, "PASSWORD"))
+    # Java lists the loggers that happen to be installed.
+    text = re.sub(r"(?m)^SLF4J: Found binding.*\n", "", text)
+    path.write_text(without_folder(text, str(servers.folder)).replace(SECRET, "PASSWORD"))
     print(path.relative_to(TOP), flush=True)
 
 
@@ -122,9 +131,9 @@ def etcdctl(folder, servers):
     situation("no-user", [*of_servers, f"etcdctl get --prefix {PREFIX}"])
     etcd.checked("--user", f"root:{SECRET}", "auth", "disable")
 
-    # Every server also advertises an address that they all have, and that sorts first.
+    # Every server also advertises an address that they all have. It sorts first, because its port was reserved before theirs.
     for number, command in enumerate(etcd.commands):
-        command[command.index("--advertise-client-urls") + 1] += f",http://{HOST}:1"
+        command[command.index("--advertise-client-urls") + 1] += f",http://{servers.closed}"
         restart(number)
     situation("several-urls", [*in_each_format("member list"), "etcdctl endpoint status --cluster", "etcdctl endpoint health --cluster"])
 
@@ -161,7 +170,7 @@ def postgresql(servers):
     lab = Lab(servers, "4.1.5", "on", settings={"synchronous_node_count": 2})
     # The history gets a line.
     lab.ctl("switchover", "--candidate", "pg2", "--force")
-    wait_for(lambda: lab.leader() == "pg2" and "history" in lab.keys(), "the switchover")
+    wait_for(lambda: lab.leader() == "pg2" and lab.keys().get("history"), "the switchover")
     lab.wait_until_healthy()
     leader = lab.nodes["pg2"]
 
@@ -233,7 +242,8 @@ def zookeeper(servers):
     write("zookeeper/healthy", [(command, without_metrics(text)) for command, text in words([leader, follower])], servers)
 
     # zkCli shows its prompt only with JLine, which Debian's package leaves out, and on a terminal, which script(1) provides.
-    programs.unpack("bookworm", ["libjline2-java", "libjansi1-java", "libjansi-native-java", "libhawtjni-runtime-java"], servers.folder / "jline")
+    packages = ["libjline2-java", "libjansi1-java", "libjansi-native-java", "libhawtjni-runtime-java"]
+    programs.unpack("bookworm", packages, servers.folder / "jline")
     jars = f"{JAR}:{servers.folder}/jline/usr/share/java/*:/usr/share/java/*"
     client = f"java -cp '{jars}' org.apache.zookeeper.ZooKeeperMain -server {ensemble.hosts[0]}"
     typed = [f"ls {PREFIX}members", f"get {PREFIX}failover", f"get -s {PREFIX}leader", *(f"get {key}" for key in healthy_keys()), "quit"]

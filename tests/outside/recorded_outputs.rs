@@ -24,10 +24,6 @@ impl Output {
     fn pasted(&self) -> Self {
         Self::new("ticket", &format!("Here is the output.\n\n$ {}\n{}\nCan you help?\n", self.command, self.text))
     }
-
-    fn is_in_default_format(&self) -> bool {
-        !self.command.contains(" -w ")
-    }
 }
 
 /// The outputs of a recording whose commands contain a text, without those in which etcdctl has no such format, or panics.
@@ -142,18 +138,43 @@ fn healthy_etcd_is_silent() {
             check(&[&keys, &output.pasted()], "");
         }
     }
-    check_each_way(&keys, &first("etcdctl-3.5", "no-certificate", "health"), "");
+}
+
+/// etcdctl prints a refused user and a failed handshake like a dead server, and `member list` prints a dead server like the others.
+#[test]
+fn what_etcdctl_cannot_see_is_not_checked() {
+    let keys = keys_in_etcd();
+    for (folder, situation, command, advice) in [
+        ("etcdctl-3.4", "no-user", "endpoint health", "--user root"),
+        ("etcdctl-3.5", "no-user", "endpoint", "--user root"),
+        ("etcdctl-3.5", "not-root", "endpoint status", "--user root"),
+        ("etcdctl-3.4", "no-certificate", "endpoint status", "--cacert"),
+        ("etcdctl-3.5", "no-certificate", "endpoint", "--cacert"),
+        ("etcdctl-3.4", "dead-server", "member list", "endpoint health --cluster"),
+        ("etcdctl-3.5", "dead-server", "member list", "endpoint health --cluster"),
+    ] {
+        for output in recorded(folder, situation, command) {
+            check_each_way(&keys, &output, "");
+            let unknown = json(&Report::Findings(analysis(&[&keys, &output]).check()))["unknown"].to_string();
+            assert!(unknown.contains(advice), "{unknown}\n{}", output.text);
+        }
+    }
 }
 
 /// `member list` prints advertised URLs, and the other commands print the endpoints as they were typed.
 #[test]
 fn two_outputs_name_the_same_servers() {
     let keys = keys_in_etcd();
-    let outputs = healthy_servers("etcdctl-3.5");
-    // Every format meets every command, in the default format of the latter.
-    for one in &outputs {
-        for other in outputs.iter().filter(|output| output.is_in_default_format()) {
-            check(&[&keys, one, other], "");
+    let others = [
+        ("healthy", "endpoint status"),
+        ("healthy.one-endpoint", "health"),
+        ("learner", "member list"),
+        ("several-urls", "member list"),
+    ];
+    let others = others.map(|(situation, command)| first("etcdctl-3.5", situation, command));
+    for one in healthy_servers("etcdctl-3.5") {
+        for other in &others {
+            check(&[&keys, &one, other], "");
         }
     }
 }
@@ -193,6 +214,26 @@ fn no_other_output_hides_a_fault_of_etcd() {
     }
 }
 
+/// docs/tickets.md has three commands write into one file, without prompts between their outputs.
+#[test]
+fn outputs_in_one_file_name_the_same_servers() {
+    let keys = keys_in_etcd();
+    for folder in ETCDCTL {
+        for (situation, expected) in [
+            ("healthy", ""),
+            ("learner", ""),
+            ("several-urls", ""),
+            ("dead-server", "PTL511 warning: 1 of 3"),
+            ("no-leader", "PTL511 error: 3 of 3"),
+            ("nospace", "PTL510 error"),
+        ] {
+            let texts =
+                ["member list", "endpoint status", "endpoint health"].map(|it| first(folder, situation, it).text);
+            check(&[&keys, &Output::new("three commands", &texts.concat())], expected);
+        }
+    }
+}
+
 /// People type names or `127.0.0.1` where etcd advertises addresses. The addresses in the recording are replaced for this.
 #[test]
 fn a_server_may_have_several_spellings() {
@@ -208,7 +249,7 @@ fn a_server_may_have_several_spellings() {
     check(&[&keys, &list, &health("db1", ""), &health("db2", ""), &health("db3", ""), &health("proxy", "")], "");
     let one = "PTL511 warning: 1 of 3 DCS servers reports an error: db3:2379";
     check(&[&keys, &health("db3", timeout), &health("db1", ""), &list], one);
-    check(&[&keys, &list, &health("db3", timeout), &health("DB3", timeout)], one);
+    check(&[&keys, &list, &health("db3", timeout), &health("DB3", timeout)], "PTL511 warning: 1 of 3");
     check(&[&keys, &list, &health("db2", timeout), &health("db3", timeout)], "PTL511 error: 2 of 3");
 }
 

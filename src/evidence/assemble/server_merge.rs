@@ -82,11 +82,18 @@ fn drop_shared_addresses(file: &mut Vec<DcsServer>) {
             server.other_endpoints = own;
         }
     }
-    // With `--cluster` etcdctl asks such an address once for each member, on a host where perhaps no server runs.
-    let count = |url: &str| listed.iter().filter(|server| server.endpoint == url).count();
-    if listed.iter().any(|server| count(&server.endpoint) == 1) {
-        let is_shared = |url: &str| kind(url) == AddressKind::Unspecific && 2 < count(url);
-        file.retain(|server| server.id.is_some() || !is_shared(&server.endpoint));
+    // With `--cluster` etcdctl asks such an address once for each member, on a host where perhaps no server runs. A file may hold
+    // several outputs, so the address is recognised by having been asked at least twice as often as any other.
+    let asked: Vec<&str> =
+        listed.iter().filter(|server| server.name.is_none()).map(|server| server.endpoint.as_str()).collect();
+    let count = |url: &str| asked.iter().filter(|other| **other == url).count();
+    let Some(most_asked) = asked.iter().copied().max_by_key(|url| count(url)) else { return };
+    let next_count = asked.iter().copied().filter(|url| *url != most_asked).map(count).max();
+    let stands_out = next_count.is_some_and(|next| (2 * next).max(3) <= count(most_asked));
+    // Each member's own address is asked as well. Without those rows, somebody has only retried a dead server.
+    let has_own_addresses = 2 * count(most_asked) <= asked.len();
+    if stands_out && has_own_addresses && kind(most_asked) == AddressKind::Unspecific {
+        file.retain(|server| server.id.is_some() || server.endpoint != most_asked);
     }
 }
 
