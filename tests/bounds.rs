@@ -203,7 +203,7 @@ fn what_is_not_read_of_a_file_is_named() {
         (
             "check",
             "status.txt",
-            format!("| ENDPOINT | VERSION |\n{}", repeated(101, "| 10.0.0.§:2379 | 3.5.9 |\n")),
+            format!("| ENDPOINT | ID | VERSION |\n{}", repeated(101, "| 10.0.0.§:2379 | § | 3.5.9 |\n")),
             "it lists more than 100 servers",
         ),
         (
