@@ -392,7 +392,9 @@ fn a_format_is_written_or_refused() {
             if formats.contains(&expected) {
                 assert_eq!((format_of(&run.stdout), run.stderr.as_str()), (expected, ""), "{command:?} {format}");
             } else {
-                assert_eq!((run.code, run.stdout.as_str()), (2, ""), "{command:?} {format}");
+                // For Nagios a wrong command line is UNKNOWN.
+                let refusal = if format == "nagios" { (3, false) } else { (2, true) };
+                assert_eq!((run.code, run.stdout.is_empty()), refusal, "{command:?} {format}");
                 assert!(run.stderr.contains("possible values: text, json"), "{command:?} {format}: {}", run.stderr);
             }
         }
