@@ -154,13 +154,9 @@ impl OnlineOptions {
 
 /// The error does not repeat the URL, because it can contain a password.
 fn member_address(url: &str) -> Result<Address, Failure> {
-    let address = Address::configured(url);
-    match address.url().map(|url| url.scheme()) {
-        Some("http" | "https") => Ok(address.at("/patroni")),
-        _ => {
-            Err(Failure::new("--member-url is not the URL of a REST API").with_help("for example http://10.0.0.1:8008"))
-        }
-    }
+    connection::member_url(url).ok_or_else(|| {
+        Failure::new("--member-url is not the URL of a REST API").with_help("for example http://10.0.0.1:8008")
+    })
 }
 
 /// Shows on a terminal how many members have answered; nothing elsewhere.

@@ -340,6 +340,12 @@ fn own_api_url(settings: &Section) -> Option<Address> {
     (host != "0.0.0.0" && host != "::").then(|| server(protocol, &host, port.unwrap_or(8008)).at("/patroni"))
 }
 
+/// The REST API at a URL that the user names, if it is one of HTTP.
+pub fn member_url(url: &str) -> Option<Address> {
+    let address = Address::configured(url);
+    matches!(address.url()?.scheme(), "http" | "https").then(|| address.at("/patroni"))
+}
+
 /// Source: patroni/dcs/raft.py, `KVStoreTTL.__init__`, 4.1.5: a node may list itself among its partners.
 fn raft_servers(section: &Section) -> Vec<Address> {
     let written = ["self_addr", "partner_addrs"].into_iter().filter_map(|name| section.get(name)).flat_map(list);
