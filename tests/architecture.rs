@@ -55,7 +55,7 @@ const ADDRESSING: [&str; 5] = [
     "src/input/online/address.rs",
     "src/input/online/etcd.rs",
     "src/input/online/kubernetes.rs",
-    "src/input/online/zookeeper.rs",
+    "src/input/online/zookeeper/mod.rs",
     "src/model/config/connection.rs",
 ];
 

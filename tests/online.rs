@@ -169,6 +169,7 @@ impl State {
             "/v3/maintenance/status" => {
                 json!({ "header": header, "version": "3.5.9", "dbSize": "36864", "leader": "2" })
             }
+            "/health" => json!({ "health": "true" }),
             "/patroni" => {
                 let file = top().join(CAPTURE).join("rest").join(query).join("patroni.json");
                 return match std::fs::read_to_string(file) {

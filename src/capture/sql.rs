@@ -123,7 +123,7 @@ impl SqlTarget {
 
     /// The first of a member's addresses that lets the reader in.
     async fn connect<'a>(&self, servers: &[&'a Server]) -> Result<(&'a Server, Session), SqlError> {
-        let mut failure = SqlError::Unreachable(std::io::ErrorKind::AddrNotAvailable);
+        let mut failure = SqlError::NoAddress;
         for server in servers {
             match Session::open(server, &self.reader, Purpose::Database(&self.reader.database), self.limit).await {
                 Ok(session) => return Ok((server, session)),

@@ -22,6 +22,8 @@ pub struct Coverage {
     pub gaps: Vec<CoverageGap>,
     /// Every layer, with how much of it the inputs show.
     pub layers: Vec<LayerCoverage>,
+    /// Whether the DCS has a server that neither told its health nor was seen to be down.
+    pub(crate) lacks_dcs_health: bool,
 }
 
 /// An input that matters and was not understood.
@@ -118,7 +120,15 @@ impl Coverage {
             layer(Layer::Hosts, probed(ProbeLayer::Host), members),
             layer(Layer::ClientPath, clusters().filter(has_client_path).count(), snapshot.clusters.len()),
         ];
-        Self { inputs_used: snapshot.read.len(), inputs_ignored: snapshot.skipped.len(), gaps, layers }
+        let mut servers = clusters().filter_map(|cluster| cluster.dcs.as_ref()).flat_map(|dcs| &dcs.servers);
+        let lacks_dcs_health = servers.any(|server| server.not_checked.is_some() && server.error.is_none());
+        Self {
+            inputs_used: snapshot.read.len(),
+            inputs_ignored: snapshot.skipped.len(),
+            gaps,
+            layers,
+            lacks_dcs_health,
+        }
     }
 
     /// Adds the gaps that it does not have yet.
@@ -165,7 +175,7 @@ impl CoverageGap {
         let input = || format!("the DCS of {}", cluster.name());
         let is_supposed = cluster.assumed.iter().any(|assumed| assumed.stops_dcs());
         if let Some(reason) = cluster.dcs_unreachable.as_ref().filter(|_| !is_supposed) {
-            return Some(Self::new(input(), GapKind::NoAnswer, format!("it did not answer ({})", reason.trim())));
+            return Some(Self::new(input(), GapKind::NoAnswer, format!("it could not be read ({})", reason.trim())));
         }
         // A log never lists all keys, and the answers name each fact that it lacks.
         let dcs = cluster.dcs.as_ref().filter(|dcs| !dcs.read_from.contains(&ReadFrom::View(ViewKind::Log)))?;

@@ -244,6 +244,7 @@ impl Collector<'_> {
         let reading = self.world.read_by_leader();
         let config = reading.config();
         let cluster = reading.cluster().ok()?;
+        let hides_leader = |dcs: &Dcs| dcs.lacks_leader_object() || !dcs.settles("leader");
         let (value, from) = match name {
             _ if self.snapshot.leader() == Some(name) => {
                 (if config.standby_cluster { "standby leader" } else { "leader" }, "leader")
@@ -251,9 +252,7 @@ impl Collector<'_> {
             _ if cluster.sync.matches(name) => {
                 (if config.quorum_commit_mode { "quorum standby" } else { "sync standby" }, "sync")
             }
-            _ if node.local.primary && self.snapshot.dcs.as_ref().is_some_and(|dcs| dcs.lacks_leader_object()) => {
-                ("primary", "")
-            }
+            _ if node.local.primary && self.snapshot.dcs.as_ref().is_none_or(hides_leader) => ("primary", ""),
             _ if node.local.primary => ("primary without the leader key", ""),
             _ => ("replica", ""),
         };

@@ -70,3 +70,12 @@ fn a_single_key_gives_no_error() {
         assert_eq!(outcome.problems(), ["PTL505"], "{name}");
     }
 }
+
+/// `list-peers` also lists dead servers.
+#[test]
+fn status_says_that_the_health_of_the_servers_is_unknown() {
+    for (servers, is_unknown) in [("healthy/list-peers.txt", true), ("healthy/members.txt", false)] {
+        let words = run(RECORDED, &["status", EXPORT, servers]).stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert_eq!(words.contains("Not checked: the health of the DCS servers"), is_unknown, "{words}");
+    }
+}

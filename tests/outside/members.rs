@@ -42,6 +42,32 @@ fn a_dump_joins_the_configuration_of_any_scope() {
     }
 }
 
+/// PostgreSQL replaces the bytes of `cluster_name` that are not ASCII.
+#[test]
+fn sql_output_joins_a_scope_that_is_not_ascii() {
+    let probe = include_str!("../../fixtures/healthy/cascade/sql/pg1.jsonl");
+    for shown in ["K??hl", r"K\\xc3\\xbchl"] {
+        let top = folder("outside", "members-ascii", &[]);
+        file(&top, "keys.txt", dump(&["/service/Kühl"]));
+        file(&top, "pg1.jsonl", probe.replace(r#""demo""#, &format!("\"{shown}\"")));
+        assert_eq!(clusters(&run(&top, &["check", "--format", "json", "."])), ["Kühl null".to_owned()].into());
+    }
+}
+
+/// kazoo takes what follows the last server as a chroot. Only Patroni's validator objects.
+#[test]
+fn zookeeper_may_have_a_chroot() {
+    for (hosts, is_broken) in [("['a:2181', 'b:2181/pg']", false), ("a:2181,b/pg", false), ("['a:x/pg']", true)] {
+        let top = folder(
+            "outside",
+            "members-chroot",
+            &[("patroni.yml", &format!("scope: a\nzookeeper:\n  hosts: {hosts}\n"))],
+        );
+        let problems = run(&top, &["check", "--format", "json", "patroni.yml"]).problems();
+        assert_eq!(problems.contains(&"PTL124".to_owned()), is_broken, "{hosts}");
+    }
+}
+
 /// Without `--group`, `patronictl resume` changes the group of the node on which it runs.
 #[test]
 fn commands_for_citus_name_the_group() {
@@ -166,9 +192,26 @@ mod online {
     #[test]
     fn a_demoted_leader_of_raft_is_an_outage() {
         let own = format!("127.0.0.1:{}", leader_in_role("demo", "replica"));
-        let (raft, _closed) = raft(1, 2);
-        let outcome = ask("members-demoted", &own, raft, &["status", "--no-sql", "--format", "nagios"]);
-        assert_eq!(outcome.code, 2, "{}", outcome.stdout);
+        // A server with another password listens, but does not vote.
+        for (up, down) in [(1, 2), (2, 1)] {
+            let (raft, _closed) = raft(up, down);
+            let outcome = ask("members-demoted", &own, raft, &["status", "--no-sql", "--format", "nagios"]);
+            assert_eq!(outcome.code, 2, "{}", outcome.stdout);
+        }
+    }
+
+    /// That patrolint may not read the DCS says nothing about the leader key.
+    #[test]
+    fn a_primary_keeps_its_role_if_the_dcs_refuses_patrolint() {
+        let own = format!("127.0.0.1:{}", member("demo"));
+        let consul = serve(|_| |_: &Request| Response::new(403, "ACL not found"));
+        let dcs = json!({"consul": {"host": format!("127.0.0.1:{consul}")}});
+        let outcome = ask("members-refused", &own, dcs, &["status", "--no-sql"]);
+        assert!(
+            outcome.stdout.contains("primary") && !outcome.stdout.contains("without the leader"),
+            "{}",
+            outcome.stdout
+        );
     }
 
     /// The other members go on answering when the local Patroni is down.

@@ -22,22 +22,26 @@ fn read(refusals: usize, retry_after: &'static str) -> (Outcome, usize) {
             if counter.fetch_add(1, Ordering::SeqCst) < refusals {
                 return Response { headers: vec![format!("Retry-After: {retry_after}")], ..Response::new(429, "") };
             }
-            Response::new(200, json!([{ "Key": "service/demo/config", "Value": STANDARD.encode(r#"{"ttl":47}"#) }]))
+            Response::new(
+                200,
+                json!([{ "Key": "service/demo/members/pg47", "Value": STANDARD.encode(r#"{"state":"stopped"}"#) }]),
+            )
         }
     });
     let dcs = format!("consul://127.0.0.1:{port}");
-    (run(".", &["show", "config", "--dcs", &dcs, "--scope", "demo"]), requests.load(Ordering::SeqCst))
+    (run(".", &["show", "cluster", "--dcs", &dcs, "--scope", "demo"]), requests.load(Ordering::SeqCst))
 }
 
 #[test]
 fn a_request_is_repeated_after_status_429() {
     let (outcome, _) = read(2, "0");
-    assert!(outcome.stdout.contains("47"), "{}{}", outcome.stdout, outcome.stderr);
+    assert!(outcome.stdout.contains("pg47"), "{}{}", outcome.stdout, outcome.stderr);
 }
 
 #[test]
 fn a_wait_beyond_the_time_limit_is_not_started() {
     let (outcome, requests) = read(usize::MAX, "3600");
-    assert_eq!((outcome.code, requests), (2, 1));
+    // One consistent read and one stale read, and neither is repeated.
+    assert_eq!((outcome.code, requests), (2, 2));
     assert!(outcome.stderr.contains("429"), "{}", outcome.stderr);
 }

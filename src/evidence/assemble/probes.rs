@@ -27,11 +27,21 @@ impl Assembly {
         crowded.iter().for_each(|name| self.exceeds(name, reason.clone()));
     }
 
+    /// The known scope that PostgreSQL shows as this `cluster_name`; otherwise the name itself.
+    fn scope_of_cluster_name(&self, name: &str) -> String {
+        if self.scopes.contains_key(name) {
+            return name.to_owned();
+        }
+        let known = self.scopes.keys().filter(|scope| as_cluster_name(scope).iter().any(|shown| shown == name)).min();
+        known.map_or(name, String::as_str).to_owned()
+    }
+
     fn add_member_probe(&mut self, file: &str, mut probe: Probe) {
         let malformed = probe_validation::remove_malformed(&mut probe);
         // Patroni sets cluster_name to the scope.
         let scope = probe.scope.as_deref().or_else(|| probe.field("server", "cluster_name").as_str());
-        let scope = scope.filter(|scope| !scope.is_empty());
+        let scope = scope.filter(|scope| !scope.is_empty()).map(|name| self.scope_of_cluster_name(name));
+        let scope = scope.as_deref();
         let mut clusters = scope.map(|scope| self.of_scope(scope, file)).unwrap_or_default();
         if clusters.is_empty() {
             clusters = self.nearest(file);
@@ -164,4 +174,16 @@ fn name_answering_member(cluster: &ClusterSnapshot, probe: &mut Probe) {
     let is_foreign = member.is_none() && names.iter().all(|name| cluster.started_at(name).is_some());
     facts.insert("member".to_owned(), member.copied().into());
     facts.insert("is_foreign".to_owned(), is_foreign.into());
+}
+
+/// How PostgreSQL shows a `cluster_name`. It keeps 63 bytes, and replaces those that are not printable ASCII: up to 15 with a question
+/// mark, and since 16 with an escape.
+///
+/// Source: PostgreSQL, `check_cluster_name`, 15 and 17.
+fn as_cluster_name(scope: &str) -> [String; 2] {
+    let cleaned = |replaced: fn(u8) -> String| {
+        let shown = |byte: u8| if (32..127).contains(&byte) { char::from(byte).to_string() } else { replaced(byte) };
+        scope.bytes().take(63).map(shown).collect()
+    };
+    [cleaned(|_| "?".to_owned()), cleaned(|byte| format!("\\x{byte:02x}"))]
 }

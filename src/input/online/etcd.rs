@@ -13,39 +13,14 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::input::dcs_server::DcsServer;
 use crate::input::online::address::{Address, Voucher, WITHHELD};
-use crate::input::online::etcd_servers::{self, Member, ServerStatus};
+use crate::input::online::etcd_api::Api;
+use crate::input::online::etcd_servers;
 use crate::input::online::http::Http;
 use crate::input::online::settings::{Etcd, Limits, Tls};
 use crate::input::online::{DcsReader, Keys, OnlineError, Pending, first, server_words};
 
 /// So many leases are queried at a time.
 const LEASES_AT_ONCE: usize = 16;
-
-/// One of the APIs.
-pub(super) trait Api {
-    /// What further requests to the same server need.
-    type Connection<'a>;
-
-    /// Every key below a path, as a server has it: confirmed by the others, or only its own data.
-    async fn keys<'a>(
-        &self,
-        endpoint: &'a Address,
-        prefix: &str,
-        agreed: bool,
-    ) -> Result<(Keys, Self::Connection<'a>), OnlineError>;
-
-    /// The seconds that a lease has left, if the server tells.
-    async fn time_to_live(&self, connection: &Self::Connection<'_>, lease: &str) -> Option<i64>;
-
-    /// The servers in a server's member list, including itself, and what their addresses are good for.
-    async fn members(&self, endpoint: &Address) -> Result<(Vec<Member>, Voucher), OnlineError>;
-
-    /// Adds the status that a server reports.
-    async fn ask(&self, endpoint: &Address, status: &mut ServerStatus) -> Result<(), OnlineError>;
-
-    /// The client for what every server offers over HTTP.
-    fn http(&self) -> &Http;
-}
 
 /// Reads etcd by one of its APIs.
 struct Reader<A> {
@@ -111,7 +86,10 @@ impl<A: Api> DcsReader for Reader<A> {
     }
 
     fn servers(&self) -> Pending<'_, Vec<DcsServer>> {
-        Box::pin(etcd_servers::read(&self.api, &self.settings, self.limits))
+        Box::pin(async {
+            let configured = endpoints(&self.settings, self.limits).await.unwrap_or_default();
+            etcd_servers::read(&self.api, &self.settings, configured, self.limits).await
+        })
     }
 }
 

@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use crate::input::online::address::{Address, Voucher};
-use crate::input::online::etcd::Api;
-use crate::input::online::etcd_servers::{self, Member, ServerStatus};
+use crate::input::online::etcd_api::{Api, Member, ServerStatus};
+use crate::input::online::etcd_servers;
 use crate::input::online::http::{Answer, Http, basic, clock_ahead};
 use crate::input::online::settings::{Etcd, Limits};
 use crate::input::online::{Keys, OnlineError, StoredKey, etcd_health, server_words};

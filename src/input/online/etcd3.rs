@@ -8,8 +8,8 @@ use reqwest::header::{AUTHORIZATION, HeaderMap};
 use serde_json::{Value, json};
 
 use crate::input::online::address::{Address, Hidden, Voucher};
-use crate::input::online::etcd::Api;
-use crate::input::online::etcd_servers::{self, Member, NO_LEADER, ServerStatus};
+use crate::input::online::etcd_api::{Api, Member, NO_LEADER, ServerStatus};
+use crate::input::online::etcd_servers;
 use crate::input::online::http::{Answer, Http, clock_ahead, token};
 use crate::input::online::settings::{Etcd, Limits};
 use crate::input::online::{Keys, OnlineError, StoredKey, server_words};

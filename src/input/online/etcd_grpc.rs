@@ -5,8 +5,7 @@ use tokio::net::TcpStream;
 
 use crate::input::online::address::{Address, Voucher};
 use crate::input::online::clock::Stopwatch;
-use crate::input::online::etcd::Api;
-use crate::input::online::etcd_servers::{Member, NO_LEADER, ServerStatus};
+use crate::input::online::etcd_api::{Api, Member, NO_LEADER, ServerStatus};
 use crate::input::online::etcd3::is_denial;
 use crate::input::online::http::Http;
 use crate::input::online::settings::{Etcd, Limits, Tls};

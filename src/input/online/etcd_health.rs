@@ -9,7 +9,7 @@ use reqwest::header::HeaderMap;
 use serde_json::Value;
 
 use crate::input::online::address::Address;
-use crate::input::online::etcd_servers::{NO_LEADER, ServerStatus};
+use crate::input::online::etcd_api::{NO_LEADER, ServerStatus};
 use crate::input::online::http::Http;
 use crate::input::online::{OnlineError, server_words};
 

@@ -10,13 +10,10 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::input::dcs_server::{DcsServer, is_certificate_refusal};
 use crate::input::online::address::{Address, Voucher};
-use crate::input::online::etcd::{Api, endpoints};
+use crate::input::online::etcd_api::{Api, Member, ServerStatus};
 use crate::input::online::etcd_health::{self, Metrics};
 use crate::input::online::settings::{Etcd, Limits};
 use crate::input::online::{OnlineError, first};
-
-/// Why a server is of no use though it answers.
-pub(super) const NO_LEADER: &str = "it has no etcd leader";
 
 /// So many addresses are tried for one server.
 const MAX_ADDRESSES: usize = 8;
@@ -24,28 +21,13 @@ const MAX_ADDRESSES: usize = 8;
 /// From this size of a database on, its quota is worth another request. Only etcd 3.6 and newer have it in their status.
 const LARGE_DATABASE_BYTES: u64 = 1 << 30;
 
-/// A server in the member list of another one.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Member {
-    pub id: Option<u64>,
-    pub name: Option<String>,
-    /// Empty if it has not started yet.
-    pub client_urls: Vec<String>,
-    pub peer_url: String,
-    pub is_learner: bool,
-}
-
-/// What the server at an address says about itself.
-#[derive(Debug, Default)]
-pub(super) struct ServerStatus {
-    /// Which member it is.
-    pub id: Option<u64>,
-    pub server: DcsServer,
-}
-
 /// The servers that etcd itself names; those of the settings if it names none.
-pub(super) async fn read(api: &impl Api, settings: &Etcd, limits: Limits) -> Vec<DcsServer> {
-    let mut configured = endpoints(settings, limits).await.unwrap_or_default();
+pub(super) async fn read(
+    api: &impl Api,
+    settings: &Etcd,
+    mut configured: Vec<Address>,
+    limits: Limits,
+) -> Vec<DcsServer> {
     let list = first(&configured, limits.dcs, async |endpoint| api.members(endpoint).await).await;
     let (mut members, voucher) = list.unwrap_or_default();
     // etcd's gRPC proxy lists itself in place of the members, with the ID 0.

@@ -10,6 +10,7 @@ pub mod discovery;
 pub mod etcd;
 pub mod etcd2;
 pub mod etcd3;
+mod etcd_api;
 #[cfg(feature = "etcd-grpc")]
 pub mod etcd_grpc;
 mod etcd_health;

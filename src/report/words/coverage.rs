@@ -7,11 +7,13 @@ use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 /// `Checked: the DCS, the REST API (2 of 3 members). Not checked: PostgreSQL, the hosts, the client path.`
 pub fn layers(coverage: &Coverage) -> String {
     let (checked, unchecked): (Vec<&LayerCoverage>, Vec<_>) = coverage.layers.iter().partition(|it| it.checked > 0);
-    let named = |layers: Vec<&LayerCoverage>| layers.into_iter().map(layer).collect::<Vec<_>>().join(", ");
-    match named(checked).as_str() {
-        "" => format!("Not checked: {}.", named(unchecked)),
-        checked if unchecked.is_empty() => format!("Checked: {checked}."),
-        checked => format!("Checked: {checked}. Not checked: {}.", named(unchecked)),
+    let checked: Vec<String> = checked.into_iter().map(layer).collect();
+    let servers = coverage.lacks_dcs_health.then(|| "the health of the DCS servers".to_owned());
+    let unchecked: Vec<String> = servers.into_iter().chain(unchecked.into_iter().map(layer)).collect();
+    match (checked.join(", ").as_str(), unchecked.join(", ").as_str()) {
+        ("", unchecked) => format!("Not checked: {unchecked}."),
+        (checked, "") => format!("Checked: {checked}."),
+        (checked, unchecked) => format!("Checked: {checked}. Not checked: {unchecked}."),
     }
 }
 

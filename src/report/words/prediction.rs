@@ -59,9 +59,7 @@ pub fn missing(missing: &Missing) -> String {
     let prefix = prefix(missing);
     match &missing.fact {
         Fact::Keys(unreachable) => {
-            let why = unreachable
-                .as_ref()
-                .map(|reason| format!("; it did not answer ({reason}), and until it does, the leader cannot change"));
+            let why = unreachable.as_ref().map(|reason| format!("; it could not be read ({reason})"));
             let why = why.unwrap_or_default();
             format!("the contents of the DCS (leader, members, /config, /sync below {prefix}){why}")
         }

@@ -15,7 +15,9 @@ pub fn members_without_leader(subject: &Subject<'_>) -> Found {
     let Some(cluster) = scene.cluster else { return Ok(Vec::new()) };
     let has_stale_leader = scene.leader().is_some() && cluster.dcs.as_ref().is_some_and(Dcs::is_unconfirmed);
     // Without a majority, each member of Raft keeps the old leader key in its own copy, and never reports `cluster_unlocked`.
-    let has_own_copies = cluster.is_read_through_members && cluster.dcs_unreachable.is_some();
+    let role_of_leader = scene.leader().and_then(|leader| scene.rest_json(leader)?.get("role")?.as_str());
+    let is_demoted = cluster.is_read_through_members && role_of_leader == Some("replica");
+    let has_own_copies = is_demoted || cluster.is_read_through_members && cluster.dcs_unreachable.is_some();
     if scene.settles_state() && !has_stale_leader && !has_own_copies {
         return Ok(Vec::new());
     }
@@ -34,7 +36,8 @@ pub fn members_without_leader(subject: &Subject<'_>) -> Found {
         }
     }
     let is_dcs_silent = cluster.dcs_unreachable.is_some();
-    Ok(if names.is_empty() { Vec::new() } else { vec![hit.with("names", names).with("is_dcs_silent", is_dcs_silent)] })
+    let hit = hit.with("is_dcs_silent", is_dcs_silent).with("is_demoted", is_demoted);
+    Ok(if names.is_empty() { Vec::new() } else { vec![hit.with("names", names)] })
 }
 
 /// The replicas for which neither a slot nor an archive keeps WAL.

@@ -39,6 +39,9 @@ pub enum SqlError {
     /// There is no connection.
     #[error("cannot connect: {0}")]
     Unreachable(ErrorKind),
+    /// Only the DCS has the address of a member.
+    #[error("its address is not known")]
+    NoAddress,
     /// The server is silent.
     #[error("no answer within {} s", .0.as_secs_f64())]
     Timeout(Duration),

@@ -451,6 +451,11 @@ fn wrong_values<'a>(subject: &Subject<'a>) -> Vec<WrongValue<'a>> {
         if found.is_empty() {
             return;
         }
+        if spot.path == ["zookeeper", "hosts"] {
+            for (_, fault) in found.iter_mut().filter(|(node, _)| node.as_str().is_some_and(has_valid_chroot)) {
+                *fault = Fault::Validator("it has a chroot".to_owned());
+            }
+        }
         if replaced_by(subject, spot).is_some() {
             // Patroni does not use it; the validator looks at it all the same, and splits each item of a list.
             for (node, fault) in &mut found {
@@ -757,6 +762,12 @@ fn is_bare_port(text: &str) -> bool {
 fn address_fault(text: &str, several: Option<bool>, needs_port: bool) -> Option<Fault> {
     let portless = portless_ipv6(text).map(|address| Fault::Portless(address.to_owned()));
     portless.or_else(|| address(text, several, needs_port))
+}
+
+/// Whether it is `host:port,…/path`, which ZooKeeper's client accepts.
+fn has_valid_chroot(text: &str) -> bool {
+    let is_valid = |host: &str| address_fault(host.trim(), None, false).is_none();
+    text.split_once('/').is_some_and(|(hosts, _)| hosts.split(',').all(is_valid))
 }
 
 /// The last host of an address, if it is an IPv6 address without brackets that is none without its last part.
