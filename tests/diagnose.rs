@@ -513,10 +513,7 @@ fn the_reason_of_postgresql_etcd_or_kubernetes_is_the_cause() {
     let v2 = "ERROR: Failed to get list of machines from http://a:2379/v2: EtcdException('Bad response : 404 page not found')";
     check(&logged(&[v2, "INFO: waiting on etcd"]), &["API v2"]);
     check(&logged(&["ERROR: etcdserver: mvcc: database space exceeded"]), &["NOSPACE"]);
-    check(
-        "LAST SEEN  TYPE  REASON  OBJECT  MESSAGE\n5m  Warning  Evicted  pod/pg-1  The node was low on memory.\n",
-        &["evicted", "low on memory"],
-    );
+    check(include_str!("../fixtures/outputs/kubectl/evicted/get-events.txt"), &["evicted", "low on memory"]);
     let watched = logged(&["DEBUG: /service/demo/leader changed from None to pg3"]);
     assert_eq!(document(&[("pg2.log", &watched)])["leader"], "pg3");
 }

@@ -7,19 +7,19 @@ use patrolint::evidence::node::Given;
 use patrolint::input::offline;
 use patrolint::rules::example::{Example, examples};
 use patrolint::rules::finding::{Finding, Outcome};
-use patrolint::rules::proof::{Fault, faults, faults_of_bug, underlined};
+use patrolint::rules::proof::{Fault, Standard, faults, faults_of_bug, underlined};
 use patrolint::rules::registry::Registry;
 use patrolint::rules::settings::Settings;
 use patrolint::rules::{check, check_and_count, known_bugs};
 
 #[test]
-fn every_page_fires_on_its_bad_examples_and_is_silent_on_the_good_ones() {
+fn every_page_fires_on_its_bad_examples_is_silent_on_the_good_ones_and_its_help_works() {
     let registry = Registry::builtin();
     let mut wrong = Vec::new();
     // The examples of known bugs stand in their table.
     let known_bugs = known_bugs("4.1.5");
     for rule in registry.rules().iter().filter(|rule| !known_bugs.contains_key(rule.code())) {
-        for Fault { heading, message } in faults(&registry, rule) {
+        for Fault { heading, message } in faults(&registry, rule, Standard::Strict) {
             wrong.push(format!("{} {} '{}': {message}", rule.code(), rule.slug(), heading.unwrap_or_default()));
         }
     }
@@ -392,14 +392,16 @@ fn every_rule_names_its_first_release() {
 #[test]
 fn a_pod_that_does_not_run_makes_its_member_key_doubtful() {
     let messages = |status: &str| {
-        let metadata = r#"{"name":"demo-0","labels":{"cluster-name":"demo"},"annotations":{"status":"{}"}}"#;
-        let pod = format!(r#"{{"apiVersion":"v1","kind":"Pod","metadata":{metadata},"status":{status}}}"#);
+        let recorded = include_str!("../fixtures/outputs/kubectl/endpoints/pod.json");
+        let mut pod: serde_json::Value = serde_json::from_str(recorded).expect("it is JSON");
+        pod["status"] = serde_json::from_str(status).expect("it is JSON");
+        let pod = pod.to_string();
         let analysis =
             patrolint::Analysis::of([patrolint::File::new("pod.json", pod)], Default::default()).expect("a pod");
         analysis.check().findings.into_iter().map(|finding| finding.message).collect::<String>()
     };
     let crashing = r#"{"phase":"Running","containerStatuses":[{"state":{"waiting":{"reason":"CrashLoopBackOff"}}}]}"#;
-    assert!(messages(crashing).contains("demo-0 is in the state CrashLoopBackOff"));
+    assert!(messages(crashing).contains("pg2 is in the state CrashLoopBackOff"));
     assert!(messages(r#"{"phase":"Failed","reason":"Evicted"}"#).contains("state Evicted"));
     assert!(!messages(r#"{"phase":"Running"}"#).contains("the pod"));
 }

@@ -234,7 +234,8 @@ async fn once(
     prefix: &str,
     progress: &dyn Progress,
 ) -> Result<Taken, CaptureError> {
-    let (told, mut servers) = join(keys_and_members(target, readers, prefix, progress), readers.servers.servers()).await;
+    let (told, mut servers) =
+        join(keys_and_members(target, readers, prefix, progress), readers.servers.servers()).await;
     let Read { mut keys, asked, withheld } = told?;
     if let (Ok(keys), Dcs::Raft(_)) = (&mut keys, &target.dcs) {
         // Patroni reads its own copy of the keys, so its answers do not show that.

@@ -106,7 +106,7 @@ class WithCluster:
     def test_kubectl_prints_nothing_that_gives_a_finding(self):
         record_kubectl.create_events(self.lab)
         folder = pathlib.Path(tempfile.mkdtemp(dir=SERVERS.folder))
-        for name, text in record_kubectl.outputs(self.store, self.kind):
+        for name, text in record_kubectl.outputs(API, self.namespace, self.kind):
             with self.subTest(name):
                 (folder / name).write_text(text)
                 outcome = patrolint("check", "--format", "json", folder / name, self.lab.configuration)
@@ -327,6 +327,23 @@ class ObjectsTest(Case):
 
 
 class MisbehaviourTest(Case):
+    def test_one_server_without_etcd_is_no_outage_while_the_lists_are_read(self):
+        """Behind a load balancer, each request may reach another server."""
+        API.create_namespace("balanced")
+        create_cluster("balanced", "demo")
+
+        def balance(connection, path):
+            if path.startswith("/readyz"):
+                return respond(connection, 500, b"[+]ping ok\n[-]etcd failed: reason withheld\nreadyz check failed\n")
+            kind = "pods" if "/pods" in path else "endpoints"
+            return respond(connection, 200, json.dumps(API.request("GET", f"/api/v1/namespaces/balanced/{kind}")).encode())
+
+        server = SERVERS.serve(balance)
+        with logged_in(cluster={"server": server.url}):
+            report = patrolint("check", "--format", "json", *way("balanced")).json
+        self.assertIn("/readyz", str(server.requests))
+        self.assertNotIn("PTL511", [finding["code"] for finding in report["findings"]])
+
     def assert_fails_with(self, reason, behave):
         with logged_in(cluster={"server": SERVERS.serve(behave).url}):
             self.assert_fails(reason, *way(), "--dcs-timeout", "2")

@@ -1,4 +1,4 @@
-//! What kubectl 1.34 prints of healthy clusters; `tests/live/record_kubectl.py` records it.
+//! What kubectl 1.34 prints of healthy clusters and of an evicted pod; `tests/live/record_kubectl.py` records it.
 
 use std::fs;
 
@@ -49,7 +49,7 @@ fn no_output_of_a_healthy_cluster_gives_a_finding() {
             if name.contains("/table") || name.contains("/events") || name.ends_with("describe-pods.txt") {
                 // It shows no key, so that there is nothing to call healthy.
                 let advice = if name.contains("/events") { "patrolint diagnose" } else { DUMP };
-                assert_eq!((outcome.code, outcome.stdout.as_str()), (2, ""), "{name}");
+                assert_eq!(outcome.code, 2, "{name}: {}", outcome.stdout);
                 assert!(words(&outcome).contains(advice), "{name}: {}", outcome.stderr);
             } else {
                 assert_eq!((outcome.code, outcome.problems()), (0, vec![]), "{name}: {}", outcome.stderr);
@@ -106,6 +106,19 @@ fn a_failing_pod_is_not_ignored() {
         let outcome = on("failing", &["check"], &[("all.json", &dump), ("pods.txt", &text)]);
         assert_ne!(outcome.code, 0);
         assert!(words(&outcome).contains("a pod that is not ready"), "{}", words(&outcome));
+    }
+}
+
+/// The message of an event is the last column, except with `-o wide`.
+#[test]
+fn an_event_has_its_message_in_every_layout() {
+    for entry in fs::read_dir(format!("{RECORDED}/evicted")).expect("it is recorded") {
+        let name = format!("evicted/{}", entry.expect("it is listed").file_name().display());
+        let report = words(&run(RECORDED, &["diagnose", &name]));
+        // A description first states the pod's reason, which has no message.
+        let cause =
+            if name.contains("describe") { "evicted the pod" } else { "pg1 because its node was low on memory" };
+        assert!(report.contains(cause), "{name}: {report}");
     }
 }
 

@@ -133,7 +133,10 @@ impl Assembly {
         let mut by_cluster: BTreeMap<usize, Vec<Vec<DcsServer>>> = BTreeMap::new();
         // A fault of the DCS is reported even if no input shows keys. A capture without keys has its own report of the outage.
         let mut servers = self.servers.iter().flat_map(|(_, servers)| servers);
-        let must_report = self.unreachable.is_empty() && servers.any(server_merge::has_fault);
+        // That report cannot tell an outage from a blocked path, but a server that answers and names its own fault can.
+        let states_fault = |server: &DcsServer| server.error.is_some() && server.version.is_some();
+        let must_report =
+            if self.unreachable.is_empty() { servers.any(server_merge::has_fault) } else { servers.any(states_fault) };
         if must_report && self.snapshot.clusters.is_empty() {
             self.add_cluster((DEFAULT_NAMESPACE.to_owned(), String::new(), None), None);
         }

@@ -13,6 +13,7 @@ use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::core::Request;
 use kube::{Client, Config};
 use serde_json::Value;
+use tokio::time::{Instant, timeout_at};
 
 use crate::input::dcs_server::DcsServer;
 use crate::input::online::address::{Address, Voucher};
@@ -34,6 +35,8 @@ const RETRY_WAIT: Duration = Duration::from_millis(500);
 
 /// What the API does not allow; the kind of object follows.
 const FORBIDDEN: &str = "its user may not list";
+
+const LOST_ETCD: &str = "the API server cannot use its etcd (see `kubectl get --raw /readyz`)";
 
 /// Lists the objects of clusters.
 pub struct Kubernetes {
@@ -68,6 +71,7 @@ pub struct Lists {
 
 /// An answer of the API server.
 struct Answer {
+    status: u16,
     text: String,
     now: Option<f64>,
 }
@@ -126,13 +130,25 @@ impl Kubernetes {
             Ok::<_, OnlineError>((version, watch.milliseconds()))
         };
         let server = |error| DcsServer { endpoint: self.endpoint().to_string(), error, ..DcsServer::default() };
-        match tokio::time::timeout(self.limits.dcs, asked).await.unwrap_or_else(|_| Err(self.timed_out())) {
+        let deadline = Instant::now() + self.limits.dcs;
+        let answering = match timeout_at(deadline, asked).await.unwrap_or_else(|_| Err(self.timed_out())) {
             Ok((version, latency_ms)) => DcsServer { version, latency_ms: Some(latency_ms), ..server(None) },
             // A refusal is an answer, and the version is all that it withholds.
             Err(OnlineError::Denied { .. }) => server(None),
-            Err(OnlineError::Server { reason, .. }) => server(Some(reason)),
-            Err(error) => server(Some(error.to_string())),
-        }
+            Err(OnlineError::Server { reason, .. }) => return server(Some(reason)),
+            Err(error) => return server(Some(error.to_string())),
+        };
+        let has_lost_etcd = timeout_at(deadline, self.has_lost_etcd()).await.unwrap_or(false);
+        DcsServer { error: has_lost_etcd.then(|| LOST_ETCD.to_owned()), ..answering }
+    }
+
+    /// Whether the server reports that it cannot use its etcd. It still tells its version then, while lists hang, and Patroni's members
+    /// go on seeing the old leader in their caches.
+    ///
+    /// Every user may read `/readyz`, which has a line for each check. Other checks fail on a sound server, too, while it shuts down.
+    async fn has_lost_etcd(&self) -> bool {
+        let answer = self.request("/readyz", &ListParams::default()).await;
+        answer.is_ok_and(|answer| answer.text.lines().any(|check| check.starts_with("[-]etcd")))
     }
 
     /// Source: patroni/dcs/kubernetes.py, `ObjectCache._list` and `Kubernetes.__init__`, 4.1.5.
@@ -158,11 +174,29 @@ impl Kubernetes {
     }
 
     async fn get(&self, path: String, parameters: ListParams) -> Result<Answer, OnlineError> {
+        let answer = self.request(&path, &parameters).await?;
+        let address = self.endpoint();
+        match answer.status {
+            200 => Ok(answer),
+            401 => {
+                Err(address
+                    .denies("Unauthorized: the API does not accept the credentials of the kubeconfig or the pod"))
+            }
+            403 => Err(address.denies(FORBIDDEN)),
+            status => Err(address.fails(match server_words::message(&answer.text) {
+                Some(message) => format!("HTTP status {status}: {message}"),
+                None => format!("HTTP status {status}"),
+            })),
+        }
+    }
+
+    /// The answer with whatever status, unless that asks for a repetition.
+    async fn request(&self, path: &str, parameters: &ListParams) -> Result<Answer, OnlineError> {
         let Server { address, client, .. } = self.connect().await?;
         self.postponed.set(None);
         // The caller's timeout ends the repetitions.
         let answer = loop {
-            let request = Request::new(&path).list(&parameters);
+            let request = Request::new(path).list(parameters);
             let request = request.map_err(|error| OnlineError::Settings(format!("it cannot be requested: {error}")))?;
             tracing::debug!("asking GET {address}{}", request.uri().path());
             let answer = client.send(request.map(Body::from)).await.map_err(|error| address.fails(words(&error)))?;
@@ -184,18 +218,7 @@ impl Kubernetes {
             false => address.fails(words(error.as_ref())),
         })?;
         let text = String::from_utf8(body.to_bytes().into()).map_err(|_| address.fails("its answer is not UTF-8"))?;
-        match status {
-            200 => Ok(Answer { text, now }),
-            401 => {
-                Err(address
-                    .denies("Unauthorized: the API does not accept the credentials of the kubeconfig or the pod"))
-            }
-            403 => Err(address.denies(FORBIDDEN)),
-            _ => Err(address.fails(match server_words::message(&text) {
-                Some(message) => format!("HTTP status {status}: {message}"),
-                None => format!("HTTP status {status}"),
-            })),
-        }
+        Ok(Answer { status, text, now })
     }
 
     async fn connect(&self) -> Result<Server, OnlineError> {

@@ -8,7 +8,7 @@ use crate::parse::deployment::{Deployment, PREFIX, operator, role};
 use crate::parse::forms::content::Content;
 use crate::parse::forms::names::Names;
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, NOWHERE, Shape, Text, kubernetes_text, names, other_tools, unfinished};
+use crate::parse::forms::{Form, NOWHERE, Shape, Text, kubernetes_output, names, other_tools, unfinished};
 use crate::parse::secrets::prose;
 use crate::parse::tree::Node;
 use crate::parse::{template, yaml};
@@ -39,7 +39,7 @@ const MARKS: [&str; 13] = [
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     // Objects that were printed from a running cluster are read for its state too, by their own form.
-    content(text).filter(|_| kubernetes_text::state(text.text).is_none())
+    content(text).filter(|_| kubernetes_output::state(text.text).is_none())
 }
 
 pub(super) fn content(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {

@@ -1,7 +1,8 @@
 //! The tables of `kubectl get pods`, `endpoints` and `configmaps`. They have no annotations, and so no key of Patroni.
 
 use crate::parse::forms::content::Content;
-use crate::parse::forms::kubernetes_text::{is_message, with_failing_pod};
+use crate::parse::forms::kubernetes_output::is_message;
+use crate::parse::forms::kubernetes_text::with_failing_pod;
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, Shape, Text};
 

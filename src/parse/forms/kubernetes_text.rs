@@ -1,14 +1,10 @@
 //! Kubernetes objects as people print them: `kubectl get … -o yaml`, one or several documents, `-o json` with kubectl's warnings, and
 //! `kubectl describe`.
 
-use crate::input::bounds::{MAX_CONFIGURATION_BYTES, MAX_OBJECTS};
-use crate::parse::dump::{KeyDump, Malformed};
+use crate::input::bounds::MAX_OBJECTS;
 use crate::parse::forms::content::{Content, Passage};
-use crate::parse::forms::kubernetes::{Layout, read_objects};
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, NOWHERE, Shape, Text, deployment, json_documents, keys, kubernetes_describe};
-use crate::parse::tree::Node;
-use crate::parse::yaml;
+use crate::parse::forms::{Form, Shape, Text, deployment, keys, kubernetes_output};
 
 pub(super) const FORM: Form = Form {
     name: "Kubernetes objects as kubectl prints them",
@@ -25,7 +21,7 @@ const WITHOUT_KEYS: &str = "the output of kubectl describe, which cuts Patroni's
                             endpoints,configmaps,pods -o json";
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    let (dump, count) = state(text.text)?;
+    let (dump, count) = kubernetes_output::state(text.text)?;
     if let Ok(dump) = &dump
         && dump.keys.is_empty()
     {
@@ -47,58 +43,7 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
 
 /// Keeps a text that shows no key, but a pod that does not run, from being ignored.
 pub(super) fn with_failing_pod(content: Content) -> Content {
-    const REASON: &str = "it shows a pod that is not ready, but not the state of Patroni; add the output of kubectl get \
-                          endpoints,configmaps,pods -o json, or run patrolint diagnose";
+    const REASON: &str = "it shows a pod that is not ready, but not the state of Patroni; replace it with the output of \
+                          kubectl get endpoints,configmaps,pods -o json, or run patrolint diagnose";
     Content::CutShort(Box::new(content), REASON)
-}
-
-/// The keys that Patroni wrote into the objects of a text, and how many documents it has.
-pub(super) fn state(text: &str) -> Option<(Result<KeyDump, Malformed>, usize)> {
-    let output = without_messages(text);
-    let (documents, count) = if output.starts_with('{') {
-        (json_documents::documents(output).ok()?, 1)
-    } else if output.len() <= MAX_CONFIGURATION_BYTES
-        && output.contains("apiVersion:")
-        && output.contains("annotations:")
-    {
-        (of_yaml(output), output.split("\n---").count())
-    } else if output.contains("\nAnnotations:") && output.contains("\nLabels:") {
-        (kubernetes_describe::objects(output), output.matches("\nAnnotations:").count())
-    } else {
-        return None;
-    };
-    Some((read_objects(&documents, Layout::default())?, count))
-}
-
-/// The text without the lines that kubectl writes to its standard error before and after its output.
-fn without_messages(text: &str) -> &str {
-    let is_around = |line: &&str| line.trim().is_empty() || is_message(line);
-    let rest = &text[text.split_inclusive('\n').take_while(is_around).map(str::len).sum()..];
-    &rest[..rest.len() - rest.split_inclusive('\n').rev().take_while(is_around).map(str::len).sum::<usize>()]
-}
-
-/// Whether a line is a warning of the API, a refusal of one of several kinds, or logged by the client: `E1227 00:51:25.270363 …`.
-pub(super) fn is_message(line: &str) -> bool {
-    let is_logged = matches!(line.as_bytes(), [b'I' | b'W' | b'E', b'0' | b'1', _, _, _, b' ', _, _, b':', ..]);
-    is_logged || line.starts_with("Warning: ") || line.starts_with("Error from server (Forbidden): ")
-}
-
-/// The documents of a text that are sound.
-fn of_yaml(text: &str) -> Vec<Node> {
-    let documents = text.split("\n---").take(MAX_OBJECTS);
-    documents.filter_map(|document| yaml::parse(NOWHERE, document.trim_start_matches("---")).ok()).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn several_documents_are_one_dump() {
-        let (_, first) = FORM.example;
-        let second = first.replace("name: demo\n", "name: demo-config\n").replace("leader: demo-0", "config: '{}'");
-        let dump = read_objects(&of_yaml(&format!("---\n{first}---\n{second}")), Layout::default());
-        let dump = dump.expect("Patroni wrote them").expect("they are sound");
-        assert_eq!(dump.keys.keys().collect::<Vec<_>>(), ["/default/demo/config", "/default/demo/leader"]);
-    }
 }

@@ -36,6 +36,7 @@ mod key_transcript;
 pub mod kubernetes;
 mod kubernetes_describe;
 mod kubernetes_events;
+mod kubernetes_output;
 mod kubernetes_table;
 mod kubernetes_text;
 mod log;

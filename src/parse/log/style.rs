@@ -215,7 +215,12 @@ pub(super) fn kubernetes_event(line: &mut Line, row: &str) -> Option<String> {
     let columns: Vec<&str> =
         row.split("  ").flat_map(|it| it.split('\t')).map(str::trim).filter(|it| !it.is_empty()).collect();
     let at = columns.iter().take(4).position(|column| matches!(*column, "Warning" | "Normal"))?;
-    let [kind, reason, object, .., message] = &columns[at..] else { return None };
+    let columns = match &columns[at..] {
+        // `-o wide` adds FIRST SEEN, COUNT and NAME after the message.
+        [event @ .., _, count, _] if 4 <= event.len() && count.parse::<u32>().is_ok() => event,
+        event => event,
+    };
+    let [kind, reason, object, .., message] = columns else { return None };
     reason.bytes().all(|letter| letter.is_ascii_alphabetic()).then_some(())?;
     if let Some(pod) = object.strip_prefix("pod/").or_else(|| object.strip_prefix("Pod/")) {
         line.host = Some(Host::named(pod));
