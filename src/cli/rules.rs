@@ -10,7 +10,7 @@ use crate::report::catalogue::CatalogueEntry;
 use crate::report::covered::CoveredReport;
 use crate::report::format::Report;
 use crate::report::terminal::Detail;
-use crate::rules::proof;
+use crate::rules::proof::{self, Standard};
 use crate::rules::registry::{Registry, Rule};
 
 #[derive(Debug, Args)]
@@ -38,6 +38,12 @@ enum Command {
         /// Rule pages (*.md), tables of known bugs (*.yaml), and folders of them
         #[arg(value_name = "PATH", required = true)]
         paths: Vec<String>,
+        /// Hold the pages to the standard of the built-in ones: no other rule fires, and following the help removes each finding
+        #[arg(long)]
+        strict: bool,
+        /// Also print the finding for each bad example
+        #[arg(long)]
+        show: bool,
     },
     /// Print a page to start a rule of your own from
     New {
@@ -57,7 +63,9 @@ impl Arguments {
 /// Prints the list, or helps to write a rule.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     match &arguments.command {
-        Some(Command::Test { paths }) => return test(paths),
+        Some(Command::Test { paths, strict, show }) => {
+            return test(paths, if *strict { Standard::Strict } else { Standard::Basic }, *show);
+        }
         Some(Command::New { name }) => return new(name),
         None => {}
     }
@@ -73,13 +81,19 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
 }
 
 /// Runs the examples of the user's pages.
-fn test(paths: &[String]) -> Result<Exit, Failure> {
+fn test(paths: &[String], standard: Standard, shows_findings: bool) -> Result<Exit, Failure> {
     let pages = read_pages(paths)?;
     let registry = RuleOptions::with(Registry::builtin(), &pages)?;
     let mut out = String::new();
     let (mut rules, mut wrong) = (0, 0);
     for (name, text) in &pages {
-        for (code, faults) in proof::of_file(&registry, name, text) {
+        for (code, faults) in proof::of_file(&registry, name, text, standard) {
+            let shown = registry.find(&code).filter(|_| shows_findings);
+            for (heading, finding) in shown.map(|rule| proof::findings(&registry, rule)).unwrap_or_default() {
+                out.push_str(&format!("{code}, {heading}: {}: {}\n", finding.severity.name(), finding.message));
+                out.extend(finding.notes.iter().map(|note| format!("  {note}\n")));
+                out.extend(finding.help.iter().map(|help| format!("  help: {help}\n")));
+            }
             rules += 1;
             wrong += usize::from(!faults.is_empty());
             for (line, message) in faults {

@@ -14,6 +14,8 @@
 //!   `text file:haproxy.cfg`: a file of another program;
 //! - `json rest:pg2`: the body of `GET /patroni` of a member; `text rest:pg2 unreachable`: the reason why it has none.
 //!
+//! A block `diff NAME` is no input. It shows how the help changes the input of that name.
+//!
 //! A line of blanks and `^` marks what the finding underlines in the line above it, and is no part of the input. A
 //! heading may name a release to assume, the day, or another DCS than etcd: `## Bad (Patroni 3.1.2)`, `## Bad (PostgreSQL 16)`,
 //! `## Bad (on 2027-04-01)`, `## Bad (in consul)`.
@@ -57,6 +59,8 @@ pub struct Example {
     pub dcs: Option<DcsKind>,
     /// The inputs: name and text.
     pub inputs: Vec<(String, String)>,
+    /// How the help changes the inputs: name and diff.
+    pub diffs: Vec<(String, String)>,
     /// What must be underlined: name of the source, line, first column and the column after the last one, all from 1.
     pub marks: Vec<(String, usize, usize, usize)>,
 }
@@ -88,8 +92,11 @@ pub fn examples(markdown: &str) -> Vec<Example> {
             }
         } else if let Some(info) = line.strip_prefix("```") {
             let block: Vec<&str> = lines.by_ref().take_while(|line| *line != "```").collect();
-            if let (true, Some(example), Some((_, name))) = (is_example, examples.last_mut(), info.split_once(' ')) {
-                example.add(name.trim(), &block);
+            if let (true, Some(example), Some((kind, name))) = (is_example, examples.last_mut(), info.split_once(' ')) {
+                match kind {
+                    "diff" => example.diffs.push((name.trim().to_owned(), block.join("\n"))),
+                    _ => example.add(name.trim(), &block),
+                }
             }
         }
     }
@@ -338,7 +345,7 @@ fn probes<'a>(name: &'a str, text: &str) -> Option<(&'a str, Vec<Probe>)> {
     Some((owner, probes))
 }
 
-fn plain_json(node: &Node) -> serde_json::Value {
+pub(super) fn plain_json(node: &Node) -> serde_json::Value {
     match &node.value {
         Value::Bool(truth) => (*truth).into(),
         Value::Int(number) => serde_json::Number::from_i128(*number).into(),

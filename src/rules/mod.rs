@@ -26,6 +26,7 @@ mod probe_facts;
 pub mod proof;
 pub mod registry;
 mod relocation;
+mod remedy;
 mod samples;
 mod secret_value;
 pub mod selection;

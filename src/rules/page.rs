@@ -68,6 +68,10 @@ pub struct Page {
     pub latent: bool,
     /// Where the facts come from.
     pub sources: Vec<Text>,
+    /// The rule never fires. Its page remains, so that its code stays valid in configurations and suppressions.
+    pub is_retired: bool,
+    /// Why no test follows the help.
+    pub help_untested: Option<Text>,
     /// The prose, from the first heading on, with the sources at its end.
     pub text: Text,
 }
@@ -204,7 +208,7 @@ pub struct PageError {
 }
 
 /// The keys of front matter.
-const KEYS: [&str; 25] = [
+const KEYS: [&str; 28] = [
     "code",
     "slug",
     "since",
@@ -230,6 +234,9 @@ const KEYS: [&str; 25] = [
     "latent",
     "sources",
     "title",
+    "help_untested",
+    "not_reproduced",
+    "retired",
 ];
 
 impl Page {
@@ -310,12 +317,14 @@ impl Fields<'_> {
                 return Err(self.error(&entry.key, &format!("unknown key {key}")));
             }
         }
+        let is_retired = self.flag("retired")?;
+        let never = || is_retired.then_some(Text::Borrowed("false"));
         let mut page = Page {
             code: self.text("code")?,
             slug: self.text("slug")?,
             group: group.to_owned().into(),
             title: if title.is_empty() { self.optional("title")?.unwrap_or_default() } else { title.to_owned().into() },
-            severity: self.severity()?,
+            severity: if is_retired { vec![(Severity::Note, None)] } else { self.severity()? },
             confidence: match self.optional("confidence")?.as_deref() {
                 None | Some("high") => Confidence::High,
                 Some("medium") => Confidence::Medium,
@@ -326,12 +335,12 @@ impl Fields<'_> {
             each: self.each()?,
             affects: self.affects()?,
             keys: self.list("keys")?,
-            applies: self.optional("applies")?,
+            applies: never().or(self.optional("applies")?),
             items: self.optional("items")?,
-            when: self.optional("when")?,
+            when: never().or(self.optional("when")?),
             function: self.optional("function")?,
             at: self.at()?,
-            message: self.text("message")?,
+            message: if is_retired { Text::default() } else { self.text("message")? },
             help: self.optional("help")?,
             fix: self.optional("fix")?,
             unsafe_fix: self.optional("unsafe_fix")?,
@@ -339,12 +348,10 @@ impl Fields<'_> {
             follows: self.list("follows")?,
             incident: self.optional("incident")?,
             voids: self.voids()?,
-            latent: match self.fields.get("latent").map(|node| &node.value) {
-                None => false,
-                Some(Value::Bool(latent)) => *latent,
-                Some(_) => return Err(self.error_at("latent", "latent is true or false")),
-            },
+            latent: self.flag("latent")?,
+            is_retired,
             sources: self.list("sources")?,
+            help_untested: self.optional("help_untested")?,
             text: Text::default(),
         };
         let is_code = |code: &str| {
@@ -375,6 +382,14 @@ impl Fields<'_> {
             return Err(self.error_at("latent", "what is latent affects releases"));
         }
         let mut text = format!("{}\n", prose.trim_end());
+        let untested = page.help_untested.iter().map(|reason| format!("- No test follows the help. {reason}\n"));
+        let not_reproduced = self
+            .optional("not_reproduced")?
+            .map(|reason| format!("- No test reproduces it on real servers. {reason}\n"));
+        let limits: String = untested.chain(not_reproduced).collect();
+        if !limits.is_empty() {
+            text.push_str(&format!("\n## What is not tested\n\n{limits}"));
+        }
         if !page.sources.is_empty() {
             text.push_str("\n## Sources\n\n");
             page.sources.iter().for_each(|source| text.push_str(&format!("- {source}\n")));
@@ -545,6 +560,14 @@ impl Fields<'_> {
         match &node.value {
             Value::Sequence(items) => items.iter().map(text).collect(),
             _ => Ok(vec![text(node)?]),
+        }
+    }
+
+    fn flag(&self, name: &str) -> Result<bool, PageError> {
+        match self.fields.get(name).map(|node| &node.value) {
+            None => Ok(false),
+            Some(Value::Bool(flag)) => Ok(*flag),
+            Some(_) => Err(self.error_at(name, &format!("{name} is true or false"))),
         }
     }
 

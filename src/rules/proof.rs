@@ -1,5 +1,5 @@
 //! Whether a rule's page is right: it has to fire on each bad example, at the marked place, and to stay silent on each good one;
-//! a known bug on a release that has it, and not on one that has it not.
+//! a known bug on a release that has it, and not on one that has it not. Following the help has to remove the finding.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::rules::finding::{Finding, Outcome, Severity};
 use crate::rules::page::Page;
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::settings::Settings;
-use crate::rules::{check_and_count, known_bugs};
+use crate::rules::{check_and_count, known_bugs, remedy};
 
 /// An example that does not hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,15 +23,27 @@ pub struct Fault {
     pub message: String,
 }
 
+/// What a page has to show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Standard {
+    /// Its examples hold, and so do the diffs that it has.
+    Basic,
+    /// Also, no other built-in rule fires on an example, and the help of each bad example can be followed. Built-in pages meet it.
+    Strict,
+}
+
 /// The examples of a page that do not hold. A page needs one that is bad and one that is good.
-pub fn faults(registry: &Registry, rule: &Rule) -> Vec<Fault> {
+pub fn faults(registry: &Registry, rule: &Rule, standard: Standard) -> Vec<Fault> {
+    if rule.page().is_retired {
+        return Vec::new();
+    }
     let examples = examples(rule.markdown());
     let lacking = [(true, "a bad"), (false, "a good")]
         .into_iter()
         .filter(|(kind, _)| examples.iter().all(|example| example.is_bad != *kind));
     let lacking = lacking.map(|(_, kind)| Fault { heading: None, message: format!("the page has no {kind} example") });
     let of_example = |example: &Example| {
-        let messages = wrong_with(registry, rule, example);
+        let messages = wrong_with(registry, rule, example, standard).unwrap_or_else(|message| vec![message]);
         messages
             .into_iter()
             .map(|message| Fault { heading: Some(example.heading.clone()), message })
@@ -43,7 +55,7 @@ pub fn faults(registry: &Registry, rule: &Rule) -> Vec<Fault> {
 /// What is wrong with the rules of a file, by code: a page, or a table of known bugs; each with the line it is about, from 1.
 ///
 /// The registry has these rules.
-pub fn of_file(registry: &Registry, name: &str, text: &str) -> Vec<(String, Vec<(usize, String)>)> {
+pub fn of_file(registry: &Registry, name: &str, text: &str, standard: Standard) -> Vec<(String, Vec<(usize, String)>)> {
     let place = |is_it: &dyn Fn(&str) -> bool| text.lines().position(is_it).map_or(1, |index| index + 1);
     if name.ends_with(".yaml") {
         let codes = known_bugs::examples(text, PatroniVersion::newest()).into_iter().map(|example| example.code);
@@ -60,7 +72,8 @@ pub fn of_file(registry: &Registry, name: &str, text: &str) -> Vec<(String, Vec<
         Some(heading) => place(&|line| line.starts_with('#') && line.trim_start_matches('#').trim() == heading),
         None => 1,
     };
-    let faults = faults(registry, rule).into_iter().map(|fault| (line(fault.heading), fault.message)).collect();
+    let faults =
+        faults(registry, rule, standard).into_iter().map(|fault| (line(fault.heading), fault.message)).collect();
     vec![(page.code.into_owned(), faults)]
 }
 
@@ -103,35 +116,82 @@ pub fn faults_of_bug(registry: &Registry, table: &str, code: &str) -> Vec<String
     wrong
 }
 
-/// What is wrong with one example.
-fn wrong_with(registry: &Registry, rule: &Rule, example: &Example) -> Vec<String> {
-    let mut snapshot = example.snapshot();
-    let settings = match example.settings(&mut snapshot) {
-        Ok(settings) => settings,
-        Err(message) => return vec![message],
-    };
-    let (judgements, _) = check_and_count(registry, &snapshot, example.given, &settings);
-    let own = judgements.iter().filter(|(code, _, _)| code == rule.code());
-    let missing = own.filter_map(|(_, _, outcome)| match outcome {
-        Outcome::Unknown { missing } => Some(missing.join("; ")),
-        Outcome::Checked(_) | Outcome::NotApplicable => None,
-    });
-    let missing: Vec<String> = missing.collect();
-    let found = judgements.iter().flat_map(|(_, _, outcome)| match outcome {
-        Outcome::Checked(findings) => findings.as_slice(),
-        Outcome::NotApplicable | Outcome::Unknown { .. } => &[],
-    });
-    // An example may run a release with other known bugs.
-    let is_other_bug = |finding: &Finding| {
-        (rule.group() == "bugs" || finding.severity == Severity::Note)
-            && finding.code != rule.code()
-            && registry.find(&finding.code).is_some_and(|other| other.group() == "bugs")
-    };
-    let is_consequence = |finding: &Finding| finding.caused_by.as_ref().is_some_and(|cause| cause.code == rule.code());
-    let found: Vec<&Finding> = found.filter(|finding| !is_consequence(finding) && !is_other_bug(finding)).collect();
-    let (own, others): (Vec<&Finding>, Vec<&Finding>) =
-        found.into_iter().partition(|finding| finding.code == rule.code());
+/// What the rules find in an example.
+struct Found {
+    snapshot: Snapshot,
+    /// The findings of the page's rule.
+    own: Vec<Finding>,
+    /// Those of other rules that an example should not have.
+    others: Vec<Finding>,
+    /// What the page's rule lacks to be evaluated.
+    missing: Vec<String>,
+}
 
+fn find(registry: &Registry, rule: &Rule, example: &Example, standard: Standard) -> Result<Found, String> {
+    let mut snapshot = example.snapshot();
+    let settings = example.settings(&mut snapshot)?;
+    let (mut found, mut missing) = (Vec::new(), Vec::new());
+    for (code, _, outcome) in check_and_count(registry, &snapshot, example.given, &settings).0 {
+        match outcome {
+            Outcome::Checked(findings) => found.extend(findings),
+            Outcome::Unknown { missing: facts } if code == rule.code() => missing.extend(facts),
+            Outcome::Unknown { .. } | Outcome::NotApplicable => {}
+        }
+    }
+    let (own, mut others): (Vec<Finding>, Vec<Finding>) = found.into_iter().partition(|it| it.code == rule.code());
+    others.retain(|finding| {
+        let Some(other) = registry.find(&finding.code) else { return true };
+        let is_consequence = finding.caused_by.as_ref().is_some_and(|cause| cause.code == rule.code());
+        // An example may run a release with other known bugs.
+        let is_other_bug = (rule.group() == "bugs" || finding.severity == Severity::Note) && other.group() == "bugs";
+        // A new built-in rule must not fail the pages that users have written.
+        let is_foreign = standard == Standard::Basic && other.is_built_in();
+        // The example of a probe has only the keys that its rule reads, which the rules on Patroni would object to.
+        let lacks_keys = rule.reads_probes() && !other.reads_probes();
+        // An example needs no replica.
+        !(is_consequence || is_other_bug || is_foreign || lacks_keys || finding.slug == "no-replica")
+    });
+    Ok(Found { snapshot, own, others, missing })
+}
+
+/// The findings of a rule on its bad examples, each with the heading of its example.
+pub fn findings(registry: &Registry, rule: &Rule) -> Vec<(String, Finding)> {
+    let of_example = |example: Example| {
+        let own = find(registry, rule, &example, Standard::Basic).map(|found| found.own).unwrap_or_default();
+        own.into_iter().map(move |finding| (example.heading.clone(), finding))
+    };
+    examples(rule.markdown()).into_iter().filter(|example| example.is_bad).flat_map(of_example).collect()
+}
+
+/// What is wrong with the help that these findings give for a bad example.
+fn wrong_with_help(
+    registry: &Registry,
+    rule: &Rule,
+    example: &Example,
+    findings: &[Finding],
+    standard: Standard,
+) -> Result<Vec<String>, String> {
+    if standard == Standard::Basic && example.diffs.is_empty() {
+        return Ok(Vec::new());
+    }
+    let helps: Vec<&str> = findings.iter().filter_map(|finding| finding.help.as_deref()).collect();
+    let Some(changed) = remedy::follow(example, &helps)? else {
+        let is_accounted_for = rule.page().help_untested.is_some() || findings.iter().all(|it| it.fix.is_some());
+        let message = "the help cannot be followed; add a diff, or say why not in help_untested";
+        return Ok(Vec::from_iter((!is_accounted_for).then(|| message.to_owned())));
+    };
+    let Found { own, others, missing, .. } = find(registry, rule, &changed, standard)?;
+    let left = own.iter().chain(others.iter().filter(|finding| finding.severity != Severity::Note));
+    let left = left.map(|finding| format!("after the help, {} fires: {}", finding.code, finding.message));
+    // Removing the evidence is no cure.
+    let was_missing = find(registry, rule, example, standard)?.missing;
+    let lost = missing.iter().filter(|fact| !was_missing.contains(fact));
+    Ok(left.chain(lost.map(|fact| format!("after the help, the rule cannot be evaluated: {fact}"))).collect())
+}
+
+/// What is wrong with one example.
+fn wrong_with(registry: &Registry, rule: &Rule, example: &Example, standard: Standard) -> Result<Vec<String>, String> {
+    let Found { snapshot, own, others, missing } = find(registry, rule, example, standard)?;
     let mut wrong = Vec::new();
     match (example.is_bad, own.first()) {
         (true, None) => wrong.push(match missing.as_slice() {
@@ -141,12 +201,7 @@ fn wrong_with(registry: &Registry, rule: &Rule, example: &Example) -> Vec<String
         (false, Some(finding)) => wrong.push(format!("the rule fires: {}", finding.message)),
         _ => {}
     }
-    // An example needs no replica. And a new built-in rule must not fail the pages that users have written.
-    let is_built_in = |finding: &Finding| registry.find(&finding.code).is_some_and(Rule::is_built_in);
-    let others = others.into_iter().filter(|it| it.slug != "no-replica" && (rule.is_built_in() || !is_built_in(it)));
-    // The example of a probe has only the keys that its rule reads, which the rules on Patroni would object to.
-    let others = others.filter(|it| !rule.reads_probes() || registry.find(&it.code).is_some_and(Rule::reads_probes));
-    wrong.extend(others.map(|finding| format!("{} fires, too: {}", finding.code, finding.message)));
+    wrong.extend(others.iter().map(|finding| format!("{} fires, too: {}", finding.code, finding.message)));
     if example.is_bad && !own.is_empty() {
         if own.iter().any(|finding| finding.message.is_empty() || finding.message == rule.title()) {
             wrong.push("the message cannot be written".to_owned());
@@ -163,8 +218,9 @@ fn wrong_with(registry: &Registry, rule: &Rule, example: &Example) -> Vec<String
             };
             wrong.push(format!("it underlines {} instead of {}", shown(places), shown(marks)));
         }
+        wrong.extend(wrong_with_help(registry, rule, example, &own, standard)?);
     }
-    wrong
+    Ok(wrong)
 }
 
 /// Source, line, first column and the column after the last one of what the first label underlines.
