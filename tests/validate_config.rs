@@ -6,6 +6,7 @@ use std::io::Read;
 use patrolint::evidence::Snapshot;
 use patrolint::evidence::node::Given;
 use patrolint::input::RawFile;
+use patrolint::model::version::PatroniVersion;
 use patrolint::parse::tree::{Node, Span, Value};
 use patrolint::rules::check;
 use patrolint::rules::finding::{Finding, Outcome};
@@ -103,7 +104,7 @@ fn judge(registry: &Registry, config: &Json) -> Judged {
     yaml(config, 0, &mut text);
     let file = RawFile { name: "patroni.yml".to_owned(), bytes: text.clone().into_bytes(), named: true, unread: None };
     let snapshot = Snapshot::assemble(vec![file]).expect("a configuration");
-    let judgements = check(registry, &snapshot, Given { patroni: "4.1.5".parse().ok(), ..Given::default() });
+    let judgements = check(registry, &snapshot, Given { patroni: Some(PatroniVersion::newest()), ..Given::default() });
     let findings = judgements.into_iter().flat_map(|(_, _, outcome)| match outcome {
         Outcome::Checked(findings) => findings,
         _ => Vec::new(),

@@ -152,6 +152,6 @@ mod tests {
     #[test]
     fn releases_are_in_order() {
         assert!(KNOWN_RELEASES.is_sorted());
-        assert_eq!(PatroniVersion::newest().to_string(), "4.1.5");
+        assert!(PatroniVersion::new(4, 1, 5) <= PatroniVersion::newest());
     }
 }

@@ -31,6 +31,7 @@ import tempfile
 
 import compare
 import exhaustive
+from releases import newest
 
 FIXTURES = compare.TOP / 'fixtures' / 'oracle'
 RANDOM = 500
@@ -40,7 +41,6 @@ TIMES = 3
 # Scenarios that show what others hardly do; those of rare.jsonl are written by hand.
 RARE = ['s2026-244', 's2026-1199', 's2026-1290', 's2026-2054', 's2026-2796', *map('rare-{}'.format, range(5))]
 PER_FILE = 1000
-NEWEST = '4.1.5'
 
 
 def main():
@@ -55,7 +55,7 @@ def main():
     with tempfile.TemporaryDirectory() as scratch:
         kept = options.kept or pathlib.Path(scratch)
         parts = ['loops'] if options.loops else [part for part in compare.PARTS if part != 'loops']
-        run = ['--exhaustive', '--only', 'leader,race', NEWEST] if options.exhaustive else \
+        run = ['--exhaustive', '--only', 'leader,race', newest()] if options.exhaustive else \
             ['--seed', str(options.seed), '--count', str(options.count), '--only', ','.join(parts)]
         if not options.kept:
             # What patrolint says does not matter here.
@@ -70,7 +70,7 @@ def main():
 
 def record_exhaustive(kept):
     lines = [dump(exhaustive.pieces())]
-    with gzip.open(kept / f'{NEWEST}.jsonl.gz', 'rt') as verdicts:
+    with gzip.open(kept / f'{newest()}.jsonl.gz', 'rt') as verdicts:
         for names, verdict in zip(exhaustive.clusters(), verdicts, strict=True):
             verdict = json.loads(verdict)
             lines.append('|'.join(names) + '\t' + dump({part: verdict[part] for part in ('leader', 'race')}))

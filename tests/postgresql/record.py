@@ -295,13 +295,15 @@ def record_treatments(patroni, servers, rows):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--patroni', type=Path, required=True, help='folder with a folder per release of Patroni')
-    parser.add_argument('--servers', type=Path, required=True, help='folder with a folder per major of PostgreSQL')
+    parser.add_argument('--servers', type=Path, help="folder with a folder per major of PostgreSQL; without it only Patroni's table is written")
     arguments = parser.parse_args()
+    rules, starts = patroni_rows(arguments.patroni)
+    write_patroni_table(rules, starts)
+    if not arguments.servers:
+        return
     majors = sorted(int(path.name) for path in arguments.servers.iterdir() if path.name.isdigit())
     shutil.rmtree(ROOT / 'fixtures/postgresql/describe-config', ignore_errors=True)
     write_server_table(server_rows(arguments.servers, majors), majors[-1])
-    rules, starts = patroni_rows(arguments.patroni)
-    write_patroni_table(rules, starts)
     record_treatments(arguments.patroni, arguments.servers, rules)
 
 
