@@ -29,11 +29,11 @@ fn read_simple(text: &str) -> Option<Result<KeyDump, Malformed>> {
     let mut lines = text.lines().skip_while(|line| line.is_empty()).peekable();
     lines.next_if(|line| !is_key(line)).is_none().then_some(())?;
     // `etcdctl ls --recursive` of API v2 prints one key after the other.
-    let is_listing = 1 < lines.clone().count() && text.trim().lines().all(is_key);
+    let is_listing = 1 < text.trim().lines().count() && text.trim().lines().all(is_key);
     let mut items: Vec<(&str, Option<String>)> = Vec::new();
     for line in lines {
         match items.last_mut() {
-            _ if is_listing => items.push((line, Some(String::new()))),
+            _ if is_listing => items.extend((!line.is_empty()).then(|| (line, Some(String::new())))),
             Some((_, value @ None)) => *value = Some(line.to_owned()),
             Some((_, Some(value))) if !is_key(line) => {
                 value.push('\n');
