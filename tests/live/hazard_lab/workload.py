@@ -34,7 +34,7 @@ def candidate_waits_for_absent_standby(stage):
     return Planted(commit_hangs, lambda: stage.alter_system(stage.replica, 'synchronous_standby_names', None))
 
 
-@hazard('PTL649', prepare=Stage.start_with_own_hba, by_hand=r'give pg\d line')
+@hazard('PTL649', prepare=Stage.start_with_own_hba, by_hand=r'copy line \d+ of')
 def candidate_refuses_clients(stage):
     """Only the leader's pg_hba.conf admits the application."""
     user = f'shop{stage.rounds}'
