@@ -47,6 +47,7 @@ pub type Function = fn(&Subject<'_>) -> Result<Vec<Hit>, Vec<String>>;
 /// The functions by the name that pages use, in order.
 const FUNCTIONS: &[(&str, Function)] = &[
     ("almost_one_cluster", nodes::almost_one_cluster),
+    ("archive_copies", parameters::archiving::archive_copies),
     ("basebackup_options", schema::bootstrap::basebackup_options),
     ("boolean_keys", yaml::scalars::boolean_keys),
     ("bootstrap_drift", schema::placement::bootstrap_drift),

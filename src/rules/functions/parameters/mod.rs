@@ -1,5 +1,6 @@
 //! PostgreSQL parameters: unknown to the server, of a wrong value, or in a place where they do not count.
 
+pub mod archiving;
 pub mod capacity;
 
 use crate::decision::standby_names::StandbyNames;
@@ -21,15 +22,13 @@ type Found = Result<Vec<Hit>, Vec<String>>;
 /// Parameters that came back under another name.
 ///
 /// Source: PostgreSQL's release notes, 10 to 18.
-const RENAMED: [(&str, &str); 8] = [
+const RENAMED: [(&str, &str); 6] = [
     ("checkpoint_segments", "max_wal_size"),
     ("debug_invalidate_system_caches_always", "debug_discard_caches"),
     ("force_parallel_mode", "debug_parallel_query"),
     ("logical_replication_mode", "debug_logical_replication_streaming"),
     ("max_parallel_degree", "max_parallel_workers_per_gather"),
     ("ssl_ecdh_curve", "ssl_groups"),
-    ("promote_trigger_file", "pg_promote() or pg_ctl promote"),
-    ("trigger_file", "pg_promote() or pg_ctl promote"),
 ];
 
 /// Parameters that this PostgreSQL does not have, or that Patroni takes for such.
