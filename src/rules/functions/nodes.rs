@@ -25,6 +25,7 @@ use crate::rules::place;
 type Found = Result<Vec<Hit>, Vec<String>>;
 
 /// One node's configuration file.
+#[derive(Clone, Copy)]
 struct NodeFile<'a> {
     /// The node's name, or the file's where it has none.
     name: &'a str,
@@ -69,6 +70,7 @@ pub fn duplicate_names(subject: &Subject<'_>) -> Found {
         let are_hosts = group.iter().all(|node| is_rendered(node) && node.configuration.environment.is_none());
         let hit =
             hit.with("files", spans().map(file).collect::<Vec<_>>()).with("collides", are_hosts || 1 < addresses.len());
+        let hit = hit.with("are_hosts", are_hosts);
         let started_by = group[0].configuration.cluster;
         let hit = hit.with(
             "are_services",
@@ -162,19 +164,23 @@ fn host_and_port(address: &str, default_port: u16) -> String {
 
 /// Names, of files and member keys, that lead to one replication slot.
 pub fn shared_slots(subject: &Subject<'_>) -> Found {
-    if subject.dynamic.is_some_and(|dynamic| uses_no_slots(dynamic.node)) {
+    let scene = subject.scene;
+    let of_files = || scene.documents().find_map(|document| document.at(&["bootstrap", "dcs"]));
+    if subject.dynamic.map(|dynamic| dynamic.node).or_else(of_files).is_some_and(uses_no_slots) {
         return Ok(Vec::new());
     }
     let mut by_slot: BTreeMap<String, BTreeMap<&str, Span>> = BTreeMap::new();
-    let known = names(subject.scene);
+    let known = names(scene);
     for (name, span) in &known {
         by_slot.entry(slot_name_from_member_name(name)).or_default().entry(name).or_insert(*span);
     }
     let mut hits = Vec::new();
+    let node_count: usize = by_slot.values().map(BTreeMap::len).sum();
     for (slot, owners) in by_slot {
         if 1 < owners.len() {
             let labels = labels(owners.values().copied().collect());
-            hits.push(Hit { labels, ..Hit::default() }.with("slot", slot).with("names", owned(owners.into_keys())));
+            let hit = Hit { labels, ..Hit::default() }.with("slot", slot).with("node_count", node_count);
+            hits.push(hit.with("names", owned(owners.into_keys())));
         }
     }
     Ok(hits)
@@ -264,6 +270,7 @@ pub fn almost_one_cluster(subject: &Subject<'_>) -> Found {
             };
             let spans = [one, other].map(|cluster| place::within(subject.scene, cluster.first.document, &[what]));
             let hit = Hit { labels: labels(spans.to_vec()), ..Hit::default() }.with("what", what);
+            let hit = hit.with("has_lone_node", one.names.len() == 1 || other.names.len() == 1);
             let names = owned([one.first.name, other.first.name]);
             hits.push(hit.with("one", value(one)).with("other", value(other)).with("names", names));
         }
@@ -362,9 +369,9 @@ pub fn different_endpoints(subject: &Subject<'_>) -> Found {
         |set: &BTreeSet<String>| set.iter().all(|host| host.starts_with("127.") || host.starts_with("localhost"));
     // Each node may ask the server beside it, which tells it the others.
     let asks_own_host = |(node, set): (&&NodeFile<'_>, &BTreeSet<String>)| {
-        let published = node.document.at(&["restapi", "connect_address"]).and_then(Node::as_str).map(host);
-        let is_own =
-            |server: &str| [Some(node.name), published].iter().flatten().any(|own| own.eq_ignore_ascii_case(server));
+        let published = |section| node.document.at(&[section, "connect_address"]).and_then(Node::as_str).map(host);
+        let own = [Some(node.name), published("restapi"), published("postgresql")];
+        let is_own = |server: &str| own.iter().flatten().any(|own| own.eq_ignore_ascii_case(server));
         set.iter().all(|server| is_own(host(server)))
     };
     if !is_one_kind || is_local || sets.iter().any(loopback) || with_dcs.iter().zip(&sets).all(asks_own_host) {
@@ -381,7 +388,13 @@ pub fn different_endpoints(subject: &Subject<'_>) -> Found {
         });
         route.map_or(document.span, |route| place::within(subject.scene, document, &route))
     };
-    Ok(split(&with_dcs, &values, span).map(|hit| hit.with("is_disjoint", is_disjoint)).into_iter().collect())
+    let has_one_each = sets.iter().all(|set| set.len() == 1) && sets.iter().collect::<HashSet<_>>().len() == sets.len();
+    let members: HashSet<&str> = subject.scene.member_names().into_iter().collect();
+    let absent = with_dcs.iter().map(|node| node.name).filter(|name| !members.contains(name));
+    let hit = split(&with_dcs, &values, span).map(|hit| {
+        hit.with("is_disjoint", is_disjoint).with("has_one_each", has_one_each).with("absent", owned(absent))
+    });
+    Ok(hit.into_iter().collect())
 }
 
 /// Nodes with different majors of PostgreSQL.
@@ -492,39 +505,69 @@ fn listed_servers<'a>(subject: &Subject<'a>) -> Vec<ListedServers<'a>> {
 
 /// Credentials that differ between nodes; what a file does not hold may come from the environment.
 pub fn different_credentials(subject: &Subject<'_>) -> Found {
-    let mut paths = Vec::new();
+    let scene = subject.scene;
+    let files = nodes(scene);
+    let mut hits = Vec::new();
     for user in ["superuser", "replication", "rewind"] {
-        for field in ["username", "password"] {
-            paths.push(path(&["postgresql", "authentication", user, field]));
+        let [username, password] = ["username", "password"].map(|it| ["postgresql", "authentication", user, it]);
+        // The groups of Citus have their own roles, but connect to each other as the superuser.
+        let group = |file: &NodeFile<'_>| {
+            file.document.at(&["citus", "group"]).filter(|_| user != "superuser").map(|it| python::str(&it.value))
+        };
+        for files in partition(&files, group) {
+            hits.extend(compare(scene, &files, &[path(&username)], Absent::IsUnknown));
+            // Different roles have different passwords. A file without a name is taken to use the first one.
+            let name = |file: &NodeFile<'_>| used(scene, file, &username).map(|it| python::exposed(&it.value));
+            let first = files.iter().find_map(name);
+            for files in partition(&files, |file| name(file).or_else(|| first.clone())) {
+                hits.extend(compare(scene, &files, &[path(&password)], Absent::IsUnknown));
+            }
         }
     }
-    for section in ["restapi", "ctl"] {
-        for field in ["username", "password"] {
-            paths.push(path(&[section, "authentication", field]));
-        }
+    let of_api =
+        ["restapi", "ctl"].map(|it| ["username", "password"].map(|field| path(&[it, "authentication", field])));
+    hits.extend(compare(scene, &files, of_api.as_flattened(), Absent::IsUnknown));
+    Ok(hits)
+}
+
+/// The files, grouped by a property.
+fn partition<'a, K: Ord>(files: &[NodeFile<'a>], key: impl Fn(&NodeFile<'a>) -> K) -> Vec<Vec<NodeFile<'a>>> {
+    let mut groups: BTreeMap<K, Vec<NodeFile<'a>>> = BTreeMap::new();
+    for file in files {
+        groups.entry(key(file)).or_default().push(*file);
     }
-    Ok(compare(subject.scene, &nodes(subject.scene), &paths, Absent::IsUnknown))
+    groups.into_values().collect()
+}
+
+/// The nodes whose tags allow a promotion.
+///
+/// Source: patroni/tags.py, `Tags.nofailover`, 4.1.5.
+fn candidates<'a>(scene: &Scene<'a>) -> Vec<NodeFile<'a>> {
+    let is_excluded = |file: &NodeFile<'_>| {
+        let tag = |name| file.document.at(&["tags", name]).map(|it| &it.value).filter(|it| **it != Value::Null);
+        let has_no_priority = || tag("failover_priority").and_then(python::int).is_some_and(|it| it <= 0);
+        tag("nofailover").map_or_else(has_no_priority, python::truthy)
+    };
+    nodes(scene).into_iter().filter(|file| !is_excluded(file)).collect()
 }
 
 /// Parameters that every node should have the same, because the node that is promoted brings its own.
 pub fn different_parameters(subject: &Subject<'_>) -> Found {
-    let files = nodes(subject.scene);
+    let files = candidates(subject.scene);
     let (paths, left_out) = settings(&files, &["postgresql", "parameters"], must_agree);
     Ok(bounded(compare(subject.scene, &files, &paths, Absent::IsDifferent), left_out, "settings"))
 }
 
 /// Whether a parameter changes what clients see or what is kept when another node is promoted.
 fn must_agree(path: &Path) -> bool {
-    const NAMES: [&str; 17] = [
+    const NAMES: [&str; 14] = [
         "archive_mode",
         "datestyle",
         "default_text_search_config",
         "fsync",
         "full_page_writes",
         "intervalstyle",
-        "max_standby_streaming_delay",
         "password_encryption",
-        "restore_command",
         "search_path",
         "shared_preload_libraries",
         "ssl",
@@ -532,7 +575,6 @@ fn must_agree(path: &Path) -> bool {
         "synchronous_standby_names",
         "timezone",
         "default_transaction_isolation",
-        "wal_compression",
     ];
     match path.as_slice() {
         [first, second, name] => {
@@ -570,12 +612,19 @@ pub fn different_initdb(subject: &Subject<'_>) -> Found {
 /// Nodes that disagree on pg_rewind.
 pub fn different_rewind(subject: &Subject<'_>) -> Found {
     let paths = [path(&["postgresql", "use_pg_rewind"])];
-    Ok(compare(subject.scene, &nodes(subject.scene), &paths, Absent::IsDifferent))
+    let files = nodes(subject.scene);
+    let is_enabled = |file: &NodeFile<'_>| {
+        used(subject.scene, file, &["postgresql", "use_pg_rewind"]).is_some_and(|it| python::truthy(&it.value))
+    };
+    if !files.iter().any(is_enabled) {
+        return Ok(Vec::new());
+    }
+    Ok(compare(subject.scene, &files, &paths, Absent::IsDifferent))
 }
 
 /// Nodes that disagree on the watchdog.
 pub fn different_watchdog(subject: &Subject<'_>) -> Found {
-    let files = nodes(subject.scene);
+    let files = candidates(subject.scene);
     if files.len() < 2 {
         return Ok(Vec::new());
     }
@@ -583,6 +632,7 @@ pub fn different_watchdog(subject: &Subject<'_>) -> Found {
         .iter()
         .map(|node| match used(subject.scene, node, &["watchdog", "mode"]) {
             Some(mode) if python::parse_bool(&mode.value) == Some(false) => "off".to_owned(),
+            Some(mode) if shown(&mode).eq_ignore_ascii_case("require") => "required".to_owned(),
             Some(mode) => shown(&mode).to_lowercase(),
             None => "automatic".to_owned(),
         })
