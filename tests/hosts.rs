@@ -76,7 +76,7 @@ fn files_that_include_each_other_come_to_an_end() {
 fn missing_paths_and_wrong_modes_are_found() {
     let member = Member::new("paths", &[("data/recovery.conf", "")]);
     fs::remove_dir_all(member.0.join("data/pg_notify")).unwrap();
-    let probe = member.probe("parameters: {unix_socket_directories: 'gone,@abstract'}");
+    let probe = member.probe("parameters: {unix_socket_directories: 'created,/no/such/volume,@abstract'}");
     assert_eq!(
         problems(probe.field("files", "postgresql")),
         ["the directory: missing", "the socket directory: missing"]

@@ -95,9 +95,6 @@ fn of_parameters(node: &Node, parameters: &Parameters) -> Vec<NeededPath> {
     for directory in &parameters.missing_directories {
         add("the include_dir", directory.clone(), Need::Create);
     }
-    for directory in socket_directories(node, parameters) {
-        add("the socket directory", directory, Need::Create);
-    }
     // Patroni writes pg_hba.conf before each start if it has lines for it and the file is at its usual place.
     let usual = node.config_dir().join("pg_hba.conf");
     let hba = parameters.get("hba_file").map_or(usual.clone(), |path| node.data_dir.join(path));
@@ -106,6 +103,11 @@ fn of_parameters(node: &Node, parameters: &Parameters) -> Vec<NeededPath> {
     } else {
         add("the hba_file", hba, Need::Read);
     }
+    // Patroni creates the socket directories of its own configuration (`ConfigHandler.check_directories`, 4.1.5).
+    let is_created = node.settings.parameters.contains_key("unix_socket_directories");
+    let needed = if is_created { NeededPath::created } else { NeededPath::new };
+    let sockets = socket_directories(node, parameters).into_iter();
+    paths.extend(sockets.map(|directory| needed(account, "the socket directory", directory, Need::Create)));
     let log = disks::log_directory(node, parameters);
     paths.extend(log.map(|path| NeededPath::created(account, "the log_directory", path, Need::Create)));
     paths
