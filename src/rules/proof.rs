@@ -148,8 +148,9 @@ fn find(registry: &Registry, rule: &Rule, example: &Example, standard: Standard)
         let is_foreign = standard == Standard::Basic && other.is_built_in();
         // The example of a probe has only the keys that its rule reads, which the rules on Patroni would object to.
         let lacks_keys = rule.reads_probes() && !other.reads_probes();
-        // An example needs no replica.
-        !(is_consequence || is_other_bug || is_foreign || lacks_keys || finding.slug == "no-replica")
+        // An example needs no replica, no pg_hba and no TLS.
+        let is_left_out = ["no-replica", "pg-hba-missing", "restapi-password-without-tls"].contains(&&*finding.slug);
+        !(is_consequence || is_other_bug || is_foreign || lacks_keys || is_left_out)
     });
     Ok(Found { snapshot, own, others, missing })
 }

@@ -382,7 +382,8 @@ fn content(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Result
 
 /// What a text is that holds one thing.
 fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Result<Recognised, Problem> {
-    let plain = text.trim_start_matches('\u{feff}');
+    // PostgreSQL does not skip a byte order mark.
+    let plain = if access::is_ident(file, text).is_some() { text } else { text.trim_start_matches('\u{feff}') };
     if plain.trim().is_empty() && !etcd3_alarms::is_named_after_alarms(file) {
         return Err(Problem::Empty);
     }

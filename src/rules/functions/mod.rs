@@ -3,6 +3,7 @@
 pub(super) mod addresses;
 mod availability;
 mod clients;
+mod dcs_endpoints;
 mod dcs_servers;
 mod environment;
 mod failover;
@@ -16,6 +17,7 @@ mod safety;
 mod schema;
 mod security;
 mod standby;
+mod tags;
 mod timing;
 mod versions;
 mod yaml;
@@ -52,15 +54,18 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("boolean_keys", yaml::scalars::boolean_keys),
     ("bootstrap_drift", schema::placement::bootstrap_drift),
     ("broken_addresses", schema::values::broken_addresses),
+    ("byte_order_marks", security::hba::byte_order_marks),
     ("clear_passwords", security::hba::clear_passwords),
+    ("clusters_without_rules", security::hba::clusters_without_rules),
     ("collections_as_values", parameters::collections_as_values),
     ("config_key_shape", failover::config_key_shape),
+    ("configured_replication_loops", tags::configured_replication_loops),
     ("controlled_parameters", schema::settings::controlled_parameters),
     ("converted_wal_keep", parameters::converted_wal_keep),
     ("date_scalars", yaml::scalars::date_scalars),
     ("dcs_server_health", dcs_servers::dcs_server_health),
     ("dcs_voters", dcs_servers::dcs_voters),
-    ("deprecated_keys", schema::values::deprecated_keys),
+    ("deprecated_keys", schema::releases::deprecated_keys),
     ("different_bootstrap", nodes::different_bootstrap),
     ("different_credentials", nodes::different_credentials),
     ("different_dcs_sections", nodes::different_dcs_sections),
@@ -84,6 +89,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("failing_loops", failover::failing_loops),
     ("failover_chance", failover::failover_chance),
     ("failsafe_members", failover::failsafe_members),
+    ("files_without_rules", security::hba::files_without_rules),
     ("float_identifiers", yaml::scalars::float_identifiers),
     ("forbidden_addresses", schema::placement::forbidden_addresses),
     ("forced_parameters", parameters::forced_parameters),
@@ -95,7 +101,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("invalid_values", parameters::invalid_values),
     ("judged_elsewhere", judged_elsewhere),
     ("keys_from_elsewhere", schema::values::keys_from_elsewhere),
-    ("keys_of_other_releases", schema::values::keys_of_other_releases),
+    ("keys_of_other_releases", schema::releases::keys_of_other_releases),
     ("keys_without_effect", schema::values::keys_without_effect),
     ("libraries_without_comma", parameters::libraries_without_comma),
     ("limits_below_wal_keep", parameters::capacity::limits_below_wal_keep),
@@ -104,8 +110,10 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("masks_of_nothing", security::hba::masks_of_nothing),
     ("members_without_file", nodes::members_without_file),
     ("members_without_leader", availability::members_without_leader),
+    ("methods_of_other_platforms", security::hba::methods_of_other_platforms),
     ("misplaced_keys", schema::placement::misplaced_keys),
     ("missing_keys", schema::values::missing_keys),
+    ("misspelt_member_tags", tags::misspelt_member_tags),
     ("multiple_primaries", failover::multiple_primaries),
     ("name_in_other_case", failover::name_in_other_case),
     ("not_a_mapping", yaml::structure::not_a_mapping),
@@ -130,12 +138,15 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("recovery_parameters", parameters::recovery_parameters),
     ("refused_by_mistake", schema::values::refused_by_mistake),
     ("refused_by_resource", security::hba::refused_by_resource),
+    ("refused_by_stored_list", security::hba::refused_by_stored_list),
     ("refused_by_the_validator", schema::values::refused_by_the_validator),
+    ("refused_failsafe_senders", security::allowlist::refused_failsafe_senders),
     ("refused_fields", operators::refused_fields),
     ("refused_lines", security::hba::refused_lines),
     ("refused_members", security::hba::refused_members),
     ("refused_options", schema::bootstrap::refused_options),
     ("rejected_parameters", schema::settings::rejected_parameters),
+    ("repeated_endpoints", dcs_endpoints::repeated_endpoints),
     ("replicas_without_retention", availability::replicas_without_retention),
     ("replication_circles", schema::settings::replication_circles),
     ("rule_lists", schema::settings::rule_lists),
@@ -167,6 +178,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("unreadable_integers", schema::settings::unreadable_integers),
     ("unreadable_standby_name", failover::unreadable_standby_name),
     ("unrecognised_modes", schema::settings::unrecognised_modes),
+    ("unrendered_lines", security::hba::unrendered_lines),
     ("unsafe_durability", schema::settings::unsafe_durability),
     ("unsupported_releases", versions::unsupported_releases),
     ("values_cut_by_comments", yaml::scalars::values_cut_by_comments),

@@ -1,4 +1,5 @@
 //! Who gets in: the functions of the pages in `rules/security`.
 
 pub mod access;
+pub mod allowlist;
 pub mod hba;

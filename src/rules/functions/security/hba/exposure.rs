@@ -5,6 +5,7 @@ use crate::parse::edit::Fix;
 use crate::parse::tree::{Node, Value};
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
+use crate::rules::functions::operators::managed;
 use crate::rules::functions::security::hba::{Found, Lines, majors, rules};
 use crate::rules::functions::{Hit, documents, shown};
 
@@ -22,7 +23,7 @@ pub fn trusting_rules(subject: &Subject<'_>) -> Hits {
             let fix = list.replaced(&rule.method_place, Method::ScramSha256.name(), false);
             let hit = Hit { fix, ..Hit::at(found.span, "") };
             let hit = hit.with("address", address(list, found)).with("everybody", everybody);
-            hit.with("is_written_once", list.is_written_once).with("meant", meant)
+            hit.with("written_in", written_in(subject, list, found)).with("meant", meant)
         })
     }))
 }
@@ -44,7 +45,7 @@ pub fn masks_of_nothing(subject: &Subject<'_>) -> Hits {
         let edits = wrong.iter().map(narrowed).collect::<Option<Vec<_>>>();
         let fix = edits.map(|edits| Fix { edits: edits.concat(), is_safe: false });
         let hit = Hit { labels, fix, ..Hit::default() }.with("address", address).with("meant", meant.as_str());
-        hits.push(hit.with("is_written_once", list.is_written_once));
+        hits.push(hit.with("written_in", written_in(subject, &list, first)));
     }
     Ok(hits)
 }
@@ -132,6 +133,26 @@ fn each_rule(subject: &Subject<'_>, judge: impl Fn(&Lines<'_>, &Found) -> Option
         found.iter().filter_map(|found| judge(&list, found)).collect::<Vec<_>>()
     };
     rules(subject).into_iter().flat_map(judged).collect()
+}
+
+/// Where a line is written: `file`, `dcs`, `resource`, `local`, `bootstrap.dcs` or `bootstrap.pg_hba`.
+fn written_in(subject: &Subject<'_>, list: &Lines<'_>, found: &Found) -> &'static str {
+    let Some(file) = subject.configuration else {
+        return match (subject.access_file, managed(subject)) {
+            (Some(_), _) => "file",
+            (_, Some(_)) => "resource",
+            _ => "dcs",
+        };
+    };
+    let has_line = |item: &Node| {
+        item.span.source == found.span.source && (item.span.start..item.span.end).contains(&found.span.start)
+    };
+    let local = file.document.as_ref().and_then(|document| document.at(&["postgresql", "pg_hba"])?.as_sequence());
+    match local.is_some_and(|items| items.iter().any(has_line)) {
+        true => "local",
+        false if list.is_written_once => "bootstrap.pg_hba",
+        false => "bootstrap.dcs",
+    }
 }
 
 fn label(list: &Lines<'_>, found: &Found) -> Label {

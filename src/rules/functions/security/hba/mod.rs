@@ -1,10 +1,13 @@
 //! The lines of `pg_hba` and `pg_ident`, in configurations and in PostgreSQL's own files.
 
+mod absence;
 mod exposure;
+mod foreign;
 mod managed;
 mod order;
 mod reach;
 mod refusal;
+mod stored;
 
 use std::ops::Range;
 
@@ -16,13 +19,18 @@ use crate::parse::edit::Fix;
 use crate::parse::tree::{Node, Span, Value};
 use crate::rules::facts::{Subject, bootstrap};
 
+pub use crate::rules::functions::security::hba::absence::{clusters_without_rules, files_without_rules};
 pub use crate::rules::functions::security::hba::exposure::{
     clear_passwords, everybody, masks_of_nothing, passwords_without_scram, trusting_rules,
+};
+pub use crate::rules::functions::security::hba::foreign::{
+    byte_order_marks, methods_of_other_platforms, unrendered_lines,
 };
 pub use crate::rules::functions::security::hba::managed::refused_by_resource;
 pub use crate::rules::functions::security::hba::order::lines_without_effect;
 pub use crate::rules::functions::security::hba::reach::refused_members;
 pub use crate::rules::functions::security::hba::refusal::refused_lines;
+pub use crate::rules::functions::security::hba::stored::refused_by_stored_list;
 
 /// A list of lines, or a file.
 struct Lines<'a> {

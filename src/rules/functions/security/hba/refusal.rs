@@ -7,6 +7,7 @@ use crate::evidence::access::AccessText;
 use crate::model::postgresql::hba::{self, Connection, Fault, MAJORS, Method, Options, Part, Refusal};
 use crate::parse::hba::Line;
 use crate::rules::facts::Subject;
+use crate::rules::functions::security::hba::foreign::has_byte_order_mark;
 use crate::rules::functions::security::hba::{Lines, lists, majors};
 use crate::rules::functions::yaml::scalars::template_mark;
 use crate::rules::functions::{Hit, keys};
@@ -24,7 +25,10 @@ pub fn refused_lines(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
                 majors.iter().filter_map(|major| Some((*major, refusal(&list, &line, *major)?))).collect();
             let Some((major, refusal)) = refusing.last() else { continue };
             let is_unknown = list.text.is_filled_in(&(line.place.start..refusal.place.end));
-            if is_unknown || template_mark(list.text.shown(&line.place)).is_some() {
+            if is_unknown
+                || has_byte_order_mark(subject, &line)
+                || template_mark(list.text.shown(&line.place)).is_some()
+            {
                 continue;
             }
             let Some(span) = list.text.span(&refusal.place) else { continue };
@@ -34,7 +38,7 @@ pub fn refused_lines(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
                 Help::Do(_) => None,
             };
             let hit = Hit { fix, ..Hit::at(span, "") }.with("reason", reason).with("advice", help.to_string());
-            let hit = hit.with("name", list.name);
+            let hit = hit.with("name", list.name).with("is_written_once", list.is_written_once);
             let versions = versions(&refusing, majors.len());
             hits.push(hit.with("versions", versions).with("is_ident", list.name == "pg_ident"));
         }
