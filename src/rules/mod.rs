@@ -444,12 +444,16 @@ fn find(
             return Ok(Vec::new());
         }
         let members: Value = affected.iter().map(|name| subject.scene.member_value(name)).collect();
-        let values = extended(values, [("affected", members)]);
+        let newest = releases(subject, &affected).last().copied();
+        let fixed_in = newest.and_then(|newest| known_bugs::nearest_fix(&[affects], newest));
+        let fixed_in = Value::from(fixed_in.map(|release| release.to_string()).unwrap_or_default());
+        let values = extended(values, [("affected", members), ("fixed_in", fixed_in)]);
         let found = fires(&values)?.then(|| {
             let labels = affected.iter().filter_map(|name| version_label(subject, name)).collect();
             let found = write(&values, labels);
             let is_latent = page.latent && found.severity == Severity::Note;
-            Finding { latent_in: is_latent.then(|| releases(subject, &affected)), ..found }
+            let named = || releases(subject, &affected).iter().map(ToString::to_string).collect::<Vec<_>>();
+            Finding { latent_in: is_latent.then(|| named().join(" and ")), ..found }
         });
         return Ok(found.into_iter().collect());
     }
@@ -545,11 +549,10 @@ fn affected(subject: &Subject<'_>, affects: &Affects) -> Result<Vec<String>, Vec
     if affected.is_empty() && !unknown.is_empty() { Err(unknown) } else { Ok(affected) }
 }
 
-/// The releases of the affected members: `2.1.1 and 2.1.2`.
-fn releases(subject: &Subject<'_>, affected: &[String]) -> String {
+/// The releases of the affected members.
+fn releases(subject: &Subject<'_>, affected: &[String]) -> BTreeSet<crate::model::version::PatroniVersion> {
     let of_members: BTreeSet<_> = affected.iter().filter_map(|name| subject.scene.member_version(name)).collect();
-    let releases = if of_members.is_empty() { subject.scene.patroni.into_iter().collect() } else { of_members };
-    releases.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ")
+    if of_members.is_empty() { subject.scene.patroni.into_iter().collect() } else { of_members }
 }
 
 fn version_label(subject: &Subject<'_>, member: &str) -> Option<Label> {
@@ -620,7 +623,8 @@ fn link_causes(snapshot: &Snapshot, judged: &mut [&mut Judged<'_>]) {
     let mut by_line: HashMap<(&str, SourceId, usize), Option<Span>> = HashMap::new();
     for Judged { rule, findings, .. } in judged.iter().filter(|judged| causes.contains(judged.rule.code())) {
         for (scene, finding) in findings {
-            match rule.page().each.iter().all(Each::is_local) {
+            let each = &rule.page().each;
+            match each.iter().any(Each::is_local) && each.iter().all(|it| it.is_local() || *it == Each::Members) {
                 true => lines(finding).into_iter().for_each(|(source, line)| {
                     by_line.entry((rule.code(), source, line)).or_insert(finding.span());
                 }),

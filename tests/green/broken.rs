@@ -183,7 +183,7 @@ fn a_plan_waits_for_a_scheduled_restart() {
 fn a_standby_leader_that_receives_nothing_is_broken() {
     let mut cluster = Cluster::new("cut-off", json!({"standby_cluster": {"host": "10.9.0.1"}}));
     cluster.member("pg1")["role"] = "standby_leader".into();
-    cluster.run("check").exits(1).says("pg1 runs, but does not stream");
+    cluster.run("check").exits(1).says("pg1 is running, but is not streaming");
     cluster.member("pg1")["replication_state"] = "in archive recovery".into();
     cluster.run("check").exits(0).never_says("PTL413");
 }

@@ -124,7 +124,7 @@ class ClusterTest(unittest.TestCase):
                 node.configuration.write_text(json.dumps(settings, indent=1))
             found = patrolint('check', *files, '--format', 'json').json['findings']
             found = {finding['message'].split(':')[0] for finding in found if finding['code'] == 'PTL437'}
-            self.assertIn(f'{replica.name} ({HOST}) cannot replicate from {leader.name}', found)
+            self.assertIn(f'pg_hba on {leader.name} refuses replication from {replica.name} ({HOST})', found)
             self.assertIn("pg_hba refuses Patroni's own replication connection on pg1, pg2 as replicator", found)
             for node in nodes:
                 node.process.send_signal(signal.SIGHUP)

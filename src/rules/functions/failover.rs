@@ -7,7 +7,7 @@ use crate::decision::failsafe::Failsafe;
 use crate::decision::ha_loop::{FailingLoop, outlook};
 use crate::decision::loop_failure::LoopFailure;
 use crate::decision::prediction::evaluation::{Evaluation, evaluate};
-use crate::decision::prediction::open::undecided;
+use crate::decision::prediction::open::{Fact, undecided};
 use crate::decision::prediction::{GateReport, Question};
 use crate::decision::quorum::commits::commit_quorum;
 use crate::decision::quorum::outlook::{Outlook, Stuck};
@@ -22,7 +22,7 @@ use crate::parse::tree::{Node, Value};
 use crate::report::words::gate::racer as reasons_of;
 use crate::report::words::prediction::missing;
 use crate::report::words::step::loop_failure;
-use crate::rules::facts::Subject;
+use crate::rules::facts::{Scene, Subject};
 use crate::rules::finding::Label;
 use crate::rules::functions::Hit;
 use crate::rules::place;
@@ -57,7 +57,13 @@ pub fn failover_chance(subject: &Subject<'_>) -> Found {
     let Some(world) = scene.world() else { return Ok(Vec::new()) };
     let evaluation = evaluate(world, &question);
     let (undecided, _) = undecided(cluster, world, &question, &evaluation);
-    if !undecided.is_empty() {
+    // A replica that is starting or far behind may recover, but cannot be promoted as it is now.
+    let may_recover = |fact: &Fact| match fact {
+        Fact::Started(_) => true,
+        Fact::Received { standbys, .. } => standbys.iter().all(|name| is_far_behind(world, name)),
+        _ => false,
+    };
+    if !undecided.iter().all(|dependency| may_recover(&dependency.missing.fact)) {
         return Err(undecided.iter().map(|dependency| missing(&dependency.missing)).collect());
     }
     if !evaluation.winners.is_empty() {
@@ -65,12 +71,34 @@ pub fn failover_chance(subject: &Subject<'_>) -> Found {
     }
     let quorum = scene.model().map_or(0, |model| model.sync.quorum);
     let lacks_votes = 0 < quorum && !evaluate(&without_quorum(world.clone()), &question).winners.is_empty();
+    // A member key can be one loop older than /status, so only a REST response proves a lag.
+    let is_passing = undecided.iter().any(|dependency| match &dependency.missing.fact {
+        Fact::Received { standbys, .. } => standbys.iter().any(|name| scene.rest_json(name).is_none()),
+        Fact::Started(names) => names.iter().any(|name| !has_failed(scene, name)),
+        _ => false,
+    });
     Ok(vec![
         Hit::default()
             .with("reasons", reasons(&evaluation))
+            .with("is_passing", is_passing)
             .with("lacks_votes", lacks_votes)
             .with("replicas", replicas.into_iter().map(str::to_owned).collect::<Vec<_>>()),
     ])
+}
+
+/// Whether a standby exceeds `maximum_lag_on_failover` by more than the WAL that is usually on its way.
+fn is_far_behind(world: &World, name: &str) -> bool {
+    const SEGMENT_BYTES: i128 = 16 << 20;
+    let reading = world.read_by_leader();
+    let limit = reading.config().maximum_lag_on_failover.saturating_add(SEGMENT_BYTES);
+    let lsn = world.nodes.get(name).map(|node| node.local.lsn).filter(|lsn| 0 < *lsn);
+    reading.cluster().ok().zip(lsn).is_some_and(|(cluster, lsn)| limit < cluster.last_lsn.saturating_sub(lsn))
+}
+
+/// Whether a member reports that the last start of its PostgreSQL failed.
+fn has_failed(scene: &Scene<'_>, name: &str) -> bool {
+    let reports = [scene.rest_json(name), scene.key_json(&format!("members/{name}"))];
+    reports.into_iter().filter_map(|report| report?.get("state")?.as_str()).any(|state| state.contains("failed"))
 }
 
 /// Members whose HA loops end in an exception, now or once there is no leader. Circles are the subject of
@@ -94,6 +122,14 @@ pub fn failing_loops(subject: &Subject<'_>) -> Found {
         }
         let fixed = failure.fixed_in().map(|release| release.to_string()).unwrap_or_default();
         let hit = Hit { labels: labels.into_iter().collect(), ..Hit::default() };
+        let (tagged, setting) = match &failure {
+            LoopFailure::NoLeader { downstream: member }
+            | LoopFailure::Circle { through: member, .. }
+            | LoopFailure::Tags { member, .. }
+            | LoopFailure::Upstream { member, .. } => ((*member).to_owned(), String::new()),
+            LoopFailure::Setting(wrong) => (String::new(), wrong.setting.to_string()),
+        };
+        let hit = hit.with("tagged", tagged).with("setting", setting);
         let hit = hit.with("why", why.clone()).with("is_now", is_now).with("fixed", fixed);
         hits.push((why, hit.with("exception", failure.raised().class), vec![name.clone()]));
     }
@@ -137,7 +173,12 @@ fn reasons(evaluation: &Evaluation) -> Vec<String> {
 /// More than one member reports that it is a primary.
 pub fn multiple_primaries(subject: &Subject<'_>) -> Found {
     let scene = subject.scene;
-    let is_primary = |node: &Node| matches!(node.get("role").and_then(Node::as_str), Some("primary" | "master"));
+    // The key of a leader whose Patroni was stopped keeps its role until it expires.
+    let is_primary = |node: &Node| {
+        let text = |field: &str| node.get(field).and_then(Node::as_str);
+        matches!(text("role"), Some("primary" | "master"))
+            && !matches!(text("state"), Some("stopped" | "crashed" | "start failed"))
+    };
     let mut hit = Hit::default();
     let mut primaries = Vec::new();
     let names = scene.cluster.into_iter().flat_map(|cluster| cluster.rest.keys().map(String::as_str));

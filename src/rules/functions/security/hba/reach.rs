@@ -1,7 +1,7 @@
 //! Whether the nodes of a cluster let one another in: for replication, for pg_rewind, and Patroni itself.
 
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::decision::access::{Access, Origin, Request, Target, access};
 use crate::evidence::LocalConfiguration;
@@ -98,10 +98,45 @@ pub fn refused_members(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
             }
         }
     }
-    Ok(bounded(denied.into_iter().map(hit).collect(), scene.configurations.len().saturating_sub(MAX_SERVERS), "nodes"))
+    let streaming = streaming_members(scene);
+    let streams = |wanted: &Wanted| {
+        let client = wanted.client.as_deref();
+        wanted.purpose == Purpose::Replication && client.map_or(!streaming.is_empty(), |name| streaming.contains(name))
+    };
+    // A replica streams although bootstrap.pg_hba refuses it, so the file has been changed since.
+    if denied.iter().any(|(wanted, denials)| streams(wanted) && denials.iter().any(|denial| denial.is_written_once)) {
+        denied.values_mut().for_each(|denials| denials.retain(|denial| !denial.is_written_once));
+        denied.retain(|_, denials| !denials.is_empty());
+    }
+    let hits = denied.into_iter().map(|(wanted, denials)| {
+        let is_of_leader = denials.iter().any(|denial| scene.leader() == Some(denial.server.as_str()));
+        let is_contradicted = is_of_leader && streams(&wanted);
+        hit(wanted, denials).with("is_contradicted", is_contradicted)
+    });
+    Ok(bounded(hits.collect(), scene.configurations.len().saturating_sub(MAX_SERVERS), "nodes"))
 }
 
-fn hit((wanted, mut denials): (Wanted, Vec<Denial>)) -> Hit {
+/// The replicas that stream, according to their keys, their REST responses or that of the leader.
+pub(super) fn streaming_members<'a>(scene: &Scene<'a>) -> BTreeSet<&'a str> {
+    let is_streaming = |node: &Node, field: &str| node.get(field).and_then(Node::as_str) == Some("streaming");
+    let senders = scene.leader().and_then(|leader| scene.rest_json(leader)?.get("replication")?.as_sequence());
+    let senders = senders.into_iter().flatten().filter(|sender| is_streaming(sender, "state"));
+    let served: BTreeSet<&str> = senders.filter_map(|sender| sender.get("application_name")?.as_str()).collect();
+    let streams = |name: &&str| {
+        let own = scene.rest_json(name).or_else(|| scene.key_json(&format!("members/{name}")));
+        served.contains(name) || own.is_some_and(|own| is_streaming(own, "replication_state"))
+    };
+    scene.member_names().into_iter().filter(|name| scene.leader() != Some(name)).filter(streams).collect()
+}
+
+/// The address in the `conn_url` of a member's key; the inner `None` stands for a host name.
+pub(super) fn member_address(scene: &Scene<'_>, name: &str) -> Option<Option<IpAddr>> {
+    let url = scene.key_json(&format!("members/{name}"))?.get("conn_url")?.as_str()?;
+    let server = url.split("://").nth(1)?.split('/').next()?;
+    Some(numeric(host(server.rsplit('@').next()?)))
+}
+
+fn hit(wanted: Wanted, mut denials: Vec<Denial>) -> Hit {
     denials.sort_by_key(|denial| denial.label.span);
     let is_rejected = denials.iter().any(|denial| denial.is_rejected);
     let is_written_once = denials.iter().all(|denial| denial.is_written_once);
@@ -147,11 +182,8 @@ impl Clients {
                 numeric(host(&address)).filter(|_| is_known && !source.is_filled_in(node.span.start, node.span.end));
             Some((file.node.clone()?, address))
         });
-        let of_keys = scene.member_names().into_iter().filter_map(|name| {
-            let url = scene.key_json(&format!("members/{name}"))?.get("conn_url")?.as_str()?;
-            let server = url.split("://").nth(1)?.split('/').next()?;
-            Some((name.to_owned(), numeric(host(server.rsplit('@').next()?))))
-        });
+        let of_keys =
+            scene.member_names().into_iter().filter_map(|name| Some((name.to_owned(), member_address(scene, name)?)));
         let addresses: BTreeMap<String, Option<IpAddr>> = of_files.chain(of_keys).collect();
         let mut names: BTreeMap<IpAddr, Vec<String>> = BTreeMap::new();
         for (name, address) in &addresses {
@@ -265,7 +297,9 @@ impl<'a> Server<'a> {
     fn role(&self, purpose: Purpose) -> Option<String> {
         let of = |section: &str| {
             let setting = self.setting(&["postgresql", "authentication", section, "username"])?;
-            setting.as_str().filter(|name| template_mark(name).is_none()).map(str::to_owned)
+            // In the old sections `postgresql.replication` and `postgresql.superuser`, the name is masked like the password.
+            let is_masked = |name: &str| name.bytes().all(|byte| byte == b'*');
+            setting.as_str().filter(|name| template_mark(name).is_none() && !is_masked(name)).map(str::to_owned)
         };
         match purpose {
             Purpose::Replication | Purpose::Timeline => of("replication"),
