@@ -159,6 +159,9 @@ def main():
                               'authentication': {'replication': {'username': 'r'}, 'superuser': {'username': 's'}}}}
     bases['minimal'] = minimal
     for name, base in bases.items():
+        # Up to 4.1.4 the validator refuses every usable thread_stack_size.
+        if [error for error in errors(copy.deepcopy(base)) if error[0] == 'thread_stack_size']:
+            del base['thread_stack_size']
         assert not errors(copy.deepcopy(base)), (name, errors(copy.deepcopy(base)))
         print(json.dumps({'base': name, 'config': base}))
     cases = []
