@@ -286,7 +286,7 @@ fn keys_of_211(scope: &str, synchronous_mode: bool, tags: &Value, nofailover_els
 }
 
 #[test]
-fn findings_are_ordered_by_harm_and_cause_and_bugs_that_merely_apply_are_one_line() {
+fn findings_are_ordered_by_harm_and_cause_and_bugs_that_merely_apply_are_one_summary() {
     let nofailover = serde_json::json!({ "nofailover": true });
     // Nobody can take over in either cluster, but the bug is a reason in the first one alone.
     let keys = keys_of_211("demo", true, &nofailover, false);
@@ -314,9 +314,13 @@ fn findings_are_ordered_by_harm_and_cause_and_bugs_that_merely_apply_are_one_lin
     let codes: Vec<&str> = latent.iter().filter_map(|finding| finding["code"].as_str()).collect();
     let codes: std::collections::BTreeSet<&str> = codes.into_iter().collect();
     assert!(1 < codes.len());
-    let line = format!("note: {} known bugs of Patroni 2.1.1 may take effect here; -v names them\n", codes.len());
-    assert!(text.contains(&line), "{text}");
-    assert!(!text.contains("PTL810"), "{text}");
+    let summary = "note: known bugs of Patroni 2.1.1 apply here\n  Can cause data loss or split-brain:\n";
+    assert!(text.contains(summary) && text.contains("  Can prevent a failover:\n"), "{text}");
+    assert!(text.contains("PTB110  /sync may name a standby that is asynchronous\n"), "{text}");
+    assert!(text.contains("PTL810") && !text.contains("PTB021"), "{text}");
+    assert_eq!(text.matches("the nearest release that has all the fixes").count(), 1, "{text}");
+    let bug = latent.iter().find(|finding| finding["code"] == "PTB021").expect("a bug with fixes on two branches");
+    assert_eq!(bug["help"], "upgrade Patroni to 3.3.7");
     let text = patrolint(&["check", "--color", "never", "-v", &dump]).exits(1).stdout;
     assert!(codes.iter().all(|code| text.contains(code)), "{text}");
 }

@@ -137,10 +137,29 @@ fn known_bugs_need_their_condition() {
     check("PTL804", "4.0.7", &[one, ("leader pg1", "leader pg2")], false);
     check("PTL804", "4.0.7", &[(r#"{"failover_priority":2}"#, r#"{"nofailover":true}"#)], false);
     check("PTL804", "4.0.7", &[("true,", r#""quorum","#)], false);
+    let beta = [("idle_session_timeout", "debug_invalidate_system_caches_always")];
+    check("PTL812", "2.1.0", &beta, true);
+    check("PTL812", "2.1.1", &beta, false);
+    let logical = r#""slots":{"app":{"type":"logical","database":"app","plugin":"pgoutput"},"#;
+    let no_feedback = (r#""hot_standby_feedback":"on""#, "");
+    check("PTB027", "4.0.4", &[no_feedback], false);
+    check("PTB027", "4.0.4", &[no_feedback, (r#""slots":{"#, logical)], true);
     check("PTL808", "3.1.0", &[("members/pg2", "unknown/pg2")], false);
     check("PTL809", "3.1.0", &[("true", r#"true,"standby_cluster":{"host":"10.0.1.1"}"#)], false);
     check("PTL811", "2.1.1", &[("members/pg3", "unknown/pg3")], false);
     check("PTL811", "2.1.1", &[(r#""nofailover":true"#, r#""nofailover":true,"nosync":true"#)], false);
+}
+
+#[test]
+fn the_bug_with_parameters_of_postgresql_14_spares_older_servers() {
+    let inputs = vec![("dcs:/service/demo".to_owned(), known_bugs("2.1.1")["PTL812"].clone())];
+    for (server_version, expected) in [(130_016, false), (140_005, true)] {
+        let answer = format!(r#"{{"state":"running","role":"master","server_version":{server_version}}}"#);
+        let inputs = [inputs.clone(), vec![("rest:pg1".to_owned(), answer)]].concat();
+        let snapshot = Example { inputs, ..Example::default() }.snapshot();
+        let found = findings(&Registry::builtin(), &snapshot, Given::default());
+        assert_eq!(found.iter().any(|finding| finding.code == "PTL812"), expected, "{server_version}");
+    }
 }
 
 #[test]

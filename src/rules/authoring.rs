@@ -146,7 +146,7 @@ fn unknown_names(page: &Page, names: HashSet<String>) -> impl Iterator<Item = St
 
 fn unknown_name(page: &Page, name: &str) -> Option<String> {
     // A function brings names of its own, and a known bug its members.
-    if page.function.is_some() || page.affects.is_some() && name == "affected" {
+    if page.function.is_some() || page.affects.is_some() && matches!(name, "affected" | "fixed_in") {
         return None;
     }
     let mut parts = name.split('.');

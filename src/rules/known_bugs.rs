@@ -3,10 +3,10 @@
 use std::fmt::Write as _;
 
 use crate::input::source_map::SourceId;
-use crate::model::version::PatroniVersion;
+use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Value};
 use crate::parse::{python, yaml};
-use crate::rules::page::{Fields, Page, PageError};
+use crate::rules::page::{Affects, Fields, Page, PageError};
 
 /// The path of patrolint's own table in the repository.
 pub const NAME: &str = "rules/known-bugs.yaml";
@@ -39,6 +39,16 @@ pub fn pages(name: &str, table: &str) -> Result<Vec<Page>, PageError> {
         page(fields).map_err(|wrong| error(entry.span.start, &wrong.message))
     };
     entries.iter().map(page_of).collect()
+}
+
+/// The nearest release, from this one on, that has none of these bugs.
+///
+/// A user's table can name a release that is newer than all known ones, so the bounds of the bugs are candidates, too.
+pub fn nearest_fix(bugs: &[&Affects], from: PatroniVersion) -> Option<PatroniVersion> {
+    let comparisons = bugs.iter().flat_map(|bug| &bug.releases).flat_map(|condition| condition.split(','));
+    let bounds = comparisons.filter_map(|comparison| comparison.trim().strip_prefix('<')?.parse().ok());
+    let later = KNOWN_RELEASES.iter().copied().chain(bounds).filter(|release| from <= *release);
+    later.filter(|release| !bugs.iter().any(|bug| bug.includes(*release))).min()
 }
 
 /// On what a bug has to fire, if the release has it.
@@ -80,16 +90,18 @@ fn page(entry: &Mapping) -> Result<Page, PageError> {
     let _ = write!(
         prose,
         "# {title}\n\nA bug of Patroni: {effect}.\n\nAffected releases: {}. Fixed in {fixed}.\n\n## How to fix it\n\nUpgrade \
-         Patroni on the members named to a release with the fix.\n",
+         Patroni on all members, the replicas first. Stopping Patroni also stops PostgreSQL. Before you restart Patroni on the \
+         leader, switch over, or run `patronictl pause --wait` and resume afterwards.\n",
         releases.join("; ")
     );
+    let fallback = if fixed.is_empty() { "a release with the fix" } else { &fixed };
     let mut fields = entry.clone();
     fields.entries.retain(|entry| {
         !matches!(entry.key.as_str(), Some("effect" | "fixed" | "pull" | "source" | "example" | "dcs" | "title"))
     });
     let mut add = |name: &str, text: String| fields.entries.push(field(name, Value::String(text.into())));
     add("message", format!("{{{{ affected | names }}}}: known bug of Patroni {{{{ affected[0].version }}}}: {effect}"));
-    add("help", format!("upgrade Patroni to a release with the fix ({fixed})"));
+    add("help", format!("upgrade Patroni to {{% if fixed_in %}}{{{{ fixed_in }}}}{{% else %}}{fallback}{{% endif %}}"));
     let sources = sources.map(|text| node(Value::String(text.into())));
     fields.entries.push(field("sources", Value::Sequence(sources.into())));
     Fields { page: NAME, head: "", fields: &fields }.page("bugs", &title, &prose)
@@ -101,4 +113,46 @@ fn field(name: &str, value: Value) -> Entry {
 
 fn node(value: Value) -> Node {
     Node { value, span: Span::new(SourceId(0), 0, 0), style: Style::Quoted }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rules::page::Consequence;
+
+    fn nearest(bugs: &[&[&'static str]], from: &str) -> Option<String> {
+        let bug = |releases: &&[&'static str]| Affects {
+            leader_only: false,
+            releases: releases.iter().map(|text| (*text).into()).collect(),
+        };
+        let bugs: Vec<Affects> = bugs.iter().map(bug).collect();
+        nearest_fix(&bugs.iter().collect::<Vec<_>>(), from.parse().ok()?).map(|release| release.to_string())
+    }
+
+    #[test]
+    fn the_nearest_fix_is_on_the_same_branch_if_that_has_one() {
+        let bug = ["< 3.3.7", ">= 4.0.0, < 4.0.6"];
+        assert_eq!(nearest(&[&bug], "3.2.2").as_deref(), Some("3.3.7"));
+        assert_eq!(nearest(&[&bug], "4.0.1").as_deref(), Some("4.0.6"));
+        assert_eq!(nearest(&[&bug, &[">= 3.2.0, < 4.0.5"]], "3.2.2").as_deref(), Some("4.0.6"));
+    }
+
+    #[test]
+    fn a_fix_can_be_newer_than_all_known_releases_or_missing() {
+        assert_eq!(nearest(&[&["< 99.0.1"]], "4.1.5").as_deref(), Some("99.0.1"));
+        assert_eq!(nearest(&[&[">= 4.0.0"]], "4.1.5"), None);
+    }
+
+    #[test]
+    fn the_worst_consequence_is_optional() {
+        let worst = |line: &str| {
+            let table = format!(
+                "- code: ACME001\n  slug: a\n  severity: note\n  needs: [dcs]\n  affects: {{ member: ['4.1.0'] }}\n  {line}\n"
+            );
+            pages("bugs.yaml", &table).map(|pages| pages[0].worst).map_err(|error| error.message)
+        };
+        assert_eq!(worst(""), Ok(Consequence::Other));
+        assert_eq!(worst("worst: no_failover"), Ok(Consequence::NoFailover));
+        assert_eq!(worst("worst: bad"), Err("worst must be data_loss, no_failover or other".to_owned()));
+    }
 }

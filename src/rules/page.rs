@@ -66,6 +66,8 @@ pub struct Page {
     pub voids: Vec<(Guarantee, Option<Text>)>,
     /// A bug that bites at an event: as a note it only shows that the release has it, and reports fold it.
     pub latent: bool,
+    /// The worst consequence of the bug.
+    pub worst: Consequence,
     /// Where the facts come from.
     pub sources: Vec<Text>,
     /// The rule never fires. Its page remains, so that its code stays valid in configurations and suppressions.
@@ -167,6 +169,17 @@ impl Each {
     }
 }
 
+/// The worst thing that a known bug can do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+pub enum Consequence {
+    /// Data loss or split-brain.
+    DataLoss,
+    /// No replica is promoted when the leader fails.
+    NoFailover,
+    /// Anything else, or the page does not say.
+    Other,
+}
+
 /// The releases that a rule is about, and whose release counts.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Affects {
@@ -208,7 +221,7 @@ pub struct PageError {
 }
 
 /// The keys of front matter.
-const KEYS: [&str; 28] = [
+const KEYS: [&str; 29] = [
     "code",
     "slug",
     "since",
@@ -232,6 +245,7 @@ const KEYS: [&str; 28] = [
     "incident",
     "voids",
     "latent",
+    "worst",
     "sources",
     "title",
     "help_untested",
@@ -349,6 +363,12 @@ impl Fields<'_> {
             incident: self.optional("incident")?,
             voids: self.voids()?,
             latent: self.flag("latent")?,
+            worst: match self.optional("worst")?.as_deref() {
+                Some("data_loss") => Consequence::DataLoss,
+                Some("no_failover") => Consequence::NoFailover,
+                None | Some("other") => Consequence::Other,
+                Some(_) => return Err(self.error_at("worst", "worst must be data_loss, no_failover or other")),
+            },
             is_retired,
             sources: self.list("sources")?,
             help_untested: self.optional("help_untested")?,

@@ -6,6 +6,7 @@ pub mod concise;
 pub mod github;
 pub mod gitlab;
 pub mod json;
+pub(crate) mod known_bugs;
 mod list;
 pub mod markup;
 pub mod sarif;
@@ -159,7 +160,7 @@ impl<'a> Report<'a> {
         self.findings.iter().filter(|finding| finding.severity == severity).count()
     }
 
-    /// The same without the known bugs that only the release shows, which text folds into one line.
+    /// The same without the known bugs that only the release shows, which text reports summarise.
     pub fn count_shown(&self, severity: Severity) -> usize {
         let is_shown = |finding: &&Finding| finding.severity == severity && finding.latent_in.is_none();
         self.findings.iter().filter(is_shown).count()

@@ -8,6 +8,7 @@ use crate::input::source_map::SourceId;
 use crate::parse::edit::Fix;
 use crate::parse::forms::content::ViewKind;
 use crate::report::check::Report;
+use crate::report::check::known_bugs::KnownBugs;
 use crate::report::check::list::is_file;
 use crate::report::document::{Block, Cell, Document, Role};
 use crate::report::palette::Tone;
@@ -26,11 +27,13 @@ const MAX_NAMES: usize = 5;
 /// Findings with the same content for several nodes are shown once, with the other places named.
 pub fn document<'a>(report: &'a Report<'_>, detail: Detail) -> Document<'a> {
     let mut out = Document::of_lines();
-    let (latent, shown): (Vec<_>, Vec<_>) = report.findings.iter().partition(|finding| finding.latent_in.is_some());
+    let shown = report.findings.iter().filter(|finding| finding.latent_in.is_none()).collect();
     for group in grouped(shown) {
         out.push(Block::Finding(group[0].severity, finding(report, detail, &group)));
     }
-    write_latent(detail, &latent, &mut out);
+    for bugs in KnownBugs::of(report) {
+        bugs.write(detail, &mut out);
+    }
     if detail == Detail::Full {
         write_inputs(report, &mut out);
     }
@@ -94,26 +97,6 @@ fn without_addresses(text: &str) -> String {
             || word.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok())
     };
     text.split(' ').filter(|word| !is_address(word)).collect::<Vec<_>>().join(" ")
-}
-
-/// One line for each release that has known bugs of which nothing shows.
-fn write_latent(detail: Detail, findings: &[&Finding], out: &mut Document<'_>) {
-    let by_release = grouped_by(findings, |finding| (finding.latent_in.as_deref(), finding.code.as_str()));
-    for (release, codes) in &by_release {
-        let codes: BTreeSet<&str> = codes.iter().copied().collect();
-        let release = release.unwrap_or_default();
-        let head = [Tone::Severity(Severity::Note).of(Severity::Note.name()), Cell::new(": ")];
-        let bugs = counted(codes.len(), "known bug");
-        let more = match detail {
-            Detail::Full => format!("{} (patrolint explain CODE)", codes.into_iter().collect::<Vec<_>>().join(", ")),
-            _ => "-v names them".to_owned(),
-        };
-        let text = [Cell::new(format!("{bugs} of Patroni {release} may take effect here; ")), Tone::Faint.of(more)];
-        out.line(Role::Paragraph, 0, head, Some(4), text);
-    }
-    if !by_release.is_empty() {
-        out.gap();
-    }
 }
 
 /// Codes in parentheses; of many known bugs their number.

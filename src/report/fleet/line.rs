@@ -10,6 +10,7 @@ use crate::decision::quorum::QuorumReport;
 use crate::evidence::Snapshot;
 use crate::evidence::coverage::{Coverage, CoverageGap};
 use crate::report::check::json::{FindingObject, finding_object};
+use crate::report::check::known_bugs::{self, KnownBugs};
 use crate::report::coverage::coverage_json;
 use crate::report::monitoring::{self, State};
 use crate::report::palette::Tone;
@@ -81,11 +82,23 @@ struct Written<'a> {
     report: Option<serde_json::Value>,
 }
 
+/// The serious bugs of a cluster's release, and the release that fixes its bugs.
+fn topics_of_bugs(bugs: &KnownBugs<'_>) -> Vec<Topic> {
+    let upgrade = match bugs.upgrade().0 {
+        Some(release) => format!("upgrade Patroni to {release} to fix its known bugs"),
+        None => "Patroni has known bugs without a fix".to_owned(),
+    };
+    let serious = bugs.serious().map(|page| {
+        Harm::Note.on(&page.code, &format!("{} ({})", page.title, known_bugs::heading(page.worst).to_lowercase()))
+    });
+    serious.chain([Harm::Note.on("", &upgrade)]).collect()
+}
+
 impl Subject<'_> {
     /// The line of `check`.
     pub fn checked(self, report: &check::Report<'_>) -> Line {
-        let found = report.findings.iter().map(|finding| match finding.severity {
-            _ if finding.latent_in.is_some() => Harm::Note.on("", "known bugs of the release may take effect"),
+        let shown = report.findings.iter().filter(|finding| finding.latent_in.is_none());
+        let found = shown.map(|finding| match finding.severity {
             Severity::Error => Harm::Error.on(&finding.code, &finding.slug),
             Severity::Warning => Harm::Warning.on(&finding.code, &finding.slug),
             Severity::Note => Harm::Note.on(&finding.code, &finding.slug),
@@ -93,7 +106,7 @@ impl Subject<'_> {
         let harm = if report.is_unjudged() { Harm::Unknown } else { Harm::None };
         let open =
             (!report.unknown.is_empty()).then(|| harm.on("", "rules could not be judged: the input lacks facts"));
-        self.line(found.chain(open), || Written {
+        self.line(found.chain(KnownBugs::of(report).iter().flat_map(topics_of_bugs)).chain(open), || Written {
             findings: report.findings.iter().map(|finding| finding_object(report, finding)).collect(),
             unjudged: report.unknown.iter().map(|rule| rule.code.as_str()).collect(),
             ..Written::default()
