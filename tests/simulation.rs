@@ -40,7 +40,7 @@ fn one_member_holds_the_key_and_quorums_overlap() {
 
 #[test]
 fn the_sequences_of_the_findings_end_as_described() {
-    let page = std::fs::read_to_string("docs/patroni-findings.md").expect("the page");
+    let page = std::fs::read_to_string("fixtures/findings.txt").expect("the sequences");
     let lines: Vec<_> = page.lines().filter_map(|line| line.split_once("  => ")).collect();
     assert!(!lines.is_empty());
     for (sequence, expected) in lines {

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! The exit code is 1 if a search finds two holders of the leader key, quorums without overlap or a loss of unknown cause, or a run is no possible course.
-//! `docs/patroni-findings.md` describes what else a search prints.
+//! `README.md` in this folder describes what else a search prints.
 
 mod recorded;
 mod script;
