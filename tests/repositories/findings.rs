@@ -36,7 +36,7 @@ fn a_mistake_fails_if_it_leaves_a_safety_feature_off() {
         ("name: pg1", "\nwatchdg: {mode: automatic}", "warning PTL101"),
         ("name: pg1", "\nwatchdog: {mode: requried}", "error PTL121"),
         ("name: pg1", "\nnofailover: true", "error PTL107"),
-        ("name: pg1", "\nnofailover: false", "warning PTL107"),
+        ("name: pg1", "\nnofailover: false", "note PTL107"),
         ("name: pg1", "\nnofailover: true\ntags: {nofailover: true}", "note PTL107"),
         ("ttl: 30", "\n    sync_mode: true", "error PTL101"),
         ("ttl: 30", "\n    failsafe_mode: enabled", "error PTL120"),

@@ -164,7 +164,7 @@ pub fn home(document: Document, section: &[&str], key: &str) -> Option<Home> {
     let is_tag = knows(Document::Local, &["tags"]);
     let is_credential = matches!(key, "username" | "password");
     match (document, section) {
-        (Document::Local, []) if is_dynamic => Some(Home::Dynamic),
+        (Document::Local, []) if is_dynamic || key == "use_slots" => Some(Home::Dynamic),
         (Document::Local, ["postgresql"]) if is_dynamic || key == "use_slots" => Some(Home::Dynamic),
         (Document::Local, ["bootstrap"]) if is_dynamic || key == "postgresql" => Some(Home::Below("bootstrap.dcs")),
         (Document::Local, ["postgresql"]) if matches!(key, "initdb" | "post_init" | "post_bootstrap") => {
@@ -172,9 +172,7 @@ pub fn home(document: Document, section: &[&str], key: &str) -> Option<Home> {
         }
         (Document::Local, []) if is_tag => Some(Home::Below("tags")),
         (Document::Local, []) if key == "initdb" => Some(Home::Below("bootstrap")),
-        (Document::Local, []) if knows(Document::Local, &["postgresql"]) || key == "use_slots" => {
-            Some(Home::Below("postgresql"))
-        }
+        (Document::Local, []) if knows(Document::Local, &["postgresql"]) => Some(Home::Below("postgresql")),
         (Document::Dynamic, []) if knows(Document::Dynamic, &["postgresql"]) => Some(Home::Below("postgresql")),
         (Document::Dynamic, []) if matches!(key, "initdb" | "users" | "method") => Some(Home::Below("bootstrap")),
         (Document::Dynamic, []) if knows(Document::Local, &[]) => Some(Home::Below("the root of patroni.yml")),
@@ -193,7 +191,7 @@ pub fn home(document: Document, section: &[&str], key: &str) -> Option<Home> {
         // A wrong indentation puts these below whichever section comes before them.
         (Document::Local, [_, ..]) if is_tag => Some(Home::Below("tags")),
         (Document::Dynamic, [_, ..]) if is_tag => Some(Home::Below("tags of patroni.yml")),
-        (_, [_, ..]) if matches!(key, "watchdog" | "tags") => Some(Home::Below("the root of patroni.yml")),
+        (_, [_, ..]) if is_top_section(key) => Some(Home::Below("the root of patroni.yml")),
         (Document::Local, [_, ..]) if is_dynamic && is_cluster_mode(key) => Some(Home::Dynamic),
         (_, [] | ["postgresql"]) if !Parameter::definitions(key).is_empty() => match Controlled::find(key) {
             None => Some(Home::Parameters),
@@ -202,6 +200,25 @@ pub fn home(document: Document, section: &[&str], key: &str) -> Option<Home> {
             Some(_) if document == Document::Dynamic => Some(Home::Parameters),
             Some(_) => Some(Home::Below("postgresql.parameters of the dynamic configuration")),
         },
+        _ => None,
+    }
+}
+
+/// Whether a name is that of a section at the top of a node's file, and hardly of anything else.
+fn is_top_section(key: &str) -> bool {
+    matches!(key, "watchdog" | "tags" | "restapi" | "ctl" | "citus" | "bootstrap")
+        || schema::DCS_SECTIONS.contains(&key)
+}
+
+/// A value that `patronictl edit-config` reads back unchanged from its command line, and that is no secret.
+pub fn word(node: &Node) -> Option<String> {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"_.-/".contains(&byte);
+    match &node.value {
+        Value::Bool(truth) => Some(truth.to_string()),
+        Value::Int(_) | Value::Float(_) => Some(python::str(&node.value)),
+        Value::String(text) if !text.is_masked() && !text.is_empty() && text.as_str().bytes().all(is_plain) => {
+            Some(text.as_str().to_owned())
+        }
         _ => None,
     }
 }

@@ -1,8 +1,9 @@
 //! The settings that protect data or access, and whether a mistake leaves one of them off.
 
 use crate::model::config::schema::{self, Document, Kind};
+use crate::model::postgresql::parameter::Parameter;
 use crate::parse::python;
-use crate::parse::tree::{Node, Value};
+use crate::parse::tree::{Entry, Node, Value};
 use crate::rules::facts::{Subject, bootstrap};
 
 const NO_TLS: &str = "The connection is not protected by TLS as configured.";
@@ -81,6 +82,50 @@ pub fn lost_setting(subject: &Subject<'_>, document: Document, path: &[&str]) ->
 /// Whether the same value is also where Patroni reads it.
 pub fn is_redundant(subject: &Subject<'_>, document: Document, path: &[&str], value: &Node) -> bool {
     in_place(subject, document, path).any(|node| is_same(&node.value, &value.value))
+}
+
+/// Defaults of the parameters that guides often spell out; they are the same in PostgreSQL 10 to 18.
+const PARAMETER_DEFAULTS: [(&str, &str); 9] = [
+    ("archive_mode", "off"),
+    ("autovacuum", "on"),
+    ("fsync", "on"),
+    ("full_page_writes", "on"),
+    ("hot_standby_feedback", "off"),
+    ("ssl", "off"),
+    ("synchronous_commit", "on"),
+    ("wal_compression", "off"),
+    ("work_mem", "4MB"),
+];
+
+/// Whether a value is the default of the setting at `path`; a section is if all that is in it is.
+pub fn is_default(document: Document, path: &[&str], value: &Node) -> bool {
+    if let (Document::Local, ["bootstrap", "dcs", rest @ ..]) = (document, path) {
+        return is_default(Document::Dynamic, rest, value);
+    }
+    let key = schema::find(document, path).filter(|key| !key.path.ends_with('*'));
+    let default = key.map(|key| key.default).filter(|default| !default.is_empty());
+    match (path, &value.value) {
+        (["postgresql", "parameters", name], value) => {
+            let own = PARAMETER_DEFAULTS.iter().find(|(known, _)| known == name).map(|(_, default)| *default);
+            default.or(own).is_some_and(|default| Parameter::is_same(name, value, &Value::String(default.into())))
+        }
+        (_, Value::Mapping(mapping)) => {
+            let is_one = |entry: &Entry| {
+                entry.key.as_str().is_some_and(|name| is_default(document, &[path, &[name]].concat(), &entry.value))
+            };
+            key.is_some() && mapping.effective().all(is_one)
+        }
+        (_, value) => default.is_some_and(|default| {
+            let unit = key.and_then(|key| if let Kind::Integer(number) = key.kind { number.base_unit } else { None });
+            is_same(value, &Value::String(default.into()))
+                || python::parse_int(value, unit).is_some_and(|number| number.to_string() == default)
+        }),
+    }
+}
+
+/// Whether a misplaced value is the default, and nothing else is set where Patroni reads it.
+pub fn repeats_default(subject: &Subject<'_>, document: Document, path: &[&str], value: &Node) -> bool {
+    is_default(document, path, value) && in_place(subject, document, path).all(|node| is_default(document, path, node))
 }
 
 /// Whether a value that Patroni does not understand leaves a safety feature off that it asks for.

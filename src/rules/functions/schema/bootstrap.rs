@@ -1,11 +1,12 @@
 //! How a cluster is initialised and a replica created: options that Patroni does not pass on.
 
 use crate::input::bounds::max_findings;
+use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Span, Value};
 use crate::rules::facts::Subject;
 use crate::rules::functions::bounded;
-use crate::rules::functions::{Hit, shown};
+use crate::rules::functions::{Hit, documents, shown};
 use crate::rules::place;
 
 type Found = Result<Vec<Hit>, Vec<String>>;
@@ -33,22 +34,38 @@ const OF_BASEBACKUP: &[&str] = &[
     "password",
 ];
 
-/// Options of initdb on which Patroni raises an exception.
+/// Options of initdb and pg_basebackup that take no value.
+///
+/// Source: `long_options` in initdb.c and pg_basebackup.c, PostgreSQL 18.
+const SWITCHES: &[&str] = &[
+    "allow-group-access",
+    "create-slot",
+    "data-checksums",
+    "debug",
+    "no-clean",
+    "no-data-checksums",
+    "no-estimate-size",
+    "no-instructions",
+    "no-locale",
+    "no-manifest",
+    "no-slot",
+    "no-sync",
+    "no-verify-checksums",
+    "progress",
+    "verbose",
+    "write-recovery-conf",
+];
+
+/// Options of initdb with which a new cluster cannot be initialised.
 pub fn initdb_options(subject: &Subject<'_>) -> Found {
-    Ok(unusable(subject, &["bootstrap", "initdb"], OF_INITDB))
+    let options = subject.configuration.and_then(|file| file.document.as_ref()?.at(&["bootstrap", "initdb"]));
+    Ok(options.map(|options| unusable(subject, options, OF_INITDB)).unwrap_or_default())
 }
 
-/// Options of pg_basebackup that Patroni drops; before 3.3.9, 4.0.8 and 4.1.1 it passes all of a mapping on.
+/// Options of pg_basebackup that Patroni drops, or with which the copy fails.
 pub fn basebackup_options(subject: &Subject<'_>) -> Found {
-    let document = subject.configuration.and_then(|file| file.document.as_ref());
-    let is_mapping = document.and_then(|document| document.at(&["postgresql", "basebackup"])?.as_mapping()).is_some();
-    let checks = ["< 3.3.9", ">= 4.0.0, < 4.0.8", "4.1.0"]
-        .iter()
-        .all(|releases| subject.release().is_none_or(|release| release.fulfils(releases) == Ok(false)));
-    if is_mapping && !checks {
-        return Ok(Vec::new());
-    }
-    Ok(unusable(subject, &["postgresql", "basebackup"], OF_BASEBACKUP))
+    let options = documents(subject).into_iter().filter_map(|document| document.at(&["postgresql", "basebackup"]));
+    Ok(options.flat_map(|options| unusable(subject, options, OF_BASEBACKUP)).collect())
 }
 
 /// Programs that refuse unknown options, such as `--scope`.
@@ -62,8 +79,10 @@ const LAUNCHERS: &[&str] = &["env", "envdir", "ionice", "nice", "sudo", "timeout
 ///
 /// Source: patroni/postgresql/bootstrap.py, `Bootstrap.create_replica` and `Bootstrap._custom_bootstrap`, 2.0.0 to 4.1.5.
 pub fn refused_options(subject: &Subject<'_>) -> Found {
-    let Some(document) = subject.configuration.and_then(|file| file.document.as_ref()) else { return Ok(Vec::new()) };
-    let texts = |path: &[&str]| match &document.at(path)?.value {
+    // A key below `postgresql` in the node's file replaces that of the dynamic configuration.
+    let documents = documents(subject);
+    let holder = |path: &[&str]| documents.iter().copied().find(|document| document.at(path).is_some());
+    let texts = |path: &[&str]| match &holder(path)?.at(path)?.value {
         Value::Sequence(items) => Some(items.iter().filter_map(Node::as_str).collect::<Vec<_>>()),
         Value::String(text) => Some(vec![text.as_str()]),
         _ => None,
@@ -76,6 +95,8 @@ pub fn refused_options(subject: &Subject<'_>) -> Found {
     let methods = of_replicas.into_iter().take(max_findings(1)).map(|method| ("postgresql", method));
     let hits =
         methods.chain(of_bootstrap.into_iter().map(|method| ("bootstrap", method))).filter_map(|(section, method)| {
+            // Without a file, a section that is missing may be in one.
+            let document = holder(&[section, method]).or_else(|| subject.configuration?.document.as_ref())?;
             let options = document.at(&[section, method]);
             let option = |name: &str| options.and_then(|options| options.get(name));
             if option("no_params").is_some_and(|node| python::truthy(&node.value)) {
@@ -102,77 +123,88 @@ fn program(command: &str) -> Option<&str> {
     if LAUNCHERS.contains(&first) { names.find(|name| STRICT.contains(name)) } else { Some(first) }
 }
 
+/// What Patroni does with an option of pg_basebackup that it cannot use. With one of initdb the bootstrap fails.
+#[derive(Clone, Copy)]
+enum Outcome {
+    Dropped,
+    /// Patroni logs an error, and passes the option on all the same.
+    Passed,
+    Fails,
+}
+
 /// Source: patroni/postgresql/bootstrap.py, `Bootstrap.process_user_options`, 2.0.0 to 4.1.5.
-fn unusable(subject: &Subject<'_>, path: &[&str], forbidden: &[&str]) -> Vec<Hit> {
-    let document = subject.configuration.and_then(|file| file.document.as_ref());
-    let Some(options) = document.and_then(|document| document.at(path)) else { return Vec::new() };
-    let forbids = |name: &str| forbidden.contains(&name);
-    let reserved = |span, name: &str| hit(span, format!("{name} is not allowed"), name, "").with("is_forbidden", true);
+fn unusable(subject: &Subject<'_>, options: &Node, forbidden: &[&str]) -> Vec<Hit> {
+    let version = subject.release().unwrap_or_else(PatroniVersion::newest);
+    let is = |ranges: &[&str]| ranges.iter().any(|range| version.fulfils(range) == Ok(true));
+    let of_pair = if is(&["< 3.3.0"]) { Outcome::Passed } else { Outcome::Dropped };
+    // `unquote` raises an exception on anything but a string.
+    let unquotes = is(&[">= 3.0.3"]);
+    let of_number = if unquotes && is(&["< 3.3.0"]) { Outcome::Fails } else { of_pair };
     let mut hits = Vec::new();
     match &options.value {
         Value::Sequence(items) => {
             for item in items {
-                match &item.value {
-                    Value::String(name) if forbids(name) => hits.push(reserved(item.span, name)),
-                    Value::String(_) => {}
-                    Value::Mapping(mapping) => hits.extend(of_item(subject, mapping, forbids, reserved)),
+                let entries: Vec<&Entry> = item.as_mapping().into_iter().flat_map(Mapping::effective).collect();
+                hits.extend(match (&item.value, entries.as_slice()) {
+                    (Value::String(name), _) => {
+                        forbidden.contains(&name.as_str()).then(|| reserved(item.span, name.as_str(), Outcome::Dropped))
+                    }
+                    (Value::Mapping(_), []) => None,
+                    (_, [entry]) => of_entry(entry, forbidden, Some(of_pair), Some(of_number)),
+                    (_, [_, second, ..]) => {
+                        let name = python::str(&second.key.value);
+                        let problem = format!("{name} is in the list item of another option");
+                        let span = place::head(subject.scene, &second.key);
+                        Some(hit(span, problem, "joined", &name, Outcome::Dropped))
+                    }
                     _ => {
                         let problem = format!("{} is neither a string nor a mapping", shown(item));
-                        hits.push(hit(place::head(subject.scene, item), problem, "option", &shown(item)));
+                        Some(hit(place::head(subject.scene, item), problem, "other", "", Outcome::Dropped))
                     }
-                }
+                });
             }
         }
         Value::Mapping(mapping) => {
-            for entry in mapping.effective() {
-                let name = python::str(&entry.key.value);
-                if forbids(&name) && python::truthy(&entry.value.value) {
-                    hits.push(reserved(entry.key.span, &name));
-                } else if python::truthy(&entry.value.value) {
-                    hits.extend(no_text(entry, &name));
-                }
-            }
+            let checks_names = !is(&["< 3.3.9", ">= 4.0.0, < 4.0.8", "4.1.0"]);
+            let (of_name, of_number) = (checks_names.then_some(Outcome::Dropped), unquotes.then_some(Outcome::Fails));
+            let entries = mapping.effective().filter(|entry| python::truthy(&entry.value.value));
+            hits.extend(entries.filter_map(|entry| of_entry(entry, forbidden, of_name, of_number)));
         }
         _ => {}
     }
-    hits
+    hits.into_iter().map(|hit| hit.with("is_list", options.as_sequence().is_some())).collect()
 }
 
-fn of_item(
-    subject: &Subject<'_>,
-    mapping: &Mapping,
-    forbids: impl Fn(&str) -> bool,
-    reserved: impl Fn(Span, &str) -> Hit,
-) -> Option<Hit> {
-    let entries: Vec<&Entry> = mapping.effective().collect();
-    match entries.as_slice() {
-        [entry] => {
-            let name = python::str(&entry.key.value);
-            if entry.value.as_str().is_some() && forbids(&name) {
-                return Some(reserved(entry.key.span, &name));
-            }
-            no_text(entry, &name)
-        }
-        [_, second, ..] => {
-            let name = python::str(&second.key.value);
-            let span = place::head(subject.scene, &second.key);
-            Some(hit(span, format!("{name} is in the item of another option"), &name, &shown(&second.value)))
-        }
-        [] => None,
+/// An option with a value. The outcomes are those of a forbidden name and of a value that is no string; `None` if Patroni accepts it.
+fn of_entry(entry: &Entry, forbidden: &[&str], of_name: Option<Outcome>, of_number: Option<Outcome>) -> Option<Hit> {
+    let name = python::str(&entry.key.value);
+    let is_text = matches!(entry.value.value, Value::String(_) | Value::Secret(_));
+    if forbidden.contains(&name.as_str()) {
+        return of_name.map(|outcome| reserved(entry.key.span, &name, outcome));
     }
-}
-
-/// The finding that the value of an option is not a string.
-fn no_text(entry: &Entry, name: &str) -> Option<Hit> {
-    let value = |node: &Node| hit(node.span, format!("the value of {name} is not a string"), name, &shown(node));
-    match &entry.value.value {
-        Value::String(_) | Value::Secret(_) => None,
-        Value::Null => Some(hit(entry.key.span, format!("{name} has no value"), name, "")),
-        _ => Some(value(&entry.value)),
+    let span = if entry.value.value == Value::Null { entry.key.span } else { entry.value.span };
+    if SWITCHES.contains(&name.as_str()) {
+        let is_dropped = !is_text && matches!(of_number, Some(Outcome::Dropped));
+        let outcome = if is_dropped { Outcome::Dropped } else { Outcome::Fails };
+        let kind = if python::parse_bool(&entry.value.value) == Some(false) { "switch_off" } else { "switch" };
+        return Some(hit(span, format!("{name} takes no value"), kind, &name, outcome));
     }
+    let outcome = of_number.filter(|_| !is_text)?;
+    Some(match &entry.value.value {
+        Value::Null => hit(span, format!("{name} has no value"), "empty", &name, outcome),
+        _ => hit(span, format!("the value of {name} is not a string"), "unquoted", &name, outcome),
+    })
 }
 
-fn hit(span: Span, problem: String, name: &str, value: &str) -> Hit {
-    let hit = Hit::at(span, "").with("problem", problem).with("name", name).with("value", value);
-    hit.with("is_forbidden", false)
+fn reserved(span: Span, name: &str, outcome: Outcome) -> Hit {
+    hit(span, format!("{name} is not allowed"), "forbidden", name, outcome)
+}
+
+fn hit(span: Span, problem: String, kind: &str, name: &str, outcome: Outcome) -> Hit {
+    let outcome = match outcome {
+        Outcome::Dropped => "dropped",
+        Outcome::Passed => "passed",
+        Outcome::Fails => "fails",
+    };
+    Hit::at(span, "").with("problem", problem).with("kind", kind).with("name", name).with("outcome", outcome)
 }

@@ -57,44 +57,53 @@ impl Row {
 /// `__initialize`; patroni/config.py, `Config._build_effective_configuration`; patroni/dcs/__init__.py, `AbstractDCS.__init__`; patroni/log.py, `PatroniLogger.reload_config`; patroni/postgresql/bootstrap.py, `create_replica`;
 /// patroni/postgresql/config.py, `append_pg_hba` and `build_recovery_params`; 2.0.0 to 4.1.5.
 const ROWS: [Row; 29] = [
-    local("name|scope", Written::Empty, "Patroni does not start: it takes an empty value for a missing one").fatal(),
-    local("namespace|scope", Written::Text, "Patroni does not start: it cannot make a path in the DCS of it").fatal(),
-    local("restapi", Written::Empty, "Patroni does not start: it has no address to listen on").fatal(),
-    local("restapi.listen", Written::NoText, "Patroni does not start: it refuses the address").fatal(),
+    local("name|scope", Written::Empty, "Patroni does not start, because it treats an empty value as missing").fatal(),
+    local("namespace|scope", Written::Text, "Patroni does not start, because it cannot build its path in the DCS")
+        .fatal(),
+    local("restapi", Written::Empty, "Patroni does not start, because it has no address to listen on").fatal(),
+    local("restapi.listen", Written::NoText, "Patroni does not start, because it refuses the address").fatal(),
     local("restapi|postgresql.connect_address", Written::SetToNoText, NOT_SPLIT).fatal(),
     local("restapi.certfile", Written::SetToNoText, NO_PATH).fatal(),
     local("postgresql.listen", Written::NoText, NOT_SPLIT).fatal(),
     local("postgresql.proxy_address", Written::SetToNoText, NOT_SPLIT).fatal(),
     local("postgresql.data_dir", Written::NoText, NO_PATH).fatal(),
     local("postgresql.bin_dir|pgpass", Written::SetToNoText, NO_PATH).fatal(),
-    local("watchdog.mode", Written::NoText, "Patroni does not start: it calls lower() on a value that is not a string")
-        .releases("< 3.0.1")
-        .fatal(),
-    local("watchdog.mode", Written::Anyhow, "Patroni disables the watchdog: nothing resets this node if Patroni hangs"),
+    local(
+        "watchdog.mode",
+        Written::NoText,
+        "Patroni does not start, because it calls lower() on a value that is not a string",
+    )
+    .releases("< 3.0.1")
+    .fatal(),
+    local(
+        "watchdog.mode",
+        Written::Anyhow,
+        "Patroni disables the watchdog, so nothing resets this node if Patroni hangs",
+    ),
     local("restapi.allowlist", Written::Text, ALLOWS_ALL),
     local("restapi.allowlist", Written::Empty, ALLOWS_ALL),
     local("restapi.verify_client", Written::Anyhow, "Patroni requires no client certificate"),
-    local("restapi.server_tokens", Written::Anyhow, "it counts as original"),
-    local("log.level", Written::Anyhow, "Patroni does not start: Python's logging refuses the level").fatal(),
+    local("restapi.server_tokens", Written::Anyhow, "Patroni treats it as original"),
+    local("log.level", Written::Anyhow, "Patroni does not start, because Python's logging refuses the level").fatal(),
     local("log.type", Written::Anyhow, "Patroni writes a plain log"),
     local("log.dir", Written::NoText, NO_PATH).fatal(),
-    local("log.format", Written::Text, "Patroni does not start: Python's logging refuses a format without a field")
-        .fatal(),
-    local("log.format", Written::SetToNoText, "Patroni does not start: it expects a string")
+    local(
+        "log.format",
+        Written::Text,
+        "Patroni does not start, because Python's logging refuses a format without a field",
+    )
+    .fatal(),
+    local("log.format", Written::SetToNoText, "Patroni does not start, because it expects a string")
         .releases("< 3.3.0")
         .fatal(),
     local(
         "log.traceback_level",
         Written::NoText,
-        "Patroni does not start: it calls lower() on a value that is not a string",
+        "Patroni does not start, because it calls lower() on a value that is not a string",
     )
     .fatal(),
-    local("log.traceback_level", Written::Anyhow, "it counts as ERROR"),
-    local(
-        "bootstrap.pg_hba",
-        Written::Text,
-        "Patroni writes one character per line: PostgreSQL does not start with that",
-    ),
+    local("log.traceback_level", Written::Anyhow, "Patroni treats it as ERROR"),
+    local("bootstrap.pg_hba", Written::Text, "Patroni writes one character per line, so PostgreSQL does not start"),
     local("bootstrap.pg_hba", Written::Empty, "the bootstrap fails").fatal(),
     local("postgresql.create_replica_methods|create_replica_method", Written::Text, METHOD_PER_LETTER),
     dynamic("postgresql.create_replica_methods|create_replica_method", Written::Text, METHOD_PER_LETTER),
@@ -102,15 +111,15 @@ const ROWS: [Row; 29] = [
     dynamic(
         "standby_cluster.primary_slot_name",
         Written::Empty,
-        "the standby leader raises AttributeError in every HA loop: leave the key out to stream without a slot",
+        "the standby leader raises AttributeError in every HA loop; without the key it streams without a slot",
     )
     .fatal(),
 ];
 
-const NO_PATH: &str = "Patroni does not start: it expects a path";
-const NOT_SPLIT: &str = "Patroni does not start: it cannot separate host and port";
-const ALLOWS_ALL: &str = "Patroni takes it for an empty list: it refuses no address";
-const METHOD_PER_LETTER: &str = "Patroni takes each character for a method, and creates no replica with it";
+const NO_PATH: &str = "Patroni does not start, because it expects a path";
+const NOT_SPLIT: &str = "Patroni does not start, because it cannot separate host and port";
+const ALLOWS_ALL: &str = "Patroni treats it as an empty list, so it refuses no address";
+const METHOD_PER_LETTER: &str = "Patroni treats each character as a method, and creates no replica with it";
 
 /// What Patroni makes of the wrong value of a key, and whether the node does not work with it.
 pub fn consequence(
@@ -146,7 +155,10 @@ pub fn consequence(
     }
     let is_true = |path: &[&str]| root.at(path).is_some_and(|node| python::truthy(&node.value));
     if row.text == ALLOWS_ALL && is_true(&["restapi", "allowlist_include_members"]) {
-        return Some(("Patroni takes it for an empty list: it refuses all addresses but those of the members", false));
+        return Some((
+            "Patroni treats it as an empty list, so it refuses all addresses but those of the members",
+            false,
+        ));
     }
     // A standby leader that replays from an archive alone, or a cluster without slots, does not look at the name.
     let streams = || is_true(&["standby_cluster", "host"]) || is_true(&["standby_cluster", "port"]);

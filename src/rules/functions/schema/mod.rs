@@ -3,5 +3,6 @@
 pub mod bootstrap;
 mod consequences;
 pub mod placement;
+pub mod releases;
 pub mod settings;
 pub mod values;

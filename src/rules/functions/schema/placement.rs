@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use crate::model::config::effective::Environment;
 use crate::model::config::schema as model;
 use crate::model::postgresql::parameter::Parameter;
+use crate::model::version::PatroniVersion;
 use crate::parse::edit::{self, Edit, Fix};
 use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Span, Value};
@@ -20,10 +21,27 @@ use crate::rules::functions::{Hit, bounded, environment, safety, shown};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 
+/// Keys that Patroni's development branch has after 4.1.5, apart from those of Raft.
+///
+/// Source: patroni/validator.py, `schema`, master of 2026-07-24.
+fn is_unreleased(path: &[String], key: &str) -> bool {
+    let role = ["parameters_", "pg_hba_", "pg_ident_"].into_iter().find_map(|start| key.strip_prefix(start));
+    match path {
+        [] => key == "primary_race_backoff",
+        [section] if section == "postgresql" => {
+            key == "rewind" || matches!(role, Some("primary" | "replica" | "standby_leader"))
+        }
+        _ => false,
+    }
+}
+
 /// Keys of no section, with the nearest known name.
 pub fn unknown_keys(subject: &Subject<'_>) -> Found {
+    let newest = PatroniVersion::newest();
+    let newer = subject.release().filter(|release| newest < *release).map(|release| release.to_string());
     let hit = |span: Span, key: &str, section: &str, nearest: &str, is_free: bool, effect: Option<&str>| {
         let hit = Hit::at(span, "").with("key", key).with("section", section).with("nearest", nearest);
+        let hit = hit.with("newest", newest.to_string()).with("is_release_known", subject.release().is_some());
         hit.with("is_free", is_free).with("effect", effect.unwrap_or_default())
     };
     let (strangers, left_out) = strangers(subject);
@@ -32,11 +50,17 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
         .filter(|stranger| stranger.home.is_none())
         .map(|stranger| {
             let misspelt = keys::nearest(&stranger.key, &stranger.siblings);
-            let meant = misspelt.or_else(|| keys::resembling(&stranger.key, &stranger.siblings));
+            let is_unreleased = is_unreleased(&stranger.path, &stranger.key);
+            // A newer release may have any key, but hardly one that differs from a known one by a letter or two.
+            let newer = newer.as_deref().filter(|_| misspelt.is_none());
+            let may_guess = newer.is_none() && !is_unreleased;
+            let meant = misspelt.or_else(|| keys::resembling(&stranger.key, &stranger.siblings).filter(|_| may_guess));
             let path = meant.map(|meant| stranger.path.iter().map(String::as_str).chain([meant]).collect::<Vec<_>>());
             let effect = path.and_then(|path| safety::lost(subject, stranger.document, &path, &stranger.value));
             let is_free = misspelt.is_some_and(|name| !stranger.present.contains(&name));
             hit(stranger.span, &stranger.key, &stranger.section, meant.unwrap_or_default(), is_free, effect)
+                .with("newer", newer.unwrap_or_default())
+                .with("is_unreleased", is_unreleased)
         })
         .collect();
     // Tags may have any name, but hardly one that differs from Patroni's by a letter or two.
@@ -48,7 +72,11 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
         let is_free = |nearest: &str| tags.is_some_and(|tags| tags.get(nearest).is_none());
         let Some(near) = keys::nearest(name, &known) else { continue };
         let effect = safety::lost(subject, model::Document::Local, &["tags", near], &entry.value);
-        hits.push(hit(entry.key.span, name, "tags", near, is_free(near), effect));
+        hits.push(
+            hit(entry.key.span, name, "tags", near, is_free(near), effect)
+                .with("newer", "")
+                .with("is_unreleased", false),
+        );
     }
     Ok(bounded(hits, left_out, "unknown keys"))
 }
@@ -81,7 +109,7 @@ pub fn misplaced_keys(subject: &Subject<'_>) -> Found {
         let hit = Hit { labels: group.iter().map(label).collect(), fix, ..Hit::default() };
         let keys: Vec<String> = group.iter().map(|stranger| stranger.key.clone()).collect();
         let hit = hit.with("is_parameter", group[0].home == Some(Home::Parameters)).with("in_effect", "");
-        let hit = hit.with("keys", keys).with("section", section).with("home", home).with("value", "");
+        let hit = hit.with("keys", keys).with("section", section).with("home", home);
         hits.push(with_harm(hit.with("is_dynamic", false).with("knows_dynamic", false), subject, &group));
     }
     Ok(bounded(hits, left_out, "unknown keys"))
@@ -109,18 +137,14 @@ fn move_home(subject: &Subject<'_>, group: &[Stranger]) -> Option<Vec<Edit>> {
 /// A key of the dynamic configuration in the node's own file.
 fn of_dynamic(subject: &Subject<'_>, stranger: &Stranger) -> Hit {
     let dynamic = subject.scene.dynamic();
-    let in_effect = dynamic.and_then(|dynamic| dynamic.node.get(&stranger.key)).map(shown).unwrap_or_default();
-    let value = match &stranger.value.value {
-        Value::String(_) | Value::Bool(_) | Value::Int(_) | Value::Float(_) => shown(&stranger.value),
-        _ => String::new(),
-    };
+    let (_, path) = Home::Dynamic.of_key(stranger.document, &stranger.key);
+    let in_effect = dynamic.and_then(|dynamic| dynamic.node.at(&path)).map(shown).unwrap_or_default();
     let hit = Hit::at(stranger.span, "Patroni reads this key from the dynamic configuration only")
         .with("keys", vec![stranger.key.clone()])
         .with("section", stranger.section.clone())
         .with("home", "")
         .with("is_dynamic", true)
         .with("is_parameter", false)
-        .with("value", value)
         .with("knows_dynamic", dynamic.is_some())
         .with("in_effect", in_effect);
     with_harm(hit, subject, std::slice::from_ref(stranger))
@@ -131,6 +155,18 @@ fn with_harm(hit: Hit, subject: &Subject<'_>, group: &[Stranger]) -> Hit {
     let homes = || group.iter().filter_map(|it| Some((it.home?.of_key(it.document, &it.key), &it.value)));
     let effect = homes().find_map(|((document, path), value)| safety::lost(subject, document, &path, value));
     let is_redundant = homes().all(|((document, path), value)| safety::is_redundant(subject, document, &path, value));
+    let is_default = homes().all(|((document, path), value)| {
+        safety::is_redundant(subject, document, &path, value)
+            || safety::repeats_default(subject, document, &path, value)
+    });
+    // What `patronictl edit-config` has to set, if it can set all of them.
+    let settings = homes().map(|((document, path), value)| {
+        let word = keys::word(value).filter(|_| document == model::Document::Dynamic)?;
+        Some(format!("{}={word}", path.join(".")))
+    });
+    let settings = settings.collect::<Option<Vec<String>>>().unwrap_or_default();
+    let hit = hit.with("is_default", is_default).with("settings", settings);
+    let hit = hit.with("is_shared", homes().all(|((document, _), _)| document == model::Document::Dynamic));
     hit.with("effect", effect.unwrap_or_default()).with("is_redundant", is_redundant)
 }
 
@@ -295,6 +331,7 @@ pub fn forbidden_addresses(subject: &Subject<'_>) -> Found {
             hit.labels.extend(section.map(|section| Label { span: section.key.span, text }));
         }
         let hit = hit.with("is_written", is_written).with("listen", format!("{}.listen", path[0]));
+        let hit = hit.with("streams_locally", streams_on_one_host(subject.scene));
         hits.push(hit.with("address", address).with("is_certain", is_certain).with("variable", variable));
     }
     Ok(hits)
@@ -341,13 +378,53 @@ pub fn unreachable_listeners(subject: &Subject<'_>) -> Found {
         };
         let is_reached = |host: &IpAddr| *host == address || host.is_unspecified();
         // A loopback address for others is another rule's.
-        if !address.is_loopback() && !address.is_unspecified() && !listening.iter().any(is_reached) {
+        // Replicas that stream show that the address is translated.
+        let is_translated =
+            section == "postgresql" && !listening.iter().all(IpAddr::is_loopback) && feeds_replicas(subject);
+        if !address.is_loopback() && !address.is_unspecified() && !listening.iter().any(is_reached) && !is_translated {
             let hit = Hit::at(listen.span, "").with("section", section).with("listen", hosts.to_owned());
             let any = if address.is_ipv6() { "::" } else { "0.0.0.0" };
             hits.push(hit.with("connect", connect.to_owned()).with("any", any));
         }
     }
     Ok(hits)
+}
+
+/// Whether the subject's node is the leader, and another member streams from it.
+fn feeds_replicas(subject: &Subject<'_>) -> bool {
+    let scene = subject.scene;
+    let Some(name) = subject.configuration.and_then(|file| file.node.as_deref()) else { return false };
+    let streams = |member: &str| {
+        let key = scene.key_json(&format!("members/{member}"));
+        key.is_some_and(|key| {
+            is_streaming(key.get("replication_state")) && key.at(&["tags", "replicatefrom"]).is_none()
+        })
+    };
+    scene.leader() == Some(name) && scene.member_names().into_iter().any(|member| member != name && streams(member))
+}
+
+fn is_streaming(state: Option<&Node>) -> bool {
+    state.and_then(Node::as_str) == Some("streaming")
+}
+
+/// Whether REST answers show replicas that stream over the loopback interface, and nothing shows a node on another host.
+fn streams_on_one_host(scene: &Scene<'_>) -> bool {
+    let Some(cluster) = scene.cluster else { return false };
+    let answers = cluster.rest.keys().filter_map(|name| scene.rest_json(name));
+    let senders: Vec<&Node> = answers.filter_map(|answer| answer.get("replication")?.as_sequence()).flatten().collect();
+    let is_local = |sender: &&Node| sender.get("client_addr").and_then(Node::as_str).is_none_or(is_loopback);
+    let is_replica = |sender: &&Node| {
+        let name = sender.get("application_name").and_then(Node::as_str).unwrap_or_default();
+        is_streaming(sender.get("state")) && !name.starts_with("pg_receive") && !name.starts_with("barman")
+    };
+    let of_files = scene.documents().filter_map(|file| Some(advertised(file, &["postgresql", "connect_address"])?.1));
+    let of_keys = scene.member_names().into_iter().filter_map(|name| {
+        let url = scene.key_json(&format!("members/{name}"))?.get("conn_url")?.as_str()?;
+        Some(url.split("//").nth(1)?.split('/').next()?.to_owned())
+    });
+    senders.iter().any(is_replica)
+        && senders.iter().all(is_local)
+        && of_files.chain(of_keys).all(|address| is_loopback(host(&address)))
 }
 
 /// The settings that other nodes read.

@@ -193,8 +193,14 @@ pub fn unsafe_durability(subject: &Subject<'_>) -> Found {
         ("full_page_writes", &["off", "false", "no", "0"][..], false),
         ("synchronous_commit", &["off", "false", "no", "0", "local"][..], true),
     ] {
-        for (_, node) in sections(subject, "parameters") {
-            let Some(node) = node.get(name) else { continue };
+        let local = subject.configuration.and_then(|file| file.document.as_ref()?.at(&["postgresql", "parameters"]));
+        for (_, parameters) in sections(subject, "parameters") {
+            let Some(node) = parameters.get(name) else { continue };
+            let is_local = local.is_some_and(|local| std::ptr::eq(local, parameters));
+            // `bootstrap.dcs` of a running cluster is not in effect.
+            if subject.configuration.is_some() && !is_local && subject.scene.dynamic().is_some() {
+                continue;
+            }
             let value = shown(node).to_lowercase();
             if values.contains(&value.as_str()) && (is_synchronous || !needs_sync) {
                 let value = if node.value == Value::Bool(false) { "off".to_owned() } else { value };

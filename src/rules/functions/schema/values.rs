@@ -1,4 +1,4 @@
-//! Values that are not what the schema requires, keys that are missing, and keys of other releases.
+//! Values that are not what the schema requires, keys that are missing, and keys without effect.
 
 use crate::evidence::node_configuration::NodeConfiguration;
 use crate::model::config::schema::{self as model, Document, Key, Kind, Need, Number, Reading, Standing, Truth};
@@ -214,90 +214,6 @@ pub fn keys_from_elsewhere(subject: &Subject<'_>) -> Found {
     Ok(Vec::from_iter((!paths.is_empty()).then(|| hit.with("variables", variables))))
 }
 
-/// Keys that the release does not read; without a known release, those that the newest one no longer reads.
-pub fn keys_of_other_releases(subject: &Subject<'_>) -> Found {
-    let version = subject.release();
-    let mut hits = Vec::new();
-    let mut is_unknown = false;
-    keys::visit(subject, &mut |spot| {
-        let Some(key) = spot.key.filter(|key| !key.is_in_all()) else { return };
-        let is_read = |key: &Key| match version {
-            Some(version) => key.is_in(version),
-            None => key.gone_since().is_none(),
-        };
-        is_unknown |= version.is_none();
-        let is_below_another = model::find(spot.document, spot.section()).is_some_and(|above| !is_read(above));
-        let is_empty = key.kind == Kind::Section && !python::truthy(&spot.entry.value.value);
-        if is_read(key) || is_below_another || is_empty {
-            return;
-        }
-        let gone = key.gone_since().filter(|gone| version.is_none_or(|version| *gone <= version));
-        let instead = match key.standing {
-            Standing::Current => String::new(),
-            Standing::Deprecated(instead) => instead.to_owned(),
-            Standing::Renamed(to) => format!("write {to}"),
-        };
-        // What a removed section would have made: `bootstrap.users`.
-        let names: Vec<String> = match &spot.entry.value.value {
-            Value::Mapping(mapping) if key.kind == Kind::Section => {
-                let source = subject.scene.snapshot.sources.get(spot.entry.key.span.source);
-                let keys = mapping
-                    .effective()
-                    .map(|entry| &entry.key)
-                    .filter(|key| !source.is_filled_in(key.span.start, key.span.end));
-                keys.map(|key| python::str(&key.value)).collect()
-            }
-            _ => Vec::new(),
-        };
-        let hit = Hit::at(spot.entry.key.span, "").with("path", spot.shown()).with("names", names);
-        let hit = hit.with("version", version.map(|version| version.to_string()).unwrap_or_default());
-        let hit = hit.with("gone", gone.map(|gone| gone.to_string()).unwrap_or_default()).with("instead", instead);
-        hits.push(hit.with("releases", key.releases_text()));
-    });
-    if is_unknown && hits.is_empty() { Err(vec!["the Patroni version is not known".to_owned()]) } else { Ok(hits) }
-}
-
-/// Keys that have another name now, or will go.
-pub fn deprecated_keys(subject: &Subject<'_>) -> Found {
-    let mut hits = Vec::new();
-    keys::visit(subject, &mut |spot| {
-        let is_read = |key: &&Key| match subject.release() {
-            Some(version) => key.is_in(version),
-            None => key.gone_since().is_none(),
-        };
-        let Some(key) = spot.key.filter(is_read) else { return };
-        let gone = key.gone_since().map(|gone| gone.to_string()).unwrap_or_default();
-        let hit = || Hit::at(spot.entry.key.span, "").with("path", spot.shown()).with("gone", gone.clone());
-        match key.standing {
-            Standing::Current => {}
-            Standing::Deprecated(instead) => hits.push(hit().with("instead", instead).with("renamed", false)),
-            Standing::Renamed(to) => {
-                let name = to.rsplit('.').next().unwrap_or(to);
-                let newer = model::find(spot.document, &[spot.section(), &[name]].concat());
-                if newer.is_some_and(|newer| subject.release().is_some_and(|version| !newer.is_in(version))) {
-                    return;
-                }
-                let twin = twin(subject, spot, name);
-                let differs = twin
-                    .is_some_and(|twin| twin != &spot.entry.value && subject.has_both(spot.entry.key.span, twin.span));
-                let instead = to.replace("etcd|etcd3", spot.path.first().copied().unwrap_or_default());
-                // Another section, or a value of another form, is more than a new name.
-                let is_name_alone = instead == [spot.section(), &[name]].concat().join(".")
-                    && newer.is_some_and(|newer| is_of_type(&newer.kind, &spot.entry.value));
-                let name = if is_name_alone && twin.is_none() { name } else { "" };
-                let hit = hit().with("instead", instead).with("renamed", true).with("differs", differs);
-                hits.push(hit.with("name", name).with("is_certain", subject.release().is_some()));
-            }
-        }
-    });
-    Ok(hits)
-}
-
-/// The value of the newer name beside an older one.
-fn twin<'a>(subject: &Subject<'a>, spot: &Spot<'_>, name: &str) -> Option<&'a Node> {
-    root(subject, spot.document)?.at(spot.section())?.get(name)
-}
-
 /// The configuration of the subject that a key stands in.
 pub fn root<'a>(subject: &Subject<'a>, document: Document) -> Option<&'a Node> {
     match (subject.configuration, document) {
@@ -327,7 +243,8 @@ pub fn keys_without_effect(subject: &Subject<'_>) -> Found {
         hits.push(hit.with("by", spot.shown_beside(by)).with("is_credential", is_credential));
     });
     let Some(document) = subject.configuration.and_then(|file| file.document.as_ref()) else { return Ok(hits) };
-    for (path, needed) in model::DEPENDENT {
+    // Without a certificate of its own, Patroni still verifies other members with `cafile`: patroni/request.py, 4.1.5.
+    for (path, needed) in model::DEPENDENT.into_iter().filter(|(path, _)| *path != "restapi.cafile") {
         let there = |path: &str| {
             let segments: Vec<&str> = path.split('.').collect();
             let (name, section) = segments.split_last()?;
@@ -816,9 +733,7 @@ fn address(text: &str, several: Option<bool>, needs_port: bool) -> Option<Fault>
     let hosts = hosts.iter().filter(|host| !host.contains(['{', '$', '<']));
     let strange =
         hosts.into_iter().find_map(|host| host.find([' ', '\t', ',', ';', '"', '\'']).map(|at| &host[at..=at]));
-    strange.map(|letter| {
-        Fault::HostName(format!("has '{letter}' in the name of a host; items of a list, or commas, separate hosts"))
-    })
+    strange.map(|letter| Fault::HostName(format!("has '{letter}' in a host name")))
 }
 
 /// Whether `socket.inet_aton` or `inet_pton` takes it.
@@ -903,7 +818,7 @@ mod tests {
         check("10.0.0.1:80080", None, Some("has the port 80080; the largest is 65535"));
         check(":8008", None, Some("has no host"));
         check("http://10.0.0.1:8008", None, Some("is a URL; Patroni expects host:port"));
-        let separate = "in the name of a host; items of a list, or commas, separate hosts";
+        let separate = "in a host name";
         check("10.0.0.1:2379 10.0.0.2:2379", None, Some(&format!("has ' ' {separate}")));
         check("10.0.0.1:2379;10.0.0.2:2379", None, Some(&format!("has ';' {separate}")));
     }

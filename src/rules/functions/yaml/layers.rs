@@ -50,7 +50,7 @@ fn overridden(subject: &Subject<'_>, by: impl Fn(&Origin) -> Option<(&'static st
             || model::DCS_SECTIONS.contains(&first)
             || matches!(unused.setting.content_value(), Some(Value::Secret(_)));
         let mut hit = Hit::at(written, "not used");
-        hit.labels.push(Label { span: *span, text: "this counts".to_owned() });
+        hit.labels.push(Label { span: *span, text: "this one applies".to_owned() });
         hits.push(hit.with("path", unused.path.join(".")).with(name, value).with("is_weighty", is_weighty));
     }
     hits

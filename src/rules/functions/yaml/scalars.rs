@@ -128,21 +128,21 @@ pub fn date_scalars(subject: &Subject<'_>) -> Found {
 pub fn boolean_keys(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
     if let Some(document) = subject.configuration.and_then(|configuration| configuration.document.as_ref()) {
-        collect_keys(subject, document, &mut hits);
+        collect_keys(subject, document, "", &mut hits);
     }
     Ok(hits)
 }
 
-fn collect_keys(subject: &Subject<'_>, node: &Node, hits: &mut Vec<Hit>) {
+fn collect_keys(subject: &Subject<'_>, node: &Node, section: &str, hits: &mut Vec<Hit>) {
     match &node.value {
-        Value::Sequence(items) => items.iter().for_each(|item| collect_keys(subject, item, hits)),
+        Value::Sequence(items) => items.iter().for_each(|item| collect_keys(subject, item, section, hits)),
         Value::Mapping(mapping) => {
             for entry in mapping.entries.iter().filter(|entry| !entry.merged) {
                 if !matches!(entry.key.value, Value::String(_)) {
                     let hit = Hit::at(entry.key.span, "").with("raw", raw(subject, &entry.key));
-                    hits.push(hit.with("meaning", shown(&entry.key)));
+                    hits.push(hit.with("meaning", shown(&entry.key)).with("section", section));
                 }
-                collect_keys(subject, &entry.value, hits);
+                collect_keys(subject, &entry.value, entry.key.as_str().unwrap_or_default(), hits);
             }
         }
         _ => {}
