@@ -18,7 +18,7 @@ pub struct Arguments {
 }
 
 const AFTER_HELP: &str = "\
-A finding in the baseline stays known while its rule, file and message are the same; lines may move.
+A finding in the baseline stays known while its rule, its file and the values in its message are the same; lines may move.
 Findings that comments or patrolint.yml allow are not part of it.
 
 Examples:

@@ -52,6 +52,9 @@ const UNUSED: &str = "PTL901";
 const WITHOUT_REASON: &str = "PTL902";
 /// The code of an allowance whose last day has passed.
 const EXPIRED: &str = "PTL903";
+/// So many entries of a baseline are compared with a finding whose message has changed.
+const MAX_REWORDED: usize = 100;
+
 /// The code of a baseline with findings that no longer exist.
 const OUTDATED_BASELINE: &str = "PTL904";
 
@@ -199,6 +202,18 @@ fn by_baseline(
     take(judgements, suppressed, |finding| {
         let fingerprint = fingerprints.next(&finding.code, place(finding, &snapshot.sources), &finding.message);
         known.remove(fingerprint.as_str()).map(|_| ("it is in the baseline".to_owned(), By::Baseline))
+    });
+    let mut left: HashMap<(&str, &str), Vec<&Known>> = HashMap::new();
+    for entry in baseline.findings().iter().filter(|entry| known.contains_key(entry.fingerprint.as_str())) {
+        left.entry((&entry.code, &entry.file)).or_default().push(entry);
+    }
+    take(judgements, suppressed, |finding| {
+        let rule = registry.find(&finding.code)?;
+        let entries = left.get_mut(&(rule.code(), file_name(place(finding, &snapshot.sources))))?;
+        let is_same = |entry: &&Known| entry.is_reworded_as(&finding.message, &rule.page().message);
+        let entry = entries.remove(entries.iter().take(MAX_REWORDED).position(is_same)?);
+        known.remove(entry.fingerprint.as_str());
+        Some(("it is in the baseline".to_owned(), By::Baseline))
     });
     let Some(name) = &baseline.name else { return };
     let read: HashSet<&str> = snapshot.sources.iter().map(|(_, source)| file_name(&source.name)).collect();
