@@ -160,7 +160,7 @@ fn without_majority(name: &str, mut answer: Value) -> std::path::PathBuf {
     let mut keys: Value = serde_json::from_str(&fs::read_to_string(path).expect("it is recorded")).expect("it is JSON");
     keys["doubts"] = json!(["no majority of its servers confirmed it: HTTP status 500: No cluster leader"]);
     answer["state"] = json!("running");
-    answer["cluster_unlocked"] = json!(true);
+    answer["cluster_unlocked"] = json!(answer["cluster_unlocked"] != false);
     answer["patroni"] = json!({"version": "4.1.5", "scope": "demo", "name": "pg1"});
     folder("consul", name, &[("dcs/keys.json", &keys.to_string()), ("rest/pg1/patroni.json", &answer.to_string())])
 }
@@ -172,6 +172,13 @@ fn a_stale_leader_key_does_not_hide_an_outage() {
     assert_eq!(severity(&run(&top, &["check", "--format", "json", "."]), "PTL452").as_deref(), Some("error"));
     assert_eq!(run(&top, &["status", "--format", "nagios", "."]).code, 2);
     assert_eq!(run(&top, &["predict", "switchover", "."]).code, 3);
+}
+
+/// A member reports `cluster_unlocked` only when its copy of the keys is older than ttl, some seconds after the demotion.
+#[test]
+fn a_demoted_leader_is_an_outage_at_once() {
+    let answer = json!({"role": "replica", "xlog": {"received_location": 9}, "cluster_unlocked": false});
+    assert_eq!(run(without_majority("just-demoted", answer), &["status", "--format", "nagios", "."]).code, 2);
 }
 
 /// In failsafe mode the primary keeps running, but the DCS is as unavailable.

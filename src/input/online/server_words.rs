@@ -19,7 +19,7 @@ pub const NO_GATEWAY: &str = "its JSON gateway is off (HTTP status 404); set ena
 ///
 /// Source: etcd, api/v3rpc/rpctypes/error.go and server/etcdserver/api/v2error/error.go, 3.5; Consul, acl/errors.go and
 /// agent/structs/errors.go, 1.21.
-const MESSAGES: [&str; 39] = [
+const MESSAGES: [&str; 40] = [
     "authentication failed, invalid user ID or password",
     "authentication is not enabled",
     "user name is empty",
@@ -48,6 +48,7 @@ const MESSAGES: [&str; 39] = [
     "Raft Internal Error",
     "During Leader Election",
     "No cluster leader",
+    "No known Consul servers",
     "No path to datacenter",
     "ACL not found",
     "ACL support disabled",

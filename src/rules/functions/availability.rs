@@ -14,13 +14,20 @@ pub fn members_without_leader(subject: &Subject<'_>) -> Found {
     let scene = subject.scene;
     let Some(cluster) = scene.cluster else { return Ok(Vec::new()) };
     let has_stale_leader = scene.leader().is_some() && cluster.dcs.as_ref().is_some_and(Dcs::is_unconfirmed);
-    // Without a majority, each member of Raft keeps the old leader key in its own copy, and never reports `cluster_unlocked`.
+    // Without a majority, each member of Raft keeps the old leader key in its own copy.
+    let is_key_doubtful = has_stale_leader || cluster.is_read_through_members;
     let role_of_leader = scene.leader().and_then(|leader| scene.rest_json(leader)?.get("role")?.as_str());
-    let is_demoted = cluster.is_read_through_members && role_of_leader == Some("replica");
-    let has_own_copies = is_demoted || cluster.is_read_through_members && cluster.dcs_unreachable.is_some();
-    if scene.settles_state() && !has_stale_leader && !has_own_copies {
+    let is_demoted = is_key_doubtful && role_of_leader == Some("replica");
+    let has_own_copies = cluster.is_read_through_members && cluster.dcs_unreachable.is_some();
+    if scene.settles_state() && !has_stale_leader && !is_demoted && !has_own_copies {
         return Ok(Vec::new());
     }
+    // A member reports `cluster_unlocked` only after ttl, and never with Raft. Until then the roles have to show the outage.
+    let answers: Option<Vec<_>> = cluster.rest.keys().map(|name| scene.rest_json(name)).collect();
+    let has_no_upstream = answers.filter(|all| 1 < all.len()).is_some_and(|all| {
+        all.iter().any(|answer| answer.get("replication_state").and_then(|state| state.as_str()) != Some("streaming"))
+    });
+    let roles_count = is_demoted || has_own_copies || cluster.dcs_unreachable.is_some() && has_no_upstream;
     let (mut hit, mut names) = (Hit::default(), Vec::new());
     for (name, answer) in cluster.rest.keys().filter_map(|name| Some((name, scene.rest_json(name)?))) {
         let flag = |field: &str| answer.get(field).filter(|node| python::truthy(&node.value));
@@ -30,7 +37,7 @@ pub fn members_without_leader(subject: &Subject<'_>) -> Found {
         if leads || flag("failsafe_mode_is_active").is_some() {
             return Ok(Vec::new());
         }
-        if let Some(node) = flag("cluster_unlocked").or_else(|| flag("role").filter(|_| has_own_copies)) {
+        if let Some(node) = flag("cluster_unlocked").or_else(|| flag("role").filter(|_| roles_count)) {
             hit.labels.push(Label { span: node.span, text: String::new() });
             names.push(name.clone());
         }

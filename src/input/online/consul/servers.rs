@@ -38,6 +38,10 @@ impl Consul {
             join3(self.json("/v1/status/peers"), self.json("/v1/agent/members"), autopilot_then_leader).await;
         let peers = match peers {
             Ok(peers) => peers,
+            Err(OnlineError::Server { endpoint, reason }) if reason.contains("No known Consul servers") => {
+                let error = Some("this agent reaches no Consul server".to_owned());
+                return vec![DcsServer { endpoint, error, ..DcsServer::default() }];
+            }
             // The agent is all that is known, and it may be no server.
             Err(OnlineError::Server { endpoint, reason } | OnlineError::Denied { endpoint, reason }) => {
                 let not_checked = Some(format!("the agent did not list Consul's servers ({reason})"));
