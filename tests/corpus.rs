@@ -3,6 +3,7 @@
 //! A folder of `fixtures/config` holds the input and `expected.txt`: comments that say where the shape comes from, the
 //! releases to assume (`patroni 4.1.5`, `postgres 16`), and a line `CODE FILE:LINE` per finding.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -11,7 +12,7 @@ use patrolint::evidence::node::Given;
 use patrolint::input::{RawFile, offline};
 use patrolint::rules::check;
 use patrolint::rules::example::examples;
-use patrolint::rules::finding::{Finding, Outcome};
+use patrolint::rules::finding::{Finding, Outcome, Severity};
 use patrolint::rules::registry::Registry;
 
 /// Fewer would not show much.
@@ -52,6 +53,26 @@ fn every_configuration_has_the_findings_that_it_deserves() {
     assert!(LEAST_FOLDERS <= folders.len(), "{} folders", folders.len());
 }
 
+/// Each folder of `fixtures/vendors` has the nodes of a cluster as a vendor's guide sets it up. `expected.txt` lists the errors and
+/// warnings that an expert would keep, each with the reason.
+#[test]
+fn set_ups_from_the_guides_of_vendors_get_only_warnings_that_matter() {
+    let registry = Registry::builtin();
+    let vendors = folders_in("fixtures/vendors");
+    assert!(6 <= vendors.len());
+    for folder in vendors {
+        let text = fs::read_to_string(folder.join(EXPECTED)).expect("every folder says what it expects");
+        let (given, kept) = expectation(&text);
+        let kept: BTreeSet<&str> = kept.iter().filter_map(|line| Some(line.split_once(' ')?.0)).collect();
+        let snapshot = Snapshot::assemble(input(&folder)).expect("the input is understood");
+        assert!(2 <= snapshot.configurations.len() && snapshot.problems.is_empty(), "{}", folder.display());
+        let judgements = check(&registry, &snapshot, given);
+        let is_serious = |outcome: &Outcome| matches!(outcome, Outcome::Checked(findings) if findings.iter().any(|it| it.severity != Severity::Note));
+        let found: BTreeSet<&str> = judgements.iter().filter(|it| is_serious(&it.2)).map(|it| it.0.as_ref()).collect();
+        assert_eq!(found, kept, "{}", folder.display());
+    }
+}
+
 #[test]
 fn what_is_masked_hides_no_key_of_a_finding() {
     let registry = Registry::builtin();
@@ -85,7 +106,11 @@ fn what_is_masked_hides_no_key_of_a_finding() {
 }
 
 fn folders() -> Vec<PathBuf> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/config");
+    folders_in("fixtures/config")
+}
+
+fn folders_in(corpus: &str) -> Vec<PathBuf> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(corpus);
     let entries = fs::read_dir(root).expect("the folder exists").flatten();
     let mut folders: Vec<PathBuf> = entries.map(|entry| entry.path()).filter(|path| path.is_dir()).collect();
     folders.sort();

@@ -20,8 +20,9 @@ pub fn parse_error(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let stumbled = source.position(error.span.start).line;
     let lines = source.expose().lines().take(stumbled).collect::<Vec<_>>();
     let strange = lines.iter().enumerate().rev().take(3).find_map(|(index, line)| Some((index + 1, suspicious(line)?)));
-    let strange = strange
-        .map(|(number, (_, character, name))| format!("line {number} contains {name} (U+{:04X})", u32::from(character)));
+    let strange = strange.map(|(number, (_, character, name))| {
+        format!("line {number} contains {name} (U+{:04X})", u32::from(character))
+    });
     let hit = Hit::at(error.span, "").with("problem", error.message.clone());
     let hit = hit.with("strange", strange.unwrap_or_default());
     Ok(vec![hit.with("remedy", error.help.clone().unwrap_or_default())])

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::decision::access::{Access, Origin, Request, Target, access};
 use crate::evidence::LocalConfiguration;
+use crate::evidence::access::AccessText;
 use crate::input::source_map::SourceMap;
 use crate::model::config::effective::{self, Effective, Setting};
 use crate::model::postgresql::hba::{self, MAJORS, Method, Record, Rule};
@@ -116,6 +117,19 @@ pub fn refused_members(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     Ok(bounded(hits.collect(), scene.configurations.len().saturating_sub(MAX_SERVERS), "nodes"))
 }
 
+/// Whether the input has a `pg_hba.conf` that may accept replication from other hosts. It shows what became of `bootstrap.pg_hba`.
+fn has_file_with_replication(scene: &Scene<'_>, major: u8) -> bool {
+    let sources = &scene.snapshot.sources;
+    let mut files = scene.snapshot.access_files.iter().filter(|file| !file.is_ident).take(MAX_SERVERS);
+    files.any(|file| {
+        let text = AccessText::of_file(file.source, sources);
+        let lines = Lines { sources, text, name: "pg_hba", is_written_once: false };
+        let rules: Vec<_> = lines.rules(major).into_iter().map(|found| found.rule).collect();
+        let request = Request { role: None, target: Target::Replication, origin: Origin::AnotherHost, is_tls: None };
+        matches!(access(&rules, request), Access::Accepted | Access::Depends)
+    })
+}
+
 /// The replicas that stream, according to their keys, their REST responses or that of the leader.
 pub(super) fn streaming_members<'a>(scene: &Scene<'a>) -> BTreeSet<&'a str> {
     let is_streaming = |node: &Node, field: &str| node.get(field).and_then(Node::as_str) == Some("streaming");
@@ -218,6 +232,9 @@ impl<'a> Server<'a> {
         }
         let major = scene.node_postgres(configuration.node.as_deref(), Some(configuration));
         let major = major.map_or(*MAJORS.end(), |version| version.major().clamp(*MAJORS.start(), *MAJORS.end()));
+        if is_written_once && has_file_with_replication(scene, major) {
+            return None;
+        }
         let lines = Lines::of(&list.value, "pg_hba", is_written_once, sources)?;
         let (mut rules, mut spans) = (Vec::new(), Vec::new());
         for line in lines.text.lines(hba::dialect(major)) {
