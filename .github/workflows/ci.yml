@@ -35,6 +35,8 @@ jobs:
           - features oracle ansible stores clusters clients
           - faults
           - hazards
+          - rules release
+          - healthy
           - api deny web
           - packaging bounds
           - fuzz leaks
@@ -49,8 +51,7 @@ jobs:
           rustup component add clippy
           rustup target add wasm32-unknown-unknown
           apt-get update -qq && apt-get install -qqy python3-venv iproute2
-      - if: matrix.rounds == 'faults' || matrix.rounds == 'hazards'
-        uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v2
       - uses: actions/cache@v4
         with:
           path: |

@@ -10,10 +10,10 @@ from servers import HOST
 class Network:
     """A bridge with an address of this machine, and hosts behind it."""
 
-    def __init__(self, servers):
+    def __init__(self, servers, prefix=None):
         # Several runs at once do not meet.
         mark = random.randrange(1 << 15)
-        self.name, self.prefix = f'ptl{mark:04x}', f'10.{64 + (mark >> 8)}.{mark & 0xff}'
+        self.name, self.prefix = f'ptl{mark:04x}', prefix or f'10.{64 + (mark >> 8)}.{mark & 0xff}'
         self.address, self.numbers, self.servers = f'{self.prefix}.254', itertools.count(1), servers
         run('ip', 'link', 'add', self.name, 'type', 'bridge')
         servers.ends.callback(run, 'ip', 'link', 'delete', self.name)
