@@ -90,6 +90,34 @@ fn in_effect(controlled: &Controlled, dynamic: Option<&Node>, behaviours: Behavi
     }
 }
 
+/// The other one of `wal_keep_size` and `wal_keep_segments`, with its value, if that one decides how much WAL is kept.
+///
+/// Source: patroni/postgresql/config.py, `ConfigHandler.get_server_parameters`, 4.1.5.
+fn deciding_twin(subject: &Subject<'_>, name: &str, dynamic: Option<&Node>) -> Option<(&'static str, Value)> {
+    let behaviours = Behaviours::of(subject.scene.version());
+    let used = |name| match Controlled::find(name)?.judge(&dynamic?.get(name)?.value, behaviours) {
+        Ok(Judged::Used(value)) => Some((name, value)),
+        _ => None,
+    };
+    let mut names = ["wal_keep_size", "wal_keep_segments"];
+    if !names.contains(&name) {
+        return None;
+    }
+    if subject.postgres().is_some_and(|version| version.major() < 13) {
+        names.reverse();
+    }
+    names.into_iter().find_map(used).filter(|(deciding, _)| *deciding != name)
+}
+
+/// The WAL that `wal_keep_size` or `wal_keep_segments` keeps. Patroni assumes segments of 16 MB.
+fn kept_megabytes(name: &str, value: &Value) -> Option<i128> {
+    if name == "wal_keep_size" {
+        python::parse_int(value, Some("MB"))
+    } else {
+        python::parse_int(value, None)?.checked_mul(16)
+    }
+}
+
 /// Parameters in the node's own file that count in the dynamic configuration only.
 pub fn controlled_parameters(subject: &Subject<'_>) -> Found {
     let Some(file) = subject.configuration.and_then(|configuration| configuration.document.as_ref()) else {
@@ -105,9 +133,15 @@ pub fn controlled_parameters(subject: &Subject<'_>) -> Found {
         let Some(controlled) = entry.key.as_str().and_then(Controlled::find) else { continue };
         let name = controlled.name;
         let value = shown(&entry.value);
-        let in_effect = in_effect(controlled, dynamic, behaviours);
-        let is_same = in_effect.as_ref().is_some_and(|used| Parameter::is_same(name, &entry.value.value, used))
-            || says_the_same(Some(file), name, &value);
+        let (is_same, in_effect) = if let Some((twin, used)) = deciding_twin(subject, name, dynamic) {
+            let is_same = kept_megabytes(name, &entry.value.value) == kept_megabytes(twin, &used);
+            (is_same, format!("{twin} = {}", python::str(&used)))
+        } else {
+            let used = in_effect(controlled, dynamic, behaviours);
+            let is_same = used.as_ref().is_some_and(|used| Parameter::is_same(name, &entry.value.value, used))
+                || says_the_same(Some(file), name, &value);
+            (is_same, used.as_ref().map(python::str).unwrap_or_default())
+        };
         hits.push(
             Hit::at(entry.key.span, "")
                 .with("name", name)
@@ -116,7 +150,7 @@ pub fn controlled_parameters(subject: &Subject<'_>) -> Found {
                 .with("needs_restart", Parameter::definitions(name).last().is_some_and(Parameter::needs_restart))
                 .with("is_settable", !matches!(controlled.check, Check::Elsewhere(_)))
                 .with("default", default(controlled))
-                .with("in_effect", in_effect.as_ref().map(python::str).unwrap_or_default()),
+                .with("in_effect", in_effect),
         );
     }
     Ok(hits)
