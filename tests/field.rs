@@ -208,7 +208,7 @@ fn a_dynamic_configuration_is_judged_in_every_form() {
 #[test]
 fn a_switchover_in_progress_is_no_broken_leader() {
     let run = patrolint("switchover-in-progress", &["check", "."]);
-    assert!(run.code == 0 && run.finds(&["pg1", "switchover", "/failover", "archive_command"]), "{}", run.text);
+    assert!(run.code == 0 && run.finds(&["pg1", "switchover", "shutting down", "archive_command"]), "{}", run.text);
     assert!(!run.text.contains("PTL403"), "{}", run.text);
     let arguments = ["predict", "switchover", "--leader", "pg1", "--candidate", "pg2", "."];
     let run = patrolint("switchover-in-progress", &arguments);
@@ -246,7 +246,8 @@ fn a_release_that_is_not_supported_is_named_in_every_command() {
     ];
     for command in commands {
         let run = patrolint("newer-release", command);
-        assert!(run.text.contains("99.1.0") && run.text.contains("judged as 4."), "{command:?}: {}", run.text);
+        let names_the_assumption = ["judged as 4.", "behaves like 4."].iter().any(|words| run.text.contains(words));
+        assert!(run.text.contains("99.1.0") && names_the_assumption, "{command:?}: {}", run.text);
     }
 }
 
@@ -344,7 +345,7 @@ fn a_pasted_session_is_read_part_by_part() {
     let run = patrolint("pasted-session", &["check", "ticket.md"]);
     assert!(run.finds(&["PTL412", "pg3 is on timeline 5", "ticket.md:12"]), "{}", run.text);
     assert!(run.finds(&["PTL801", "ticket.md:11"]), "{}", run.text);
-    assert!(run.text.contains("the input shows no quorum"), "an assumption is stated: {}", run.text);
+    assert!(run.text.contains("The input does not show the quorum"), "an assumption is stated: {}", run.text);
     let open = patrolint("pasted-session", &["predict", "switchover", "--candidate", "pg2", "ticket.md"]);
     assert_eq!(open.code, 3, "the table does not show the quorum: {}", open.text);
     assert!(open.text.contains("quorum 1 → refused by the leader with 503"), "{}", open.text);

@@ -85,7 +85,7 @@ fn parts_and_environment_are_one_configuration() {
     let (path, environment) =
         (folder.join("conf.d").display().to_string(), folder.join("node.env").display().to_string());
     // A key that stands twice in one part is found, and nothing is missing.
-    let of_files = ["PTL003 conf.d/20-node.yml:9"];
+    let of_files = ["PTL003 conf.d/20-node.yml:9", "PTL715 conf.d/10-cluster.yml:11", "PTL716 conf.d/20-node.yml:5"];
     assert_eq!(findings(&["-c", &path], &folder), of_files);
     assert_eq!(findings(&[&path], &folder), of_files);
     let with_environment = [
@@ -96,6 +96,8 @@ fn parts_and_environment_are_one_configuration() {
         "PTL127 node.env:4",
         "PTL130 node.env:2",
         "PTL131 conf.d/20-node.yml:5",
+        "PTL715 conf.d/10-cluster.yml:11",
+        "PTL716 conf.d/20-node.yml:5",
     ];
     let (_, text, _) = patrolint(&["check", "--verbose", "-c", &path, "--env-file", &environment]);
     assert!(text.contains("PATRONI_LOG_FILE_SIZE=25MB") && !text.contains("planted"), "{text}");

@@ -26,6 +26,16 @@ fn every_page_fires_on_its_bad_examples_is_silent_on_the_good_ones_and_its_help_
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+#[test]
+fn the_code_of_a_retired_rule_stays_valid() {
+    let settings = "severity: {PTL177: error}\n";
+    let node = "scope: demo\netcd3: {hosts: 'a:1,b:1,c:1'}\npostgresql: {} # patrolint: allow[PTL177] it is old\n";
+    let top = crate::folder::folder("rules", "retired", &[("patrolint.yml", settings), ("patroni.yml", node)]);
+    let outcome = crate::outside::run(&top, &["check", "--select", "PTL177,PTL901,PTL902", "patroni.yml"]);
+    assert_eq!((outcome.code, outcome.stderr.as_str()), (0, ""), "{}", outcome.stdout);
+    assert!(crate::outside::run(&top, &["explain", "PTL177"]).stdout.contains("(retired)"));
+}
+
 /// The code of what a finding follows from.
 fn cause(finding: &Finding) -> Option<&str> {
     finding.caused_by.as_ref().map(|cause| cause.code.as_str())
@@ -181,7 +191,7 @@ fn registry_and_pages_are_the_same_set() {
         }
     }
     assert_eq!(pages + known_bugs("4.1.5").len(), codes.len());
-    for rule in registry.rules() {
+    for rule in registry.rules().iter().filter(|rule| !rule.page().is_retired) {
         assert!(!rule.title().is_empty(), "{} has a title", rule.code());
         assert!(!rule.page().sources.is_empty(), "{} names its sources", rule.code());
         assert!(rule.page().help.is_some(), "{} says what to do", rule.code());

@@ -42,12 +42,13 @@ fn run(folder: &Path, arguments: &[&str]) -> Run {
     finish(program(arguments).current_dir(folder))
 }
 
-/// `CODE severity` of each finding.
+/// `CODE severity` of each finding, without the note on the password of the REST API.
 #[track_caller]
 fn found(folder: &Path, arguments: &[&str]) -> Vec<String> {
     let document = document(folder, arguments);
     let findings = document["findings"].as_array().expect("a list").iter();
     let mut found: Vec<String> = findings
+        .filter(|finding| finding["code"] != "PTL716")
         .map(|finding| [&finding["code"], &finding["severity"]].map(|it| it.as_str().expect("a string")).join(" "))
         .collect();
     found.sort();

@@ -247,7 +247,7 @@ impl Complaint {
     /// Reports it; `unjudged` are the codes of rules that could not be judged everywhere.
     fn report(self, registry: &Registry, judgements: &mut Vec<Judgement>, unjudged: &BTreeSet<String>) {
         let target = registry.find(&self.rule);
-        if self.code == UNUSED && target.is_some_and(|target| unjudged.contains(target.code())) {
+        if self.code == UNUSED && target.is_some_and(|it| it.page().is_retired || unjudged.contains(it.code())) {
             return;
         }
         let Some(rule) = registry.find(self.code) else { return };

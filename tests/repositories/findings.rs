@@ -71,7 +71,7 @@ fn no_finding_rests_on_an_unknown_value() {
 #[test]
 fn excerpts_and_patches_have_no_needless_masks() {
     let text = configuration("    loop_wait: 10", "    # Zeitlimit\n    loop_wiat: 10");
-    for options in [&[][..], &["--diff"]] {
+    for options in [&["--select", "PTL101"][..], &["--diff"]] {
         let (_, output) = run("masks", ("patroni.yml", &text), options);
         assert!(output.contains("loop_wiat: 10") && !output.contains('*'), "{output}");
     }

@@ -3,6 +3,7 @@
 use crate::evidence::Dcs;
 use crate::evidence::wal_retention::{SlotLifetime, WalRetention};
 use crate::parse::python;
+use crate::parse::tree::Node;
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
 use crate::rules::functions::Hit;
@@ -24,9 +25,7 @@ pub fn members_without_leader(subject: &Subject<'_>) -> Found {
     }
     // A member reports `cluster_unlocked` only after ttl, and never with Raft. Until then the roles have to show the outage.
     let answers: Option<Vec<_>> = cluster.rest.keys().map(|name| scene.rest_json(name)).collect();
-    let has_no_upstream = answers.filter(|all| 1 < all.len()).is_some_and(|all| {
-        all.iter().any(|answer| answer.get("replication_state").and_then(|state| state.as_str()) != Some("streaming"))
-    });
+    let has_no_upstream = answers.is_some_and(|all| 1 < all.len() && !all.into_iter().all(is_streaming));
     let roles_count = is_demoted || has_own_copies || cluster.dcs_unreachable.is_some() && has_no_upstream;
     let (mut hit, mut names) = (Hit::default(), Vec::new());
     for (name, answer) in cluster.rest.keys().filter_map(|name| Some((name, scene.rest_json(name)?))) {
@@ -43,8 +42,16 @@ pub fn members_without_leader(subject: &Subject<'_>) -> Found {
         }
     }
     let is_dcs_silent = cluster.dcs_unreachable.is_some();
-    let hit = hit.with("is_dcs_silent", is_dcs_silent).with("is_demoted", is_demoted);
+    // A member that sees a leader and streams shows that the primary is only missing from the input.
+    let follows = |answer: &Node| is_streaming(answer) && answer.get("cluster_unlocked").is_none();
+    let is_local =
+        !is_dcs_silent && !is_demoted && cluster.rest.keys().filter_map(|it| scene.rest_json(it)).any(follows);
+    let hit = hit.with("is_dcs_silent", is_dcs_silent).with("is_demoted", is_demoted).with("is_local", is_local);
     Ok(if names.is_empty() { Vec::new() } else { vec![hit.with("names", names)] })
+}
+
+fn is_streaming(answer: &Node) -> bool {
+    answer.get("replication_state").and_then(Node::as_str) == Some("streaming")
 }
 
 /// The replicas for which neither a slot nor an archive keeps WAL.

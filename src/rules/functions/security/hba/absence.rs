@@ -53,7 +53,7 @@ pub fn files_without_rules(subject: &Subject<'_>) -> Hits {
     let hit = subject.access_file.filter(|file| !file.is_ident).and_then(|file| {
         let source = subject.scene.snapshot.sources.get(file.source);
         let has_lines = lists(subject).iter().any(|list| !list.text.lines(hba::dialect(major(subject))).is_empty());
-        let first = source.expose().lines().next().unwrap_or_default();
+        let first = source.line(source.line_of(0)).map_or("", |(_, line)| line);
         (source.is_whole() && !has_lines).then(|| Hit::at(Span::new(file.source, 0, first.len()), ""))
     });
     Ok(Vec::from_iter(hit))

@@ -17,10 +17,11 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 /// Source: src/backend/libpq/hba.c, `next_token`, PostgreSQL 10 to 18.
 pub fn byte_order_marks(subject: &Subject<'_>) -> Hits {
     let hit = subject.access_file.and_then(|file| {
-        let text = subject.scene.snapshot.sources.get(file.source).expose();
-        let line = text.strip_prefix(BYTE_ORDER_MARK)?.lines().next().unwrap_or_default();
-        let start = BYTE_ORDER_MARK.len_utf8();
-        let hit = Hit::at(Span::new(file.source, start, start + line.len()), "the mark is in front of this line");
+        let (source, start) = (subject.scene.snapshot.sources.get(file.source), BYTE_ORDER_MARK.len_utf8());
+        source.reads(&(0..start), &BYTE_ORDER_MARK.to_string()).then_some(())?;
+        let (offset, line) = source.line(source.line_of(0))?;
+        let hit =
+            Hit::at(Span::new(file.source, start, start.max(offset + line.len())), "the mark is in front of this line");
         Some(
             hit.with("is_ident", file.is_ident)
                 .with("file", subject.scene.snapshot.sources.get(file.source).name.clone()),
