@@ -42,7 +42,8 @@ def record(lab, name):
     folder = TOP / "fixtures" / "healthy" / name
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
-    subprocess.run(["tar", "-xf", capture(lab), "-C", folder, "--strip-components=1", "--exclude=host", "--exclude=metrics.txt"], check=True)
+    left_out = ["--exclude=host", "--exclude=metrics.txt"]
+    subprocess.run(["tar", "-xf", capture(lab), "-C", folder, "--strip-components=1", *left_out], check=True)
     for path in folder.rglob("*"):
         if path.is_file():
             text = path.read_text().replace(str(lab.folder), "/srv").replace(str(lab.programs), "/usr/lib/postgresql/bin")

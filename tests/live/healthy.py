@@ -30,7 +30,8 @@ def standby_cluster(servers):
     etcd = Etcd(servers, 3)
     source = Lab(servers, RELEASE, nodes=1, store=etcd, scope="source", settings={"slots": {"standby": {"type": "physical"}}})
     host, port = source.nodes["pg1"].postgres.split(":")
-    return Lab(servers, RELEASE, store=etcd, settings={"standby_cluster": {"host": host, "port": int(port), "primary_slot_name": "standby"}})
+    upstream = {"host": host, "port": int(port), "primary_slot_name": "standby"}
+    return Lab(servers, RELEASE, store=etcd, settings={"standby_cluster": upstream})
 
 
 CLUSTERS = {

@@ -4,7 +4,6 @@ import copy
 import functools
 import json
 import os
-import pathlib
 import re
 import shutil
 import signal
