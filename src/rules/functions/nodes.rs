@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use crate::evidence::LocalConfiguration;
 use crate::input::source_map::SourceId;
 use crate::model::cluster::slot_name_from_member_name;
-use crate::model::config::effective::{Controlled, Environment, Origin};
+use crate::model::config::effective::{Controlled, Environment, Layer, Origin};
 use crate::model::config::schema::{DCS_SECTIONS, Document};
 use crate::model::postgresql::parameter::Parameter;
 use crate::model::postgresql::version::PostgresVersion;
@@ -613,10 +613,7 @@ pub fn different_initdb(subject: &Subject<'_>) -> Found {
 pub fn different_rewind(subject: &Subject<'_>) -> Found {
     let paths = [path(&["postgresql", "use_pg_rewind"])];
     let files = nodes(subject.scene);
-    let is_enabled = |file: &NodeFile<'_>| {
-        used(subject.scene, file, &["postgresql", "use_pg_rewind"]).is_some_and(|it| python::truthy(&it.value))
-    };
-    if !files.iter().any(is_enabled) {
+    if !values_at(subject.scene, &files, &paths[0]).iter().flatten().any(|it| python::truthy(&it.value)) {
         return Ok(Vec::new());
     }
     Ok(compare(subject.scene, &files, &paths, Absent::IsDifferent))
@@ -777,8 +774,29 @@ fn is_alike(scene: &Scene<'_>, files: &[NodeFile<'_>], path: &Path) -> bool {
 
 fn values_at(scene: &Scene<'_>, files: &[NodeFile<'_>], path: &Path) -> Vec<Option<Node>> {
     let parts: Vec<&str> = path.iter().map(String::as_str).collect();
-    files.iter().map(|file| used(scene, file, &parts).filter(|node| node.value != Value::Null)).collect()
+    // Until there is a dynamic configuration, one file's `bootstrap.dcs` stands for it on all nodes of the group.
+    let is_shared =
+        scene.dynamic().is_none() && matches!(parts[..], ["postgresql", name, ..] if !LOCAL_ONLY.contains(&name));
+    let mut sources = files.iter().filter(|_| is_shared);
+    let shared = sources.find_map(|file| Some((file, file.document.at(&["bootstrap", "dcs"])?.at(&parts)?)));
+    let group = |file: &NodeFile<'_>| file.document.at(&["citus", "group"]).map(|it| python::str(&it.value));
+    let inherits = |file: &NodeFile<'_>| {
+        let Some(Ok(effective)) = scene.effective(file.configuration) else { return false };
+        let origin = effective.settings.at(&parts).map(|setting| &setting.origin);
+        matches!(origin, None | Some(Origin::Default | Origin::Written { layer: Layer::Bootstrap, .. }))
+    };
+    let value = |file: &NodeFile<'_>| match shared {
+        Some((source, node)) if inherits(file) && group(source) == group(file) => Some(node.clone()),
+        _ => used(scene, file, &parts),
+    };
+    files.iter().map(|file| value(file).filter(|node| node.value != Value::Null)).collect()
 }
+
+/// Keys of `postgresql` that Patroni ignores in the dynamic configuration.
+///
+/// Source: patroni/config.py, `Config._safe_copy_dynamic_configuration`, 4.1.5.
+const LOCAL_ONLY: [&str; 7] =
+    ["connect_address", "proxy_address", "listen", "config_dir", "data_dir", "pgpass", "authentication"];
 
 /// The setting that a node's daemon uses: that of its own configuration, else that of the cluster's, else the default.
 fn used(scene: &Scene<'_>, file: &NodeFile<'_>, path: &[&str]) -> Option<Node> {
