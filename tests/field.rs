@@ -230,7 +230,7 @@ fn a_value_that_patroni_does_not_take_is_reported_with_its_consequence() {
     }
     let run = patrolint("settings-without-effect", &["check", "config.json"]);
     assert!(run.finds(&["error", "primary_slot_name", "AttributeError in every HA loop"]), "{:#?}", run.findings);
-    assert!(run.finds(&["error", "quorumm", "synchronous_mode=quorum"]), "{:#?}", run.findings);
+    assert!(run.finds(&["warning", "quorumm", "synchronous_mode=quorum"]), "{:#?}", run.findings);
 }
 
 #[test]

@@ -26,6 +26,30 @@ fn every_page_fires_on_its_bad_examples_is_silent_on_the_good_ones_and_its_help_
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+/// A table of patronictl shows no release, and a template that reads one without a guard would come out as the page's title.
+#[test]
+fn findings_can_be_written_if_the_release_is_unknown() {
+    let registry = Registry::builtin();
+    let release = regex::Regex::new(r#",\s*"version":\s*"[\d.]+""#).expect("a pattern");
+    for rule in registry.rules() {
+        for mut example in examples(rule.markdown()).into_iter().filter(|example| example.is_bad) {
+            example.inputs.iter_mut().for_each(|(_, text)| *text = release.replace_all(text, "").into_owned());
+            let mut snapshot = example.snapshot();
+            let settings = example.settings(&mut snapshot).expect("the example is right");
+            let found =
+                findings_with(&registry, &snapshot, Given { now: example.given.now, ..Given::default() }, &settings);
+            for finding in found.iter().filter(|finding| finding.code == rule.code()) {
+                assert!(
+                    finding.message != rule.title() && finding.help.is_some(),
+                    "{} {}",
+                    rule.code(),
+                    example.heading
+                );
+            }
+        }
+    }
+}
+
 #[test]
 fn the_code_of_a_retired_rule_stays_valid() {
     let settings = "severity: {PTL177: error}\n";

@@ -158,7 +158,8 @@ DAMAGES = {
     'in a fence among words': lambda table: f'It shows this:\n\n```console\n$ patronictl list\n{table}```\n\nWhat is wrong?\n',
     'in a sentence': lambda table: 'The output is ' + ' '.join(table.split()) + ' and nothing else.',
     'in Windows lines': lambda table: table.replace('\n', '\r\n'),
-    'without trailing blanks': lambda table: ''.join(line.rstrip(' |') + '\n' for line in table.splitlines()),
+    # Without its right border a table counts as cut off.
+    'without trailing blanks': lambda table: ''.join(line.rstrip() + '\n' for line in table.splitlines()),
     'with empty lines': lambda table: table.replace('\n', '\n\n'),
     'wrapped': wrapped,
     'without borders': without_borders,

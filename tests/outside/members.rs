@@ -35,8 +35,8 @@ fn dump(bases: &[&str]) -> String {
 fn a_dump_joins_the_configuration_of_any_scope() {
     for scope in ["db-13.4", "15/main", "a/1", "17", "x/members", "members", "config", "my db", "Größe"] {
         let top = folder("outside", "members-dump", &[]);
-        file(&top, "keys.txt", &dump(&[&format!("/service/{scope}")]));
-        file(&top, "patroni.yml", &format!("scope: '{scope}'\nname: pg1\netcd3: {{host: 'e:2379'}}\nrestapi: {{}}\n"));
+        file(&top, "keys.txt", dump(&[&format!("/service/{scope}")]));
+        file(&top, "patroni.yml", format!("scope: '{scope}'\nname: pg1\netcd3: {{host: 'e:2379'}}\nrestapi: {{}}\n"));
         let outcome = run(&top, &["check", "--format", "json", "keys.txt", "patroni.yml"]);
         assert_eq!(clusters(&outcome), [format!("{scope} null")].into());
     }
@@ -72,7 +72,7 @@ fn zookeeper_may_have_a_chroot() {
 #[test]
 fn commands_for_citus_name_the_group() {
     let top = folder("outside", "members-citus", &[]);
-    file(&top, "keys.txt", &dump(&["/service/demo/0", "/service/demo/1"]));
+    file(&top, "keys.txt", dump(&["/service/demo/0", "/service/demo/1"]));
     let outcome = run(&top, &["check", "--format", "json", "--group", "1", "keys.txt"]);
     assert_eq!(clusters(&outcome), ["demo 1".to_owned()].into());
     let commands: Vec<&str> = outcome.stdout.lines().filter(|line| line.contains("patronictl resume")).collect();
@@ -146,7 +146,7 @@ mod online {
         let top = folder("outside", name, &[]);
         let mut configuration = json!({"scope": "demo", "name": "pg1", "restapi": {"connect_address": own}});
         configuration.as_object_mut().expect("it is an object").extend(dcs.as_object().cloned().unwrap_or_default());
-        file(&top, "patroni.yml", &configuration.to_string());
+        file(&top, "patroni.yml", configuration.to_string());
         run(&top, &[arguments, &["--online", "-c", "patroni.yml"]].concat())
     }
 
