@@ -251,7 +251,7 @@ def main():
         return work(arguments.releases[0])
     releases = arguments.releases or RELEASES
     subprocess.run([TOP / 'tests/oracle/setup.sh', arguments.env, *releases], check=True)
-    if pathlib.Path(sys.prefix) != (arguments.env / 'venv').resolve():
+    if pathlib.Path(sys.prefix).resolve() != (arguments.env / 'venv').resolve():
         # Patroni needs more than Python brings.
         python = str(arguments.env / 'venv/bin/python')
         os.execv(python, [python, *sys.argv])

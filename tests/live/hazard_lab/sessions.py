@@ -10,6 +10,7 @@ import struct
 
 from cluster import Log
 from hazard import MIDDLE, NEW, OLD, expect, guarantees_of
+from programs import postgresql
 from servers import SECRET, Certificates, Etcd
 from stage import Stage, summary
 
@@ -76,7 +77,9 @@ def run_every_command(stage):
 def through_psql(stage, member):
     script = stage.patrolint('sql').stdout
     path = stage.shared / f'{member.name}.txt'
-    path.write_text(stage.run_on(member, *member.psql_command(), stdin=script).text)
+    # The script needs psql 11 or newer, whatever the server is.
+    psql = [postgresql(15) / 'psql', *member.psql_command()[1:]]
+    path.write_text(stage.run_on(member, *psql, stdin=script).text)
     expect(SECRET not in path.read_text(), 'the output of the script has a password')
     return path
 
