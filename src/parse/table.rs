@@ -127,6 +127,15 @@ impl Header {
             rows.end = line.end;
         }
         rows.end = rows.end.min(text.len());
+        // A paste with an empty line after each line has one before that rule, too.
+        let is_double_spaced = text[self.place.end..rows.end].lines().skip(1).any(|line| line.trim().is_empty());
+        let mut below = Lines { text, at: rows.end + 1 };
+        if let (true, Some(gap), Some(rule)) = (is_double_spaced, below.next(), below.next())
+            && text[gap].trim().is_empty()
+            && is_rule(text[rule.clone()].trim())
+        {
+            rows.end = rule.end;
+        }
         rows
     }
 

@@ -39,11 +39,7 @@ pub(super) fn find(text: &str, header: &Header, rows: &Rows, host_column: Option
     if host_column.is_some_and(|host| rows.rows.iter().any(|row| row.len() <= host + 2)) {
         return Some(ROW_UNREAD);
     }
-    // A paste with an empty line after each line has one before the last border, too.
-    let is_double_spaced = text[header.place.end..rows.end].lines().skip(1).any(|line| line.trim().is_empty());
-    let next = text[rows.end..].lines().skip(1).take(LINES_BELOW).map(str::trim).find(|line| !line.is_empty());
-    let has_end = body.last().is_some_and(is_border) || is_double_spaced && next.as_ref().is_some_and(is_border);
-    (has_borders && !is_wrapped && (body.len() < 2 || !has_end)).then_some(END_MISSING)
+    (has_borders && !is_wrapped && (body.len() < 2 || !body.last().is_some_and(is_border))).then_some(END_MISSING)
 }
 
 /// Where the lines end that still belong to a damaged table whose readable part ends at this byte.
