@@ -580,7 +580,8 @@ impl ColorOption {
             Color::Never => false,
         };
         let width = is_terminal.then(terminal_size::terminal_size).flatten().map(|(width, _)| usize::from(width.0));
-        Look::new(color, width)
+        let columns = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
+        Look::new(color, width.or(columns.filter(|columns| *columns > 0)))
     }
 }
 

@@ -15,6 +15,7 @@ pub mod document;
 pub mod failure;
 pub mod fleet;
 pub mod format;
+pub mod headline;
 pub mod json_schema;
 pub mod key_table;
 pub mod message;
