@@ -1,37 +1,112 @@
 //! What the documentation shows is what the program prints. `INSTA_UPDATE=always` writes it anew, as it does snapshots.
+//!
+//! A transcript is a `console` block with one command and its standard output at 80 columns. If its last line is `…`, it
+//! shows only the beginning of the output.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+
+const OPENING_FENCE: &str = "```console\n";
+const CLOSING_FENCE: &str = "```\n";
+const PROMPT: &str = "$ patrolint ";
+const CUT_MARK: &str = "…\n";
 
 #[test]
 fn transcripts_show_what_is_printed() {
-    ["README.md", "docs/usage.md", "docs/fleets.md"].into_iter().for_each(compare);
+    let is_update = std::env::var_os("INSTA_UPDATE").is_some_and(|update| update == "always");
+    let mut differences = Vec::new();
+    for path in pages() {
+        let written = fs::read_to_string(&path).expect("the page can be read");
+        let current = with_current_transcripts(&written, run);
+        if written == current {
+            continue;
+        }
+        if is_update {
+            fs::write(&path, current).expect("the page can be written");
+        } else {
+            differences.push(format!("{} should read:\n{current}", path.display()));
+        }
+    }
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
-fn compare(page: &str) {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let path = root.join(page);
-    let written = fs::read_to_string(&path).expect("the page can be read");
-    let mut current = written.clone();
-    let blocks: Vec<&str> = written.split("```console\n$ patrolint ").skip(1).collect();
-    assert!(!blocks.is_empty(), "{page} has no transcript");
-    for block in blocks {
-        let block = block.split("```").next().expect("the block ends");
-        let (arguments, expected) = block.split_once('\n').expect("output follows the command");
-        let output = Command::new(env!("CARGO_BIN_EXE_patrolint"))
-            .args(arguments.split(' '))
-            .env_clear()
-            .current_dir(root)
-            .output()
-            .expect("the program starts");
-        let printed = String::from_utf8(output.stdout).expect("the output is UTF-8");
-        let shown = format!("$ patrolint {arguments}\n");
-        current = current.replace(&format!("{shown}{expected}"), &format!("{shown}{printed}"));
+#[test]
+fn the_main_pages_have_transcripts() {
+    for name in ["README.md", "docs/tutorial.md", "docs/usage.md", "docs/fleets.md"] {
+        let path = root().join(name);
+        assert!(pages().contains(&path), "{name} is not checked");
+        let page = fs::read_to_string(&path).expect("the page can be read");
+        assert!(page.contains(OPENING_FENCE), "{name} has no transcript");
     }
-    if std::env::var_os("INSTA_UPDATE").is_some_and(|update| update == "always") {
-        fs::write(&path, current).expect("the page can be written");
-    } else {
-        assert!(written == current, "{page} shows other output:\n{current}");
+}
+
+#[test]
+fn a_transcript_is_cut_only_if_it_says_so() {
+    const PRINTED: &str = "OK\n  Reason  one\n          two\n  Risk    none\n";
+    let page = |output: &str| format!("Before\n{OPENING_FENCE}{PROMPT}status x\n{output}{CLOSING_FENCE}After\n");
+    let current = |shown: &str| with_current_transcripts(&page(shown), |_| PRINTED.to_owned());
+
+    assert_eq!(current("OK\n"), page(PRINTED));
+    assert_eq!(current("OK\n…\n"), page("OK\n…\n"));
+    assert_eq!(current("stale\n…\n"), page("OK\n…\n"));
+    assert_eq!(current("…\n"), page("OK\n…\n"));
+    assert_eq!(current("OK\n  Reason  one\n…\n"), page("OK\n  Reason  one\n          two\n…\n"));
+    assert_eq!(current("1\n2\n3\n4\n5\n…\n"), page(PRINTED));
+}
+
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+}
+
+/// The Markdown files at the top of the repository and in `docs`.
+fn pages() -> Vec<PathBuf> {
+    let mut pages: Vec<PathBuf> = [root().to_path_buf(), root().join("docs")]
+        .iter()
+        .flat_map(|folder| fs::read_dir(folder).expect("the folder can be listed"))
+        .map(|entry| entry.expect("the entry can be read").path())
+        .filter(|path| path.extension().is_some_and(|extension| extension == "md"))
+        .collect();
+    pages.sort();
+    pages
+}
+
+/// The page with each transcript's output replaced by what `print` returns for its arguments.
+fn with_current_transcripts(page: &str, print: fn(&str) -> String) -> String {
+    let mut parts = page.split(OPENING_FENCE);
+    let mut current = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let (transcript, prose) = part.split_once(CLOSING_FENCE).expect("the block ends");
+        let (command, shown) = transcript.split_once('\n').expect("the block has a command");
+        let arguments = command.strip_prefix(PROMPT).unwrap_or_else(|| panic!("`{command}` does not run patrolint"));
+        let mut output = print(arguments);
+        if shown.split_inclusive('\n').next_back() == Some(CUT_MARK) {
+            output = beginning(&output, shown.lines().count() - 1);
+        }
+        current.push_str(&format!("{OPENING_FENCE}{command}\n{output}{CLOSING_FENCE}{prose}"));
     }
+    current
+}
+
+/// At least the first `line_count` lines and the headline, with the mark if more follow.
+fn beginning(output: &str, line_count: usize) -> String {
+    let lines: Vec<&str> = output.split_inclusive('\n').collect();
+    // A deeply indented line continues a field, so a cut before it would split a sentence.
+    match (line_count.max(1)..lines.len()).find(|&index| !lines[index].starts_with("   ")) {
+        Some(end) => lines[..end].concat() + CUT_MARK,
+        None => output.to_owned(),
+    }
+}
+
+fn run(arguments: &str) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_patrolint"))
+        .args(arguments.split(' '))
+        .env_clear()
+        .env("COLUMNS", "80")
+        .current_dir(root())
+        .output()
+        .expect("the program starts");
+    // Otherwise an update would turn a wrong command line into an empty transcript.
+    assert!(!output.stdout.is_empty(), "patrolint {arguments}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).expect("the output is UTF-8")
 }
