@@ -305,7 +305,7 @@ fn a_page_that_compares_each_node_with_all_stops_and_keeps_what_it_has_found() {
         run(&["check", "--format", "json"], &folder("bounds", &format!("citus-{count}"), &files)).1
     };
     let (of_few, of_many) = (check(120), check(400));
-    let (found, stopped) = ("citus.database is other, on other nodes of demo app", "(the later ones left out)");
+    let (found, stopped) = ("citus.database is other, but other nodes of demo use app", "(the later ones left out)");
     assert!(of_few.contains(found) && !of_few.contains(stopped), "{of_few}");
     assert!(of_many.contains(found) && of_many.contains(stopped), "{of_many}");
 }

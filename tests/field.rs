@@ -303,7 +303,7 @@ fn a_primary_in_failsafe_mode_goes_on() {
     let run = patrolint("live", &["quorum", "failsafe.tar.zst"]);
     assert!(run.text.starts_with("FAILSAFE the primary pg1 has lost the DCS and keeps running"), "{}", run.text);
     let run = patrolint("live", &["check", "failsafe.tar.zst"]);
-    assert!(run.finds(&["error", "PTL501", "the primary pg1 has lost the DCS"]), "{:#?}", run.findings);
+    assert!(run.finds(&["error", "PTL501", "the primary pg1 cannot reach the DCS"]), "{:#?}", run.findings);
 }
 
 #[test]
@@ -325,7 +325,7 @@ fn a_pasted_table_shows_pause_timelines_lag_and_who_may_take_over() {
     let run = patrolint("pasted-table", &["check", "list.txt"]);
     assert!(run.finds(&["PTL409", "paused", "list.txt:9"]), "{}", run.text);
     assert!(run.finds(&["PTL412", "pg3 is on timeline 3", "list.txt:7"]), "{}", run.text);
-    assert!(run.finds(&["PTL407", "pg3 is 27.3 GiB", "rounds lag", "list.txt:7"]), "{}", run.text);
+    assert!(run.finds(&["PTL407", "pg3 is 27.3 GiB", "rounds it to MiB", "list.txt:7"]), "{}", run.text);
     assert!(run.finds(&["PTL417", "pg1", "list.txt:6"]), "{}", run.text);
     assert!(patrolint("pasted-table", &["check", "topology.txt"]).finds(&[
         "PTL323",

@@ -274,7 +274,8 @@ class NewerEtcdTest(unittest.TestCase):
         members['pg3'].shutdown()
         members['pg3'].server_close()
         report = patrolint('check', '--online', *self.way(section), '--select', 'PTL408', '--format', 'json').json
-        self.assertEqual(['the REST API of pg3 does not answer'], [finding['message'] for finding in report['findings']])
+        self.assertEqual(['the REST API of pg3 does not respond, which can block a switchover to that member'],
+                         [finding['message'] for finding in report['findings']])
         self.assertIn('withheld its client certificate', json.dumps(report['unknown']))
 
     def test_leases_without_a_majority(self):
@@ -319,7 +320,7 @@ class NewerEtcdTest(unittest.TestCase):
         added = wait_for(lambda: etcd.ctl('member', 'add', 'learner', '--learner', '--peer-urls', peer).stdout, 'a new member')
         finding, = self.check(etcd.section)[0].values()
         self.assertEqual(('PTL511', 'warning'), (finding['code'], finding['severity']))
-        self.assertIn(f'without a vote reports an error: {peer}: it has not started yet', finding['message'])
+        self.assertIn(f'non-voting DCS server reports an error: {peer}: it has not started yet', finding['message'])
         self.servers.start(
             [etcd.programs / 'etcd', '--name', 'learner', '--data-dir', etcd.folder / 'learner', '--listen-client-urls', client,
              '--advertise-client-urls', client, '--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer, '--enable-v2=true',

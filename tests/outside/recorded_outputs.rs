@@ -190,7 +190,7 @@ fn no_other_output_hides_a_fault_of_etcd() {
             ("no-leader", "endpoint", "PTL511 error: 3 of 3"),
             ("no-leader.v2", "cluster-health", "PTL511 error: 3 of 3"),
             ("no-leader.one-endpoint", "", "PTL511"),
-            ("learner.unstarted", "", "PTL511 warning: a DCS server without a vote"),
+            ("learner.unstarted", "", "PTL511 warning: a non-voting DCS server"),
             ("nospace", "endpoint status", "PTL510 error"),
             ("nospace", "alarm list", "PTL529 error"),
         ];
