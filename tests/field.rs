@@ -59,7 +59,7 @@ fn finding(finding: &Value) -> String {
 #[test]
 fn alternatives_of_one_node_are_judged_each_alone() {
     let run = patrolint("alternatives-in-one-folder", &["check", "examples"]);
-    assert!(run.finds(&["3 files have the name pg1"]), "{:#?}", run.findings);
+    assert!(run.finds(&["3 files use the member name pg1"]), "{:#?}", run.findings);
     assert!(run.finds(&["raft", "deprecated", "examples/raft.yml"]), "{:#?}", run.findings);
     let files = |finding: &&String| {
         let files: BTreeSet<&str> = finding.split("; ").filter_map(|part| part.strip_prefix("examples/")).collect();

@@ -82,7 +82,7 @@ fn rules_are_selected_and_printed_on_one_line() {
     let text = configuration("scope: orders", "watchdg: {mode: required}\nscope: orders");
     let run =
         |options: &[&str]| run("select", ("patroni.yml", &text), &[&["--format", "concise", "-q"], options].concat());
-    let line = "patroni.yml:1:1: error[PTL101] Patroni has no key watchdg\n";
+    let line = "patroni.yml:1:1: error[PTL101] Patroni ignores the unknown key watchdg\n";
     assert_eq!(run(&["--select", "unknown-key", "--ignore", "PTL1"]), (Some(1), line.to_owned()));
     assert_eq!(run(&["--select", "PTL10", "--ignore", "PTL101"]), (Some(0), String::new()));
     assert_eq!(run(&["--select", "PTL10l"]), (Some(2), String::new()));
