@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::decision::access::{Access, Origin, Request, Target, access};
 use crate::evidence::LocalConfiguration;
 use crate::evidence::access::AccessText;
-use crate::input::source_map::SourceMap;
+use crate::input::source_map::{SourceId, SourceMap};
 use crate::model::config::effective::{self, Effective, Setting};
 use crate::model::postgresql::hba::{self, MAJORS, Method, Record, Rule};
 use crate::parse::python;
@@ -55,8 +55,11 @@ struct Server<'a> {
     rules: Vec<Rule>,
     /// The place of each rule.
     spans: Vec<Span>,
-    /// The place of the list's name.
+    /// The place of the list's name, or the last rule of a file.
     list: Span,
+    /// The rules of other files that may just as well be this node's `pg_hba.conf`.
+    alternatives: Vec<Vec<Rule>>,
+    is_file: bool,
     is_written_once: bool,
     major: u8,
 }
@@ -67,6 +70,7 @@ struct Denial {
     /// The line that rejects the connection, or the list if no line accepts it.
     label: Label,
     is_rejected: bool,
+    is_file: bool,
     is_written_once: bool,
     checks_timeline: bool,
 }
@@ -117,17 +121,30 @@ pub fn refused_members(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     Ok(bounded(hits.collect(), scene.configurations.len().saturating_sub(MAX_SERVERS), "nodes"))
 }
 
-/// Whether the input has a `pg_hba.conf` that may accept replication from other hosts. It shows what became of `bootstrap.pg_hba`.
-fn has_file_with_replication(scene: &Scene<'_>, major: u8) -> bool {
+/// The files that may be a node's `pg_hba.conf`: those nearest to its configuration, unless they are nearer to another node's.
+fn access_files(scene: &Scene<'_>, configuration: &LocalConfiguration) -> Vec<SourceId> {
     let sources = &scene.snapshot.sources;
-    let mut files = scene.snapshot.access_files.iter().filter(|file| !file.is_ident).take(MAX_SERVERS);
-    files.any(|file| {
-        let text = AccessText::of_file(file.source, sources);
-        let lines = Lines { sources, text, name: "pg_hba", is_written_once: false };
-        let rules: Vec<_> = lines.rules(major).into_iter().map(|found| found.rule).collect();
-        let request = Request { role: None, target: Target::Replication, origin: Origin::AnotherHost, is_tls: None };
-        matches!(access(&rules, request), Access::Accepted | Access::Depends)
-    })
+    let nearness = |node: &LocalConfiguration, file: SourceId| {
+        let (own, path) = (&sources.get(node.source).name, &sources.get(file).name);
+        let is_named = path.split('/').any(|part| Some(part) == node.node.as_deref());
+        (own.split('/').zip(path.split('/')).take_while(|(one, other)| one == other).count(), is_named)
+    };
+    let files = scene.snapshot.access_files.iter().filter(|file| !file.is_ident).map(|file| file.source);
+    let Some(best) = files.clone().map(|file| nearness(configuration, file)).max() else { return Vec::new() };
+    let nearest = files.filter(|file| nearness(configuration, *file) == best).take(MAX_SERVERS);
+    nearest.filter(|file| scene.configurations.iter().take(MAX_SERVERS).all(|it| nearness(it, *file) <= best)).collect()
+}
+
+/// The rules with their places, unless another program writes lines, or PostgreSQL refuses one.
+fn known_rules(text: &AccessText<'_>, major: u8) -> Option<(Vec<Rule>, Vec<Span>)> {
+    let (mut rules, mut spans) = (Vec::new(), Vec::new());
+    for line in text.lines(hba::dialect(major)) {
+        let Ok(Record::Rule(rule)) = hba::read(&line, major) else { return None };
+        spans.push(text.span(&line.place)?);
+        rules.push(rule);
+    }
+    let is_unknown = text.is_open || rules.iter().any(|rule| text.is_filled_in(&rule.place));
+    (!is_unknown).then_some((rules, spans))
 }
 
 /// The replicas that stream, according to their keys, their REST responses or that of the leader.
@@ -154,6 +171,7 @@ fn hit(wanted: Wanted, mut denials: Vec<Denial>) -> Hit {
     denials.sort_by_key(|denial| denial.label.span);
     let is_rejected = denials.iter().any(|denial| denial.is_rejected);
     let is_written_once = denials.iter().all(|denial| denial.is_written_once);
+    let is_file = denials.iter().any(|denial| denial.is_file);
     let checks_timeline = denials.iter().any(|denial| denial.checks_timeline);
     let (mut names, mut labels): (Vec<String>, Vec<Label>) = Default::default();
     for Denial { server, label, .. } in denials {
@@ -174,7 +192,7 @@ fn hit(wanted: Wanted, mut denials: Vec<Denial>) -> Hit {
     let hit = hit.with("role", wanted.role.unwrap_or_default()).with("client", wanted.client.unwrap_or_default());
     let hit = hit.with("address", address).with("is_local", wanted.origins.contains(&Origin::Socket));
     let hit = hit.with("servers", names).with("is_rejected", is_rejected).with("is_written_once", is_written_once);
-    hit.with("checks_timeline", checks_timeline)
+    hit.with("checks_timeline", checks_timeline).with("is_file", is_file)
 }
 
 /// The members of a cluster, by the addresses by which they find one another.
@@ -222,30 +240,28 @@ impl<'a> Server<'a> {
             return None;
         }
         let (list, is_written_once) = used(scene, configuration)?;
-        // The same deployment replaces the file that Patroni wrote at bootstrap.
-        let is_rendered = |source| sources.get(source).origins().is_some();
-        if is_written_once
-            && is_rendered(configuration.source)
-            && scene.snapshot.access_files.iter().any(|it| is_rendered(it.source))
-        {
-            return None;
-        }
         let major = scene.node_postgres(configuration.node.as_deref(), Some(configuration));
         let major = major.map_or(*MAJORS.end(), |version| version.major().clamp(*MAJORS.start(), *MAJORS.end()));
-        if is_written_once && has_file_with_replication(scene, major) {
-            return None;
-        }
-        let lines = Lines::of(&list.value, "pg_hba", is_written_once, sources)?;
-        let (mut rules, mut spans) = (Vec::new(), Vec::new());
-        for line in lines.text.lines(hba::dialect(major)) {
-            let Ok(Record::Rule(rule)) = hba::read(&line, major) else { return None };
-            spans.push(lines.text.span(&line.place)?);
-            rules.push(rule);
-        }
-        let is_unknown = lines.text.is_open || rules.iter().any(|rule| lines.text.is_filled_in(&rule.place));
-        let name = configuration.node.clone().unwrap_or_default();
-        let list = list.key.span;
-        (!is_unknown).then_some(Self { name, settings, sources, rules, spans, list, is_written_once, major })
+        // A pg_hba.conf shows what has become of the lines that Patroni wrote at bootstrap.
+        let files = if is_written_once { access_files(scene, configuration) } else { Vec::new() };
+        let files = files.into_iter().map(|file| known_rules(&AccessText::of_file(file, sources), major));
+        let mut files = files.collect::<Option<Vec<_>>>()?.into_iter().filter(|(rules, _)| !rules.is_empty());
+        let file = files.next();
+        let is_file = file.is_some();
+        let (rules, spans) =
+            file.or_else(|| known_rules(&Lines::of(&list.value, "pg_hba", is_written_once, sources)?.text, major))?;
+        Some(Self {
+            name: configuration.node.clone().unwrap_or_default(),
+            list: if is_file { *spans.last()? } else { list.key.span },
+            alternatives: files.map(|(rules, _)| rules).collect(),
+            is_written_once: is_written_once && !is_file,
+            is_file,
+            settings,
+            sources,
+            rules,
+            spans,
+            major,
+        })
     }
 
     /// Everything but its name that decides whom it lets in.
@@ -254,7 +270,10 @@ impl<'a> Server<'a> {
         let roles = [Management, Replication, Timeline, Rewind].map(|purpose| self.role(purpose));
         let origins = [Management, Timeline].map(|purpose| self.own_origins(purpose));
         let place = (self.is_alone(clients), self.is_trial(clients), self.is_written_once);
-        format!("{:?}", (place, self.rewinds(), self.database(), self.is_tls(), roles, origins, &self.rules))
+        format!(
+            "{:?}",
+            (place, self.rewinds(), self.database(), self.is_tls(), roles, origins, &self.rules, &self.alternatives)
+        )
     }
 
     /// Whether it publishes a loopback address, as all members on one machine do.
@@ -348,7 +367,9 @@ impl<'a> Server<'a> {
         let is_tls = self.is_tls();
         let request = |origin: &Origin| Request { role: wanted.role.as_deref(), target, origin: *origin, is_tls };
         let answers: Vec<Access> = wanted.origins.iter().map(|origin| access(&self.rules, request(origin))).collect();
-        if answers.iter().any(|answer| matches!(answer, Access::Accepted | Access::Depends)) {
+        let of_others =
+            self.alternatives.iter().flat_map(|rules| wanted.origins.iter().map(|it| access(rules, request(it))));
+        if answers.iter().copied().chain(of_others).any(|answer| matches!(answer, Access::Accepted | Access::Depends)) {
             return None;
         }
         Some(answers.iter().find_map(|answer| match answer {
@@ -364,6 +385,7 @@ impl<'a> Server<'a> {
             server: self.name.clone(),
             label: Label { span: rejecting.map_or(self.list, |index| self.spans[index]), text },
             is_rejected: rejecting.is_some(),
+            is_file: self.is_file,
             is_written_once: self.is_written_once,
             checks_timeline: self.setting(&["check_timeline"]).is_some_and(Setting::is_truthy),
         }
