@@ -20,7 +20,7 @@ fn it_names_the_form_of_each_file_and_why_a_rule_was_skipped() {
     let dump = format!("{CAPTURE}/dcs/etcdctl-get.json");
     let log = logged("debug", &["check", &dump]).stderr;
     assert!(log.contains(&format!("{dump} is read as ")), "{log}");
-    assert!(log.contains(" is skipped: no REST answer of pg1"), "{log}");
+    assert!(log.contains(" is skipped: no REST response of pg1"), "{log}");
     assert!(!log.contains("`applies` does not hold"), "{log}");
 
     let log = logged("patrolint::rules=trace", &["check", &dump]).stderr;

@@ -238,6 +238,17 @@ fn the_schema_has_the_keys_that_are_read() {
 }
 
 #[test]
+fn a_baseline_does_not_hide_the_same_key_in_another_section() {
+    let top = folder("settings-baseline-moved");
+    file(&top, "patroni.yml", "scope: demo\nname: pg1\nrestapi: {zzqq: 1}\n");
+    run(&top, &["baseline", "-o", "known.json", "."]).exits(0);
+    let check = ["--baseline", "known.json", "--select", "PTL101", "."];
+    assert_eq!(found(&top, &check), [""; 0]);
+    file(&top, "patroni.yml", "scope: demo\nname: pg1\nrestapi: {}\nzzqq: 1\n");
+    assert_eq!(found(&top, &check), ["PTL101 warning"]);
+}
+
+#[test]
 fn a_baseline_hides_what_was_there_before() {
     let top = folder("settings-baseline");
     file(&top, "patroni.yml", PATRONI);

@@ -30,34 +30,9 @@ pub struct Known {
     /// The rule's code.
     pub code: String,
     /// What was wrong, for people who read the file.
-    message: String,
+    pub(super) message: String,
     /// What finds it again.
     pub fingerprint: String,
-}
-
-impl Known {
-    /// Whether it is this finding of the same rule and file in the words of another release. That is so if every word that
-    /// the template has filled in is in the stored message, too.
-    pub(super) fn is_reworded_as(&self, message: &str, template: &str) -> bool {
-        let (stored, mut filled_in): (BTreeSet<&str>, Vec<&str>) =
-            (words(&self.message).collect(), words(message).collect());
-        // The text of a template stands between its tags.
-        for literal in
-            template.split('{').map(|part| part.rsplit_once('}').map_or(part, |(_, text)| text)).flat_map(words)
-        {
-            if let Some(index) = filled_in.iter().position(|word| *word == literal) {
-                filled_in.swap_remove(index);
-            }
-        }
-        filled_in.iter().all(|word| stored.contains(word))
-    }
-}
-
-/// Names, addresses and paths count as one word.
-fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split_whitespace()
-        .map(|word| word.trim_matches(|it: char| it.is_ascii_punctuation()))
-        .filter(|word| !word.is_empty())
 }
 
 impl Default for Baseline {
@@ -91,7 +66,7 @@ impl Baseline {
         let read: Self = serde_json::from_str(text).map_err(|_| format!("{name} is not a baseline"))?;
         match read.schema_version {
             SCHEMA_VERSION => Ok(Self { name: Some(name.to_owned()), ..read }),
-            version => Err(format!("{name} has version {version}; this release reads version {SCHEMA_VERSION}")),
+            version => Err(format!("{name} has version {version}; this patrolint reads version {SCHEMA_VERSION}")),
         }
     }
 
@@ -104,22 +79,4 @@ impl Baseline {
 /// What a finding points into, or nothing.
 pub fn place<'a>(finding: &Finding, sources: &'a SourceMap) -> &'a str {
     finding.span().map_or("", |span| &sources.get(span.source).name)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_finding_is_known_in_other_words_but_not_with_other_values() {
-        let text = String::new;
-        let message = "Patroni has no key prot in restapi".to_owned();
-        let known = Known { file: text(), code: text(), message, fingerprint: text() };
-        let template = "{{ key }} is an unknown key{% if section %} of {{ section }}{% endif %}";
-        assert!(known.is_reworded_as("prot is an unknown key of restapi", template));
-        for other in ["prto is an unknown key of restapi", "prot is an unknown key of ctl", "unknown is an unknown key"]
-        {
-            assert!(!known.is_reworded_as(other, template), "{other}");
-        }
-    }
 }

@@ -787,7 +787,7 @@ impl<'a> Subject<'a> {
                 let why = "because patrolint withheld its client certificate; use https with cacert for the DCS";
                 let refused = || lacking(&refuses).map(|names| format!("{names}, {why}"));
                 let names = lacking(&|name| scene.rest(name).is_none()).or_else(refused);
-                names.map(|names| format!("no REST answer of {names}"))
+                names.map(|names| format!("no REST response of {names}"))
             }
             Need::Status => {
                 let known = scene.model().is_some_and(|model| 0 < model.last_lsn);
@@ -841,7 +841,7 @@ pub fn how_to_fetch(missing: &str, snapshot: &Snapshot) -> Option<&'static str> 
         (&["no sql.", "no primary"], "patrolint sql | psql -X, as a superuser on each member"),
         (&["no dynamic configuration"], "patronictl show-config"),
         (&["no Patroni version"], "patronictl version SCOPE"),
-        (&["no REST answer of", "no PostgreSQL version"], "curl -s http://MEMBER:8008/patroni"),
+        (&["no REST response of", "no PostgreSQL version"], "curl -s http://MEMBER:8008/patroni"),
         (
             &["no DCS snapshot", "no key /", "no leader and member keys", "no complete list"],
             "etcdctl get --prefix /service/ -w json",

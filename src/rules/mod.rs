@@ -27,6 +27,7 @@ pub mod proof;
 pub mod registry;
 mod relocation;
 mod remedy;
+mod rewording;
 mod samples;
 mod secret_value;
 pub mod selection;

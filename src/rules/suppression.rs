@@ -16,6 +16,7 @@ use crate::rules::baseline::{Baseline, Known, place};
 use crate::rules::finding::{Finding, Label, Outcome};
 use crate::rules::fingerprint::{Fingerprints, file_name};
 use crate::rules::registry::Registry;
+use crate::rules::rewording::MessagePattern;
 use crate::rules::settings::{self, Settings};
 use crate::rules::{Judgement, finding};
 
@@ -203,6 +204,9 @@ fn by_baseline(
         let fingerprint = fingerprints.next(&finding.code, place(finding, &snapshot.sources), &finding.message);
         known.remove(fingerprint.as_str()).map(|_| ("it is in the baseline".to_owned(), By::Baseline))
     });
+    // Only a file can have been written by another version.
+    let Some(name) = &baseline.name else { return };
+    let mut patterns = HashMap::new();
     let mut left: HashMap<(&str, &str), Vec<&Known>> = HashMap::new();
     for entry in baseline.findings().iter().filter(|entry| known.contains_key(entry.fingerprint.as_str())) {
         left.entry((&entry.code, &entry.file)).or_default().push(entry);
@@ -210,12 +214,13 @@ fn by_baseline(
     take(judgements, suppressed, |finding| {
         let rule = registry.find(&finding.code)?;
         let entries = left.get_mut(&(rule.code(), file_name(place(finding, &snapshot.sources))))?;
-        let is_same = |entry: &&Known| entry.is_reworded_as(&finding.message, &rule.page().message);
+        let pattern =
+            patterns.entry(rule.code()).or_insert_with(|| MessagePattern::of(&rule.page().message)).as_ref()?;
+        let is_same = |entry: &&Known| pattern.is_reworded_as(&entry.message, &finding.message);
         let entry = entries.remove(entries.iter().take(MAX_REWORDED).position(is_same)?);
         known.remove(entry.fingerprint.as_str());
         Some(("it is in the baseline".to_owned(), By::Baseline))
     });
-    let Some(name) = &baseline.name else { return };
     let read: HashSet<&str> = snapshot.sources.iter().map(|(_, source)| file_name(&source.name)).collect();
     let is_judged = |code: &str| {
         let mut outcomes = judgements.iter().filter(|(judged, ..)| judged == code).map(|(.., outcome)| outcome);

@@ -13,7 +13,9 @@ const NO_LOGIN: &str = "Authentication is not set up as configured.";
 fn effect(document: Document, path: &[&str]) -> Option<&'static str> {
     Some(match (document, path) {
         (Document::Dynamic, ["synchronous_mode"]) => "Replication is asynchronous, so a failover can lose commits.",
-        (Document::Dynamic, ["synchronous_mode_strict"]) => "Without a synchronous standby, the primary commits alone.",
+        (Document::Dynamic, ["synchronous_mode_strict"]) => {
+            "Without a synchronous standby, the primary keeps accepting commits, so a failover can lose them."
+        }
         (Document::Dynamic, ["synchronous_node_count"]) => "Commits wait for only one standby.",
         (Document::Dynamic, ["failsafe_mode"]) => "If the DCS is down, the primary steps down.",
         (Document::Dynamic, ["check_timeline"]) => "A replica on an old timeline can be promoted.",
@@ -40,7 +42,7 @@ fn effect(document: Document, path: &[&str]) -> Option<&'static str> {
         | (_, ["postgresql", "parameters", "ssl"]) => NO_TLS,
         (Document::Local, ["etcd" | "etcd3" | "consul", "username" | "password" | "token"])
         | (Document::Local, ["postgresql", "authentication", _, "password"]) => NO_LOGIN,
-        (_, ["postgresql" | "bootstrap", "pg_hba"]) => "These rules do not reach pg_hba.conf.",
+        (_, ["postgresql" | "bootstrap", "pg_hba"]) => "These rules are not written to pg_hba.conf.",
         (_, ["postgresql", "parameters", "archive_mode"]) => "WAL is not archived.",
         _ => return None,
     })

@@ -46,7 +46,7 @@ pub fn watchdog_budget(subject: &Subject<'_>) -> Found {
     let mut hit = Hit::at(place::within(subject.scene, document, &["watchdog", "safety_margin"]), "");
     if let Some(dynamic) = subject.dynamic.filter(|dynamic| dynamic.node.get("ttl").is_some()) {
         let span = place::within(subject.scene, dynamic.node, &["ttl"]);
-        hit.labels.push(Label { span, text: format!("the watchdog timeout is {timeout} s of it") });
+        hit.labels.push(Label { span, text: format!("this gives a watchdog timeout of {timeout} s") });
     }
     let number = |seconds: i128| i64::try_from(seconds).unwrap_or(i64::MIN);
     let hit = hit

@@ -50,7 +50,7 @@ pub fn exhausted_senders_and_slots(subject: &Subject<'_>) -> Found {
         let Some(value) = in_effect(dynamic.node, name, behaviours) else { continue };
         if value < i128::try_from(taken + spare).unwrap_or(i128::MAX) && 0 < taken {
             let mut reason =
-                format!("{} for members that stream", if name == "max_wal_senders" { taken } else { members });
+                format!("{} for streaming replicas", if name == "max_wal_senders" { taken } else { members });
             if name == "max_replication_slots" && 0 < permanent {
                 reason.push_str(&format!(", {permanent} permanent"));
             }

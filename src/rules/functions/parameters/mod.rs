@@ -43,8 +43,8 @@ pub fn unexpected_parameters(subject: &Subject<'_>) -> Found {
         let definitions = Parameter::definitions(name);
         let majors = definitions.first().zip(definitions.last());
         let existed = match majors.zip(postgres.map(PostgresVersion::major)) {
-            Some(((first, _), major)) if major < first.first => format!("it exists since {}", first.first),
-            Some(((_, last), major)) if last.last < major => format!("{} was the last release with it", last.last),
+            Some(((first, _), major)) if major < first.first => format!("it was added in version {}", first.first),
+            Some(((_, last), major)) if last.last < major => format!("{} was the last version that had it", last.last),
             _ => String::new(),
         };
         let renamed = RENAMED.iter().find(|(old, _)| old.eq_ignore_ascii_case(name)).map(|(_, new)| *new);
@@ -102,14 +102,20 @@ fn wrong_value(entry: &Entry, name: &str, version: PostgresVersion, treatment: T
         short if short.len() == unit.len() => format!("{limit}{unit}"),
         _ => format!("{limit} × {unit}"),
     });
+    let meant = meant(kind, &entry.value);
+    let has_wrong_unit = !unit.is_empty() && meant.is_some() && matches!(kind.fit(&entry.value.value), Fit::Unreadable);
     Some(
-        Hit::at(entry.value.span, shown_limit.as_ref().map_or(String::new(), |limit| format!("{limit} instead")))
-            .with("name", name)
-            .with("value", shown(&entry.value))
-            .with("takes", kind.describe())
-            .with("result", result)
-            .with("limit", shown_limit.unwrap_or_default())
-            .with("meant", meant(kind, &entry.value).unwrap_or_default()),
+        Hit::at(
+            entry.value.span,
+            shown_limit.as_ref().map_or(String::new(), |limit| format!("Patroni uses {limit} instead")),
+        )
+        .with("has_wrong_unit", has_wrong_unit)
+        .with("name", name)
+        .with("value", shown(&entry.value))
+        .with("takes", kind.describe())
+        .with("result", result)
+        .with("limit", shown_limit.unwrap_or_default())
+        .with("meant", meant.unwrap_or_default()),
     )
 }
 
@@ -227,7 +233,7 @@ fn parameters(document: &Node) -> Option<&Mapping> {
 }
 
 fn no_version() -> Vec<String> {
-    vec!["PostgreSQL's version (--postgres-version, or a REST answer)".to_owned()]
+    vec!["PostgreSQL's version (--postgres-version, or a REST response)".to_owned()]
 }
 
 /// Recovery parameters that have no effect, or that make the section `recovery_conf` count for nothing.
@@ -392,8 +398,8 @@ fn overridden(own: &Entry, common: &Entry, name: &str) -> Option<Hit> {
     if is_same {
         return None;
     }
-    let mut hit = Hit::at(own.key.span, "this one applies on the node").with("name", name);
-    hit.labels.push(Label { span: common.key.span, text: "this one applies on the others".to_owned() });
+    let mut hit = Hit::at(own.key.span, "this node uses this value").with("name", name);
+    hit.labels.push(Label { span: common.key.span, text: "the other nodes use this value".to_owned() });
     let safety = ["synchronous_commit", "archive_", "restore_command", "ssl", "password_encryption", "fsync"];
     let is_weighty = safety.iter().any(|prefix| parameter.is_some_and(|name| name.starts_with(prefix)));
     Some(hit.with("own", shown(&own.value)).with("common", shown(&common.value)).with("is_weighty", is_weighty))

@@ -103,7 +103,7 @@ pub fn misplaced_keys(subject: &Subject<'_>) -> Found {
     }
     for (section, home, group) in groups {
         let text =
-            format!("Patroni reads {} below {home} only", if group.len() == 1 { "this key" } else { "these keys" });
+            format!("Patroni reads {} only under {home}", if group.len() == 1 { "this key" } else { "these keys" });
         let label = |stranger: &Stranger| Label { span: stranger.span, text: text.clone() };
         let fix = move_home(subject, &group).map(|edits| Fix { edits, is_safe: true });
         let hit = Hit { labels: group.iter().map(label).collect(), fix, ..Hit::default() };

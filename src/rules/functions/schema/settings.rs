@@ -24,7 +24,9 @@ pub fn unreadable_integers(subject: &Subject<'_>) -> Found {
         let is_read = number.reading != Reading::Parsed || python::parse_int(&node.value, number.base_unit).is_some();
         if node.value != Value::Null && !is_read {
             let default = format!("{} {}", key.default, number.unit).trim_end().to_owned();
-            let hit = Hit::at(node.span, format!("counts as {default}")).with("key", key.path).with("default", default);
+            let hit = Hit::at(node.span, format!("Patroni treats this as {default}"))
+                .with("key", key.path)
+                .with("default", default);
             hits.push(hit.with("value", shown(node)));
         }
     }
@@ -47,7 +49,7 @@ pub fn unrecognised_modes(subject: &Subject<'_>) -> Found {
         false => &["on", "off"],
     };
     let nearest = keys::nearest(text.trim(), choices).unwrap_or_default();
-    let hit = Hit::at(node.span, "counts as off").with("value", shown(node)).with("nearest", nearest);
+    let hit = Hit::at(node.span, "Patroni treats this as off").with("value", shown(node)).with("nearest", nearest);
     Ok(vec![hit.with("choices", choices.join(", "))])
 }
 

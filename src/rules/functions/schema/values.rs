@@ -660,7 +660,7 @@ fn one_of(values: &[&str], any_case: bool, also: &[&str], value: &Value) -> Opti
             }
             let is_taken = also.iter().any(|known| known.eq_ignore_ascii_case(text));
             Some(match is_taken {
-                true => Fault::Validator(format!("it is none of {}", list())),
+                true => Fault::Validator(format!("it is not one of {}", list())),
                 false => Fault::Range(format!("one of {}", list())),
             })
         }
@@ -724,7 +724,7 @@ fn address(text: &str, several: Option<bool>, needs_port: bool) -> Option<Fault>
         return broken("has no host");
     }
     if hosts.contains(&"*") && hosts.len() > 1 {
-        return broken("names * beside other hosts");
+        return broken("combines * with other hosts");
     }
     if several == Some(false) && hosts[0].contains(',') {
         return broken("names several hosts; Patroni expects one");
@@ -811,7 +811,7 @@ mod tests {
         check("[fe80::1]:8008", None, None);
         check("*:5432", Some(true), None);
         check("10.0.0.1,127.0.0.1:5432", Some(true), None);
-        check("*,127.0.0.1:5432", Some(true), Some("names * beside other hosts"));
+        check("*,127.0.0.1:5432", Some(true), Some("combines * with other hosts"));
         check("10.0.0.1,127.0.0.1:8008", Some(false), Some("names several hosts; Patroni expects one"));
         check("10.0.0.1", None, Some("has no port"));
         check("10.0.0.1:x", None, Some("has a port that is not a number"));

@@ -116,7 +116,7 @@ fn collect_empty_sections<'a>(
         if strays.is_empty() {
             continue;
         }
-        let mut hit = Hit::at(entry.key.span, "there is nothing below it").with("path", path.clone());
+        let mut hit = Hit::at(entry.key.span, "this section is empty").with("path", path.clone());
         hit.labels.extend(
             strays.iter().map(|stray| Label { span: stray.key.span, text: format!("one of the keys of {path}") }),
         );
@@ -140,7 +140,7 @@ fn collect_duplicates(node: &Node, hits: &mut Vec<Hit>) {
                     .with("key", shown(&kept.key))
                     .with("is_section", dropped.value.as_mapping().is_some() || dropped.value.as_sequence().is_some())
                     .with("same_value", dropped.value == kept.value);
-                hit.labels.push(Label { span: dropped.key.span, text: "this one is dropped".to_owned() });
+                hit.labels.push(Label { span: dropped.key.span, text: "this one is ignored".to_owned() });
                 hits.push(hit);
             }
             mapping

@@ -20,8 +20,10 @@ pub fn byte_order_marks(subject: &Subject<'_>) -> Hits {
         let (source, start) = (subject.scene.snapshot.sources.get(file.source), BYTE_ORDER_MARK.len_utf8());
         source.reads(&(0..start), &BYTE_ORDER_MARK.to_string()).then_some(())?;
         let (offset, line) = source.line(source.line_of(0))?;
-        let hit =
-            Hit::at(Span::new(file.source, start, start.max(offset + line.len())), "the mark is in front of this line");
+        let hit = Hit::at(
+            Span::new(file.source, start, start.max(offset + line.len())),
+            "this line starts with an invisible byte order mark",
+        );
         Some(
             hit.with("is_ident", file.is_ident)
                 .with("file", subject.scene.snapshot.sources.get(file.source).name.clone()),

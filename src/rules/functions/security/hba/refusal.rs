@@ -113,11 +113,11 @@ fn words(fault: &Fault, place: &Range<usize>, text: &AccessText<'_>, major: u8) 
         Fault::NameWithMask => plain(&format!("{shown} is not an IP address, and a host name takes no mask")),
         Fault::MaskLength => {
             let most = if shown.contains(':') { 128 } else { 32 };
-            let advice = format!("write a number from 0 to {most} behind the slash");
+            let advice = format!("write a number from 0 to {most} after the slash");
             (format!("{shown} has no valid mask"), Help::Do(advice))
         }
         Fault::Mask => plain(&format!("{shown} is not a mask")),
-        Fault::MaskOfOtherFamily => plain("one of address and mask is IPv4, the other IPv6"),
+        Fault::MaskOfOtherFamily => plain("the address and the mask mix IPv4 and IPv6"),
         Fault::Pattern => plain(&format!("{shown} is not a valid regular expression")),
         Fault::Method => {
             let known: Vec<&str> =
@@ -148,7 +148,7 @@ fn of_option(fault: &Fault, text: &AccessText<'_>, place: &Range<usize>, major: 
         Fault::OptionWithTls(name) => plain(format!("the option {name} requires hostssl")),
         Fault::OptionValue(name) => plain(format!("the option {name} has an invalid value")),
         Fault::OptionMissing(name) => plain(format!("the method requires the option {name}")),
-        Fault::OptionsExclude(one, other) => plain(format!("the options {one} and {other} exclude each other")),
+        Fault::OptionsExclude(one, other) => plain(format!("the options {one} and {other} cannot be combined")),
         _ => plain("what follows the method is not an option of the form name=value".to_owned()),
     }
 }
