@@ -19,6 +19,7 @@ mod documentation;
 mod edges;
 mod events;
 mod field;
+mod findings_text;
 mod fixes;
 mod fleets;
 mod folder;

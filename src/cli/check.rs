@@ -26,6 +26,7 @@ use crate::report::format::{Format, Report};
 use crate::report::monitoring::{Metric, cluster_state, command_label};
 use crate::report::terminal::{counted, printable};
 use crate::rules::baseline::Baseline;
+use crate::rules::finding::Severity;
 use crate::rules::registry::Registry;
 
 #[derive(Debug, Args)]
@@ -223,6 +224,8 @@ fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
     let clusters = (has_several && arguments.output.writes(&[Format::Prometheus])).then(|| snapshot.clone());
     let analysis = judge.analysis(snapshot);
     let mut findings = analysis.check();
+    let threshold = arguments.fail_on.threshold(analysis.settings());
+    findings.shows_notes = threshold == Some(Severity::Note) || !analysis.settings().selection.select.is_empty();
     if arguments.output.writes(&[Format::Sarif, Format::Github, Format::Gitlab, Format::Checkstyle]) {
         findings.checkout = Some(Checkout::locate(findings.input_names()));
     }
@@ -232,7 +235,6 @@ fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
         judge.found.settings.is_for_all = false;
         report.cluster_states = cluster_states(&judge, clusters)?;
     }
-    let threshold = arguments.fail_on.threshold(analysis.settings());
     let exit = Exit::of(&report, threshold).of_input(analysis.snapshot());
     arguments.output.answer(&report, arguments.detail.detail(), exit)
 }

@@ -32,10 +32,11 @@ pub fn write(report: &Report<'_>, look: Look, detail: Detail, out: &mut impl Wri
     };
     let counts: Vec<String> =
         [Severity::Error, Severity::Warning, Severity::Note].into_iter().filter_map(count).collect();
-    let found = if counts.is_empty() { "Nothing found".to_owned() } else { counts.join(", ") };
+    let nothing = if report.is_unchecked() { "Nothing was checked" } else { "No problems found" };
+    let found = if counts.is_empty() { nothing.to_owned() } else { counts.join(", ") };
     write!(out, "{found}; {} checked", counted(report.checked, "rule"))?;
     if !report.unknown.is_empty() {
-        write!(out, ", {} could not be judged", report.unknown.len())?;
+        write!(out, ", {} skipped because input is missing", report.unknown.len())?;
     }
     writeln!(out, ".")
 }

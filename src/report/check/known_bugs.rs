@@ -6,7 +6,7 @@ use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 use crate::report::check::Report;
 use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
-use crate::report::terminal::Detail;
+use crate::report::terminal::{Detail, counted};
 use crate::rules::finding::Severity;
 use crate::rules::known_bugs::nearest_fix;
 use crate::rules::page::{Affects, Consequence, Page};
@@ -75,34 +75,56 @@ impl<'a> KnownBugs<'a> {
 
     fn help(&self) -> String {
         let (release, open) = self.upgrade();
-        let Some(release) = release else { return "no release with a fix is known".to_owned() };
+        let Some(release) = release else { return "no fixed version is known".to_owned() };
         let mut help = match (self.latent.len(), open.is_empty()) {
-            (1, _) => format!("upgrade Patroni to {release}, the nearest release that fixes it"),
-            (_, true) => format!("upgrade Patroni to {release}, the nearest release that has all the fixes"),
+            (1, _) => format!("upgrade Patroni to {release}, the nearest version that fixes it"),
+            (_, true) => format!("upgrade Patroni to {release}, the nearest version that has all the fixes"),
             (_, false) => format!("upgrade Patroni to {release}, which fixes all but {}", open.join(", ")),
         };
-        let is_too_old = self.releases.first().is_some_and(|oldest| *oldest < FIRST_THAT_WORKS_WITH_4);
-        let last_of_3 = KNOWN_RELEASES.iter().rfind(|known| known.major == 3);
-        if let Some(step) = last_of_3.filter(|_| is_too_old && 4 <= release.major) {
+        if let Some(step) = self.step_before(release) {
             help += &format!("\nIn a rolling upgrade, bring all members to {step} first.");
         }
         help
     }
 
+    fn headline(&self) -> String {
+        let releases = self.releases.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
+        format!("{} of Patroni {releases} could affect this cluster", counted(self.latent.len(), "known bug"))
+    }
+
+    /// The summary in a few sentences, with the codes of the serious bugs if they are few.
+    pub(super) fn in_brief(&self) -> String {
+        let risk = |worst: Consequence| {
+            let codes: Vec<&str> = self.serious().filter(|it| it.worst == worst).map(|it| it.code.as_ref()).collect();
+            let which = if codes.len() <= 2 { codes.join(" and ") } else { codes.len().to_string() };
+            (!codes.is_empty()).then(|| format!("{which} {}", heading(worst).to_lowercase()))
+        };
+        let risks: Vec<String> =
+            [Consequence::DataLoss, Consequence::NoFailover].into_iter().filter_map(risk).collect();
+        let risks = if risks.is_empty() { String::new() } else { format!(" {}.", risks.join(", and ")) };
+        let upgrade = match self.upgrade() {
+            (None, _) => "No fixed version is known".to_owned(),
+            (Some(release), open) => {
+                let first = self.step_before(release).map(|step| format!("{step}, then to ")).unwrap_or_default();
+                let rest =
+                    if open.is_empty() { String::new() } else { format!(", which fixes all but {}", open.len()) };
+                format!("Upgrade to {first}{release}{rest}")
+            }
+        };
+        format!("{}.{risks} {upgrade}.", self.headline())
+    }
+
+    /// The version that all members need before a rolling upgrade to `release`.
+    fn step_before(&self, release: PatroniVersion) -> Option<PatroniVersion> {
+        let is_too_old = self.releases.first().is_some_and(|oldest| *oldest < FIRST_THAT_WORKS_WITH_4);
+        KNOWN_RELEASES.iter().copied().rfind(|known| is_too_old && 4 <= release.major && known.major == 3)
+    }
+
     /// Adds the summary to a report.
     pub(super) fn write(&self, detail: Detail, out: &mut Document<'_>) {
-        let releases = self.releases.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
         let (serious, is_full) = (self.serious().count(), detail == Detail::Full);
         let others = self.latent.len() - serious;
-        let headline = match (serious, others) {
-            (0, 1) => {
-                format!("a bug of Patroni {releases} applies here; it is not known to lose data or prevent a failover")
-            }
-            (0, _) => format!(
-                "{others} bugs of Patroni {releases} apply here; none is known to lose data or prevent a failover"
-            ),
-            _ => format!("known bugs of Patroni {releases} apply here"),
-        };
+        let headline = self.headline();
         let head = [Tone::Severity(Severity::Note).of(Severity::Note.name()), Cell::new(": ")];
         out.line(Role::Paragraph, 0, head, Some(4), headline);
         for worst in [Consequence::DataLoss, Consequence::NoFailover, Consequence::Other] {
@@ -120,14 +142,11 @@ impl<'a> KnownBugs<'a> {
                 out.paragraph(4, 4, format!("and {}", codes.join(", ")));
             }
         }
-        let more = match (serious, others) {
-            _ if is_full => "patrolint explain CODE".to_owned(),
-            (0, 1) => "-v shows it".to_owned(),
-            (0, _) => "-v lists them".to_owned(),
-            (_, 0) => "patrolint explain CODE".to_owned(),
-            (_, 1) => "patrolint explain CODE; -v also shows 1 bug with other effects".to_owned(),
-            _ => format!("patrolint explain CODE; -v also lists {others} bugs with other effects"),
-        };
+        let example = self.serious().chain(self.latent.values().copied()).next();
+        let mut more = format!("patrolint explain {}", example.map_or("", |page| page.code.as_ref()));
+        if !is_full && 0 < others {
+            more += &format!("\n-v also lists {} with other effects", counted(others, "bug"));
+        }
         let titles = std::mem::replace(&mut out.titles, (2, 6));
         out.field("help:", self.help());
         out.field("more:", more);

@@ -103,7 +103,7 @@ pub fn keep_most_severe<T>(items: &mut Vec<T>, limit: usize, severity: impl Fn(&
 fn entry<'a>(report: &'a Report<'_>, finding: &'a Finding) -> Entry<'a> {
     let (file, begin, end) =
         finding.span().map_or((Cow::default(), Place::START, Place::START), |span| place(report, span));
-    let cause = finding.caused_by.as_ref().map(|cause| format!("This follows from {}.", cause.code));
+    let cause = finding.caused_by.as_ref().map(|cause| format!("This is a consequence of {}.", cause.code));
     let help = finding.help.as_ref().map(|help| format!("help: {help}"));
     let details: Vec<&str> = finding.notes.iter().chain(&cause).chain(&help).map(String::as_str).collect();
     Entry {

@@ -10,10 +10,11 @@ use serde::Serialize;
 
 use crate::report::check::Report;
 use crate::report::check::anchor::{Anchor, message_with_place};
-use crate::report::check::list::{Entry, entries, file_name, keep_most_severe};
-use crate::report::check::text::grouped_by;
+use crate::report::check::grouping::{FindingGroup, distinct, grouped, grouped_by};
+use crate::report::check::list::{Entry, entries, file_name, is_file, keep_most_severe, place};
+use crate::report::check::summary::counts;
 use crate::report::document::markdown;
-use crate::report::terminal::counted;
+use crate::report::terminal::{listed, printable};
 use crate::rules::finding::Severity;
 
 /// A file with a test case for each finding, or one that passes; notes are no failures.
@@ -86,11 +87,40 @@ pub fn write_checkstyle(report: &Report<'_>, out: &mut impl Write) -> io::Result
 ///
 /// The writer fails.
 pub fn write_markdown(report: &Report<'_>, out: &mut impl Write) -> io::Result<()> {
-    let counts =
-        [Severity::Error, Severity::Warning, Severity::Note].map(|severity| (severity, report.count(severity)));
-    let counts = counts.into_iter().filter(|(_, count)| 0 < *count);
-    let counts: Vec<String> = counts.map(|(severity, count)| counted(count, severity.name())).collect();
-    write(MARKDOWN, context! { entries => Value::from(Serde(entries(report))), counts }, out)
+    let groups = grouped(&report.findings, report.snapshot);
+    let mut gaps = entries(report);
+    gaps.truncate(gaps.len() - report.findings.len());
+    let headline = if report.reaches(Severity::Warning) {
+        counts(&groups).join(", ")
+    } else if !gaps.is_empty() {
+        "undetermined, because part of the input was not understood".to_owned()
+    } else if report.is_unchecked() {
+        "undetermined, because nothing was checked".to_owned()
+    } else {
+        "no problems found".to_owned()
+    };
+    let findings: Value = groups.iter().map(|group| markdown_item(report, group)).collect();
+    write(MARKDOWN, context! { headline, gaps => Value::from(Serde(gaps)), findings }, out)
+}
+
+fn markdown_item(report: &Report<'_>, group: &FindingGroup<'_>) -> Value {
+    let first = group.first();
+    let places = group.findings.iter().filter_map(|finding| {
+        let (file, begin, _) = place(report, finding.span()?);
+        Some(if is_file(&file) { format!("{file}:{}", begin.line) } else { file.into_owned() })
+    });
+    let mut details: Vec<String> = group.similar.iter().map(|message| format!("Also: {message}")).collect();
+    details.extend(group.notes.iter().cloned());
+    details.extend(first.caused_by.iter().map(|cause| format!("This is a consequence of {}.", cause.code)));
+    let title = if first.severity == Severity::Note { "Optional" } else { "What to do" };
+    details.extend(group.help.iter().map(|help| format!("{title}: {help}")));
+    context! {
+        severity => first.severity.name(),
+        code => first.code.clone(),
+        message => printable(&group.message).into_owned(),
+        places => listed(&distinct(places)),
+        details => printable(&details.join("\n")).into_owned(),
+    }
 }
 
 /// The files that were read, and then the other places that have entries.

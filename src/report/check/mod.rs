@@ -5,11 +5,15 @@ mod anchor;
 pub mod concise;
 pub mod github;
 pub mod gitlab;
+pub(crate) mod grouping;
+pub(crate) mod help;
 pub mod json;
 pub(crate) mod known_bugs;
 mod list;
 pub mod markup;
+mod notes;
 pub mod sarif;
+mod summary;
 pub mod text;
 
 use crate::evidence::Snapshot;
@@ -38,6 +42,8 @@ pub struct Report<'a> {
     pub(crate) passed: Vec<String>,
     /// Where the inputs lie on disk, if they were looked for.
     pub(crate) checkout: Option<Checkout>,
+    /// Whether the user has asked for notes, so that the text shows them in full.
+    pub(crate) shows_notes: bool,
     /// The findings, in the order in which they are printed.
     pub findings: Vec<Finding>,
     /// Rules that could not be judged, by code.
@@ -96,6 +102,7 @@ impl<'a> Report<'a> {
             rules: &[],
             passed: Vec::new(),
             checkout: None,
+            shows_notes: false,
             findings: Vec::new(),
             unknown: Vec::new(),
             checked: 0,
@@ -169,6 +176,11 @@ impl<'a> Report<'a> {
     /// Whether a finding is at least this bad.
     pub fn reaches(&self, severity: Severity) -> bool {
         self.findings.iter().any(|finding| severity <= finding.severity)
+    }
+
+    /// Whether no rule had anything to look at, so that the absence of findings means nothing.
+    fn is_unchecked(&self) -> bool {
+        self.findings.is_empty() && (self.checked == 0 || self.snapshot.has_no_facts())
     }
 
     /// Whether rules applied and not one of them could be judged.

@@ -1,163 +1,129 @@
-//! A `check` report for people: findings with the lines they are about, then what was and was not looked at.
+//! A `check` report for people: the result, the findings with the lines they are about, then what was and was not checked.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
-use std::hash::Hash;
+use std::collections::HashSet;
 
-use crate::evidence::{ClusterSnapshot, Dcs, DcsKind, LocalConfiguration, ReadFrom, RestAnswer};
-use crate::input::source_map::SourceId;
-use crate::parse::edit::Fix;
-use crate::parse::forms::content::ViewKind;
-use crate::report::check::Report;
+use crate::evidence::{ClusterSnapshot, DcsKind, RestAnswer};
+use crate::input::source_map::{Source, SourceId};
+use crate::parse::tree::Span;
+use crate::report::check::grouping::{FindingGroup, distinct, grouped, grouped_by};
+use crate::report::check::help::add_help;
 use crate::report::check::known_bugs::KnownBugs;
-use crate::report::check::list::is_file;
+use crate::report::check::{Report, notes, summary};
 use crate::report::document::{Block, Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::{Detail, counted, listed};
-use crate::rules::facts::how_to_fetch;
+use crate::report::words::coverage::layers;
 use crate::rules::finding::{Confidence, Finding, Label, Severity};
 use crate::rules::suppression::By;
 
 /// So many further places of a finding are listed.
 const MAX_PLACES: usize = 10;
-/// So many facts, and so many names of one fact, are listed of those that are missing.
-const MAX_NAMES: usize = 5;
+/// A healthy answer has 15 rows. The headline, the title of the notes and two blank lines take four.
+const ROWS_OF_NOTES_AND_SUMMARY: usize = 11;
 
 /// The report for people.
 ///
-/// Findings with the same content for several nodes are shown once, with the other places named.
+/// Findings with the same content for several nodes are shown and counted once.
 pub fn document<'a>(report: &'a Report<'_>, detail: Detail) -> Document<'a> {
     let mut out = Document::of_lines();
-    let shown = report.findings.iter().filter(|finding| finding.latent_in.is_none()).collect();
-    for group in grouped(shown) {
-        out.push(Block::Finding(group[0].severity, finding(report, detail, &group)));
+    let groups = grouped(report.findings.iter().filter(|finding| finding.latent_in.is_none()), report.snapshot);
+    let mut closing = Vec::new();
+    if detail != Detail::Brief {
+        summary::add_headline(report, &groups, &mut out);
+        out.gap();
+        closing = summary::closing_lines(report, &groups, detail);
     }
-    for bugs in KnownBugs::of(report) {
-        bugs.write(detail, &mut out);
+    let shows_notes = report.shows_notes || detail == Detail::Full;
+    let (full, compact): (Vec<_>, Vec<_>) =
+        groups.iter().partition(|group| shows_notes || group.first().severity != Severity::Note);
+    for group in &full {
+        out.push(Block::Finding(group.first().severity, finding(report, detail, group)));
     }
+    let is_listed = |bugs: &KnownBugs<'_>| shows_notes || !full.is_empty() && bugs.serious().next().is_some();
+    let (listed_bugs, compact_bugs): (Vec<_>, Vec<_>) = KnownBugs::of(report).into_iter().partition(is_listed);
+    for bugs in listed_bugs {
+        bugs.write(if shows_notes { Detail::Full } else { detail }, &mut out);
+    }
+    let taken: usize = closing.iter().chain([&layers(&report.coverage())]).map(|line| notes::rows(0, 2, line)).sum();
+    let room = ROWS_OF_NOTES_AND_SUMMARY.saturating_sub(if full.is_empty() { taken } else { 0 });
+    notes::add(&compact, &compact_bugs, room, &mut out);
     if detail == Detail::Full {
         write_inputs(report, &mut out);
     }
-    if detail != Detail::Brief {
-        write_summary(report, detail, &mut out);
+    for line in closing {
+        let indent = line.len() - line.trim_start().len();
+        out.paragraph(indent, indent + 2, line.trim_start());
     }
     out
 }
 
-/// Findings that differ by nothing but their places and addresses, in order of first appearance.
-fn grouped(findings: Vec<&Finding>) -> Vec<Vec<&Finding>> {
-    let mut groups: Vec<Vec<&Finding>> = Vec::new();
-    let mut known: HashMap<Statement<'_>, usize> = HashMap::new();
-    for finding in findings {
-        // What has no place cannot be found elsewhere.
-        let place = match finding.labels.is_empty() {
-            true => groups.len(),
-            false => *known.entry(Statement::of(finding)).or_insert(groups.len()),
-        };
-        match groups.get_mut(place) {
-            Some(group) => group.push(finding),
-            None => groups.push(vec![finding]),
-        }
-    }
-    groups
-}
-
-/// The content of a finding, without its places.
-#[derive(PartialEq, Eq, Hash)]
-struct Statement<'a> {
-    code: &'a str,
-    severity: Severity,
-    confidence: Confidence,
-    message: String,
-    labels: Vec<String>,
-    notes: &'a [String],
-    help: Option<String>,
-    caused_by: Option<&'a str>,
-}
-
-impl<'a> Statement<'a> {
-    fn of(finding: &'a Finding) -> Self {
-        Self {
-            code: &finding.code,
-            severity: finding.severity,
-            confidence: finding.confidence,
-            message: without_addresses(&finding.message),
-            labels: finding.labels.iter().map(|label| without_addresses(&label.text)).collect(),
-            notes: &finding.notes,
-            help: finding.help.as_deref().map(without_addresses),
-            caused_by: finding.caused_by.as_ref().map(|cause| cause.code.as_str()),
-        }
-    }
-}
-
-/// A text without its IP addresses and its hosts with ports. The same mistake in the files of several nodes differs only in these.
-fn without_addresses(text: &str) -> String {
-    let is_address = |word: &str| {
-        let word = word.trim_end_matches([',', ':', ';']);
-        word.split('/').next().is_some_and(|host| host.parse::<core::net::IpAddr>().is_ok())
-            || word.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok())
-    };
-    text.split(' ').filter(|word| !is_address(word)).collect::<Vec<_>>().join(" ")
-}
-
-/// Codes in parentheses; of many known bugs their number.
-fn listed_codes(codes: &[&str], detail: Detail) -> String {
-    const MAX_CODES: usize = 60;
-    let (bugs, mut listed): (Vec<&str>, Vec<&str>) = codes.iter().partition(|code| code.starts_with("PTB"));
-    if MAX_CODES < listed.len() && detail != Detail::Full {
-        return format!("({} rules; -v lists them)", codes.len());
-    }
-    let counted = counted(bugs.len(), "known bug");
-    match bugs.len() {
-        0..=2 => listed.extend(bugs),
-        _ => listed.push(&counted),
-    }
-    format!("({})", listed.join(", "))
-}
-
-fn finding<'a>(report: &'a Report<'_>, detail: Detail, group: &[&'a Finding]) -> Document<'a> {
-    let (finding, mut out) = (group[0], Document::of_lines());
+fn finding<'a>(report: &'a Report<'_>, detail: Detail, group: &FindingGroup<'a>) -> Document<'a> {
+    let (finding, mut out) = (group.first(), Document::of_lines());
     out.titles = (2, 6);
     let kind = Tone::Severity(finding.severity).of(format!("{}[{}]", finding.severity.name(), finding.code));
-    out.line(
-        Role::Heading,
-        0,
-        [kind, Cell::new(" "), Tone::Bold.of(&finding.slug), Cell::new(": ")],
-        Some(4),
-        &finding.message,
-    );
-    let most = if detail == Detail::Full { usize::MAX } else { MAX_PLACES };
-    let sources = by_source(&finding.labels);
-    for (source, labels) in sources.iter().take(most) {
-        out.push(Block::Excerpt(report.snapshot.sources.get(*source), labels.clone()));
-    }
-    if let Some(more @ 1..) = sources.len().checked_sub(most) {
-        out.paragraph(2, 2, format!("and {} (--verbose shows them)", counted(more, "more file")));
-    }
-    if 1 < group.len() {
-        let others = &group[1..];
-        let mut places: Vec<_> = others.iter().take(most).filter_map(|other| place(report, other)).collect();
-        if most < others.len() {
-            places.push(format!("and {} more places (--verbose lists them)", others.len() - most));
-        }
-        out.field("also:", places.join("\n"));
-    }
-    for note in &finding.notes {
+    let lead = [kind, Cell::new(" "), Tone::Bold.of(&finding.slug), Cell::new(": ")];
+    out.line(Role::Heading, 0, lead, Some(4), &group.message);
+    add_locations(report, detail, group, &mut out);
+    for note in shortened(group.notes.clone(), detail) {
         out.paragraph(2, 2, note);
     }
     if let Some(cause) = &finding.caused_by {
-        out.paragraph(2, 2, format!("This follows from {}.", cause.code));
+        out.paragraph(2, 2, format!("This is a consequence of {}.", cause.code));
     }
     match finding.confidence {
         Confidence::High => {}
-        Confidence::Medium => out.paragraph(2, 2, "Likely, not certain."),
-        Confidence::Low => out.paragraph(2, 2, "This may be intended."),
+        Confidence::Medium => out.paragraph(2, 2, "Confidence: medium. This may not apply to an unusual setup."),
+        Confidence::Low => out.paragraph(2, 2, "Confidence: low. Ignore this if it is intended."),
     }
-    if let Some(help) = &finding.help {
-        out.field("help:", help);
+    let helps = group.help.iter().flat_map(|help| help.lines()).map(str::to_owned).collect();
+    for (index, help) in shortened(helps, detail).iter().enumerate() {
+        add_help(&mut out, if index == 0 { "help:" } else { "" }, help);
     }
     out.field("more:", format!("patrolint explain {}", finding.code));
     out.gap();
     out
+}
+
+/// The excerpts of the first finding, and where the others are.
+fn add_locations<'a>(report: &'a Report<'_>, detail: Detail, group: &FindingGroup<'a>, out: &mut Document<'a>) {
+    let sources = &report.snapshot.sources;
+    let raw_name = |id: SourceId| if detail == Detail::Full { None } else { name_of_raw_data(sources.get(id)) };
+    let most = if detail == Detail::Full { usize::MAX } else { MAX_PLACES };
+    let mut files = by_source(&group.first().labels);
+    files.retain(|(source, _)| raw_name(*source).is_none());
+    for (source, labels) in files.iter().take(most) {
+        out.push(Block::Excerpt(sources.get(*source), labels.clone()));
+    }
+    if let Some(more @ 1..) = files.len().checked_sub(most) {
+        out.paragraph(2, 2, format!("and {} (-v shows them)", counted(more, "more file")));
+    }
+    let own = &group.first().labels;
+    let is_elsewhere = |span: Span| raw_name(span.source).is_none() && own.iter().all(|label| label.span != span);
+    let others = group.findings[1..].iter().filter(|other| other.span().is_some_and(is_elsewhere));
+    let places = shortened(distinct(others.filter_map(|other| place(report, other))), detail);
+    out.fields("also:", &[shortened(group.similar.clone(), detail), places].concat());
+    let keys = group.findings.iter().flat_map(|finding| &finding.labels).filter_map(|label| {
+        let name = raw_name(label.span.source)?;
+        Some(if label.text.is_empty() { name } else { format!("{name} ({})", label.text) })
+    });
+    out.fields("from:", &shortened(distinct(keys), detail));
+}
+
+/// What to call a text that Patroni wrote and nobody edits. `None` for a user's file, and for the YAML of `patronictl show-config`.
+fn name_of_raw_data(source: &Source) -> Option<String> {
+    if let Some(request) = source.name.strip_prefix("rest:") {
+        return Some(format!("REST response of {}", request.trim_end_matches("/patroni")));
+    }
+    let key = source.name.strip_prefix("dcs:")?;
+    (!source.has_lines || source.text.trim_start().starts_with(['{', '['])).then(|| format!("DCS key {key}"))
+}
+
+fn shortened(mut lines: Vec<String>, detail: Detail) -> Vec<String> {
+    if detail != Detail::Full && MAX_PLACES < lines.len() {
+        let more = lines.split_off(MAX_PLACES).len();
+        lines.push(format!("and {more} more (-v lists them)"));
+    }
+    lines
 }
 
 /// The labels of each source, sources in order of first appearance.
@@ -214,7 +180,7 @@ fn write_inputs(report: &Report<'_>, out: &mut Document<'_>) {
         let details = if details.is_empty() { details } else { format!(" ({details})") };
         format!("{place}{} {}: {}{details}", finding.code, finding.slug, suppressed.reason)
     });
-    write_list("Allowed:", &allowed.collect::<Vec<_>>(), out)
+    write_list("Suppressed:", &allowed.collect::<Vec<_>>(), out)
 }
 
 /// A heading and its lines; nothing if there are none.
@@ -257,172 +223,13 @@ fn cluster_contents(cluster: &ClusterSnapshot) -> String {
         members.into_iter().map(|(name, _)| name.clone()).collect()
     };
     match listed(&names(answered)).as_str() {
-        "" => parts.push("no REST answers".to_owned()),
-        names => parts.push(format!("REST answers of {names}")),
+        "" => parts.push("no REST responses".to_owned()),
+        names => parts.push(format!("REST responses from {names}")),
     }
     if !silent.is_empty() {
-        parts.push(format!("no answer from {}", listed(&names(silent))));
+        parts.push(format!("no response from {}", listed(&names(silent))));
     }
     parts.join(", ")
-}
-
-fn write_summary(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {
-    let found: Vec<_> = [Severity::Error, Severity::Warning, Severity::Note]
-        .into_iter()
-        .map(|severity| (severity, report.count_shown(severity)))
-        .filter(|(_, count)| 0 < *count)
-        .flat_map(|(severity, count)| [Cell::new(", "), Tone::Severity(severity).of(counted(count, severity.name()))])
-        .skip(1)
-        .collect();
-    if report.snapshot.has_nothing() {
-        let files = counted(report.snapshot.skipped.len(), "file");
-        let text = format!("Nothing was checked: {files}, with no Patroni configuration, DCS dump or REST answer.");
-        return out.paragraph(0, 0, text);
-    }
-    if report.snapshot.has_no_facts() {
-        return out.paragraph(0, 0, "Nothing was checked.");
-    }
-    let found = if found.is_empty() { vec![Tone::Bold.of("Nothing found")] } else { found };
-    let known = report.suppressed.iter().filter(|suppressed| suppressed.by == By::Baseline).count();
-    let allowed = match (report.suppressed.len() - known, known) {
-        (0, 0) => String::new(),
-        (allowed, 0) => format!(" ({allowed} more allowed)"),
-        (0, known) => format!(" ({known} more known before)"),
-        (allowed, known) => format!(" ({allowed} more allowed, {known} known before)"),
-    };
-    let mut summary = format!(" in {}{allowed}; {} checked", inputs(report), counted(report.checked, "rule"));
-    if 0 < report.not_applicable {
-        summary.push_str(&format!(", {} not applicable", report.not_applicable));
-    }
-    if report.unknown.is_empty() {
-        summary.push('.');
-    } else {
-        summary.push_str(&format!(", {} could not be judged:", report.unknown.len()));
-    }
-    out.line(Role::Verdict, 0, "", Some(0), [found, vec![Cell::new(summary)]].concat());
-    for (missing, codes) in grouped_by(&report.unknown, |rule| (listed(&folded(&rule.missing)), rule.code.as_str())) {
-        let codes = Tone::Faint.of(listed_codes(&codes, detail));
-        let line = [Cell::new(missing + " "), codes];
-        out.paragraph(2, 4, line);
-    }
-    let missing = report.unknown.iter().flat_map(|rule| &rule.missing);
-    let commands: Vec<&str> = missing
-        .filter_map(|missing| how_to_fetch(missing, report.snapshot))
-        .collect::<BTreeSet<_>>()
-        .into_iter()
-        .collect();
-    if !commands.is_empty() {
-        out.paragraph(0, 2, format!("To judge more, add the output of: {}", commands.join("; ")));
-    }
-    if !report.snapshot.pins.is_empty() {
-        let pins: Vec<String> = report.snapshot.pins.iter().take(MAX_NAMES).map(ToString::to_string).collect();
-        let more = report.snapshot.pins.len() - pins.len();
-        let pins: Vec<String> = pins.into_iter().chain((0 < more).then(|| format!("{more} more"))).collect();
-        out.paragraph(0, 2, format!("Checked for the pinned {}.", listed(&pins)));
-    }
-    for assumed in report.snapshot.clusters.iter().flat_map(|cluster| &cluster.assumed) {
-        out.paragraph(0, 0, format!("Assumed, as given: {assumed}"));
-    }
-    write_fixable(report, out);
-    match (report.snapshot.skipped.len(), detail) {
-        (0, _) | (_, Detail::Full) => {}
-        (1, _) => out.paragraph(0, 0, "1 other file was not used; -v lists it."),
-        (count, _) => out.paragraph(0, 0, format!("{count} other files were not used; -v lists them.")),
-    }
-}
-
-/// How many findings `--fix` removes; keys of the DCS and REST answers are no files.
-fn write_fixable(report: &Report<'_>, out: &mut Document<'_>) {
-    let is_in_file =
-        |finding: &Finding| finding.span().is_some_and(|span| is_file(&report.snapshot.sources.get(span.source).name));
-    let fixes: Vec<&Fix> = report
-        .findings
-        .iter()
-        .filter(|finding| is_in_file(finding))
-        .filter_map(|finding| finding.fix.as_ref())
-        .collect();
-    let safe = fixes.iter().filter(|fix| fix.is_safe).count();
-    let text = match (safe, fixes.len() - safe) {
-        (0, 0) => return,
-        (safe, 0) => format!("{safe} can be fixed with --fix."),
-        (0, more) => format!("{more} can be fixed with --fix --unsafe-fixes."),
-        (safe, more) => format!("{safe} can be fixed with --fix, {more} more with --unsafe-fixes."),
-    };
-    out.paragraph(0, 0, text)
-}
-
-/// `3 configuration files, 1 DCS snapshot and 2 REST answers`
-fn inputs(report: &Report<'_>) -> String {
-    let snapshot = report.snapshot;
-    let rest = snapshot.clusters.iter().flat_map(|cluster| cluster.rest.values());
-    let (answered, silent): (Vec<_>, Vec<_>) = rest.partition(|answer| matches!(answer, RestAnswer::Answered { .. }));
-    // Several nodes may share a file.
-    let files = snapshot.configurations.iter().filter_map(LocalConfiguration::files).flatten();
-    let files: HashSet<SourceId> = files.map(|file| file.source).collect();
-    let environments = snapshot.configurations.iter().filter_map(|configuration| configuration.environment.as_ref());
-    let environments = environments.filter(|environment| environment.is_whole());
-    let read_from = |from: ReadFrom| {
-        let is_read = |dcs: &Dcs| dcs.read_from.contains(&from);
-        snapshot.clusters.iter().filter(|cluster| cluster.dcs.as_ref().is_some_and(is_read)).count()
-    };
-    let counts = [
-        (files.len(), "configuration file"),
-        (environments.count(), "environment file"),
-        (snapshot.access_files.len(), "client authentication file"),
-        (snapshot.containers.len(), "deployment file"),
-        (read_from(ReadFrom::Dump), "DCS snapshot"),
-        (read_from(ReadFrom::View(ViewKind::Config)) + snapshot.drafts.len(), "dynamic configuration"),
-        (read_from(ReadFrom::View(ViewKind::Cluster)), "GET /cluster answer"),
-        (read_from(ReadFrom::View(ViewKind::List)), "patronictl table"),
-        (read_from(ReadFrom::View(ViewKind::History)), "GET /history answer"),
-        (read_from(ReadFrom::View(ViewKind::Log)), "log of Patroni"),
-        (answered.len(), "REST answer"),
-        (silent.len(), "unanswered REST request"),
-        (snapshot.clusters.iter().map(|cluster| cluster.sightings.len()).sum(), "observation"),
-    ];
-    let counts: Vec<_> =
-        counts.into_iter().filter(|(count, _)| 0 < *count).map(|(count, noun)| counted(count, noun)).collect();
-    if counts.is_empty() { "no input".to_owned() } else { listed(&counts) }
-}
-
-/// Facts that differ only in what they are of, put together; of many, some.
-fn folded(facts: &[String]) -> Vec<String> {
-    let shortened = |items: Vec<&str>| match items.len().checked_sub(MAX_NAMES) {
-        None | Some(0) => items.join(", "),
-        Some(more) => format!("{} and {more} more", items[..MAX_NAMES].join(", ")),
-    };
-    let parts = |fact: &String| {
-        fact.rsplit_once(" of ").map_or((fact.clone(), None), |(what, of)| (what.to_owned(), Some(of.to_owned())))
-    };
-    let mut facts: Vec<String> = grouped_by(facts, parts)
-        .into_iter()
-        .map(|(what, of)| match of.iter().flatten().map(String::as_str).collect::<Vec<_>>() {
-            of if of.is_empty() => what,
-            of => format!("{what} of {}", shortened(of)),
-        })
-        .collect();
-    if let Some(more @ 1..) = facts.len().checked_sub(MAX_NAMES) {
-        facts.truncate(MAX_NAMES);
-        facts.push(format!("{more} more"));
-    }
-    facts
-}
-
-/// The values of each key, keys in order of first appearance.
-pub(super) fn grouped_by<T, K: Clone + Eq + Hash, V>(
-    items: impl IntoIterator<Item = T>,
-    key_and_value: impl Fn(T) -> (K, V),
-) -> Vec<(K, Vec<V>)> {
-    let mut groups: Vec<(K, Vec<V>)> = Vec::new();
-    let mut known: HashMap<K, usize> = HashMap::new();
-    for (key, value) in items.into_iter().map(key_and_value) {
-        let place = *known.entry(key.clone()).or_insert(groups.len());
-        match groups.get_mut(place) {
-            Some((_, values)) => values.push(value),
-            None => groups.push((key, vec![value])),
-        }
-    }
-    groups
 }
 
 #[cfg(test)]
@@ -430,7 +237,6 @@ mod tests {
     use super::*;
     use crate::evidence::{LocalConfiguration, Skipped, Snapshot};
     use crate::input::source_map::SourceMap;
-    use crate::parse::tree::Span;
     use crate::report::document::text;
     use crate::report::terminal::Look;
     use crate::rules::Judgement;

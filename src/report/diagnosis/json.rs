@@ -264,10 +264,10 @@ fn incident_document<'a>(
         ongoing: link.is_ongoing,
         evidence: link.evidence.as_ref().map(evidence),
     };
-    let own_causes = Some(words::causes(incident, explanation).join("; ")).filter(|causes| !causes.is_empty());
+    let own_causes = Some(words::causes(incident, explanation).join(" ")).filter(|causes| !causes.is_empty());
     let mut causes: Vec<String> = explanation.chain.iter().map(|link| link.message.clone()).collect();
     match own_causes {
-        Some(own) if words::is_race_first(incident) && !causes.is_empty() => causes.insert(0, own + "."),
+        Some(own) if words::is_race_first(incident) && !causes.is_empty() => causes.insert(0, own),
         own => causes.extend(own),
     }
     // When it is over, all that is left to do is to prevent it.

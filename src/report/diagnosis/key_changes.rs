@@ -11,11 +11,11 @@ const LAST_SETTINGS: usize = 5;
 /// Adds all changes to a timeline, and otherwise the last changes of the dynamic configuration if something has failed.
 pub(super) fn add(out: &mut Document<'_>, report: &Report) {
     let mut changes: Vec<&KeyChange> = report.key_changes.iter().collect();
-    let mut heading = "Changes in the DCS, the oldest first (etcd records no times)";
+    let mut heading = "Changes in the DCS, oldest first (etcd records no times)";
     if !report.has_timeline {
         changes.retain(|change| change.key == "config" && report.has_failure());
         changes.drain(..changes.len().saturating_sub(LAST_SETTINGS));
-        heading = "The last changes of the dynamic configuration (they can be older than the failure)";
+        heading = "Latest changes to the dynamic configuration (possibly long before the failure)";
     }
     if changes.is_empty() {
         return;

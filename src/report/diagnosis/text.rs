@@ -3,9 +3,11 @@
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
 use crate::diagnosis::{Evidence, Incident, Outcome, Possible};
 use crate::evidence::coverage::GapKind;
+use crate::report::check::help::add_help;
 use crate::report::diagnosis::quotation::cut;
 use crate::report::diagnosis::{Report, is_decided, is_success, key_changes, timeline};
 use crate::report::document::{Cell, Document, Role};
+use crate::report::headline::Headline;
 use crate::report::palette::Tone;
 use crate::report::terminal::{Detail, counted};
 use crate::report::words::diagnosis as words;
@@ -21,8 +23,8 @@ type Explained<'r> = (&'r Incident, &'r Explanation);
 
 /// The diagnosis for people.
 pub fn document(report: &Report, detail: Detail) -> Document<'static> {
-    let mut text = Text { report, detail, out: Document::default() };
-    report.assumed.iter().for_each(|fact| text.out.paragraph(0, 2, format!("Assumed, as given: {fact}")));
+    let mut text = Text { report, detail, out: Document::default(), commands: Vec::new() };
+    text.overall_verdict();
     let (successes, mut failures): (Vec<Explained<'_>>, Vec<Explained<'_>>) =
         report.explained().partition(|(incident, explanation)| is_success(incident, explanation));
     // What is still going on comes first, and of that what has a known cause.
@@ -34,11 +36,11 @@ pub fn document(report: &Report, detail: Detail) -> Document<'static> {
     }
     let folded = if detail == Detail::Full { 0 } else { successes.len().saturating_sub(USUAL_LINES) };
     if 0 < folded {
-        text.out.paragraph(0, 2, format!("{folded} earlier changes of the leader succeeded. -v lists them."));
+        text.out.paragraph(0, 2, format!("{} succeeded; -v lists all.", counted(folded, "earlier leader change")));
     }
     successes[folded..].chunk_by(is_same).for_each(|same| text.incident(same));
-    let has_incidents = !report.diagnosis.incidents.is_empty();
-    if detail == Detail::Brief && has_incidents {
+    if detail == Detail::Brief && !report.diagnosis.incidents.is_empty() {
+        text.assumptions();
         return text.out;
     }
     if successes.last().is_some_and(|last| text.is_short(*last)) {
@@ -50,6 +52,7 @@ pub fn document(report: &Report, detail: Detail) -> Document<'static> {
     text.beside_incidents();
     text.what_to_fetch();
     text.summary();
+    text.assumptions();
     timeline::add_clock_notes(&mut text.out, report);
     if report.has_timeline {
         timeline::add_events(&mut text.out, &report.diagnosis.material, detail);
@@ -62,9 +65,36 @@ struct Text<'a> {
     report: &'a Report,
     detail: Detail,
     out: Document<'static>,
+    /// The commands whose placeholders have not been explained yet.
+    commands: Vec<String>,
 }
 
 impl Text<'_> {
+    /// The answer, unless a failure or a gap in the input comes first.
+    fn overall_verdict(&mut self) {
+        let report = self.report;
+        if report.has_failure() || !report.coverage.is_complete() {
+            return;
+        }
+        let what = if report.diagnosis.incidents.is_empty() { "incident" } else { "failure" };
+        let found = format!("No {what} found in {}", counted(report.diagnosis.material.files.len(), "file"));
+        let (word, text) = if report.unexplained().next().is_some() {
+            (Headline::Warning, format!("{found}, but the logs have unexplained errors."))
+        } else if !report.findings.is_empty() {
+            (Headline::Warning, format!("{found}, but the configuration has mistakes."))
+        } else {
+            (Headline::Ok, format!("{found}."))
+        };
+        self.out.verdict(word.cell(), &text);
+        self.out.gap();
+    }
+
+    fn assumptions(&mut self) {
+        for fact in &self.report.assumed {
+            self.out.paragraph(0, 2, format!("Assumed, as given: {fact}"));
+        }
+    }
+
     /// Whether the headline of an incident holds all that matters: it was requested, and done.
     fn is_short(&self, (incident, explanation): Explained<'_>) -> bool {
         self.detail != Detail::Full
@@ -80,13 +110,18 @@ impl Text<'_> {
         if self.detail == Detail::Brief || self.is_short(*first) {
             return;
         }
+        self.out.gap();
+        self.section("When", period(*first, others).as_slice());
+        let status = incident.http_status.map(|status| format!("HTTP {status} ")).unwrap_or_default();
+        self.section("Response", incident.answer.as_ref().map(|answer| format!("{status}\"{answer}\"")).as_slice());
         if words::is_race_first(incident) {
-            self.section("Cause", &words::causes(incident, explanation));
+            self.section("Root cause", &words::causes(incident, explanation));
             let links = explanation.chain.iter().map(|link| format!("{} ({})", link.message, link.code));
             self.section("Before that", &Vec::from_iter(links));
         } else {
             self.chain(explanation);
-            self.section("Cause", &words::causes(incident, explanation));
+            let title = if explanation.chain.is_empty() { "Root cause" } else { "Reason" };
+            self.section(title, &words::causes(incident, explanation));
         }
         if let Some((bug, rule)) = self.report.bug_of(incident) {
             let (code, slug, fixed_in, reference) = (&rule.code, &rule.slug, bug.fixed_in, &rule.reference);
@@ -95,40 +130,32 @@ impl Text<'_> {
                 &[format!("{code} {slug}: {}, fixed in {fixed_in} ({reference})", affected(bug))],
             );
         }
-        self.section("Impact", &explanation.impact);
-        let ways = words::ways_out(incident, explanation, self.report.diagnosis.scope.as_deref(), self.report.group);
-        let (ways, fixes) = (ways.into_iter().map(Advice::from), explanation.fixes.iter().cloned());
+        self.section("Impact", &words::impact(incident, explanation));
+        let ways = words::remedies(incident, explanation, self.report.diagnosis.scope.as_deref(), self.report.group);
+        let (ways, fixes) = (ways.into_iter(), explanation.fixes.iter().cloned());
         let fixes =
             if words::is_race_first(incident) { ways.chain(fixes).collect() } else { fixes.chain(ways).collect() };
         self.advice("What to do", fixes);
-        let prevention = words::prevention(incident).into_iter().map(Advice::from);
-        self.advice("To prevent", explanation.prevention.iter().cloned().chain(prevention).collect());
+        let prevention = words::precautions(incident);
+        self.advice("Prevent", explanation.prevention.iter().cloned().chain(prevention).collect());
         self.open(incident, explanation);
         self.proof(incident, explanation);
         self.out.gap();
     }
 
-    /// `2026-11-23 02:59:11  REFUSED  switchover pg1 → pg2, by the leader: 503 "Switchover failed"`
+    /// `REFUSED  Switchover pg1 → pg2 was refused by the leader.` It has the time if no fields follow.
     fn headline(&mut self, (incident, explanation): Explained<'_>, others: &[Explained<'_>]) {
         let tone = match incident.outcome {
             _ if is_success(incident, explanation) => Tone::Good,
             Outcome::Unknown if !explanation.is_ongoing => Tone::Open,
             _ => Tone::Bad,
         };
-        let time = incident.time.map(|time| format!("{time}  ")).unwrap_or_default();
-        let gate = incident.gate.map(|gate| format!(", {}", words::gate(gate))).unwrap_or_default();
-        let status = incident.http_status.map(|status| format!("{status} ")).unwrap_or_default();
-        let answer = incident.answer.as_ref().map(|answer| format!(": {status}\"{answer}\"")).unwrap_or_default();
-        let count = (!others.is_empty()).then(|| format!("{} times", others.len() + 1));
-        let until = others.last().map_or(incident.until, |(last, _)| last.time).map(|until| until.to_string());
-        let until = until.filter(|until| incident.time.is_none_or(|time| *until != time.to_string()));
-        let until =
-            until.map(|until| format!("{} {until}", if explanation.is_ongoing { "last seen" } else { "until" }));
-        let lasted: Vec<String> = count.into_iter().chain(until).collect();
-        let lasted = if lasted.is_empty() { String::new() } else { format!(" ({})", lasted.join(" ")) };
-        let text = format!("{}{gate}{answer}{lasted}", words::subject(incident, explanation));
-        let word = tone.of(words::outcome(incident, explanation));
-        self.out.line(Role::Verdict, 0, [Cell::new(time), word, Cell::new("  ")], Some(2), text);
+        let mut text = words::subject(incident, explanation);
+        let stands_alone = self.detail == Detail::Brief || self.is_short((incident, explanation));
+        if let Some(period) = period((incident, explanation), others).filter(|_| stands_alone) {
+            text = format!("{} ({period}).", text.trim_end_matches('.'));
+        }
+        self.out.verdict(tone.of(words::outcome(incident, explanation)), &text);
     }
 
     fn chain(&mut self, explanation: &Explanation) {
@@ -149,7 +176,19 @@ impl Text<'_> {
     fn advice(&mut self, title: &str, all: Vec<Advice>) {
         for (index, Advice { text, run }) in all.iter().enumerate() {
             let indent = self.item(if index == 0 { title } else { "" }, 1 < all.len(), text);
-            run.iter().for_each(|run| self.out.line(Role::Command, indent, "", None, Tone::Code.of(run)));
+            run.iter().for_each(|run| self.command(indent + 2, run));
+        }
+        self.explain_placeholders(TITLE_WIDTH + 4);
+    }
+
+    fn command(&mut self, indent: usize, command: &str) {
+        self.out.line(Role::Command, indent, "", None, Tone::Code.of(command));
+        self.commands.push(command.to_owned());
+    }
+
+    fn explain_placeholders(&mut self, indent: usize) {
+        if let Some(text) = words::placeholders(&std::mem::take(&mut self.commands)) {
+            self.out.paragraph(indent, indent, text);
         }
     }
 
@@ -163,23 +202,21 @@ impl Text<'_> {
             "Could be",
             &Vec::from_iter(explanation.candidates.iter().map(|it| format!("{} ({})", it.title, it.code))),
         );
-        self.section("Open", &Vec::from_iter(open.iter().map(|open| words::possible(open))));
-        let mut checks: Vec<String> =
-            open.iter().map(|open| words::check(&open.check, self.report.diagnosis.scope.as_deref())).collect();
+        self.section("Not known", &Vec::from_iter(open.iter().map(|open| words::possible(open))));
+        let mut checks: Vec<Advice> =
+            open.iter().map(|open| words::inquiry(&open.check, self.report.diagnosis.scope.as_deref())).collect();
         checks.dedup();
         if !explanation.commands.is_empty() {
             let member =
                 explanation.chain.first().and_then(|link| link.member.as_deref()).map(|member| format!(" on {member}"));
-            checks.push(format!(
-                "The input does not show the cause. Run this{}, and diagnose the output:",
+            checks.push(Advice::from(format!(
+                "The input does not show the root cause. Run the following{}, and pass the output to patrolint diagnose.",
                 member.unwrap_or_default()
-            ));
+            )));
         }
-        self.section("To find out", &checks);
-        explanation
-            .commands
-            .iter()
-            .for_each(|command| self.out.line(Role::Command, TITLE_WIDTH + 4, "", None, Tone::Code.of(command)));
+        self.advice("To find out", checks);
+        explanation.commands.iter().for_each(|command| self.command(TITLE_WIDTH + 6, command));
+        self.explain_placeholders(TITLE_WIDTH + 4);
     }
 
     fn proof(&mut self, incident: &Incident, explanation: &Explanation) {
@@ -194,12 +231,14 @@ impl Text<'_> {
         let mut skipped = 0..others.saturating_sub(room);
         let shown = incident.evidence.iter().filter(|line| is_of_chain(line) || skipped.next().is_none());
         let lines: Vec<String> = shown.map(|line| self.quoted(line, !explanation.chain.is_empty())).collect();
-        self.section("Proof", &lines);
+        self.section("Evidence", &lines);
     }
 
     /// `pg1.log:17: Member pg2 exceeds maximum replication lag`, with the node if the file is not named after it.
     fn quoted(&self, Evidence { place, node, text, time }: &Evidence, has_time: bool) -> String {
-        let file = &self.report.diagnosis.material.files[place.file];
+        let files = &self.report.diagnosis.material.files;
+        let path = files[place.file].as_str();
+        let file = if self.detail == Detail::Full { path } else { short_name(path, files) };
         let node = node
             .as_ref()
             .filter(|node| !file.contains(node.as_str()))
@@ -230,12 +269,15 @@ impl Text<'_> {
     /// The mistakes in settings, and the errors that nothing explains.
     fn beside_incidents(&mut self) {
         let (report, most) = (self.report, if self.detail == Detail::Full { usize::MAX } else { USUAL_LINES });
-        for (index, finding) in report.findings.iter().take(most).enumerate() {
+        let mut known = std::collections::HashSet::new();
+        let findings = report.findings.iter().filter(|it| known.insert((&it.code, &it.message, &it.help)));
+        for (index, finding) in findings.take(most).enumerate() {
             if index == 0 {
                 self.out.heading(0, "Mistakes in the configuration (patrolint check shows all)");
             }
-            let help = finding.help.as_ref().map(|help| format!(". To correct it, {help}")).unwrap_or_default();
-            self.out.line(Role::Field, 2, "- ", Some(4), format!("{} ({}){help}", finding.message, finding.code));
+            self.out.line(Role::Field, 2, "- ", Some(4), format!("{} ({})", finding.message, finding.code));
+            self.out.titles = (4, 6);
+            finding.help.iter().for_each(|help| add_help(&mut self.out, "help:", help));
         }
         if !report.findings.is_empty() {
             self.out.gap();
@@ -246,7 +288,7 @@ impl Text<'_> {
         errors.sort_by_key(|error| std::cmp::Reverse(error.level));
         for (index, error) in errors.iter().take(most).enumerate() {
             if index == 0 {
-                self.out.heading(0, "Errors that no cause explains");
+                self.out.heading(0, "Errors that patrolint cannot explain");
             }
             let exception = error
                 .exceptions
@@ -278,15 +320,16 @@ impl Text<'_> {
         if !is_open || self.report.has_failure() {
             return;
         }
-        self.out.heading(0, "To find out more, run this on each member, and diagnose the output");
+        self.out.heading(0, "Run these commands on each member, and pass the output to patrolint diagnose");
         let log = match self.report.diagnosis.material.is_from_kubernetes {
             true => "kubectl logs POD --tail 500",
             false => "journalctl -u patroni -n 500 --no-pager",
         };
         let of_postgresql = "tail -n 200 \"$(ls -t DATA_DIR/log/* | head -n 1)\"";
         for command in ["patronictl list", "patronictl show-config", log, of_postgresql] {
-            self.out.line(Role::Command, 2, "", None, Tone::Code.of(command));
+            self.command(2, command);
         }
+        self.explain_placeholders(2);
         self.out.gap();
     }
 
@@ -295,13 +338,31 @@ impl Text<'_> {
         let diagnosis = &self.report.diagnosis;
         let leader = diagnosis.leader.as_ref().map(|leader| format!(" The last leader seen is {leader}."));
         let found = match diagnosis.incidents.len() {
-            0 if !self.report.coverage.is_complete() => "What was understood shows no incident.".to_owned(),
-            0 => {
-                let files = counted(diagnosis.material.files.len(), "file");
-                format!("No incident found in {files}. patrolint check judges the state that they show.")
-            }
-            count => format!("{}.", counted(count, "incident")),
+            0 if !self.report.coverage.is_complete() => "The rest of the input shows no failure.".to_owned(),
+            0 => "To check the cluster's current state, run patrolint status.".to_owned(),
+            count if self.report.has_failure() => format!("Found {}.", counted(count, "incident")),
+            count => format!("Found {} (only intended leader changes).", counted(count, "incident")),
         };
         self.out.paragraph(0, 0, format!("{found}{}", leader.unwrap_or_default()));
     }
+}
+
+/// When an incident began, how often it was repeated, and when it ended or was last seen.
+fn period((incident, explanation): Explained<'_>, others: &[Explained<'_>]) -> Option<String> {
+    let count = (!others.is_empty()).then(|| format!("{} times", others.len() + 1));
+    let Some(start) = incident.time.map(|time| time.to_string()) else { return count };
+    let end = others.last().map_or(incident.until, |(last, _)| last.time).map(|end| end.to_string());
+    let day = start.rfind(' ').map_or("", |space| &start[..=space]);
+    let period = match end.as_deref().filter(|end| *end != start).map(|end| end.strip_prefix(day).unwrap_or(end)) {
+        Some(end) if explanation.is_ongoing => format!("{start}, last seen {end}"),
+        Some(end) => format!("{start} to {end}"),
+        None => start.clone(),
+    };
+    Some(period + &count.map(|count| format!(", {count}")).unwrap_or_default())
+}
+
+/// The shortest end of a path that no other file has.
+fn short_name<'p>(path: &'p str, files: &[String]) -> &'p str {
+    let is_unique = |end: &&str| files.iter().all(|other| other == path || !other.ends_with(end));
+    path.rmatch_indices('/').map(|(slash, _)| &path[slash + 1..]).find(is_unique).unwrap_or(path)
 }

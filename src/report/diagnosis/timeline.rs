@@ -112,7 +112,7 @@ pub(super) fn clock_note(note: &ClockNote) -> String {
         }
         ClockNote::Unlinked { members } => {
             format!(
-                "No shared event confirms the clock of {}. The order of lines from different members is only as right as their clocks.",
+                "No shared event confirms the clock of {}. The order of lines from different members may be wrong if their clocks differ.",
                 listed(members)
             )
         }
@@ -123,7 +123,7 @@ pub(super) fn clock_note(note: &ClockNote) -> String {
             )
         }
         ClockNote::NoTimes { log } => {
-            format!("{log} has no times, so its lines have no order against those of other files.")
+            format!("{log} has no timestamps, so its lines cannot be merged with those of other files.")
         }
     }
 }

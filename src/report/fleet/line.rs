@@ -5,7 +5,7 @@ use std::io;
 
 use serde::Serialize;
 
-use crate::decision::prediction::Verdict;
+use crate::decision::prediction::{Gate, Verdict};
 use crate::decision::quorum::QuorumReport;
 use crate::evidence::Snapshot;
 use crate::evidence::coverage::{Coverage, CoverageGap};
@@ -14,6 +14,7 @@ use crate::report::check::known_bugs::{self, KnownBugs};
 use crate::report::coverage::coverage_json;
 use crate::report::monitoring::{self, State};
 use crate::report::palette::Tone;
+use crate::report::terminal::counted;
 use crate::report::words::coverage as words;
 use crate::report::{check, prediction, quorum};
 use crate::rules::finding::Severity;
@@ -105,7 +106,7 @@ impl Subject<'_> {
         });
         let harm = if report.is_unjudged() { Harm::Unknown } else { Harm::None };
         let open =
-            (!report.unknown.is_empty()).then(|| harm.on("", "rules could not be judged: the input lacks facts"));
+            (!report.unknown.is_empty()).then(|| harm.on("", "some rules were skipped because input is missing"));
         self.line(found.chain(KnownBugs::of(report).iter().flat_map(topics_of_bugs)).chain(open), || Written {
             findings: report.findings.iter().map(|finding| finding_object(report, finding)).collect(),
             unjudged: report.unknown.iter().map(|rule| rule.code.as_str()).collect(),
@@ -116,17 +117,19 @@ impl Subject<'_> {
     /// The line of `predict`.
     pub fn predicted(self, report: &prediction::Report) -> Line {
         let prediction = &report.prediction;
-        let good = if prediction.question.is_request() { "accepted" } else { "a member leads" };
+        let good = if prediction.question.is_request() {
+            "Patroni would accept the request"
+        } else {
+            "the cluster would have a leader"
+        };
         let topic = match (prediction.verdict, &report.bug, prediction.evaluation.gate) {
             (Verdict::Depends, ..) => Harm::Unknown.on("", LACKING),
             (Verdict::Refused, Some(bug), _) => Harm::Error.on(&bug.code, &bug.slug),
-            (Verdict::Refused, _, Some(gate)) if prediction.question.is_request() => {
-                Harm::Error.on("", &format!("refused at the gate {}", gate.name()))
-            }
-            (Verdict::Refused, ..) => Harm::Error.on("", "no member leads"),
+            (Verdict::Refused, _, Some(gate)) if prediction.question.is_request() => Harm::Error.on("", refusal(gate)),
+            (Verdict::Refused, ..) => Harm::Error.on("", "the cluster would have no leader"),
             _ if prediction.objection().is_some() => Harm::Error.on("", &format!("{good}, but {UNSAFE}")),
             _ if prediction.losses.as_ref().is_some_and(|losses| losses.commits.are_exposed()) => {
-                Harm::Warning.on("", &format!("{good}; acknowledged commits can be lost"))
+                Harm::Warning.on("", &format!("{good}, but data loss is possible"))
             }
             (Verdict::Accepted, ..) => Harm::None.on("", good),
         };
@@ -139,16 +142,16 @@ impl Subject<'_> {
         let margins = report.tolerance().map(|tolerance| {
             let is_exposed = !report.situation.config.standby_cluster
                 && tolerance.commits < Some(report.situation.world.nodes.len());
-            let commits = if is_exposed { "; commits can be lost" } else { "" };
+            let commits = if is_exposed { "; data loss is possible" } else { "" };
             match tolerance.failover.min(tolerance.writes) {
                 None => "failover or writes do not work now".to_owned(),
-                Some(0) => format!("no margin{commits}"),
-                Some(count) => format!("survives the loss of any {count}{commits}"),
+                Some(0) => format!("no fault tolerance{commits}"),
+                Some(count) => format!("tolerates {}{commits}", counted(count, "failed member")),
             }
         });
         let text = match (report.ailment, &report.failsafe) {
             _ if !report.missing.is_empty() => LACKING,
-            (Some(_), _) => "the leader is lost, stopped or hung",
+            (Some(_), _) => "the leader is down, stopped or hung",
             (None, Some(_)) => "the leader runs in failsafe mode",
             (None, None) if report.objection().is_some() => UNSAFE,
             (None, None) => margins.as_ref().unwrap_or(&service.summary),
@@ -200,9 +203,18 @@ impl Subject<'_> {
     }
 }
 
-const LACKING: &str = "the input lacks a required fact";
+const LACKING: &str = "a required fact is missing from the input";
 const UNSAFE: &str = "a finding shows that the cluster is not safe";
 const UNREAD: &str = "an input cannot be read or used";
+
+fn refusal(gate: Gate) -> &'static str {
+    match gate {
+        Gate::Ctl => "patronictl would refuse the request",
+        Gate::Api => "the REST API would refuse the request",
+        Gate::Leader => "the leader would refuse the request",
+        Gate::Race => "no member would win the leader race",
+    }
+}
 
 fn embedded<'a>(write: impl FnOnce(&mut Vec<u8>) -> io::Result<()>) -> Written<'a> {
     let mut json = Vec::new();
@@ -219,7 +231,7 @@ impl Harm {
     }
 
     pub(super) fn phrase(self) -> &'static str {
-        ["with errors", "undetermined", "with warnings", "with notes", "with nothing found"][self as usize]
+        ["with errors", "undetermined", "with warnings", "with notes", "without problems"][self as usize]
     }
 
     pub(super) fn tone(self) -> Tone {

@@ -60,15 +60,16 @@ impl Summary {
         let rows = self.ranked().into_iter().map(|(Topic { harm, code, text }, count, examples)| {
             let shown = if detail == Detail::Full { examples } else { &examples[..1] };
             let what = Cell::new(format!("{code} {text}").trim());
-            [harm.tone().of(harm.name()), Cell::new(format!("{count:>8}")), what, Cell::new(shown.join(", "))]
+            let severity = if *harm == Harm::Unknown { harm.phrase() } else { harm.name() };
+            [harm.tone().of(severity), Cell::new(format!("{count:>8}")), what, Cell::new(shown.join(", "))]
         });
         out.gap();
-        out.table(["harm", "clusters", "what", "for example"], rows);
+        out.table(["severity", "clusters", "finding", "example"], rows);
         out.gap();
         out.paragraph(
             2,
             2,
-            "--format jsonl prints a line for each cluster; for the details of one, name its entry or its --scope without --fleet.",
+            "For the details of one cluster, run the command on its path or with its --scope, without --fleet. To list every cluster, add --format jsonl.",
         );
         out
     }

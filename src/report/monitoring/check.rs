@@ -39,7 +39,7 @@ pub fn service(report: &Report<'_>) -> Service {
     });
     let unjudged = Metric {
         name: "rules_unjudged",
-        help: "Rules that could not be judged because facts are missing.",
+        help: "Rules that were skipped because input is missing.",
         labels: Vec::new(),
         value: report.unknown.len() as u64,
     };

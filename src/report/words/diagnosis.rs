@@ -1,8 +1,8 @@
-//! Words for what a diagnosis finds: causes, ways out, and what settles the rest.
+//! Words for what a diagnosis finds: the headline, the causes, what to do, and what is still unknown.
 
 use crate::decision::prediction::Gate;
 use crate::diagnosis::cause::Cause;
-use crate::diagnosis::chain::Explanation;
+use crate::diagnosis::chain::{Advice, ChainLink, Explanation};
 use crate::diagnosis::{Action, Check, Incident, Open, Outcome, Possible};
 use crate::evidence::UNNAMED;
 use crate::model::cluster::Limitation;
@@ -10,9 +10,8 @@ use crate::model::message::Message;
 use crate::parse::citus_command::with_group;
 use crate::parse::log::Stamp;
 use crate::parse::shell::quoted;
-use crate::report::terminal::listed;
+use crate::report::terminal::{listed, size};
 use crate::report::words::gate as gate_words;
-use crate::report::words::step::limitation;
 use crate::report::words::ways;
 
 /// The causes of an incident that its chain does not state.
@@ -39,7 +38,7 @@ pub fn causes(incident: &Incident, explanation: &Explanation) -> Vec<String> {
     let mut causes: Vec<String> = own_causes(incident, explanation).filter_map(of).collect();
     if let Some(prediction) = incident.prediction.as_ref().filter(|it| causes.is_empty() || !it.question.is_request()) {
         let decisive = prediction.evaluation.gates.iter().find(|gate| Some(gate.gate) == prediction.evaluation.gate);
-        causes.extend(decisive.map(|gate| gate_words::because(gate, &prediction.seen)));
+        causes.extend(decisive.map(|gate| sentence(&gate_words::because(gate, &prediction.seen))));
     }
     causes
 }
@@ -90,15 +89,29 @@ pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {
         Outcome::Refused => "REFUSED",
         Outcome::Failed if incident.is_requested() => "FAILED",
         Outcome::Failed => "RECOVERED",
-        Outcome::Unknown => "UNKNOWN",
+        Outcome::Unknown => "UNDETERMINED",
     }
+}
+
+/// A clause with a full stop, and with a capital unless it may begin with the name of a member or a setting.
+fn sentence(clause: &str) -> String {
+    const OPENINGS: [&str; 16] = [
+        "a", "add", "an", "check", "if", "no", "on", "remove", "run", "set", "start", "switch", "the", "there",
+        "upgrade", "wait",
+    ];
+    let mut text = clause.to_owned();
+    if clause.split_once(' ').is_some_and(|(first, _)| OPENINGS.contains(&first)) {
+        text[..1].make_ascii_uppercase();
+    }
+    if text.ends_with(['.', '?', ';']) { text } else { text + "." }
 }
 
 /// What a refusal by Patroni means, or the refusal itself.
 fn refusal(message: &str) -> String {
-    let known = Message::within(message).first().and_then(|message| message.explanation());
-    let meaning = known.map_or_else(|| format!("\"{message}\""), |known| known.meaning.replace('`', ""));
-    format!("the request is wrong by itself: {}", meaning.trim_end_matches('.'))
+    match Message::within(message).first().and_then(|message| message.explanation()) {
+        Some(known) => format!("The request was not valid. {}", sentence(&known.meaning.replace('`', ""))),
+        None => format!("The request was not valid: \"{message}\"."),
+    }
 }
 
 fn name(name: &Option<String>) -> &str {
@@ -107,255 +120,324 @@ fn name(name: &Option<String>) -> &str {
 
 /// `None`: a cause page has the sentence.
 fn of(cause: &Cause) -> Option<String> {
-    Some(match cause {
+    Some(sentence(&match cause {
         Cause::Request(answer) => refusal(answer),
         Cause::OtherLeader { named, leader } => {
             let named = named.as_deref().unwrap_or("another member");
             match leader {
-                Some(leader) => format!("the request names {named} as the leader, but {leader} is"),
-                None => format!("the request names {named} as the leader, which it is not"),
+                Some(leader) => format!("The request named {named} as the leader, but the leader was {leader}."),
+                None => format!("The request named {named} as the leader, but that member was not the leader."),
             }
         }
-        Cause::AlreadyLeader(candidate) => format!("{} is already the leader", name(candidate)),
+        Cause::AlreadyLeader(candidate) => format!("{} was already the leader.", name(candidate)),
         Cause::PausedWithoutCandidate => {
-            "the cluster is paused: a switchover then requires a candidate, and cannot be scheduled".to_owned()
+            "The cluster was paused. In a paused cluster, a switchover needs a candidate and cannot be scheduled."
+                .to_owned()
         }
-        Cause::NoSuchMember(candidate) => format!("{} is no member of the cluster at that moment", name(candidate)),
+        Cause::NoSuchMember(candidate) => format!("{} was not a member of the cluster at that time.", name(candidate)),
         Cause::NotSync { candidate, sync, is_failover } => not_sync(name(candidate), sync.as_ref(), *is_failover),
-        Cause::NoSyncStandby => "synchronous_mode is on, and there is no synchronous standby".to_owned(),
-        Cause::NoOtherMember => "no other member can be queried".to_owned(),
+        Cause::NoSyncStandby => "synchronous_mode was on, but there was no synchronous standby.".to_owned(),
+        Cause::NoOtherMember => "Patroni found no other member that it could query as a candidate.".to_owned(),
         Cause::Limited { member, limitation } => limited(name(member), *limitation),
-        Cause::AddressLeadsElsewhere { member, url, answered_by } => match answered_by {
-            Some(other) => format!(
-                "the address of {member}, {url}, leads to {other}: its answer was taken for that of {member}, and a primary counts as \
-                 being infinitely far behind"
-            ),
-            None => format!(
-                "the address of {member}, {url}, leads to a primary, which {member} is not: a primary counts as being infinitely far \
-                 behind"
-            ),
-        },
+        Cause::AddressLeadsElsewhere { member, url, answered_by } => format!(
+            "The REST API address of {member}, {url}, leads to {} instead. Patroni took that response for {member}'s. It came \
+             from a primary, which reports no replay position, so {member} seemed to lag too far behind.",
+            answered_by.as_deref().unwrap_or("a primary")
+        ),
         Cause::TimelineBehind { member, timeline, cluster_timeline } => format!(
-            "{member} is on timeline {timeline}, the cluster on timeline {cluster_timeline}: {member} has not followed a former \
-             failover"
+            "{member} was on timeline {timeline} and the cluster on timeline {cluster_timeline}, because {member} had not \
+             followed an earlier failover."
         ),
         Cause::Lags { member, allowed_bytes } => {
-            let allowed = allowed_bytes.map(|bytes| format!(" ({bytes} bytes)")).unwrap_or_default();
-            format!("{member} lags behind the leader by more than maximum_lag_on_failover{allowed}")
+            let allowed = allowed_bytes.map(|bytes| format!(" ({})", size(bytes as f64))).unwrap_or_default();
+            format!("{member} lags behind the leader by more than maximum_lag_on_failover{allowed}.")
         }
         Cause::CheckpointInNextSegment(release) => format!(
-            "after a clean stop with archive_mode on, {} compares replicas with a checkpoint at the start of a new WAL segment: all \
-             seem to lag by up to 16 MiB, although none lacks a commit; fixed in 2.1.0",
-            release.map_or("a release before 2.1.0".to_owned(), |release| format!("Patroni {release}"))
+            "Because of a bug in Patroni {}, all replicas seemed to lag by up to 16 MiB, although they had every commit. After a \
+             clean shutdown with archive_mode on, Patroni compares them with a checkpoint at the start of a new WAL segment. \
+             This is fixed in 2.1.0.",
+            release.map_or("before 2.1.0".to_owned(), |release| release.to_string())
         ),
         Cause::NamedCandidateInQuorumMode(candidate) => format!(
-            "a leader with Patroni 4.0.5 refuses every named candidate in quorum mode: it counts the votes of {} alone and compares \
-             them with the quorum; fixed in 4.0.6",
+            "A bug in Patroni 4.0.5 makes the leader refuse every named candidate in quorum mode. It counts only the vote of {}, \
+             which is not enough for the quorum. This is fixed in 4.0.6.",
             name(candidate)
         ),
         Cause::QuorumMissed(quorum) => format!(
-            "fewer members are healthy than the quorum in /sync requires{}",
+            "Too few members were healthy to reach the quorum{} in the DCS key /sync.",
             quorum.as_ref().map(|quorum| format!(" ({quorum})")).unwrap_or_default()
         ),
-        Cause::NotAllowed(answer) => format!("the REST API does not accept the client: \"{answer}\""),
-        Cause::DcsRefusesRequest => "the request could not be written to the DCS".to_owned(),
-        Cause::SlowShutdown { leader, seconds, waited_seconds } => {
-            let took = seconds.map(|seconds| format!(" took {seconds:.0} s")).unwrap_or(" takes long".to_owned());
-            format!(
-                "the shutdown of PostgreSQL on {}{took}; the REST API waits {waited_seconds} s for a new leader, then reports that the \
-                 status is unknown, which is no failure",
-                leader.as_deref().unwrap_or("the leader")
-            )
-        }
-        Cause::Paused => "the cluster is paused: no member takes over".to_owned(),
+        Cause::NotAllowed(answer) => format!("The REST API denied access to the client: \"{answer}\"."),
+        Cause::DcsRefusesRequest => "Patroni could not write the request to the DCS.".to_owned(),
+        Cause::SlowShutdown { leader, seconds, waited_seconds } => format!(
+            "The shutdown of PostgreSQL on {} {}. The REST API waits only {waited_seconds} s for a new leader and then reports \
+             that the status is unknown. That response does not mean a failure.",
+            leader.as_deref().unwrap_or("the leader"),
+            seconds.map_or("was slow".to_owned(), |seconds| format!("took {seconds:.0} s"))
+        ),
+        Cause::Paused => "The cluster was paused, so automatic failover was off.".to_owned(),
         Cause::Watchdog(reason) => format!(
-            "the watchdog is required (watchdog.mode: required) and cannot be used{}",
+            "watchdog.mode is set to required, but Patroni could not use the watchdog{}",
             reason.as_ref().map(|reason| format!(": {}", reason.trim_matches('\''))).unwrap_or_default()
         ),
-        Cause::OtherAhead(member) => format!("{member} has more WAL"),
-        Cause::PrimaryAlive(member) => format!("{member} still runs as a primary"),
+        Cause::OtherAhead(member) => format!("{member} had more WAL, so a member behind it could not be promoted."),
+        Cause::PrimaryAlive(member) => format!("{member} was still running as a primary."),
         Cause::NotReady(node) => format!(
-            "{} does not take part in the race while Patroni restarts, rewinds or copies its PostgreSQL",
-            node.as_deref().unwrap_or("the node")
+            "{} could not join the leader race while Patroni was restarting, rewinding or reinitializing its PostgreSQL.",
+            node.as_deref().unwrap_or("The node")
         ),
         Cause::Finding { code, message, .. } => format!("{message} ({code})"),
         Cause::StrictWithoutStandby => {
-            "synchronous_mode_strict is on and there is no synchronous standby: every commit waits for one".to_owned()
+            "Commits block because synchronous_mode_strict is on and there is no synchronous standby.".to_owned()
         }
         _ => return None,
-    })
+    }))
 }
 
 fn not_sync(candidate: &str, sync: Option<&crate::evidence::log::moment::Sync>, is_failover: bool) -> String {
     let standbys = match sync {
-        Some(sync) if sync.standbys.is_empty() => ": there was none".to_owned(),
+        Some(sync) if sync.standbys.is_empty() => " The cluster had none.".to_owned(),
         Some(sync) => {
             let since = sync.since.map(|since| format!(" (since {since})")).unwrap_or_default();
-            format!(": that was {}{since}", listed(&sync.standbys))
+            let were = if sync.standbys.len() == 1 { "standby was" } else { "standbys were" };
+            format!(" The synchronous {were} {}{since}.", listed(&sync.standbys))
         }
         None => String::new(),
     };
-    let release = if is_failover { "; releases before 3.2.0 refuse a failover to any other member, too" } else { "" };
-    format!("{candidate} was not a synchronous standby at that moment{standbys}{release}")
+    let version = if is_failover {
+        " Before 3.2.0, Patroni refuses even a manual failover to an asynchronous replica."
+    } else {
+        ""
+    };
+    format!("{candidate} was not a synchronous standby at that time.{standbys}{version}")
 }
 
 fn limited(member: &str, why: Limitation) -> String {
     match why {
-        Limitation::NotReachable => format!("the leader could not reach the REST API of {member}"),
-        Limitation::NotWatchdogCapable => format!("the watchdog of {member} is required and does not work"),
-        Limitation::NotAllowedToPromote => format!("{member}: {}", limitation(why)),
+        Limitation::NotReachable => format!("The leader could not reach the REST API of {member}."),
+        Limitation::NotWatchdogCapable => format!("The watchdog of {member} is required, but did not work."),
+        Limitation::NotAllowedToPromote => {
+            format!("{member} was not allowed to be promoted, because of its tag nofailover or failover_priority.")
+        }
     }
 }
 
-/// What can be done, one sentence each.
+/// What can be done, each action on one line with its command.
 pub fn ways_out(
     incident: &Incident,
     explanation: &Explanation,
     scope: Option<&str>,
     group: Option<u32>,
 ) -> Vec<String> {
-    let scope = scope.unwrap_or(UNNAMED);
-    let mut found: Vec<String> =
-        own_causes(incident, explanation).flat_map(|cause| ways_after(cause, incident, scope)).collect();
-    for way in incident.prediction.iter().flat_map(|prediction| &prediction.ways) {
-        let command = ways::command(&way.measure, scope, group).map(|it| format!(": {it}")).unwrap_or_default();
-        found.push(format!("{}{command}", ways::what(way)));
-    }
-    let mut known = std::collections::HashSet::new();
-    found.iter().map(|way| with_group(way, scope, group)).filter(|way| known.insert(way.clone())).collect()
+    remedies(incident, explanation, scope, group).iter().map(Advice::in_one_line).collect()
 }
 
-fn ways_after(cause: &Cause, incident: &Incident, scope: &str) -> Vec<String> {
-    let (scope, leader) = (quoted(scope), quoted(incident.leader.as_deref().unwrap_or("LEADER")));
-    let switchover = format!("patronictl switchover {scope} --leader {leader}");
+/// What can be done about the causes that the chain does not state.
+pub fn remedies(
+    incident: &Incident,
+    explanation: &Explanation,
+    scope: Option<&str>,
+    group: Option<u32>,
+) -> Vec<Advice> {
+    let scope = scope.unwrap_or(UNNAMED);
+    let mut found: Vec<Advice> =
+        own_causes(incident, explanation).flat_map(|cause| remedies_of(cause, incident, &quoted(scope))).collect();
+    for way in incident.prediction.iter().flat_map(|prediction| &prediction.ways) {
+        found.push(Advice { text: sentence(&ways::what(way)), run: ways::command(&way.measure, scope, group) });
+    }
+    let aimed = |text: String| with_group(&text, scope, group);
+    let found = found.into_iter().map(|Advice { text, run }| Advice { text: aimed(text), run: run.map(aimed) });
+    let mut known = std::collections::HashSet::new();
+    found.filter(|advice| known.insert(advice.in_one_line())).collect()
+}
+
+fn advice(text: impl Into<String>) -> Advice {
+    Advice::from(text.into())
+}
+
+fn command(text: impl Into<String>, run: String) -> Advice {
+    Advice { text: text.into(), run: Some(run) }
+}
+
+fn switchover(scope: &str, leader: Option<&str>) -> String {
+    format!("patronictl switchover {scope} --leader {}", quoted(leader.unwrap_or("LEADER")))
+}
+
+fn failover(scope: &str, candidate: &str) -> String {
+    format!("patronictl failover {scope} --candidate {}", quoted(candidate))
+}
+
+fn edit_config(scope: &str, setting: &str) -> String {
+    format!("patronictl edit-config {scope} -s {setting}")
+}
+
+/// `scope` is already quoted, here and in the functions that this one calls.
+fn remedies_of(cause: &Cause, incident: &Incident, scope: &str) -> Vec<Advice> {
+    let request = switchover(scope, incident.leader.as_deref());
     match cause {
         Cause::OtherLeader { leader: Some(leader), .. } => {
-            vec![format!("name the present leader: patronictl switchover {scope} --leader {}", quoted(leader))]
+            vec![command("Repeat the request with the current leader.", switchover(scope, Some(leader)))]
         }
-        Cause::OtherLeader { .. } | Cause::NoSuchMember(_) => vec![format!("check the names: patronictl list {scope}")],
-        Cause::PausedWithoutCandidate => {
-            vec![format!("name a candidate: {switchover} --candidate NODE"), format!("patronictl resume {scope}")]
+        Cause::OtherLeader { .. } | Cause::NoSuchMember(_) => {
+            vec![command("Check the member names, then repeat the request.", format!("patronictl list {scope}"))]
         }
+        Cause::PausedWithoutCandidate => vec![
+            command("Name a candidate.", format!("{request} --candidate NODE")),
+            command("Or resume the cluster first, if the maintenance is over.", format!("patronictl resume {scope}")),
+        ],
         Cause::NotSync { sync, is_failover, .. } => {
             let standby = sync.as_ref().and_then(|sync| sync.standbys.first()).filter(|name| *name != "*");
-            let to_standby = standby
-                .map(|it| format!("switch over to the synchronous standby: {switchover} --candidate {}", quoted(it)));
-            let failover = match is_failover {
-                true => "upgrade Patroni on the leader to 3.2.0 or newer, which allows the failover".to_owned(),
-                false => format!(
-                    "from 3.2.0 on, accept the possible loss of commits: patronictl failover {scope} --candidate {}",
-                    quoted(incident.candidate.as_deref().unwrap_or("NODE"))
-                ),
+            let to_standby = standby.map(|it| {
+                command("Switch over to the synchronous standby.", format!("{request} --candidate {}", quoted(it)))
+            });
+            let forced = if *is_failover {
+                advice("To allow this failover, upgrade Patroni on the leader to 3.2.0 or newer.")
+            } else {
+                let candidate = incident.candidate.as_deref().unwrap_or("NODE");
+                command(
+                    "If you accept possible data loss, force a failover (Patroni 3.2.0 or newer).",
+                    failover(scope, candidate),
+                )
             };
-            let off =
-                format!("turn synchronous_mode off first: patronictl edit-config {scope} -s synchronous_mode=false");
-            to_standby.into_iter().chain([failover, off]).collect()
+            let off = "Or turn synchronous_mode off and try again. While it is off, a failover can lose commits.";
+            to_standby.into_iter().chain([forced, command(off, edit_config(scope, "synchronous_mode=false"))]).collect()
         }
         Cause::NoSyncStandby if incident.causes.len() == 1 => {
-            vec!["start a standby, and repeat the request once it is synchronous".to_owned()]
+            vec![advice("Start a standby, and repeat the request once it is synchronous.")]
         }
         Cause::StrictWithoutStandby => vec![
-            "start a standby, and wait until it streams".to_owned(),
-            format!(
-                "let commits continue without one: patronictl edit-config {scope} -s synchronous_mode_strict=false"
-            ),
-        ],
-        Cause::Limited { member, limitation } => vec![match limitation {
-            Limitation::NotReachable => {
-                format!("check network, firewall and restapi.connect_address of {}", name(member))
-            }
-            Limitation::NotWatchdogCapable => format!("repair the watchdog device on {}", name(member)),
-            Limitation::NotAllowedToPromote => {
-                format!(
-                    "remove the tag nofailover, or failover_priority 0, of {}; then patronictl reload {scope}",
-                    name(member)
-                )
-            }
-        }],
-        Cause::AddressLeadsElsewhere { member, .. } => vec![format!(
-            "set restapi.connect_address in patroni.yml of {member} to an address that only {member} has, then patronictl reload \
-             {scope} {}",
-            quoted(member)
-        )],
-        Cause::TimelineBehind { member, .. } => vec![
-            format!(
-                "wait for one minute, and read PostgreSQL's log on {member}: it follows the new timeline by itself if it can"
-            ),
-            reinit("if it stays behind", &scope, member),
-        ],
-        Cause::Lags { member, .. } if incident.gate == Some(Gate::Race) => vec![
-            format!(
-                "start {}: it has the WAL that {member} lacks",
-                incident.leader.as_deref().filter(|leader| leader != member).unwrap_or("the former leader")
-            ),
-            format!(
-                "if that node is lost, accept the loss of those commits: patronictl failover {scope} --candidate {}",
-                quoted(member)
-            ),
-        ],
-        Cause::Lags { member, .. } => vec![
-            format!("wait until {member} has caught up: patronictl list {scope}"),
-            format!(
-                "if no other member can lead, accept the loss of the commits that it lacks: patronictl failover {scope} --candidate {}",
-                quoted(member)
+            advice("Start a standby, and wait until it streams."),
+            command(
+                "Or allow commits without a standby. These commits can be lost if the primary fails.",
+                edit_config(scope, "synchronous_mode_strict=false"),
             ),
         ],
         Cause::CheckpointInNextSegment(_) => vec![
-            format!("patronictl failover {scope} --candidate {}", quoted(replica(incident))),
-            format!(
-                "a limit above one WAL segment: patronictl edit-config {scope} -s maximum_lag_on_failover=33554432"
+            command("Promote a replica manually.", failover(scope, replica(incident))),
+            command(
+                "Or raise the lag limit to 32 MiB, which is more than one WAL segment. A failover can then lose that much WAL.",
+                edit_config(scope, "maximum_lag_on_failover=33554432"),
             ),
-            "upgrade Patroni to 2.1.0 or newer".to_owned(),
+            advice("To fix the bug, upgrade Patroni to 2.1.0 or newer."),
         ],
         Cause::NamedCandidateInQuorumMode(_) => vec![
-            format!("switch over without a candidate: {switchover}"),
-            format!(
-                "patronictl edit-config {scope} -s synchronous_node_count=2, and wait until the quorum in /sync is 0"
+            command("Switch over without a candidate. Patroni then chooses the new leader.", request),
+            command(
+                "Or make commits wait for two standbys, and try again when the quorum in the DCS key /sync is 0.",
+                edit_config(scope, "synchronous_node_count=2"),
             ),
-            "upgrade Patroni on the leader to 4.0.6 or newer".to_owned(),
+            advice("To fix the bug, upgrade Patroni on the leader to 4.0.6 or newer."),
         ],
         Cause::SlowShutdown { .. } if incident.outcome != Outcome::Accepted => {
-            vec!["wait: the switchover continues by itself; change nothing on the candidate".to_owned()]
+            vec![advice("Wait, because the switchover continues by itself. Do not change anything on the candidate.")]
         }
-        Cause::Paused => vec![format!("patronictl resume {scope}")],
-        Cause::Watchdog(_) => {
-            vec!["give Patroni access to the watchdog device, or set watchdog.mode to automatic".to_owned()]
+        Cause::Paused => {
+            vec![command("Resume the cluster to turn automatic failover on.", format!("patronictl resume {scope}"))]
         }
-        Cause::Finding { help, .. } => help.iter().cloned().collect(),
-        Cause::NotAllowed(_) => vec![
-            "send the user and password of restapi.authentication. patronictl does that if its own file has them, under restapi or ctl"
-                .to_owned(),
+        Cause::Finding { help, .. } => help.iter().map(advice).collect(),
+        Cause::NotAllowed(_) => vec![advice(
+            "Send the username and password from restapi.authentication. patronictl sends them if they are in its own \
+             configuration file, under restapi or ctl.",
+        )],
+        _ => remedies_on_member(cause, incident, scope),
+    }
+}
+
+fn remedies_on_member(cause: &Cause, incident: &Incident, scope: &str) -> Vec<Advice> {
+    let promote = |condition: &str, member: &str| {
+        let text =
+            format!("{condition}, promote {member} and accept the loss of the commits that it has not received.");
+        command(text, failover(scope, member))
+    };
+    match cause {
+        Cause::Limited { member, limitation } => vec![match limitation {
+            Limitation::NotReachable => {
+                advice(format!("Check the network, the firewall and restapi.connect_address of {}.", name(member)))
+            }
+            Limitation::NotWatchdogCapable => advice(format!("Repair the watchdog device on {}.", name(member))),
+            Limitation::NotAllowedToPromote => command(
+                format!(
+                    "Remove the tag nofailover (or failover_priority: 0) from {}, then reload Patroni.",
+                    name(member)
+                ),
+                format!("patronictl reload {scope}"),
+            ),
+        }],
+        // patronictl would send the reload to the wrong address, too.
+        Cause::AddressLeadsElsewhere { member, .. } => vec![command(
+            format!(
+                "In patroni.yml on {member}, set restapi.connect_address to an address that only {member} has. Then reload \
+                 Patroni on that host, with SIGHUP or with systemd."
+            ),
+            "systemctl reload patroni".to_owned(),
+        )],
+        Cause::TimelineBehind { member, .. } => vec![
+            advice(format!(
+                "Wait a minute, then read PostgreSQL's log on {member}. It switches to the new timeline by itself if it can."
+            )),
+            command(
+                format!(
+                    "If {member} stays behind, rebuild it from the leader. This deletes its data directory, with any commits that \
+                     only it has."
+                ),
+                format!("patronictl reinit {scope} {}", quoted(member)),
+            ),
         ],
+        Cause::Lags { member, .. } if incident.gate == Some(Gate::Race) => {
+            let former = incident.leader.as_deref().filter(|leader| leader != member).unwrap_or("the former leader");
+            vec![
+                advice(format!("Start {former}, because it has the WAL that {member} is missing.")),
+                promote(&format!("If {former} cannot be recovered"), member),
+            ]
+        }
+        Cause::Lags { member, .. } => vec![
+            command(
+                format!("Wait until {member} has caught up, then try again. This shows its lag."),
+                format!("patronictl list {scope}"),
+            ),
+            promote("If no other member can be the leader", member),
+        ],
+        Cause::Watchdog(_) => vec![advice(
+            "Give Patroni access to the watchdog device. Or set watchdog.mode to automatic, which allows a leader without this \
+             protection against split-brain.",
+        )],
         _ => Vec::new(),
     }
 }
 
-/// The last resort for a replica. `scope` is already quoted.
-fn reinit(condition: &str, scope: &str, member: &str) -> String {
-    format!(
-        "{condition}: patronictl reinit {scope} {} deletes its data directory, with any commits that only it has, and copies the leader's",
-        quoted(member)
-    )
+/// What keeps it from happening again, each action on one line with its command.
+pub fn prevention(incident: &Incident) -> Vec<String> {
+    precautions(incident).iter().map(Advice::in_one_line).collect()
 }
 
-/// What keeps it from happening again, one sentence each.
-pub fn prevention(incident: &Incident) -> Vec<String> {
-    let of_cause = |cause: &Cause| match cause {
-        Cause::StrictWithoutStandby if incident.causes.len() == 1 => {
-            Some("keep one more standby than synchronous_node_count")
+/// What keeps it from happening again.
+pub fn precautions(incident: &Incident) -> Vec<Advice> {
+    if let [Cause::StrictWithoutStandby] = incident.causes.as_slice() {
+        return vec![advice("Keep one more standby than synchronous_node_count.")];
+    }
+    if incident.causes.iter().any(|cause| matches!(cause, Cause::AddressLeadsElsewhere { .. })) {
+        return vec![advice("Run patrolint check on the files of all nodes before you deploy them.")];
+    }
+    match incident.gate {
+        Some(Gate::Leader) => {
+            let request = match (incident.action, &incident.candidate) {
+                (Action::Failover, candidate) => {
+                    format!("failover --candidate {}", quoted(candidate.as_deref().unwrap_or("NODE")))
+                }
+                (_, Some(candidate)) => format!("switchover --candidate {}", quoted(candidate)),
+                (_, None) => "switchover".to_owned(),
+            };
+            vec![command(
+                "Next time, test the request first. This changes nothing.",
+                format!("patrolint predict {request} --online"),
+            )]
         }
-        Cause::AddressLeadsElsewhere { .. } => {
-            Some("run patrolint check on the files of all nodes before they are deployed")
-        }
-        _ => None,
-    };
-    let of_gate = || match incident.gate? {
-        Gate::Leader => Some("before the next attempt run patrolint predict with --online"),
-        Gate::Race => Some("monitor patrolint quorum --online --require 1, which fails while no member can take over"),
-        Gate::Ctl | Gate::Api => None,
-    };
-    let found: std::collections::BTreeSet<&str> = incident.causes.iter().filter_map(of_cause).collect();
-    found.is_empty().then(of_gate).flatten().into_iter().chain(found).map(str::to_owned).collect()
+        Some(Gate::Race) => vec![command(
+            "Add this check to your monitoring. It fails when no replica could be promoted.",
+            "patrolint quorum --online --require 1".to_owned(),
+        )],
+        Some(Gate::Ctl | Gate::Api) | None => Vec::new(),
+    }
 }
 
 /// A replica that is concerned.
@@ -366,44 +448,65 @@ fn replica(incident: &Incident) -> &str {
 /// What remains possible.
 pub fn possible(open: &Open) -> String {
     match &open.cause {
-        Possible::Cause(cause) => of(cause).unwrap_or_default(),
+        Possible::Cause(cause) => return of(cause).map(|cause| format!("Not confirmed: {cause}")).unwrap_or_default(),
         Possible::ShutdownHeldUp => {
-            "what delayed the shutdown: a logical walsender that did not catch up, an archive_command with a backlog, or the checkpoint"
-                .to_owned()
+            "The input does not show what delayed the shutdown. It can be a logical walsender that did not catch up, an \
+             archive_command with a backlog, or the checkpoint."
         }
-        Possible::Scheduled => "it was accepted, and is scheduled".to_owned(),
+        Possible::Scheduled => "The request may have been accepted and scheduled for later.",
         Possible::LeaderRefuses => {
-            "what the leader found wrong: lag, timeline, an unreachable REST API, a tag, or the quorum".to_owned()
+            "The input does not show why the leader refused. It checks lag, timeline, tags and the quorum, and whether it can \
+             reach the candidate's REST API."
         }
         Possible::LeaderLost => {
-            "why the former leader was lost: its host, its network, PostgreSQL, or Patroni itself".to_owned()
+            "The input does not show why the former leader went down. It can be its host, its network, PostgreSQL or Patroni."
         }
-        Possible::NobodyRaces => "why no member takes the leader key: lag, timeline, a tag, /sync, or a pause".to_owned(),
+        Possible::NobodyRaces => {
+            "The input does not show why no member was promoted. It can be lag, an old timeline, a tag, the DCS key /sync, or \
+             a paused cluster."
+        }
         Possible::NotInSync => {
-            "a reason that Patroni does not log: with synchronous_mode the node is not in /sync or lacks votes, with failsafe_mode it is not \
-             in /failsafe".to_owned()
+            "There may be a reason that Patroni does not log. With synchronous_mode, the node may be missing from the DCS key \
+             /sync, or lack votes. With failsafe_mode, it may be missing from /failsafe."
         }
-        Possible::Origin => "how it came about".to_owned(),
-        Possible::Unknown => "what came of it".to_owned(),
+        Possible::Origin => "The input does not show what caused this.",
+        Possible::Unknown => "The input does not show the result.",
     }
+    .to_owned()
 }
 
-/// The command that shows whether something is so.
+/// How to find out whether something is so, on one line with its command.
 pub fn check(check: &Check, scope: Option<&str>) -> String {
+    inquiry(check, scope).in_one_line()
+}
+
+/// How to find out whether something is so.
+pub fn inquiry(check: &Check, scope: Option<&str>) -> Advice {
     let scope = quoted(scope.unwrap_or(UNNAMED));
-    let on = |node: &Option<String>| node.as_ref().map(|node| format!("on {node}: ")).unwrap_or_default();
+    let on = |node: &Option<String>| node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
     match check {
-        Check::Ask { url, from } => format!("{}curl -s {}", on(from), quoted(url)),
-        Check::Log { node, at } => format!("{}journalctl -u patroni{}", on(node), around(*at)),
-        Check::PostgresqlLog(node) => {
-            format!("{}journalctl -u patroni -n 200, and the newest file in PostgreSQL's log_directory", on(node))
+        Check::Ask { url, from } => {
+            command(format!("Test this address{}.", on(from)), format!("curl -s {}", quoted(url)))
         }
-        Check::Archiver(node) => {
-            format!("{}psql -c 'SELECT * FROM pg_stat_archiver', and PostgreSQL's log at that time", on(node))
+        Check::Log { node, at } => {
+            command(format!("Read Patroni's log{}.", on(node)), format!("journalctl -u patroni{}", around(*at)))
         }
-        Check::ControlData(node) => format!("{}pg_controldata DATA_DIRECTORY", on(node)),
-        Check::Configuration => format!("patronictl show-config {scope}"),
-        Check::List => format!("patronictl list {scope} -e, and the answer that the caller got"),
+        Check::PostgresqlLog(node) => command(
+            format!("Read the newest file in PostgreSQL's log_directory{}, and Patroni's log.", on(node)),
+            "journalctl -u patroni -n 200".to_owned(),
+        ),
+        Check::Archiver(node) => command(
+            format!("Read PostgreSQL's log{} for that time, and check the archiver.", on(node)),
+            "psql -c 'SELECT * FROM pg_stat_archiver'".to_owned(),
+        ),
+        Check::ControlData(node) => {
+            command(format!("Read the control data{}.", on(node)), "pg_controldata DATA_DIR".to_owned())
+        }
+        Check::Configuration => command("Check the dynamic configuration.", format!("patronictl show-config {scope}")),
+        Check::List => command(
+            "Check the response to the request, and the state of the members.",
+            format!("patronictl list {scope} -e"),
+        ),
     }
 }
 
@@ -413,43 +516,119 @@ fn around(at: Option<Stamp>) -> String {
     at.and_then(|at| at.before(SECONDS_BEFORE)).map(|since| format!(" --since '{since}'")).unwrap_or_default()
 }
 
-/// What was tried or happened, in a few words: `switchover pg1 → pg2`.
+/// What was tried or happened, in whole sentences that follow the word of [`outcome`].
 pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
     // What the user sees is the last symptom that goes on.
     let seen = explanation.chain.iter().max_by_key(|link| (link.is_ongoing, link.is_symptom));
-    let state = seen.map(|link| {
-        format!("{}{}", link.member.as_ref().map(|member| format!("{member}: ")).unwrap_or_default(), link.title)
-    });
     let is_change = incident.winner.is_some() || incident.gate.is_some() || incident.is_requested();
-    match state {
-        Some(state) if !is_change => state,
-        Some(state) if seen.is_some_and(|link| link.is_ongoing) && !is_race_first(incident) => {
-            format!("{}; {state}", change(incident))
-        }
+    match seen {
+        Some(link) if !is_change && explanation.is_ongoing => state(link),
+        Some(link) if !is_change => format!("This problem has ended: {}", state(link)),
+        Some(link) if link.is_ongoing && !is_race_first(incident) => format!("{} {}", change(incident), state(link)),
         _ => change(incident),
     }
 }
 
-fn change(incident: &Incident) -> String {
-    let leader = incident.leader.as_deref();
-    let to = incident.candidate.as_deref().or(incident.winner.as_deref());
-    let node = incident.nodes.first().map(|node| format!(" of {node}")).unwrap_or_default();
-    match incident.action {
-        Action::Switchover | Action::Failover => {
-            let target = to.map(|to| format!(" → {to}")).unwrap_or_default();
-            let source = leader.map(|name| format!(" {name}")).unwrap_or_default();
-            let is_scheduled = incident.evidence.iter().any(|line| line.text.starts_with("Manual scheduled "));
-            let reason = if is_scheduled { ", which was scheduled for this time" } else { "" };
-            format!("{}{source}{target}{reason}", action(incident.action))
-        }
-        Action::Demotion => format!("demotion{}", leader.map(|name| format!(" of {name}")).unwrap_or_default()),
-        Action::Join if node.is_empty() => "return of a replica to the cluster".to_owned(),
-        Action::Join => format!("return{node} to the cluster"),
-        Action::Loop => format!("HA loop{node}"),
-        Action::Outage if incident.nodes.is_empty() => "connection to the DCS".to_owned(),
-        Action::Outage => format!("connection of {} to the DCS", listed(&incident.nodes)),
-        Action::Write => format!("commits{}", leader.map(|name| format!(" on {name}")).unwrap_or_default()),
+/// The title of a cause page, with the member that it is about.
+fn state(link: &ChainLink) -> String {
+    let Some(member) = &link.member else { return format!("{}.", link.title) };
+    let predicate = ["A member ", "A replica "].iter().find_map(|subject| link.title.strip_prefix(subject));
+    // The member of a link can also be the one that logged the failure of another.
+    match predicate.filter(|_| link.message.starts_with(&format!("{member} "))) {
+        Some(predicate) => format!("{member} {predicate}."),
+        None => format!("{} ({member}).", link.title),
     }
+}
+
+fn change(incident: &Incident) -> String {
+    let (leader, node) = (incident.leader.as_deref(), incident.nodes.first().map(String::as_str));
+    match incident.action {
+        Action::Switchover | Action::Failover => leader_change(incident),
+        Action::Demotion => format!("{} stepped down.", leader.unwrap_or("The leader")),
+        Action::Join => format!("{} could not rejoin the cluster.", node.unwrap_or("A replica")),
+        Action::Loop => format!("Patroni's HA loop failed on {}.", node.unwrap_or("a member")),
+        Action::Outage if incident.nodes.is_empty() => "Patroni could not reach the DCS.".to_owned(),
+        Action::Outage => format!("{} could not reach the DCS.", listed(&incident.nodes)),
+        Action::Write => format!("Commits were blocked on {}.", leader.unwrap_or("the primary")),
+    }
+}
+
+/// `Switchover pg1 → pg2 was refused by the leader.`
+fn leader_change(incident: &Incident) -> String {
+    let kind = if incident.action == Action::Switchover { "Switchover" } else { "Failover" };
+    let change = match (&incident.leader, incident.candidate.as_ref().or(incident.winner.as_ref())) {
+        (Some(from), Some(to)) => format!("{kind} {from} → {to}"),
+        (Some(from), None) => format!("{kind} from {from}"),
+        (None, Some(to)) => format!("{kind} to {to}"),
+        (None, None) => format!("A {}", action(incident.action)),
+    };
+    let is_scheduled = incident.evidence.iter().any(|line| line.text.starts_with("Manual scheduled "));
+    let scheduled = if is_scheduled { " (scheduled)" } else { "" };
+    let result = match (incident.outcome, incident.gate, &incident.winner) {
+        (Outcome::Accepted, _, Some(_)) => "was completed".to_owned(),
+        (Outcome::Accepted, _, None) => "was accepted".to_owned(),
+        (Outcome::Unknown, ..) => "was requested, but the input does not show the result".to_owned(),
+        (_, Some(Gate::Race), None) => format!("failed, because {}", gate(Gate::Race)),
+        (_, Some(by), _) if by != Gate::Race => format!("was refused {}", gate(by)),
+        (Outcome::Refused, ..) => "was refused".to_owned(),
+        (Outcome::Failed, _, Some(winner)) => format!("ran into problems, and {winner} became the leader"),
+        (Outcome::Failed, _, None) => "failed".to_owned(),
+    };
+    format!("{change}{scheduled} {result}.")
+}
+
+/// What the incident cost: downtime, data loss, split-brain.
+pub fn impact(incident: &Incident, explanation: &Explanation) -> Vec<String> {
+    let mut impact = explanation.impact.clone();
+    let states_loss = impact.iter().any(|text| ["lost", "loss", "lose", "WAL"].iter().any(|word| text.contains(word)));
+    if incident.action == Action::Failover && incident.winner.is_some() && !explanation.is_routine && !states_loss {
+        impact.push("patrolint cannot tell whether there was data loss.".to_owned());
+    }
+    let is_refused = incident.outcome == Outcome::Refused && incident.gate.is_some_and(|gate| gate != Gate::Race);
+    if is_refused && impact.is_empty() && incident.winner.is_none() {
+        impact.push("The request itself caused no downtime and no data loss.".to_owned());
+    }
+    impact
+}
+
+/// What to put in place of the capital words in these commands, if they have any.
+pub fn placeholders(commands: &[String]) -> Option<String> {
+    const MEANINGS: [(&str, &str); 24] = [
+        (UNNAMED, "the cluster name (scope in patroni.yml)"),
+        ("ACCOUNT", "the service account"),
+        ("BIN_DIR", "PostgreSQL's bin directory"),
+        ("CA_FILE", "the path of the CA certificate"),
+        ("CERT_FILE", "the path of the certificate"),
+        ("DATA_DIR", "PostgreSQL's data directory"),
+        ("DCS_HOST", "the address of a DCS server"),
+        ("DCS_PORT", "the port of the DCS"),
+        ("ETCD_HOST", "the address of an etcd server"),
+        ("HOST", "the server's address"),
+        ("LEADER", "the leader"),
+        ("MEMBER", "the member"),
+        ("NAME", "the actual name"),
+        ("NAMESPACE", "the namespace"),
+        ("NODE", "the member's name"),
+        ("PATH", "the actual path"),
+        ("PATRONI_YML", "the path of Patroni's configuration file"),
+        ("POD", "the pod's name"),
+        ("PORT", "the port"),
+        ("PRIMARY", "the primary's address"),
+        ("ROLE", "the role's name"),
+        ("SIZE", "the size that you want"),
+        ("USER", "the user's name"),
+        ("VALUE", "the value that you want"),
+    ];
+    let is_used = |name: &str| {
+        let mut outside_sql = commands.iter().filter(|command| !command.contains(&format!("ALTER {name}")));
+        outside_sql.any(|it| it.split(|it: char| !it.is_alphanumeric() && !"_$".contains(it)).any(|word| word == name))
+    };
+    let used: Vec<String> = MEANINGS
+        .iter()
+        .filter(|(name, _)| is_used(name))
+        .map(|(name, meaning)| format!("{name} with {meaning}"))
+        .collect();
+    (!used.is_empty()).then(|| format!("Replace {}.", listed(&used)))
 }
 
 /// Who refused.
@@ -458,7 +637,7 @@ pub fn gate(gate: Gate) -> &'static str {
         Gate::Ctl => "by patronictl",
         Gate::Api => "by the REST API",
         Gate::Leader => "by the leader",
-        Gate::Race => "no member took over",
+        Gate::Race => "no member was promoted",
     }
 }
 

@@ -68,7 +68,7 @@ pub(super) fn impact(episode: &Incident, observations: &Observations) -> Option<
         }
         (_, Some(resumed)) => format!("Writes were down for up to {}.", between(last_led?, resumed)),
         (stopped, None) if episode.outcome == Outcome::Failed => {
-            format!("No member is seen to accept writes after {}.", stopped.map_or(begun, |(time, _)| time))
+            format!("The logs show no member accepting writes after {}.", stopped.map_or(begun, |(time, _)| time))
         }
         _ => return None,
     })

@@ -108,7 +108,7 @@ impl<'p> Maker<'_, 'p> {
             chain.iter().any(|(it, _)| it.is_ongoing() && it.page.front.incident == Some(Action::Failover));
         if has_no_primary && incident.winner.is_some() {
             (incident.outcome, incident.winner) = (Outcome::Failed, None);
-            explanation.impact.insert(0, "No member is seen to accept writes.".to_owned());
+            explanation.impact.insert(0, "The logs show no member accepting writes.".to_owned());
         } else {
             explanation.impact.splice(..0, downtime::impact(&incident, self.observations).filter(|_| has_stepped_down));
         }

@@ -1,0 +1,190 @@
+//! One cause on several nodes is one finding for people. Formats for programs keep an entry for each.
+
+use std::collections::{HashMap, HashSet};
+use std::hash::Hash;
+
+use crate::evidence::Snapshot;
+use crate::report::terminal::listed;
+use crate::rules::finding::Finding;
+
+/// Findings of one rule that differ only in their nodes, and in the addresses and measurements of these.
+#[derive(Debug)]
+pub(crate) struct FindingGroup<'a> {
+    /// At least one. All have the same code, severity and confidence.
+    pub findings: Vec<&'a Finding>,
+    /// What is wrong, on one line.
+    pub message: String,
+    /// The messages with other values, which `message` only counts.
+    pub similar: Vec<String>,
+    pub notes: Vec<String>,
+    /// What to do. It has a line for each node if they need different commands.
+    pub help: Option<String>,
+}
+
+/// A text of a finding, and the member that the finding is about.
+type MemberText<'a> = (&'a str, Option<&'a str>);
+
+/// The groups, in order of first appearance.
+pub(crate) fn grouped<'a>(
+    findings: impl IntoIterator<Item = &'a Finding>,
+    snapshot: &Snapshot,
+) -> Vec<FindingGroup<'a>> {
+    let members = member_names(snapshot);
+    let groups = grouped_by(findings, |finding| {
+        let labels = finding.labels.first().map(|label| label.text.as_str());
+        let is_of_member = tokens(&finding.message).any(|token| members.contains(token));
+        let shapes: Vec<String> = texts(finding).chain(labels).map(|it| shape(it, &members, is_of_member)).collect();
+        let cause = finding.caused_by.as_ref().map(|cause| &cause.code);
+        ((&finding.code, finding.severity, finding.confidence, cause, finding.help.is_some(), shapes), finding)
+    });
+    groups.into_iter().map(|(_, findings)| FindingGroup::of(findings, &members, snapshot)).collect()
+}
+
+impl<'a> FindingGroup<'a> {
+    /// The finding that stands for all.
+    pub(crate) fn first(&self) -> &'a Finding {
+        self.findings[0]
+    }
+
+    fn of(findings: Vec<&'a Finding>, members: &HashSet<&str>, snapshot: &Snapshot) -> Self {
+        let subject = |finding: &&'a Finding| texts(finding).flat_map(tokens).find(|token| members.contains(token));
+        let subjects: Vec<Option<&str>> = findings.iter().map(subject).collect();
+        let column = |text: &dyn Fn(&'a Finding) -> Option<&'a String>| -> Vec<MemberText<'a>> {
+            findings.iter().zip(&subjects).filter_map(|(it, member)| Some((text(it)?.as_str(), *member))).collect()
+        };
+        let (message, similar) = common_message(&column(&|it| Some(&it.message)));
+        let notes = (0..findings[0].notes.len()).flat_map(|index| common_notes(&column(&|it| it.notes.get(index))));
+        let notes = notes.collect();
+        let helps = column(&|it| it.help.as_ref());
+        let help = (!helps.is_empty()).then(|| common_help(&helps).unwrap_or_else(|| each_help(&findings, snapshot)));
+        Self { findings, message, similar, notes, help }
+    }
+}
+
+fn common_message(messages: &[MemberText<'_>]) -> (String, Vec<String>) {
+    let (first, others) = (messages[0].0, distinct(messages.iter().map(|it| it.0)).split_off(1));
+    if others.is_empty() {
+        return (first.to_owned(), others);
+    }
+    let Some(members) = differing_members(messages) else {
+        return (format!("{first} (and {} more like it)", others.len()), others);
+    };
+    let message = with_all(first, &members, &["on", "of", "for"]);
+    (message.unwrap_or_else(|| format!("{first}; the same applies to {}", listed(&members[1..]))), Vec::new())
+}
+
+fn common_notes(notes: &[MemberText<'_>]) -> Vec<String> {
+    let common = differing_members(notes).and_then(|members| with_all(notes[0].0, &members, &["on", "On"]));
+    common.map_or_else(|| distinct(notes.iter().map(|it| it.0)), |note| vec![note])
+}
+
+/// A list of names never goes into a command, nor into advice that would take all members down at once.
+fn common_help(helps: &[MemberText<'_>]) -> Option<String> {
+    let first = helps[0].0;
+    if helps.iter().all(|(help, _)| *help == first) {
+        return Some(first.to_owned());
+    }
+    // Only one member can be promoted, so such helps are alternatives.
+    let members = differing_members(helps).filter(|_| !first.contains("--candidate"))?;
+    let is_disruptive = ["restart", "stop", "reboot", "reinit", "upgrade"].iter().any(|word| first.contains(word));
+    let others = listed(&members[1..]);
+    if is_disruptive {
+        return Some(format!("{first}\ndo the same for {others}, one member at a time"));
+    }
+    with_all(first, &members, &["on"]).or_else(|| Some(format!("{first}\ndo the same for {others}")))
+}
+
+/// Each help, behind its location if that is all that the finding points at.
+fn each_help(findings: &[&Finding], snapshot: &Snapshot) -> String {
+    let lines = findings.iter().filter_map(|finding| {
+        let help = finding.help.as_ref()?;
+        let [label] = finding.labels.as_slice() else { return Some(help.clone()) };
+        let source = snapshot.sources.get(label.span.source);
+        let line = source.line_of(label.span.start);
+        Some(if source.has_lines { format!("{}:{line}: {help}", source.name) } else { help.clone() })
+    });
+    distinct(lines).join("\n")
+}
+
+/// The members, if the texts differ in nothing else.
+fn differing_members(texts: &[MemberText<'_>]) -> Option<Vec<String>> {
+    fn masked<'t>((text, member): MemberText<'t>) -> impl Iterator<Item = Option<&'t str>> {
+        tokens(text).map(move |token| (Some(token) != member).then_some(token))
+    }
+    let is_alike = texts.iter().all(|text| text.1.is_some() && masked(*text).eq(masked(texts[0])));
+    is_alike.then(|| distinct(texts.iter().filter_map(|it| it.1)))
+}
+
+/// The text with all members in place of the first, if that is named once, behind one of these words.
+fn with_all(text: &str, members: &[String], prepositions: &[&str]) -> Option<String> {
+    let tokens: Vec<&str> = tokens(text).collect();
+    let at = tokens.iter().position(|token| *token == members[0])?;
+    let (before, after) = (&tokens[..at], &tokens[at + 1..]);
+    let is_introduced = matches!(before, [.., word, " "] if prepositions.contains(word));
+    let is_whole_word = matches!(after, [] | ["."] | [" " | "," | ";" | ")", ..] | [":" | ".", " ", ..]);
+    (is_introduced && is_whole_word && !after.contains(&tokens[at]))
+        .then(|| [before.concat(), listed(members), after.concat()].concat())
+}
+
+/// A text without what differs from node to node.
+fn shape(text: &str, members: &HashSet<&str>, is_of_member: bool) -> String {
+    let is_address = |word: &str| {
+        let word = word.trim_end_matches([',', ':', ';']);
+        word.split('/').next().is_some_and(|host| host.parse::<core::net::IpAddr>().is_ok())
+            || word.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok())
+    };
+    let is_measured = |token: &str| is_of_member && token.starts_with(|it: char| it.is_ascii_digit());
+    let words = text.split(' ').filter(|word| !is_address(word));
+    words.flat_map(tokens).filter(|token| !members.contains(token) && !is_measured(token)).collect::<Vec<_>>().join(" ")
+}
+
+/// The names in a text, and each character between them. A dot within a name belongs to it.
+fn tokens(mut text: &str) -> impl Iterator<Item = &str> {
+    let is_of_name = |it: char| it.is_alphanumeric() || matches!(it, '_' | '-' | '.');
+    std::iter::from_fn(move || {
+        let first = text.chars().next()?;
+        let name = if first == '.' { "" } else { text.split(|it| !is_of_name(it)).next()?.trim_end_matches('.') };
+        let token;
+        (token, text) = text.split_at(name.len().max(first.len_utf8()));
+        Some(token)
+    })
+}
+
+fn texts(finding: &Finding) -> impl Iterator<Item = &str> {
+    std::iter::once(&finding.message).chain(&finding.help).chain(&finding.notes).map(String::as_str)
+}
+
+/// Names without a letter are left out, because they cannot be told from numbers.
+fn member_names(snapshot: &Snapshot) -> HashSet<&str> {
+    let mut names: HashSet<&str> = snapshot.configurations.iter().filter_map(|file| file.node.as_deref()).collect();
+    for cluster in &snapshot.clusters {
+        let keys = cluster.dcs.iter().flat_map(|dcs| dcs.keys.keys());
+        names.extend(keys.filter_map(|key| key.strip_prefix("members/")));
+        names.extend(cluster.rest.keys().map(String::as_str));
+    }
+    names.retain(|name| name.contains(char::is_alphabetic));
+    names
+}
+
+/// Each text once, in order of first appearance.
+pub(super) fn distinct(texts: impl IntoIterator<Item = impl Into<String>>) -> Vec<String> {
+    let mut known = HashSet::new();
+    texts.into_iter().map(Into::into).filter(|text: &String| known.insert(text.clone())).collect()
+}
+
+/// The values of each key, keys in order of first appearance.
+pub(super) fn grouped_by<T, K: Clone + Eq + Hash, V>(
+    items: impl IntoIterator<Item = T>,
+    key_and_value: impl Fn(T) -> (K, V),
+) -> Vec<(K, Vec<V>)> {
+    let mut groups: Vec<(K, Vec<V>)> = Vec::new();
+    let mut known: HashMap<K, usize> = HashMap::new();
+    for (key, value) in items.into_iter().map(key_and_value) {
+        let place = *known.entry(key.clone()).or_insert(groups.len());
+        match groups.get_mut(place) {
+            Some((_, values)) => values.push(value),
+            None => groups.push((key, vec![value])),
+        }
+    }
+    groups
+}

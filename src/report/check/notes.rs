@@ -1,0 +1,65 @@
+//! Notes in a few rows, so that they do not bury the answer.
+
+use crate::report::check::grouping::{FindingGroup, distinct};
+use crate::report::check::help::first_command;
+use crate::report::check::known_bugs::KnownBugs;
+use crate::report::document::{Block, Cell, Document, Role};
+use crate::report::palette::Tone;
+use crate::report::terminal::{Look, counted};
+use crate::rules::finding::Severity;
+
+/// The column at which the text behind a code begins.
+const TEXT_COLUMN: usize = 10;
+/// So many codes fit into the row that counts the remaining notes.
+const MAX_CODES: usize = 7;
+
+/// Adds as many notes as fit into `room` rows, but at least one, and the codes of the others. Helps take the rows that are left.
+pub(super) fn add(notes: &[&FindingGroup<'_>], bugs: &[KnownBugs<'_>], room: usize, out: &mut Document<'_>) {
+    if notes.is_empty() && bugs.is_empty() {
+        return;
+    }
+    let height = |text: &String| rows(TEXT_COLUMN, TEXT_COLUMN, text);
+    let bugs: Vec<String> = bugs.iter().map(KnownBugs::in_brief).collect();
+    let mut room = room.saturating_sub(bugs.iter().map(height).sum());
+    let mut shown = 0;
+    for note in notes {
+        let needed = height(&note.message);
+        if room < needed + usize::from(shown + 1 < notes.len()) && 0 < shown {
+            break;
+        }
+        (room, shown) = (room.saturating_sub(needed), shown + 1);
+    }
+    let (shown, others) = notes.split_at(shown);
+    let mut list = Document::of_lines();
+    list.heading(0, "Optional (-v shows these notes in full)");
+    for note in shown {
+        add_row(&note.first().code, &note.message, &mut list);
+        let help = note.help.as_ref().map(|help| format!("help: {help}")).filter(|_| others.is_empty());
+        // A command must not be broken across rows.
+        if let Some(help) =
+            help.filter(|help| height(help) <= room && (height(help) == 1 || first_command(help).is_none()))
+        {
+            room -= height(&help);
+            add_row("", &help, &mut list);
+        }
+    }
+    if !others.is_empty() {
+        let mut codes = distinct(others.iter().map(|note| &note.first().code));
+        let rest = if MAX_CODES < codes.len() { ", …" } else { "" };
+        codes.truncate(MAX_CODES);
+        list.paragraph(2, 2, format!("{}: {}{rest}", counted(others.len(), "more note"), codes.join(", ")));
+    }
+    bugs.iter().for_each(|text| add_row("Bugs", text, &mut list));
+    list.gap();
+    out.push(Block::Finding(Severity::Note, list));
+}
+
+/// The rows that a text takes in 80 columns. What is shown does not depend on the actual terminal.
+pub(super) fn rows(indent: usize, hang: usize, text: &str) -> usize {
+    Look::new(false, Some(80)).wrap(&" ".repeat(indent), &" ".repeat(hang), text).lines().count()
+}
+
+fn add_row(code: &str, text: &str, out: &mut Document<'_>) {
+    let padding = " ".repeat((TEXT_COLUMN - 2).saturating_sub(code.len()).max(1));
+    out.line(Role::Field, 2, [Tone::Severity(Severity::Note).of(code), Cell::new(padding)], Some(TEXT_COLUMN), text);
+}
