@@ -494,8 +494,8 @@ fn a_changed_environment_takes_a_restart_of_patroni() {
 #[test]
 fn an_environment_that_stays_is_over_both() {
     let files = [
-        ("a.yml", "name: pg1\nscope: demo\nlog: {level: INFO, dir: /old}\npostgresql: {data_dir: /data}\n"),
-        ("b.yml", "name: pg1\nscope: demo\nlog: {level: ERROR, dir: /new}\npostgresql: {data_dir: /data}\n"),
+        ("a.yml", "name: pg1\nscope: demo\nlog: {level: INFO, dateformat: a}\npostgresql: {data_dir: /data}\n"),
+        ("b.yml", "name: pg1\nscope: demo\nlog: {level: ERROR, dateformat: b}\npostgresql: {data_dir: /data}\n"),
         ("node.env", "PATRONI_LOG_LEVEL=DEBUG\n"),
         ("none.env", ""),
     ];
@@ -504,13 +504,27 @@ fn an_environment_that_stays_is_over_both() {
     let takes = |arguments: &[&str]| takes("stays-parts", arguments);
     let (a, b, env, none) = (at("a.yml"), at("b.yml"), at("node.env"), at("none.env"));
     // The file's level gives way, before as after.
-    let kept = ["log.dir: reload (a.yml:3 → b.yml:3)", "log.level: nothing (a.yml:3 → b.yml:3)"];
+    let kept = ["log.dateformat: reload (a.yml:3 → b.yml:3)", "log.level: nothing (a.yml:3 → b.yml:3)"];
     assert_eq!(takes(&["-c", &a, "-c", &b, "--env-file", &env]), kept);
     assert_eq!(takes(&[&a, &b, "--env-file", &env]), kept);
     // It counts once the variable is gone: not with a reload, which still finds the variable.
-    let gone =
-        ["log.level: restart-patroni (node.env/PATRONI_LOG_LEVEL → b.yml:3)", "log.dir: reload (a.yml:3 → b.yml:3)"];
+    let gone = [
+        "log.level: restart-patroni (node.env/PATRONI_LOG_LEVEL → b.yml:3)",
+        "log.dateformat: reload (a.yml:3 → b.yml:3)",
+    ];
     assert_eq!(takes(&["-c", &a, "-c", &b, "--env-file", &env, "--env-file", &none]), gone);
+}
+
+/// `PatroniLogger.reload_config` keeps a file handler that exists, whatever its directory.
+#[test]
+fn another_log_directory_needs_a_restart() {
+    let files = [
+        ("a.yml", "name: pg1\nscope: demo\nlog: {dir: /old}\npostgresql: {data_dir: /data}\n"),
+        ("b.yml", "name: pg1\nscope: demo\nlog: {dir: /new}\npostgresql: {data_dir: /data}\n"),
+    ];
+    let folder = folder("diff", "log-directory", &files);
+    let [a, b] = ["a.yml", "b.yml"].map(|name| folder.join(name).display().to_string());
+    assert_eq!(takes("log-directory-parts", &[&a, &b]), ["log.dir: restart-patroni (a.yml:3 → b.yml:3)"]);
 }
 
 #[test]

@@ -5,17 +5,19 @@ use crate::model::config::schema::{self, Key, Kind, Place, Standing};
 const HEAD: &str = "\
 # Configuration keys
 
-Every key that Patroni 2.0.0 to 4.1.5 reads, as `patrolint check` judges it. `{a,b}` is either of two names, `*` any name, and `[]` an
-item of a list. A key without releases is read by all of them. Written by `patrolint schema table`.
+This page lists every key that Patroni 2.0.0 to 4.1.5 reads. `patrolint explain KEY` prints one entry, and `patrolint schema table`
+generates the page.
+
+In a key, `{a,b}` stands for either name, `*` for any name, and `[]` for a list item. If no versions are given, all versions read the key.
 ";
 
 /// All keys, by the configuration that they stand in.
 pub fn key_table() -> String {
     let mut text = HEAD.to_owned();
     for (place, heading) in [
-        (Place::Local, "The node's own configuration: patroni.yml and the environment"),
-        (Place::Dynamic, "The dynamic configuration: /config in the DCS, and bootstrap.dcs"),
-        (Place::Both, "In either; the node's own configuration takes precedence"),
+        (Place::Local, "Local configuration: patroni.yml and the environment"),
+        (Place::Dynamic, "Dynamic configuration: /config in the DCS, and bootstrap.dcs"),
+        (Place::Both, "Local or dynamic: the local value takes precedence"),
     ] {
         text.push_str(&format!("\n## {heading}\n\n| key | {} |\n", COLUMNS.join(" | ")));
         text.push_str("|---|---|---|---|---|---|---|\n");
@@ -29,7 +31,7 @@ fn row(key: &Key) -> String {
 }
 
 /// The titles of [`cells`].
-pub const COLUMNS: [&str; 6] = ["what it is", "value", "default", "a change takes effect", "releases", "environment"];
+pub const COLUMNS: [&str; 6] = ["description", "value", "default", "a change takes effect", "versions", "environment"];
 
 /// What is known of a key, in Markdown.
 pub fn cells(key: &Key) -> [String; 6] {

@@ -123,7 +123,7 @@ class Editing(unittest.IsolatedAsyncioTestCase):
         self.assertIn('retry_timeout', pathlib.Path(to_fs_path(pages[0].uri)).read_text())
         await self.type(self.text + 'fails')
         self.assertIn('failsafe_mode: ', await self.complete('fails'))
-        self.assertIn('releases: since 3.0.0', await self.type(self.text + 'afe_mode: true') and await self.hover('fails'))
+        self.assertIn('versions: since 3.0.0', await self.type(self.text + 'afe_mode: true') and await self.hover('fails'))
 
     async def test_pg_hba(self):
         found = await self.open('pg_hba.conf', 'local all all peer\nhostssl all all 192.0.2.0/24 md6\n')

@@ -23,7 +23,7 @@ pub(super) const KEYS: &[Key] = &[
         .need(Need::Patroni)
         .apply(RESTART)
         .env(),
-    local("namespace", Kind::Name, "Where the DCS keeps the keys of clusters.")
+    local("namespace", Kind::Name, "Path in the DCS under which Patroni stores the keys of its clusters.")
         .default("/service")
         .apply(RESTART)
         .env()
@@ -31,7 +31,7 @@ pub(super) const KEYS: &[Key] = &[
     local(
         "thread_pool_size",
         INT.minimum(5).exact().kind(),
-        "Threads that query other members; fewer than 5 count as 5.",
+        "Number of threads that query other members. Patroni uses at least 5.",
     )
     .default("5")
     .apply(RESTART)
@@ -41,7 +41,7 @@ pub(super) const KEYS: &[Key] = &[
     local(
         "thread_stack_size",
         PARSED.minimum(65_536).multiple_of(65_536).base("B").exact().kind(),
-        "Stack of each thread.",
+        "Stack size of each thread.",
     )
     .default("524288")
     .apply(RESTART)
@@ -49,15 +49,15 @@ pub(super) const KEYS: &[Key] = &[
     .env()
     .env_typed(&[]),
     // ---------------------------------------------------------------------------------------------------- log
-    local("log", Kind::Section, "Patroni's own log."),
-    local("log.type", one_of(&["plain", "json"], false), "Form of the lines.")
+    local("log", Kind::Section, "Settings for Patroni's own log."),
+    local("log.type", one_of(&["plain", "json"], false), "Whether the log is written as plain text or JSON.")
         .default("plain")
         .releases(&[(v(3, 3, 0), None)])
         .env(),
     local(
         "log.level",
         one_of(&["DEBUG", "INFO", "WARN", "WARNING", "ERROR", "FATAL", "CRITICAL"], false),
-        "What is written.",
+        "Lowest level of the messages that are logged.",
     )
     .default("INFO")
     .env(),
@@ -67,55 +67,73 @@ pub(super) const KEYS: &[Key] = &[
     local(
         "log.format",
         Kind::Or(&[Kind::Text, Kind::List(&Kind::Or(&[Kind::Text, Kind::Map(&Kind::Text)]))]),
-        "Format of a line; with type json also a list of fields.",
+        "Format of a log line. For a JSON log, it can also be a list of fields.",
     )
     .holds(Content::Name)
     .default("'%(asctime)s %(levelname)s: %(message)s'")
     .env()
     .env_typed(&[(v(3, 3, 0), None)]),
-    local("log.dateformat", Kind::Text, "Format of the time.").holds(Content::Name).env(),
-    local("log.static_fields", TEXT_MAP, "Fields that every line of type json has.")
+    local("log.dateformat", Kind::Text, "Format of the timestamps in the log.").holds(Content::Name).env(),
+    local("log.static_fields", TEXT_MAP, "Fixed fields that are added to every line of a JSON log.")
         .holds(Content::Argument)
         .releases(&[(v(3, 3, 0), None)])
         .env(),
-    local("log.max_queue_size", AS_IS.exact().kind(), "Lines that wait to be written; more are dropped.")
-        .default("1000")
-        .env()
-        .env_typed(PARSED_SINCE),
-    local("log.dir", Kind::Path, "Directory of log files; without it the log goes to standard error.").env(),
-    local("log.file_num", INT.exact().kind(), "Old log files that are kept.")
+    local(
+        "log.max_queue_size",
+        AS_IS.exact().kind(),
+        "Maximum number of log messages waiting to be written. Further messages are dropped.",
+    )
+    .default("1000")
+    .env()
+    .env_typed(PARSED_SINCE),
+    local(
+        "log.dir",
+        Kind::Path,
+        "Directory for log files, instead of standard error. Adding or removing the key only needs a reload.",
+    )
+    .apply(RESTART)
+    .env(),
+    local("log.file_num", INT.exact().kind(), "Number of rotated log files to keep.")
         .default("4")
         .env()
         .env_typed(PARSED_SINCE),
-    local("log.file_size", INT.unit("bytes").exact().kind(), "Size at which a new log file begins.")
+    local("log.file_size", INT.unit("bytes").exact().kind(), "Size at which the log file is rotated.")
         .default("25000000")
         .env()
         .env_typed(PARSED_SINCE),
     local("log.mode", PARSED.minimum(0).maximum(0o777).exact().kind(), "Permissions of log files.")
         .releases(&[(v(4, 0, 0), None)])
         .env(),
-    local("log.loggers", TEXT_MAP, "Levels of single Python modules.").holds(Content::Word).env(),
-    local("log.deduplicate_heartbeat_logs", TRUTHY, "Leaves out heartbeat lines that repeat the last one.")
+    local("log.loggers", TEXT_MAP, "Log levels for individual Python modules.").holds(Content::Word).env(),
+    local("log.deduplicate_heartbeat_logs", TRUTHY, "Omits a heartbeat message if it is the same as the previous one.")
         .default("false")
         .releases(&[(v(4, 1, 0), None)])
         .env(),
     // ---------------------------------------------------------------------------------------------------- bootstrap
-    local("bootstrap", Kind::Section, "What a new cluster starts with; read once."),
-    local("bootstrap.dcs", Kind::Section, "The dynamic configuration that a new cluster starts with.")
-        .need(Need::Validator)
-        .apply(BOOTSTRAP),
-    local("bootstrap.method", Kind::Text, "How the cluster is initialised: initdb, or a section of this name.")
-        .holds(Content::Name)
-        .default("initdb")
-        .apply(BOOTSTRAP),
+    local("bootstrap", Kind::Section, "Settings for creating a new cluster. They are used only once."),
+    local(
+        "bootstrap.dcs",
+        Kind::Section,
+        "Initial dynamic configuration of a new cluster. Later changes here have no effect.",
+    )
+    .need(Need::Validator)
+    .apply(BOOTSTRAP),
+    local(
+        "bootstrap.method",
+        Kind::Text,
+        "How the cluster is initialised: initdb, or the name of a custom section under bootstrap.",
+    )
+    .holds(Content::Name)
+    .default("initdb")
+    .apply(BOOTSTRAP),
     local(
         "bootstrap.initdb",
         Kind::Lenient(&Kind::List(&Kind::Or(&[Kind::Text, TEXT_MAP])), &[TEXT_MAP]),
-        "Options of initdb.",
+        "Options that are passed to initdb.",
     )
     .holds(Content::Name)
     .apply(BOOTSTRAP),
-    local("bootstrap.post_bootstrap", Kind::Text, "Command that runs when the cluster is initialised.")
+    local("bootstrap.post_bootstrap", Kind::Text, "Command that runs after the cluster has been initialised.")
         .holds(Content::Command)
         .apply(BOOTSTRAP)
         .unchecked(),
@@ -124,33 +142,37 @@ pub(super) const KEYS: &[Key] = &[
         .standing(Standing::Renamed("bootstrap.post_bootstrap"))
         .apply(BOOTSTRAP)
         .unchecked(),
-    local("bootstrap.pg_hba", TEXTS, "Lines for pg_hba.conf, used only without postgresql.pg_hba.")
+    local("bootstrap.pg_hba", TEXTS, "Initial lines for pg_hba.conf. They are ignored if postgresql.pg_hba is set.")
         .holds(Content::Access)
         .apply(BOOTSTRAP)
         .unchecked(),
-    local("bootstrap.users", Kind::Section, "Roles to create.")
+    local("bootstrap.users", Kind::Section, "Roles to create in a new cluster.")
         .apply(BOOTSTRAP)
         .standing(Standing::Deprecated("create roles with bootstrap.post_bootstrap"))
         .releases(&[(v(2, 0, 0), Some(v(4, 0, 0)))])
         .unchecked(),
-    local("bootstrap.users.*", Kind::Section, "A role.")
+    local("bootstrap.users.*", Kind::Section, "A role to create, by name.")
         .apply(BOOTSTRAP)
         .releases(&[(v(2, 0, 0), Some(v(4, 0, 0)))])
         .unchecked(),
-    local("bootstrap.users.*.password", Kind::Text, "Its password.")
+    local("bootstrap.users.*.password", Kind::Text, "Password of the role.")
         .apply(BOOTSTRAP)
         .releases(&[(v(2, 0, 0), Some(v(4, 0, 0)))])
         .unchecked(),
-    local("bootstrap.users.*.options", TEXTS, "Its attributes.")
+    local("bootstrap.users.*.options", TEXTS, "Attributes of the role, such as createdb.")
         .holds(Content::Word)
         .apply(BOOTSTRAP)
         .releases(&[(v(2, 0, 0), Some(v(4, 0, 0)))])
         .unchecked(),
     local("bootstrap.*", Kind::Section, "A custom way to initialise the cluster.").apply(BOOTSTRAP).unchecked(),
-    local("bootstrap.*.command", Kind::Text, "The command; the section's other keys become its options.")
-        .holds(Content::Command)
-        .apply(BOOTSTRAP)
-        .unchecked(),
+    local(
+        "bootstrap.*.command",
+        Kind::Text,
+        "Command that initialises the cluster. The section's other keys are passed as options.",
+    )
+    .holds(Content::Command)
+    .apply(BOOTSTRAP)
+    .unchecked(),
     local("bootstrap.*.no_params", TRUTHY, "Calls the command without --scope and --datadir.")
         .default("false")
         .apply(BOOTSTRAP)
@@ -160,33 +182,47 @@ pub(super) const KEYS: &[Key] = &[
         .apply(BOOTSTRAP)
         .unchecked(),
     local("bootstrap.*.recovery_conf", TEXT_MAP, "Recovery settings for the first start.").apply(BOOTSTRAP).unchecked(),
-    local("bootstrap.*.*", Kind::Any, "An option of the command.")
+    local("bootstrap.*.*", Kind::Any, "An option that is passed to the bootstrap command.")
         .holds(Content::Argument)
         .apply(BOOTSTRAP)
         .unchecked(),
     // ---------------------------------------------------------------------------------------------------- restapi
     local("restapi", Kind::Section, "The node's REST API.").need(Need::Patroni),
-    local("restapi.listen", Kind::Listen { several: false, needs_port: true }, "Address to listen on.")
-        .need(Need::Patroni)
-        .env(),
-    local("restapi.connect_address", PEER, "Address under which others reach it; default: that of listen.")
-        .need(Need::Validator)
-        .env(),
-    local("restapi.authentication", Kind::Section, "Credentials that unsafe requests need."),
-    local("restapi.authentication.username", Kind::Name, "User name.")
+    local(
+        "restapi.listen",
+        Kind::Listen { several: false, needs_port: true },
+        "Address and port on which the REST API listens.",
+    )
+    .need(Need::Patroni)
+    .env(),
+    local(
+        "restapi.connect_address",
+        PEER,
+        "Address that other members use to reach this REST API. Defaults to restapi.listen.",
+    )
+    .need(Need::Validator)
+    .env(),
+    local(
+        "restapi.authentication",
+        Kind::Section,
+        "Credentials that the REST API requires for requests that change something.",
+    ),
+    local("restapi.authentication.username", Kind::Name, "User name that the REST API requires for changes.")
         .need(Need::Patroni)
         .env_as(Environment::Prefixed("RESTAPI_")),
-    local("restapi.authentication.password", Kind::Text, "Password.")
+    local("restapi.authentication.password", Kind::Text, "Password that the REST API requires for changes.")
         .need(Need::Patroni)
         .env_as(Environment::Prefixed("RESTAPI_")),
     local("restapi.auth", Kind::Text, "Credentials as user:password.")
         .standing(Standing::Renamed("restapi.authentication"))
         .unchecked(),
-    local("restapi.certfile", Kind::Path, "Certificate; with it the API uses TLS.").env(),
-    local("restapi.keyfile", Kind::Path, "Key of the certificate.").env(),
-    local("restapi.keyfile_password", Kind::Text, "Password of the key.").releases(&[(v(2, 0, 2), None)]).env(),
-    local("restapi.cafile", Kind::Path, "Authorities that clients' certificates are checked against.").env(),
-    local("restapi.ciphers", Kind::Text, "Permitted ciphers.")
+    local("restapi.certfile", Kind::Path, "Server certificate. If it is set, the REST API uses TLS.").env(),
+    local("restapi.keyfile", Kind::Path, "Private key of the server certificate.").env(),
+    local("restapi.keyfile_password", Kind::Text, "Password that decrypts the private key.")
+        .releases(&[(v(2, 0, 2), None)])
+        .env(),
+    local("restapi.cafile", Kind::Path, "CA certificates for verifying client certificates.").env(),
+    local("restapi.ciphers", Kind::Text, "TLS ciphers that the REST API accepts.")
         .holds(Content::Name)
         .releases(&[(v(2, 0, 2), None)])
         .env(),
@@ -201,20 +237,28 @@ pub(super) const KEYS: &[Key] = &[
     )
     .default("none")
     .env(),
-    local("restapi.allowlist", TEXTS, "Hosts and networks that may send unsafe requests; without it, all.")
-        .holds(Content::Address)
-        .releases(&[(v(2, 1, 0), None)])
-        .env(),
-    local("restapi.allowlist_include_members", TRUTHY, "Also accepts the cluster's members.")
+    local(
+        "restapi.allowlist",
+        TEXTS,
+        "Hosts and networks that may make changes through the REST API. By default, all may.",
+    )
+    .holds(Content::Address)
+    .releases(&[(v(2, 1, 0), None)])
+    .env(),
+    local("restapi.allowlist_include_members", TRUTHY, "Adds the cluster's members to the allowlist.")
         .default("false")
         .releases(&[(v(2, 1, 0), None)])
         .env(),
-    local("restapi.http_extra_headers", TEXT_MAP, "Headers of every answer.").env().env_typed(PARSED_SINCE),
-    local("restapi.https_extra_headers", TEXT_MAP, "Headers of every answer over TLS.").env().env_typed(PARSED_SINCE),
+    local("restapi.http_extra_headers", TEXT_MAP, "Headers that are added to every response.")
+        .env()
+        .env_typed(PARSED_SINCE),
+    local("restapi.https_extra_headers", TEXT_MAP, "Headers that are added to every response over TLS.")
+        .env()
+        .env_typed(PARSED_SINCE),
     local(
         "restapi.request_queue_size",
         INT.minimum(0).maximum(4096).exact().kind(),
-        "Connections that wait to be accepted.",
+        "Maximum number of connections waiting to be accepted.",
     )
     .default("5")
     .releases(&[(v(3, 0, 3), None)])
@@ -231,28 +275,36 @@ pub(super) const KEYS: &[Key] = &[
     local(
         "restapi.thread_pool_size",
         INT.minimum(5).exact().kind(),
-        "Threads that answer requests; fewer than 5 count as 5.",
+        "Number of threads that handle REST requests. Patroni uses at least 5.",
     )
     .default("5")
     .apply(RESTART)
     .releases(THREADS),
     // ---------------------------------------------------------------------------------------------------- ctl
     local("ctl", Kind::Section, "How patronictl and other members connect to REST APIs."),
-    local("ctl.insecure", TRUTHY, "Does not verify certificates.").default("false").env().env_typed(PARSED_SINCE),
-    local("ctl.cacert", Kind::Path, "Authorities that certificates are checked against; default: restapi.cafile.")
+    local("ctl.insecure", TRUTHY, "Connects to REST APIs without verifying their certificates.")
+        .default("false")
+        .env()
+        .env_typed(PARSED_SINCE),
+    local("ctl.cacert", Kind::Path, "CA certificates for verifying REST APIs. Defaults to restapi.cafile.").env(),
+    local("ctl.certfile", Kind::Path, "Client certificate for connections to REST APIs.").env(),
+    local("ctl.keyfile", Kind::Path, "Private key of the client certificate.").env(),
+    local("ctl.keyfile_password", Kind::Text, "Password that decrypts the private key.")
+        .releases(&[(v(2, 1, 3), None)])
         .env(),
-    local("ctl.certfile", Kind::Path, "The client's certificate.").env(),
-    local("ctl.keyfile", Kind::Path, "Key of the certificate.").env(),
-    local("ctl.keyfile_password", Kind::Text, "Password of the key.").releases(&[(v(2, 1, 3), None)]).env(),
-    local("ctl.authentication", Kind::Section, "Credentials for unsafe requests; default: restapi.authentication.")
-        .releases(&[(v(3, 1, 0), None)])
-        .unchecked(),
-    local("ctl.authentication.username", Kind::Name, "User name.")
+    local(
+        "ctl.authentication",
+        Kind::Section,
+        "Credentials for REST requests that change something. Defaults to restapi.authentication.",
+    )
+    .releases(&[(v(3, 1, 0), None)])
+    .unchecked(),
+    local("ctl.authentication.username", Kind::Name, "User name that is sent to REST APIs.")
         .need(Need::Patroni)
         .releases(&[(v(3, 1, 0), None)])
         .env_as(Environment::Prefixed("CTL_"))
         .unchecked(),
-    local("ctl.authentication.password", Kind::Text, "Password.")
+    local("ctl.authentication.password", Kind::Text, "Password that is sent to REST APIs.")
         .need(Need::Patroni)
         .releases(&[(v(3, 1, 0), None)])
         .env_as(Environment::Prefixed("CTL_"))
@@ -262,7 +314,7 @@ pub(super) const KEYS: &[Key] = &[
         .releases(&[(v(3, 1, 0), None)])
         .unchecked(),
     // ---------------------------------------------------------------------------------------------------- watchdog, tags, citus
-    local("watchdog", Kind::Section, "The watchdog that resets a node whose Patroni hangs."),
+    local("watchdog", Kind::Section, "Settings for the watchdog, which resets the host if Patroni hangs."),
     local(
         "watchdog.mode",
         Kind::Enum {
@@ -273,63 +325,74 @@ pub(super) const KEYS: &[Key] = &[
         "Whether the leader needs a watchdog.",
     )
     .default("automatic"),
-    local("watchdog.device", Kind::Path, "The device.").default("/dev/watchdog"),
+    local("watchdog.device", Kind::Path, "Path of the watchdog device.").default("/dev/watchdog"),
     local(
         "watchdog.safety_margin",
         AS_IS.minimum(-1).unit("s").exact().kind(),
-        "How long before the leader key expires the watchdog resets the node; -1: half of ttl.",
+        "Time between the watchdog's reset and the expiry of the leader key. With -1, it is half of ttl.",
     )
     .default("5"),
-    local("watchdog.driver", Kind::Text, "The driver.").holds(Content::Word).default("default").unchecked(),
-    local("tags", Kind::Section, "Properties of the node, which decide how others treat it."),
-    local("tags.nofailover", TRUTHY, "Never becomes leader.").default("false"),
+    local("watchdog.driver", Kind::Text, "Watchdog implementation that Patroni uses.")
+        .holds(Content::Word)
+        .default("default")
+        .unchecked(),
+    local("tags", Kind::Section, "Settings that change how the cluster treats this member."),
+    local("tags.nofailover", TRUTHY, "Prevents this member from becoming the leader.").default("false"),
     local(
         "tags.failover_priority",
         PARSED.minimum(0).exact().kind(),
-        "Rank among equally healthy candidates; 0: never becomes leader.",
+        "Among equally healthy candidates, the highest value wins. With 0, the member is never promoted.",
     )
     .default("1")
     .releases(&[(v(3, 2, 0), None)]),
-    local("tags.nosync", TRUTHY, "Is never a synchronous standby.").default("false"),
+    local("tags.nosync", TRUTHY, "Prevents this member from becoming a synchronous standby.").default("false"),
     local(
         "tags.sync_priority",
         PARSED.minimum(0).exact().kind(),
-        "Rank among candidates for a synchronous standby; 0: never one.",
+        "Members with higher values are preferred as synchronous standbys. With 0, the member is never chosen.",
     )
     .default("1")
     .releases(&[(v(4, 1, 0), None)]),
-    local("tags.clonefrom", TRUTHY, "Is preferred as the source of new replicas.").default("false"),
-    local("tags.noloadbalance", TRUTHY, "Answers GET /replica with 503.").default("false"),
+    local("tags.clonefrom", TRUTHY, "Makes this member a preferred source for cloning new replicas.").default("false"),
+    local("tags.noloadbalance", TRUTHY, "Makes GET /replica return 503, so that load balancers skip this replica.")
+        .default("false"),
     local("tags.replicatefrom", Kind::Name, "Member to stream from instead of the leader."),
-    local("tags.nostream", Kind::Boolean(super::Truth::Parsed), "Reads WAL only from the archive.")
-        .default("false")
-        .releases(&[(v(3, 3, 0), None)]),
+    local(
+        "tags.nostream",
+        Kind::Boolean(super::Truth::Parsed),
+        "Makes this member read WAL from the archive instead of streaming it.",
+    )
+    .default("false")
+    .releases(&[(v(3, 3, 0), None)]),
     local("tags.*", Kind::Any, "A tag of your own.").holds(Content::Name).unchecked(),
     local("citus", Kind::Section, "Makes the cluster a group of a Citus cluster.")
         .releases(&[(v(3, 0, 0), None)])
         .apply(RESTART),
-    local("citus.group", AS_IS.minimum(0).exact().kind(), "Number of the group; 0 is the coordinator.")
+    local("citus.group", AS_IS.minimum(0).exact().kind(), "Number of the Citus group. Group 0 is the coordinator.")
         .need(Need::Patroni)
         .releases(&[(v(3, 0, 0), None)])
         .apply(RESTART)
         .env_any(),
-    local("citus.database", Kind::Name, "Database with the extension.")
+    local("citus.database", Kind::Name, "Database that contains the Citus extension.")
         .need(Need::Patroni)
         .releases(&[(v(3, 0, 0), None)])
         .apply(RESTART)
         .env_any(),
     // ---------------------------------------------------------------------------------------------------- etcd
-    local("etcd", Kind::Section, "etcd through its v2 API, which etcd 3.6 has removed.").apply(RESTART),
-    local("etcd3", Kind::Section, "etcd through its v3 API.").apply(RESTART),
-    local("etcd|etcd3.host", SERVER, "One server.").apply(RESTART).env_any(),
-    local("etcd|etcd3.hosts", Kind::Addresses, "The servers, a list or separated by commas.").apply(RESTART).env_any(),
-    local("etcd|etcd3.url", Kind::Text, "One server as a URL.").holds(Content::Address).apply(RESTART).env_any(),
-    local("etcd|etcd3.proxy", Kind::Text, "A proxy as a URL.").holds(Content::Address).apply(RESTART).env_any(),
+    local("etcd", Kind::Section, "Uses etcd as the DCS through its v2 API, which was removed in etcd 3.6.")
+        .apply(RESTART),
+    local("etcd3", Kind::Section, "Uses etcd as the DCS through its v3 API.").apply(RESTART),
+    local("etcd|etcd3.host", SERVER, "Address of one etcd server.").apply(RESTART).env_any(),
+    local("etcd|etcd3.hosts", Kind::Addresses, "Addresses of the servers, as a list or separated by commas.")
+        .apply(RESTART)
+        .env_any(),
+    local("etcd|etcd3.url", Kind::Text, "URL of one etcd server.").holds(Content::Address).apply(RESTART).env_any(),
+    local("etcd|etcd3.proxy", Kind::Text, "URL of an etcd proxy.").holds(Content::Address).apply(RESTART).env_any(),
     local("etcd|etcd3.srv", Kind::Text, "Domain whose SRV records name the servers.")
         .holds(Content::Address)
         .apply(RESTART)
         .env_any(),
-    local("etcd|etcd3.srv_suffix", Kind::Text, "Suffix of the SRV records' service.")
+    local("etcd|etcd3.srv_suffix", Kind::Text, "Suffix of the service name in the SRV lookup.")
         .holds(Content::Name)
         .releases(&[(v(2, 1, 1), None)])
         .apply(RESTART)
@@ -339,18 +402,20 @@ pub(super) const KEYS: &[Key] = &[
         .apply(RESTART)
         .env_any()
         .unchecked(),
-    local("etcd|etcd3.protocol", one_of(&["http", "https"], true), "Protocol.")
+    local("etcd|etcd3.protocol", one_of(&["http", "https"], true), "Protocol for connections to etcd.")
         .default("http")
         .apply(RESTART)
         .env_any(),
-    local("etcd|etcd3.username", Kind::Name, "User name.").env_as(Environment::Beside),
-    local("etcd|etcd3.password", Kind::Text, "Password.").env_as(Environment::Beside),
-    local("etcd|etcd3.cacert", Kind::Path, "Authorities that the server's certificate is checked against.")
+    local("etcd|etcd3.username", Kind::Name, "User name for etcd.").env_as(Environment::Beside),
+    local("etcd|etcd3.password", Kind::Text, "Password for etcd.").env_as(Environment::Beside),
+    local("etcd|etcd3.cacert", Kind::Path, "CA certificates for verifying the servers.").apply(RESTART).env_any(),
+    local("etcd|etcd3.cert", Kind::Path, "Client certificate for connections to the DCS.").apply(RESTART).env_any(),
+    local("etcd|etcd3.key", Kind::Path, "Private key of the client certificate.").apply(RESTART).env_any(),
+    local("etcd|etcd3.port", PORT, "Port to use if host does not include one.")
+        .default("2379")
         .apply(RESTART)
-        .env_any(),
-    local("etcd|etcd3.cert", Kind::Path, "The client's certificate.").apply(RESTART).env_any(),
-    local("etcd|etcd3.key", Kind::Path, "Its key.").apply(RESTART).env_any(),
-    local("etcd|etcd3.port", PORT, "Port, where host has none.").default("2379").apply(RESTART).env_any().unchecked(),
+        .env_any()
+        .unchecked(),
     local("etcd|etcd3.version_prefix", Kind::Text, "Prefix of the API's paths.")
         .holds(Content::Path)
         .releases(&[(v(3, 0, 4), None)])
@@ -367,29 +432,29 @@ pub(super) const KEYS: &[Key] = &[
         .apply(RESTART)
         .unchecked(),
     // ---------------------------------------------------------------------------------------------------- consul
-    local("consul", Kind::Section, "Consul.").apply(RESTART),
-    local("consul.host", SERVER, "The agent.").default("127.0.0.1:8500").apply(RESTART).env_any(),
-    local("consul.url", Kind::Text, "The agent as a URL.").holds(Content::Address).apply(RESTART).env_any(),
-    local("consul.port", PORT, "Port, where host has none.").default("8500").apply(RESTART).env_any(),
-    local("consul.scheme", one_of(&["http", "https"], true), "Protocol.").default("http").apply(RESTART),
-    local("consul.token", Kind::Text, "ACL token.").env_any(),
+    local("consul", Kind::Section, "Uses Consul as the DCS.").apply(RESTART),
+    local("consul.host", SERVER, "Address of the Consul agent.").default("127.0.0.1:8500").apply(RESTART).env_any(),
+    local("consul.url", Kind::Text, "URL of the Consul agent.").holds(Content::Address).apply(RESTART).env_any(),
+    local("consul.port", PORT, "Port to use if host does not include one.").default("8500").apply(RESTART).env_any(),
+    local("consul.scheme", one_of(&["http", "https"], true), "Protocol for connections to Consul.")
+        .default("http")
+        .apply(RESTART),
+    local("consul.token", Kind::Text, "ACL token for Consul.").env_any(),
     local("consul.verify", Kind::Boolean(super::Truth::Parsed), "Checks the agent's certificate.")
         .apply(RESTART)
         .env_any()
         .env_typed(PARSED_SINCE),
-    local("consul.cacert", Kind::Path, "Authorities that the agent's certificate is checked against.")
-        .apply(RESTART)
-        .env_any(),
-    local("consul.cert", Kind::Path, "The client's certificate.").apply(RESTART).env_any(),
-    local("consul.key", Kind::Path, "Its key.").apply(RESTART).env_any(),
-    local("consul.dc", Kind::Text, "Data centre.").holds(Content::Name).env_any(),
+    local("consul.cacert", Kind::Path, "CA certificates for verifying the Consul agent.").apply(RESTART).env_any(),
+    local("consul.cert", Kind::Path, "Client certificate for connections to the DCS.").apply(RESTART).env_any(),
+    local("consul.key", Kind::Path, "Private key of the client certificate.").apply(RESTART).env_any(),
+    local("consul.dc", Kind::Text, "Consul datacenter to use.").holds(Content::Name).env_any(),
     local("consul.checks", TEXTS, "Health checks that the session depends on.")
         .holds(Content::Name)
         .default("[]")
         .apply(RESTART)
         .env_any(),
     local("consul.register_service", TRUTHY, "Registers the cluster as a service.").default("false").env_any(),
-    local("consul.service_tags", TEXTS, "Tags of the service.")
+    local("consul.service_tags", TEXTS, "Additional tags for the registered service.")
         .holds(Content::Name)
         .default("[]")
         .env_any()
@@ -404,75 +469,97 @@ pub(super) const KEYS: &[Key] = &[
         .releases(&[(v(2, 1, 4), None)])
         .apply(RESTART)
         .env_any(),
-    local("consul.consistency", one_of(&["default", "consistent", "stale"], false), "Consistency of reads.")
-        .default("default")
-        .env_any(),
+    local(
+        "consul.consistency",
+        one_of(&["default", "consistent", "stale"], false),
+        "Consistency mode for reads from Consul.",
+    )
+    .default("default")
+    .env_any(),
     // ---------------------------------------------------------------------------------------------------- zookeeper, exhibitor
-    local("zookeeper", Kind::Section, "ZooKeeper.").apply(RESTART),
-    local("zookeeper.hosts", Kind::Addresses, "The servers, a list or separated by commas.")
+    local("zookeeper", Kind::Section, "Uses ZooKeeper as the DCS.").apply(RESTART),
+    local("zookeeper.hosts", Kind::Addresses, "Addresses of the servers, as a list or separated by commas.")
         .need(Need::Patroni)
         .apply(RESTART)
         .env_any(),
-    local("zookeeper.use_ssl", TRUTHY, "Speaks TLS.").default("false").apply(RESTART).env_any().env_typed(&[]),
-    local("zookeeper.cacert", Kind::Path, "Authorities that the server's certificate is checked against.")
+    local("zookeeper.use_ssl", TRUTHY, "Connects to ZooKeeper over TLS.")
+        .default("false")
         .apply(RESTART)
-        .env_any(),
-    local("zookeeper.cert", Kind::Path, "The client's certificate.").apply(RESTART).env_any(),
-    local("zookeeper.key", Kind::Path, "Its key.").apply(RESTART).env_any(),
-    local("zookeeper.key_password", Kind::Text, "Password of the key.").apply(RESTART).env_any(),
+        .env_any()
+        .env_typed(&[]),
+    local("zookeeper.cacert", Kind::Path, "CA certificates for verifying the servers.").apply(RESTART).env_any(),
+    local("zookeeper.cert", Kind::Path, "Client certificate for connections to the DCS.").apply(RESTART).env_any(),
+    local("zookeeper.key", Kind::Path, "Private key of the client certificate.").apply(RESTART).env_any(),
+    local("zookeeper.key_password", Kind::Text, "Password that decrypts the private key.").apply(RESTART).env_any(),
     local("zookeeper.verify", TRUTHY, "Checks the server's certificate.")
         .default("true")
         .apply(RESTART)
         .env_any()
         .env_typed(PARSED_SINCE),
-    local("zookeeper.set_acls", Kind::Map(&TEXTS), "Permissions of what Patroni creates, by x509 principal.")
-        .holds(Content::Name)
-        .releases(&[(v(2, 1, 2), None)])
-        .apply(RESTART)
-        .env_any(),
-    local("zookeeper.auth_data", TEXT_MAP, "Credentials by scheme.")
+    local(
+        "zookeeper.set_acls",
+        Kind::Map(&TEXTS),
+        "Permissions on the znodes that Patroni creates, for each x509 principal.",
+    )
+    .holds(Content::Name)
+    .releases(&[(v(2, 1, 2), None)])
+    .apply(RESTART)
+    .env_any(),
+    local("zookeeper.auth_data", TEXT_MAP, "Credentials for each authentication scheme.")
         .releases(&[(v(3, 3, 0), None)])
         .apply(RESTART)
         .env_any(),
-    local("zookeeper.exhibitor", TEXT_MAP, "Older place of exhibitor.")
+    local("zookeeper.exhibitor", TEXT_MAP, "Former location of the exhibitor section.")
         .standing(Standing::Renamed("exhibitor"))
         .apply(RESTART)
         .unchecked(),
-    local("exhibitor", Kind::Section, "ZooKeeper, found through Exhibitor.").apply(RESTART),
+    local("exhibitor", Kind::Section, "Uses ZooKeeper as the DCS, and finds its servers through Exhibitor.")
+        .apply(RESTART),
     local("exhibitor.hosts", TEXTS, "Initial Exhibitor nodes.")
         .holds(Content::Address)
         .need(Need::Patroni)
         .apply(RESTART)
         .env_any(),
     local("exhibitor.port", PORT, "Exhibitor's port.").need(Need::Patroni).apply(RESTART).env_any(),
-    local("exhibitor.poll_interval", AS_IS.minimum(1).unit("s").exact().kind(), "How often the list is read again.")
-        .default("300")
-        .apply(RESTART),
+    local(
+        "exhibitor.poll_interval",
+        AS_IS.minimum(1).unit("s").exact().kind(),
+        "How often Patroni refreshes the list of servers.",
+    )
+    .default("300")
+    .apply(RESTART),
     // ---------------------------------------------------------------------------------------------------- kubernetes
-    local("kubernetes", Kind::Section, "Kubernetes' own API as the DCS.").apply(RESTART),
-    local("kubernetes.labels", TEXT_MAP, "Labels by which the cluster's objects are found.")
+    local("kubernetes", Kind::Section, "Uses the Kubernetes API as the DCS.").apply(RESTART),
+    local("kubernetes.labels", TEXT_MAP, "Labels that identify the cluster's Kubernetes objects.")
         .holds(Content::Name)
         .need(Need::Patroni)
         .apply(RESTART)
         .env_any(),
-    local("kubernetes.namespace", Kind::Name, "Namespace of the objects.").default("default").apply(RESTART).env_any(),
-    local("kubernetes.scope_label", Kind::Text, "Label that holds the scope.")
+    local("kubernetes.namespace", Kind::Name, "Kubernetes namespace of the cluster's objects.")
+        .default("default")
+        .apply(RESTART)
+        .env_any(),
+    local("kubernetes.scope_label", Kind::Text, "Name of the label that holds the cluster's name.")
         .holds(Content::Name)
         .default("cluster-name")
         .apply(RESTART)
         .env_any(),
-    local("kubernetes.role_label", Kind::Text, "Label that holds the role.")
+    local("kubernetes.role_label", Kind::Text, "Name of the label that holds a member's role.")
         .holds(Content::Name)
         .default("role")
         .apply(RESTART)
         .env_any(),
-    local("kubernetes.leader_label_value", Kind::Text, "Role of the leader; before 4.0.0 the default was master.")
-        .holds(Content::Name)
-        .default("primary")
-        .releases(&[(v(3, 1, 0), None)])
-        .apply(RESTART)
-        .env_any(),
-    local("kubernetes.follower_label_value", Kind::Text, "Role of replicas.")
+    local(
+        "kubernetes.leader_label_value",
+        Kind::Text,
+        "Value of the role label on the leader. Before 4.0.0, the default was master.",
+    )
+    .holds(Content::Name)
+    .default("primary")
+    .releases(&[(v(3, 1, 0), None)])
+    .apply(RESTART)
+    .env_any(),
+    local("kubernetes.follower_label_value", Kind::Text, "Value of the role label on replicas.")
         .holds(Content::Name)
         .default("replica")
         .releases(&[(v(3, 1, 0), None)])
@@ -481,7 +568,7 @@ pub(super) const KEYS: &[Key] = &[
     local(
         "kubernetes.standby_leader_label_value",
         Kind::Text,
-        "Role of a standby leader; before 4.0.0 the default was master.",
+        "Value of the role label on a standby leader. Before 4.0.0, the default was master.",
     )
     .holds(Content::Name)
     .default("primary")
@@ -491,18 +578,18 @@ pub(super) const KEYS: &[Key] = &[
     local(
         "kubernetes.tmp_role_label",
         Kind::Text,
-        "A second label for the role, to change its values without an interruption.",
+        "Name of a temporary role label, which lets you change the label values without downtime.",
     )
     .holds(Content::Name)
     .releases(&[(v(3, 1, 0), None)])
     .apply(RESTART)
     .env_any(),
-    local("kubernetes.bootstrap_labels", TEXT_MAP, "Labels of a pod while it is initialised.")
+    local("kubernetes.bootstrap_labels", TEXT_MAP, "Labels that a pod has while it is being initialised.")
         .holds(Content::Name)
         .releases(&[(v(4, 1, 0), None)])
         .apply(RESTART)
         .env_any(),
-    local("kubernetes.use_endpoints", TRUTHY, "Keeps the leader in Endpoints instead of ConfigMaps.")
+    local("kubernetes.use_endpoints", TRUTHY, "Stores the leader key in Endpoints instead of ConfigMaps.")
         .default("false")
         .apply(RESTART)
         .env_any()
@@ -523,44 +610,51 @@ pub(super) const KEYS: &[Key] = &[
     local(
         "kubernetes.retriable_http_codes",
         Kind::Lenient(&Kind::Or(&[INT.exact().kind(), Kind::List(&INT.exact().kind())]), &[Kind::Text]),
-        "Further HTTP statuses after which a request is sent again.",
+        "Additional HTTP status codes after which Patroni retries a request.",
     )
     .releases(&[(v(3, 0, 2), None)])
     .apply(RESTART)
     .env_any(),
-    local("kubernetes.cacert", Kind::Path, "Authorities that the API's certificate is checked against.")
+    local("kubernetes.cacert", Kind::Path, "CA certificates for verifying the Kubernetes API.")
         .default("/var/run/secrets/kubernetes.io/serviceaccount/ca.crt")
         .apply(RESTART)
         .env_any(),
-    local("kubernetes.context", Kind::Text, "Context in the kubeconfig, outside of a pod.")
+    local("kubernetes.context", Kind::Text, "The kubeconfig context to use if Patroni runs outside a pod.")
         .holds(Content::Name)
         .default("kind-kind")
         .apply(RESTART)
         .env_any()
         .unchecked(),
     // ---------------------------------------------------------------------------------------------------- raft
-    local("raft", Kind::Section, "Patroni's own DCS among the nodes.")
+    local("raft", Kind::Section, "Uses Patroni's built-in Raft as the DCS.")
         .standing(Standing::Deprecated("use etcd3, Consul or ZooKeeper; raft is deprecated since 3.0.0"))
         .apply(RESTART),
-    local("raft.self_addr", PEER, "Address under which the other nodes reach this one.")
+    local("raft.self_addr", PEER, "Address that the other Raft nodes use to reach this one.")
         .need(Need::Patroni)
         .apply(RESTART)
         .env(),
-    local("raft.bind_addr", Kind::Listen { several: false, needs_port: true }, "Address to listen on.")
-        .releases(&[(v(2, 0, 1), None)])
-        .apply(RESTART)
-        .env(),
+    local(
+        "raft.bind_addr",
+        Kind::Listen { several: false, needs_port: true },
+        "Address on which this Raft node listens.",
+    )
+    .releases(&[(v(2, 0, 1), None)])
+    .apply(RESTART)
+    .env(),
     local("raft.partner_addrs", Kind::List(&PEER), "Addresses of the other nodes.")
         .need(Need::Validator)
         .apply(RESTART)
         .env(),
-    local("raft.data_dir", Kind::Path, "Where the log is kept.").apply(RESTART).env(),
-    local("raft.password", Kind::Text, "Encrypts the traffic.").releases(&[(v(2, 0, 1), None)]).apply(RESTART).env(),
+    local("raft.data_dir", Kind::Path, "Directory for the Raft log.").apply(RESTART).env(),
+    local("raft.password", Kind::Text, "Password that encrypts the Raft traffic.")
+        .releases(&[(v(2, 0, 1), None)])
+        .apply(RESTART)
+        .env(),
     // ---------------------------------------------------------------------------------------------------- postgresql, this node
     local(
         "postgresql.listen",
         Kind::Listen { several: true, needs_port: false },
-        "Addresses to listen on, with one port.",
+        "Addresses on which PostgreSQL listens, followed by one port.",
     )
     .need(Need::Patroni)
     .apply(Apply::RestartPostgresql)
@@ -568,15 +662,15 @@ pub(super) const KEYS: &[Key] = &[
     local(
         "postgresql.connect_address",
         SERVER,
-        "Address under which others reach PostgreSQL; default: that of listen.",
+        "Address that others use to reach this PostgreSQL. Defaults to postgresql.listen.",
     )
     .need(Need::Validator)
     .env(),
     local("postgresql.proxy_address", SERVER, "Address of a pooler in front of PostgreSQL, published for clients.")
         .releases(&[(v(2, 1, 5), None)])
         .env(),
-    local("postgresql.data_dir", Kind::Path, "The data directory.").need(Need::Patroni).apply(RESTART).env(),
-    local("postgresql.config_dir", Kind::Path, "Directory of the configuration files; default: data_dir.")
+    local("postgresql.data_dir", Kind::Path, "PostgreSQL's data directory.").need(Need::Patroni).apply(RESTART).env(),
+    local("postgresql.config_dir", Kind::Path, "Directory of PostgreSQL's configuration files. Defaults to data_dir.")
         .apply(RESTART)
         .env()
         .unchecked(),
@@ -586,13 +680,22 @@ pub(super) const KEYS: &[Key] = &[
         .env()
         .unchecked(),
     local("postgresql.authentication", Kind::Section, "Roles that Patroni connects with.").need(Need::Patroni),
-    local("postgresql.authentication.superuser", Kind::Section, "The superuser.").need(Need::Validator),
-    local("postgresql.authentication.replication", Kind::Section, "The role that standbys stream with.")
-        .need(Need::Patroni),
+    local(
+        "postgresql.authentication.superuser",
+        Kind::Section,
+        "The superuser role that Patroni uses to manage PostgreSQL.",
+    )
+    .need(Need::Validator),
+    local(
+        "postgresql.authentication.replication",
+        Kind::Section,
+        "The role that replicas use for streaming replication.",
+    )
+    .need(Need::Patroni),
     local(
         "postgresql.authentication.rewind",
         Kind::Section,
-        "The role of pg_rewind, PostgreSQL 11 or newer; default: the superuser.",
+        "The role that pg_rewind uses on PostgreSQL 11 or newer. Defaults to the superuser.",
     ),
     local("postgresql.authentication.superuser.username", Kind::Name, "Name of the role.")
         .need(Need::Validator)
@@ -600,26 +703,30 @@ pub(super) const KEYS: &[Key] = &[
     local("postgresql.authentication.replication|rewind.username", Kind::Name, "Name of the role.")
         .need(Need::Patroni)
         .env_as(Environment::Path(2)),
-    local("postgresql.authentication.superuser|replication|rewind.password", Kind::Text, "Its password.")
+    local("postgresql.authentication.superuser|replication|rewind.password", Kind::Text, "Password of the role.")
         .env_as(Environment::Path(2)),
     local(
         "postgresql.authentication.superuser|replication|rewind.sslmode",
         one_of(&["prefer", "disable", "allow", "require", "verify-ca", "verify-full"], false),
-        "libpq's sslmode.",
+        "Whether this role's connections use and verify TLS, as in libpq.",
     )
     .env_as(Environment::Path(2))
     .unchecked(),
     local(
         "postgresql.authentication.superuser|replication|rewind.sslcert|sslkey|sslrootcert|sslcrl",
         Kind::Path,
-        "libpq's parameter of this name.",
+        "A TLS file for this role's connections, as in the libpq parameter of the same name.",
     )
     .env_as(Environment::Path(2))
     .unchecked(),
-    local("postgresql.authentication.superuser|replication|rewind.sslcrldir", Kind::Path, "libpq's sslcrldir.")
-        .releases(&[(v(2, 1, 2), None)])
-        .env_as(Environment::Path(2))
-        .unchecked(),
+    local(
+        "postgresql.authentication.superuser|replication|rewind.sslcrldir",
+        Kind::Path,
+        "Directory of certificate revocation lists, as in libpq.",
+    )
+    .releases(&[(v(2, 1, 2), None)])
+    .env_as(Environment::Path(2))
+    .unchecked(),
     local("postgresql.authentication.superuser|replication|rewind.sslpassword", Kind::Text, "Password of sslkey.")
         .releases(&[(v(2, 0, 1), None)])
         .env_as(Environment::Path(2))
@@ -627,21 +734,21 @@ pub(super) const KEYS: &[Key] = &[
     local(
         "postgresql.authentication.superuser|replication|rewind.gssencmode",
         one_of(&["prefer", "disable", "require"], false),
-        "libpq's gssencmode.",
+        "Whether this role's connections use GSSAPI encryption, as in libpq.",
     )
     .env_as(Environment::Path(2))
     .unchecked(),
     local(
         "postgresql.authentication.superuser|replication|rewind.channel_binding",
         one_of(&["prefer", "disable", "require"], false),
-        "libpq's channel_binding.",
+        "Whether this role's connections use channel binding, as in libpq.",
     )
     .env_as(Environment::Path(2))
     .unchecked(),
     local(
         "postgresql.authentication.superuser|replication|rewind.sslnegotiation",
         one_of(&["postgres", "direct"], false),
-        "libpq's sslnegotiation.",
+        "How this role's connections negotiate TLS, as in libpq.",
     )
     .releases(&[(v(3, 3, 4), Some(v(4, 0, 0))), (v(4, 0, 3), None)])
     .env_as(Environment::Path(2))
@@ -649,18 +756,18 @@ pub(super) const KEYS: &[Key] = &[
     local(
         "postgresql.superuser|replication",
         TEXT_MAP,
-        "Older place of a role, read without postgresql.authentication.",
+        "Former location of a role's credentials. It is read only if postgresql.authentication is unset.",
     )
     .standing(Standing::Renamed("postgresql.authentication"))
     .unchecked(),
-    local("postgresql.pg_rewind", TEXT_MAP, "Older place of the superuser.")
+    local("postgresql.pg_rewind", TEXT_MAP, "Former location of the superuser's credentials.")
         .standing(Standing::Renamed("postgresql.authentication.superuser"))
         .unchecked(),
-    local("postgresql.name", Kind::Name, "Older place of name.")
+    local("postgresql.name", Kind::Name, "Former location of the member's name.")
         .standing(Standing::Renamed("name"))
         .apply(RESTART)
         .unchecked(),
-    local("postgresql.scope", Kind::Name, "Older place of scope.")
+    local("postgresql.scope", Kind::Name, "Former location of the cluster's name.")
         .standing(Standing::Renamed("scope"))
         .apply(RESTART)
         .unchecked(),

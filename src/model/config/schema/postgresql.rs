@@ -9,15 +9,17 @@ const ANY_MAP: Kind = Kind::Map(&Kind::Any);
 
 /// The rows of the section `postgresql`.
 pub(super) const KEYS: &[Key] = &[
-    both("postgresql", Kind::Section, "PostgreSQL on this node, or on every node.").need(super::Need::Patroni),
-    both("postgresql.bin_dir", Kind::Path, "Directory of PostgreSQL's programs; without it they are searched in PATH.")
+    both("postgresql", Kind::Section, "PostgreSQL settings. In the dynamic configuration, they apply to every node.")
+        .need(super::Need::Patroni),
+    both("postgresql.bin_dir", Kind::Path, "Directory of the PostgreSQL binaries. If unset, Patroni searches PATH.")
         .apply(RESTART)
         .env(),
-    both("postgresql.bin_name", Kind::Section, "Other names of PostgreSQL's programs.").releases(&[(v(3, 0, 3), None)]),
+    both("postgresql.bin_name", Kind::Section, "Custom names for the PostgreSQL binaries.")
+        .releases(&[(v(3, 0, 3), None)]),
     both(
         "postgresql.bin_name.pg_ctl|initdb|pg_controldata|pg_basebackup|postgres|pg_isready|pg_rewind",
         Kind::Text,
-        "Name of this program.",
+        "Custom name for this binary.",
     )
     .holds(Content::Path)
     .releases(&[(v(3, 0, 3), None)])
@@ -40,37 +42,49 @@ pub(super) const KEYS: &[Key] = &[
     )
     .holds(Content::Path)
     .apply(Apply::RestartPostgresql),
-    both("postgresql.parameters.*", Kind::Any, "A parameter of PostgreSQL.").unchecked(),
-    both("postgresql.pg_hba", TEXTS, "Lines of pg_hba.conf; those of the node replace those of the cluster.")
-        .holds(Content::Access),
+    both("postgresql.parameters.*", Kind::Any, "Any other PostgreSQL parameter.").unchecked(),
+    both(
+        "postgresql.pg_hba",
+        TEXTS,
+        "Lines for pg_hba.conf. A local list replaces the one in the dynamic configuration.",
+    )
+    .holds(Content::Access),
     both("postgresql.pg_ident", TEXTS, "Lines of pg_ident.conf.").holds(Content::Name),
     both("postgresql.custom_conf", Kind::Path, "File that postgresql.conf includes instead of postgresql.base.conf.")
         .unchecked(),
     both("postgresql.recovery_conf", ANY_MAP, "Recovery settings of standbys.").unchecked(),
     both("postgresql.use_pg_rewind", TRUTHY, "Rewinds a former primary instead of cloning it again.").default("false"),
-    both("postgresql.remove_data_directory_on_rewind_failure", TRUTHY, "Clones again if pg_rewind fails.")
-        .default("false")
-        .unchecked(),
+    both(
+        "postgresql.remove_data_directory_on_rewind_failure",
+        TRUTHY,
+        "Deletes the data directory and clones it again if pg_rewind fails.",
+    )
+    .default("false")
+    .unchecked(),
     both(
         "postgresql.remove_data_directory_on_diverged_timelines",
         TRUTHY,
-        "Clones again if pg_rewind is not possible.",
+        "Deletes the data directory and clones it again if timelines have diverged and pg_rewind cannot be used.",
     )
     .default("false")
     .unchecked(),
     both(
         "postgresql.basebackup",
         Kind::Or(&[Kind::List(&Kind::Or(&[Kind::Text, ANY_MAP])), ANY_MAP]),
-        "Options of pg_basebackup.",
+        "Options that are passed to pg_basebackup.",
     )
     .holds(Content::Name)
     .apply(BOOTSTRAP)
     .unchecked(),
-    both("postgresql.create_replica_methods", TEXTS, "Ways to create a replica, in order.")
-        .holds(Content::Name)
-        .default("[basebackup]")
-        .apply(BOOTSTRAP)
-        .unchecked(),
+    both(
+        "postgresql.create_replica_methods",
+        TEXTS,
+        "Methods for creating a replica, in the order in which they are tried.",
+    )
+    .holds(Content::Name)
+    .default("[basebackup]")
+    .apply(BOOTSTRAP)
+    .unchecked(),
     both("postgresql.create_replica_method", TEXTS, "Older name of create_replica_methods.")
         .holds(Content::Name)
         .standing(Standing::Renamed("postgresql.create_replica_methods"))
@@ -92,19 +106,29 @@ pub(super) const KEYS: &[Key] = &[
         .releases(&[(v(3, 0, 3), None)])
         .unchecked(),
     both("postgresql.pg_ctl_timeout", FLOAT.minimum(0).unit("s").kind(), "How long pg_ctl waits.").default("60"),
-    both("postgresql.use_unix_socket", TRUTHY, "Connects through a Unix socket.").default("false").unchecked(),
-    both("postgresql.use_unix_socket_repl", TRUTHY, "Replication connections to this node, too.")
+    both("postgresql.use_unix_socket", TRUTHY, "Makes Patroni connect to the local PostgreSQL through a Unix socket.")
         .default("false")
-        .releases(&[(v(2, 1, 0), None)])
         .unchecked(),
+    both(
+        "postgresql.use_unix_socket_repl",
+        TRUTHY,
+        "Makes Patroni use a Unix socket for replication connections to the local PostgreSQL.",
+    )
+    .default("false")
+    .releases(&[(v(2, 1, 0), None)])
+    .unchecked(),
     both("postgresql.*", Kind::Section, "A custom way to create replicas, named in create_replica_methods.")
         .apply(BOOTSTRAP)
         .unchecked(),
-    both("postgresql.*.command", Kind::Text, "The command; the section's other keys become its options.")
-        .holds(Content::Command)
-        .apply(BOOTSTRAP)
-        .unchecked(),
-    both("postgresql.*.keep_data", TRUTHY, "Leaves the data directory as it is.")
+    both(
+        "postgresql.*.command",
+        Kind::Text,
+        "Command that creates the replica. The section's other keys are passed as options.",
+    )
+    .holds(Content::Command)
+    .apply(BOOTSTRAP)
+    .unchecked(),
+    both("postgresql.*.keep_data", TRUTHY, "Keeps the existing data directory before the command runs.")
         .default("false")
         .apply(BOOTSTRAP)
         .unchecked(),
@@ -112,7 +136,7 @@ pub(super) const KEYS: &[Key] = &[
         .default("false")
         .apply(BOOTSTRAP)
         .unchecked(),
-    both("postgresql.*.no_leader", TRUTHY, "Works without a running leader.")
+    both("postgresql.*.no_leader", TRUTHY, "Allows this method even if no leader is running.")
         .default("false")
         .releases(&[(v(3, 0, 0), None)])
         .apply(BOOTSTRAP)
@@ -123,7 +147,7 @@ pub(super) const KEYS: &[Key] = &[
         .releases(&[(v(2, 0, 0), Some(v(4, 0, 0)))])
         .apply(BOOTSTRAP)
         .unchecked(),
-    both("postgresql.*.*", Kind::Any, "An option of the command.")
+    both("postgresql.*.*", Kind::Any, "An option that is passed to the method's command.")
         .holds(Content::Argument)
         .apply(BOOTSTRAP)
         .unchecked(),
