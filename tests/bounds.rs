@@ -67,7 +67,7 @@ fn words(text: &str) -> String {
 fn a_key_that_is_left_out_is_not_taken_for_absent() {
     let config = json!({ "pause": true, "x": vec![1; 30_000] });
     let (code, text) = run(&["predict", "crash"], &dump("dense", &keys(&["pg1", "pg2", "pg3"], &config)));
-    assert!(code == 3 && text.contains("DEPENDS"), "{text}");
+    assert!(code == 3 && text.contains("UNDETERMINED"), "{text}");
 }
 
 #[test]
@@ -156,7 +156,7 @@ fn a_missing_fact_with_too_many_values_leaves_the_verdict_open() {
     let mut keys = keys(&names.iter().map(String::as_str).collect::<Vec<_>>(), &json!({}));
     keys.values_mut().for_each(|key| *key = key.as_str().expect("it is a text").replace("version", "x").into());
     let (code, text) = run(&["predict", "crash"], &dump("untried", &keys));
-    assert!(code == 3 && text.starts_with("DEPENDS") && text.contains("--patroni-version"), "{text}");
+    assert!(code == 3 && text.starts_with("UNDETERMINED") && text.contains("--patroni-version"), "{text}");
 }
 
 #[test]

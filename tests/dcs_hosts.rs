@@ -174,8 +174,8 @@ fn a_crash_may_take_the_hosts_with_it() {
         assert!(prediction.losses.is_none());
         prediction.depends_on.iter().flat_map(words::outcomes).map(|(_, outcome)| outcome).collect::<Vec<_>>()
     };
-    assert_eq!(outcomes(&["pg1", "pg2"]), ["pg3 takes over", "no member takes over"]);
-    assert_eq!(outcomes(&["pg2", "pg3"]), ["pg1 stays leader", "no member takes over"]);
+    assert_eq!(outcomes(&["pg1", "pg2"]), ["pg3 is promoted", "no replica can be promoted"]);
+    assert_eq!(outcomes(&["pg2", "pg3"]), ["pg1 remains the leader", "no replica can be promoted"]);
     // In pause the leader runs on without the DCS.
     assert_eq!(predicted(r#"{"pause":true}"#, &["pg2", "pg3"]).verdict, Verdict::Accepted);
 }

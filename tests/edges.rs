@@ -127,7 +127,7 @@ fn a_former_leader_comes_back_if_nobody_else_may_lead() {
         (gate::because(&evaluation.gates[3], &seen), evaluation.gates[3].racers().len())
     };
     let barred = json!({"tags": {"nofailover": true}});
-    let back = "no other member can take the leader key, so pg01 takes it back".to_owned();
+    let back = "no other member can be promoted, so pg01 becomes the leader again".to_owned();
     assert_eq!(race(&replicas(&[barred], json!({}), json!({}))), (back.clone(), 1));
     let quorum = |number: i128| {
         json!({
@@ -150,7 +150,7 @@ fn a_former_leader_comes_back_if_nobody_else_may_lead() {
     let race = &prediction.evaluation.gates[3];
     assert_eq!(
         (race.verdict, gate::because(race, &prediction.seen).as_str()),
-        (GateVerdict::Passes, "pg02 takes the leader key")
+        (GateVerdict::Passes, "pg02 is promoted")
     );
 }
 
@@ -272,8 +272,8 @@ fn missing_votes_are_those_of_nodes_that_nobody_stops() {
     // Lost are pg01, then pg02, or pg02 and pg03 as well.
     assert_eq!([0b0001, 0b0011, 0b0111].map(|lost| contest.missing_votes(lost)), [None, Some((1, 2)), Some((0, 2))]);
     let stopped_by = |lost| contest.stopped_by(lost, 3).iter().map(step::explain).collect::<Vec<_>>();
-    assert_eq!(stopped_by(0b0001), ["pg02 is 100 bytes ahead", "pg03 is 100 bytes ahead"]);
-    assert_eq!(stopped_by(0b0011), ["pg03 is 100 bytes ahead"]);
+    assert_eq!(stopped_by(0b0001), ["pg02 is 100 bytes ahead of it", "pg03 is 100 bytes ahead of it"]);
+    assert_eq!(stopped_by(0b0011), ["pg03 is 100 bytes ahead of it"]);
     assert!(contest.stopped_by(0b0001, 1).is_empty());
 }
 
@@ -311,7 +311,7 @@ fn open_questions_are_tried_together() {
     });
     let prediction = asked(&replicas(&[unknown(), unknown()], keys, json!({})), &switchover(Via::Dcs, "pg02"));
     let missing: Vec<String> = prediction.depends_on.iter().map(|it| prediction::missing(&it.missing)).collect();
-    assert_eq!(missing, ["the Patroni release of pg01, pg02, pg03", "the key /service/demo/config"]);
+    assert_eq!(missing, ["the Patroni version of pg01, pg02, pg03", "the key /service/demo/config"]);
 }
 
 #[test]

@@ -47,8 +47,8 @@ fn every_event_states_leader_gap_and_loss() {
             let output = run("text");
             assert!(output.stderr.is_empty(), "{output:?}");
             let answer = String::from_utf8(output.stdout).expect("the output is UTF-8");
-            // The race and the sources are those of any crash.
-            let told = answer.lines().take_while(|line| !line.starts_with("  The race") && !line.starts_with("  Seen"));
+            // The coverage is the same for every event.
+            let told = answer.lines().take_while(|line| !line.starts_with("  Checked"));
             let told: String = told.filter(|line| !line.is_empty()).map(|line| format!("{line}\n")).collect();
             let code = output.status.code().expect("the program ends by itself");
             text.push_str(&format!("{capture}: {question} [exit {code}]\n{told}\n"));

@@ -246,7 +246,7 @@ fn a_release_that_is_not_supported_is_named_in_every_command() {
     ];
     for command in commands {
         let run = patrolint("newer-release", command);
-        let names_the_assumption = ["judged as 4.", "behaves like 4."].iter().any(|words| run.text.contains(words));
+        let names_the_assumption = ["treated as 4.", "behaves like 4."].iter().any(|words| run.text.contains(words));
         assert!(run.text.contains("99.1.0") && names_the_assumption, "{command:?}: {}", run.text);
     }
 }
@@ -271,25 +271,28 @@ fn a_leader_that_is_its_own_standby_is_no_steady_state() {
 /// Captures of live clusters: what they hold moves, and was read from one place.
 #[test]
 fn who_takes_over_under_load_is_whoever_has_most_wal_by_then() {
-    let run = patrolint("live", &["predict", "crash", "under-load.tar.zst"]);
+    let run = patrolint("live", &["predict", "crash", "-v", "under-load.tar.zst"]);
     assert_eq!((run.code, &run.document["winners"]), (0, &serde_json::json!(["pg2", "pg3"])), "{}", run.text);
     assert!(run.text.contains("whichever has received more WAL when pg1 fails"), "{}", run.text);
-    assert!(!run.text.contains("Nothing had to be assumed") && !run.text.contains("bytes behind"), "{}", run.text);
+    assert!(run.text.contains("Assumes") && !run.text.contains(" behind)"), "{}", run.text);
 }
 
 #[test]
 fn a_member_that_was_not_reached_from_here_is_not_dead() {
     let run = patrolint("live", &["predict", "crash", "unreached.tar.zst"]);
     assert_eq!((run.code, &run.document["verdict"]), (3, &serde_json::json!("depends")), "{}", run.text);
-    for part in ["pg2 and pg3 answer → pg2 or pg3 takes over", "none of them answers → no member takes over", "curl -s"]
-    {
+    for part in [
+        "pg2 and pg3 are reachable → pg2 or pg3 is promoted",
+        "none is reachable → no replica can be promoted",
+        "curl -s",
+    ] {
         assert!(run.text.contains(part), "{part}: {}", run.text);
     }
     let run = patrolint("live", &["quorum", "unreached.tar.zst"]);
     assert!(run.code == 3 && run.text.starts_with("DEPENDS") && !run.text.contains("NO MARGIN"), "{}", run.text);
     let run = patrolint("live", &["check", "unreached.tar.zst"]);
     assert!(!run.finds(&["PTL405"]) && !run.finds(&["PTL310"]), "{:#?}", run.findings);
-    assert!(run.text.contains("whether the other members reach pg2 and pg3"), "{}", run.text);
+    assert!(run.text.contains("whether the other members can reach the REST API of pg2 and pg3"), "{}", run.text);
     let run = patrolint("live", &["diff", "unreached.tar.zst", "--set", "synchronous_node_count=2"]);
     assert!(run.text.contains("pg2, pg3: the REST API was not reached"), "{}", run.text);
 }
@@ -299,9 +302,9 @@ fn a_primary_in_failsafe_mode_goes_on() {
     let run = patrolint("live", &["predict", "failover", "--candidate", "pg2", "failsafe.tar.zst"]);
     assert_eq!((run.code, &run.document["http_status"]), (1, &serde_json::json!(503)), "{}", run.text);
     let run = patrolint("live", &["predict", "crash", "failsafe.tar.zst"]);
-    assert!(run.code == 0 && run.text.contains("crash of the primary pg1"), "{}", run.text);
+    assert!(run.code == 0 && run.text.contains("If pg1 (the primary, in failsafe mode) crashes"), "{}", run.text);
     let run = patrolint("live", &["quorum", "failsafe.tar.zst"]);
-    assert!(run.text.starts_with("FAILSAFE the primary pg1 has lost the DCS and keeps running"), "{}", run.text);
+    assert!(run.text.starts_with("FAILSAFE the primary pg1 cannot reach the DCS and is running"), "{}", run.text);
     let run = patrolint("live", &["check", "failsafe.tar.zst"]);
     assert!(run.finds(&["error", "PTL501", "the primary pg1 cannot reach the DCS"]), "{:#?}", run.findings);
 }
@@ -348,7 +351,7 @@ fn a_pasted_session_is_read_part_by_part() {
     assert!(run.text.contains("The input does not show the quorum"), "an assumption is stated: {}", run.text);
     let open = patrolint("pasted-session", &["predict", "switchover", "--candidate", "pg2", "ticket.md"]);
     assert_eq!(open.code, 3, "the table does not show the quorum: {}", open.text);
-    assert!(open.text.contains("quorum 1 → refused by the leader with 503"), "{}", open.text);
+    assert!(open.text.contains("quorum 1 → the leader refuses (HTTP 503)"), "{}", open.text);
     for arguments in [&["check", "-v"][..], &["quorum"], &["predict", "crash"], &["show", "config"]] {
         let run = patrolint("pasted-session", &[arguments, &["ticket.md"]].concat());
         assert!(!run.text.contains("hunter") && !run.document.to_string().contains("hunter"), "{}", run.text);
@@ -368,6 +371,6 @@ fn a_cluster_without_a_leader_has_ways_out() {
     // 2.0.0 requires a sync standby for a failover, too.
     let run = patrolint("no-leader", &["predict", "failover", "--candidate", "pg2", "nosync"]);
     assert_eq!((run.code, &run.document["gate"]), (1, &Value::from("leader")), "{}", run.text);
-    let ways = ["it is not a sync standby (/sync: none)", "remove nosync", "to 3.2.0 or newer"];
+    let ways = ["pg2 is not a synchronous standby (/sync lists none)", "Remove nosync", "to 3.2.0 or newer"];
     ways.iter().for_each(|way| assert!(run.text.contains(way), "{way}: {}", run.text));
 }

@@ -101,7 +101,7 @@ fn a_member_that_is_ahead_on_an_old_timeline_lacks_commits() {
         };
         (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok().map(Into::into), text);
     }
-    assert!(sentences(&snapshot, &crash(&[])).starts_with("Acknowledged commits can be lost: pg03"));
+    assert!(sentences(&snapshot, &crash(&[])).starts_with("Data loss is possible. pg03"));
 }
 
 #[test]

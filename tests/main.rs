@@ -39,6 +39,7 @@ mod parsers;
 mod pipelines;
 mod plans;
 mod predict;
+mod prediction_text;
 mod python;
 mod pyyaml;
 mod quorum;

@@ -380,10 +380,10 @@ fn a_member_that_does_not_answer_leaves_a_verdict_from_the_rest() {
     });
     let (code, stdout, stderr) = run(&["predict", "switchover", "--dcs", &cluster.url(), "--scope", "demo"]);
     // pg2 alone has no vote besides its own; but pg3 may answer the others.
-    assert!(code == 3 && stdout.starts_with("DEPENDS"), "{stdout}");
+    assert!(code == 3 && stdout.starts_with("UNDETERMINED"), "{stdout}");
     let words = stdout.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(words.contains("pg3 did not answer"), "{stdout}");
-    assert!(words.contains("it does not answer them → refused by the leader with 503"), "{stdout}");
+    assert!(words.contains("can reach the REST API of pg3 (the attempt from here failed"), "{stdout}");
+    assert!(words.contains("unreachable → the leader refuses (HTTP 503)"), "{stdout}");
     assert!(stderr.starts_with("warning: pg3, GET /patroni of http://127.0.0.1:"), "{stderr}");
 }
 
@@ -459,7 +459,10 @@ fn monitoring_systems_are_told_in_their_own_form() {
     assert!(code == 0 && stdout.starts_with(expect), "{stdout}");
     let switchover = ["predict", "switchover", "--candidate", "pg2", "--dcs", &url, "--scope", "demo", "--format"];
     let (code, stdout, _) = run(&[&switchover[..], &["nagios"]].concat());
-    assert!(code == 2 && stdout.starts_with("PATROLINT CRITICAL demo - switchover to pg2: refused"), "{stdout}");
+    assert!(
+        code == 2 && stdout.starts_with("PATROLINT CRITICAL demo - Patroni would refuse a switchover from pg1 to pg2"),
+        "{stdout}"
+    );
     let (code, stdout, _) = run(&[&switchover[..], &["prometheus"]].concat());
     let line = "patrolint_accepted{scope=\"demo\",action=\"switchover\",candidate=\"pg2\",command=\"predict\"} 0\n";
     assert!(code == 1 && stdout.contains(line), "{stdout}");

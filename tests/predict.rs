@@ -92,7 +92,7 @@ fn what_has_to_happen_at_shutdown_is_an_assumption() {
         let document = answer(question, &[&format!("{BUG}/dcs/etcdctl-get.json")]);
         document["assumptions"].to_string()
     };
-    let catch_up = "pg2, pg3 catch up with pg1's WAL while it shuts down";
+    let catch_up = "pg2, pg3 will receive the remaining WAL while pg1 shuts down";
     assert!(assumptions("predict switchover").contains(catch_up));
     assert!(!assumptions("predict switchover --candidate pg2").contains(catch_up), "the leader refuses before");
     assert!(!assumptions("predict crash").contains(catch_up), "a crash sends nothing more");
@@ -308,7 +308,7 @@ fn every_member_is_told_why_it_does_not_count() {
         edit(keys, "config", r#""synchronous_mode":"quorum""#, r#""check_timeline":true"#);
         set(keys, "history", r#"[[1,100,"no reason","2026-01-01T00:00:00+00:00","pg1"]]"#);
     };
-    check("timeline", &timeline, "election", "on timeline 1, the cluster on 2");
+    check("timeline", &timeline, "election", "on timeline 1, but the cluster is on 2");
     check("paused", &|keys| edit(keys, "config", "{", r#"{"pause":true,"#), "election", "paused");
     let plain = |keys: &mut serde_json::Map<String, Value>| {
         edit(keys, "config", r#""synchronous_mode":"quorum""#, r#""synchronous_mode":true"#);
@@ -450,7 +450,7 @@ fn dumps_that_lack_keys_name_them() {
     check("leader", any, "leader", Some("the key /service/demo/leader"));
     check("members", any, "members/", Some("the keys below /service/demo/members/"));
     let named = "predict switchover --candidate pg2";
-    check("leaders-member", named, "members/pg1", Some("the Patroni release of pg1"));
+    check("leaders-member", named, "members/pg1", Some("the Patroni version of pg1"));
     check("sync", any, "sync", Some("the key /service/demo/sync"));
     check("nothing", any, "no such key", None);
     check("initialize", any, "initialize", None);
@@ -486,7 +486,7 @@ fn an_unknown_release_is_judged_with_every_release() {
     let outcomes = document["depends_on"][0]["outcomes"].as_array().expect("outcomes");
     let refusing: Vec<&str> = outcomes
         .iter()
-        .filter(|outcome| outcome["outcome"].as_str().expect("a string").starts_with("refused by the leader"))
+        .filter(|outcome| outcome["outcome"].as_str().expect("a string").starts_with("the leader refuses"))
         .map(|outcome| outcome["value"].as_str().expect("a string"))
         .collect();
     assert_eq!(refusing, ["Patroni 4.0.5"]);
@@ -574,7 +574,7 @@ fn deciding(document: &Value) -> Vec<&str> {
 fn a_crash_of_a_replica_is_no_failover() {
     let (code, stdout, _) = patrolint(&["predict", "crash", "pg2", BUG]);
     assert_eq!(code, 0);
-    assert!(stdout.starts_with("NO FAILOVER  crash of pg2 (cluster demo): pg1 stays leader\n"), "{stdout}");
+    assert!(stdout.starts_with("LEADER STAYS  If pg2 crashes, pg1 remains the leader (cluster demo).\n"), "{stdout}");
 }
 
 #[test]

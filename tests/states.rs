@@ -135,9 +135,11 @@ fn what_no_input_can_show_is_stated_as_an_assumption() {
         .others
         .push(File::new("patroni.yml", "scope: demo\nname: pg2\netcd3: {host: a}\nwatchdog: {mode: required}\n"));
     let said = text(&Report::Quorum(Box::new(cluster.analysis().quorum().expect("keys"))));
-    for words in
-        ["no WAL receiver hangs on pg2", "pg3 and pg9 are different servers", "gives it back: no member takes over"]
-    {
+    for words in [
+        "replication to pg2 is not stuck",
+        "pg3 and pg9 are different servers",
+        "gives up the leader key again, and no replica can be promoted",
+    ] {
         assert!(said.contains(words), "{words}: {said}");
     }
 }

@@ -17,14 +17,22 @@ pub fn add_warnings<'a>(voided: impl IntoIterator<Item = &'a VoidedGuarantee>, o
     if !voided.is_empty() {
         out.gap();
     }
-    for warning in voided.iter().take(LISTED) {
-        out.field("Warning", words::consequence(warning));
-        if let Some(help) = &warning.help {
-            out.field("", format!("Help: {}", one_line(help)));
+    let (broken, at_risk): (Vec<_>, Vec<_>) = voided.into_iter().partition(|it| it.is_broken_now());
+    add_findings("Problem", &broken, out);
+    add_findings("Risk", &at_risk, out);
+}
+
+/// Adds findings behind this title. Neighbours with the same help share it.
+pub fn add_findings(title: &str, findings: &[&VoidedGuarantee], out: &mut Document<'_>) {
+    let (listed, rest) = findings.split_at(findings.len().min(LISTED));
+    for alike in listed.chunk_by(|one, other| one.help == other.help) {
+        out.fields(title, &alike.iter().map(|it| words::consequence(it)).collect::<Vec<_>>());
+        if let Some(help) = &alike[0].help {
+            out.field("What to do", &*one_line(help));
         }
     }
-    if let Some(more @ 1..) = voided.len().checked_sub(LISTED) {
-        out.field("", format!("patrolint check lists {}.", counted(more, "more finding")));
+    if !rest.is_empty() {
+        out.field("", format!("Run patrolint check to see {}.", counted(rest.len(), "more finding")));
     }
 }
 

@@ -44,7 +44,7 @@ fn the_dcs_is_down_and_every_member_is_demoted() {
 
 #[test]
 fn commits_that_do_not_wait_are_not_called_safe() {
-    let safe = "No acknowledged commit can be lost";
+    let safe = "Data loss None";
     Cluster::synchronous("commit-on", json!({})).run("predict crash").exits(0).says(safe);
     let cluster =
         Cluster::synchronous("commit-off", json!({"postgresql": {"parameters": {"synchronous_commit": "off"}}}));

@@ -42,10 +42,9 @@ fn claims(analysis: &Analysis, voided: &VoidedGuarantee) -> Vec<String> {
             let state = green(analysis, Ok(Report::Overview(overview::Report(analysis.overview()))));
             vec![quorum(None), state, plan(Goal::Reboot(Vec::new()))]
         }
-        Guarantee::NoDataLoss => vec![
-            with(predict(Question::crash()), "No acknowledged commit can be lost"),
-            with(quorum(None), "acknowledged commits any"),
-        ],
+        Guarantee::NoDataLoss => {
+            vec![with(predict(Question::crash()), "Data loss None"), with(quorum(None), "acknowledged commits any")]
+        }
         Guarantee::AutomaticFailover => vec![
             predict(Question::crash()),
             quorum(Some(1)),

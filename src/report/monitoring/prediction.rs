@@ -1,11 +1,9 @@
 //! `predict` for monitoring systems.
 
 use crate::decision::api::Kind;
-use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::{Prediction, Question, Verdict};
 use crate::report::monitoring::{Labels, Metric, Service, State, command_label};
-use crate::report::terminal::any_of;
-use crate::report::words::{coverage, event, losses, prediction as words};
+use crate::report::words::{consequence, coverage, event, losses, prediction as words, reason};
 
 /// The labels of the series of one question.
 pub fn labels(question: &Question) -> Labels {
@@ -36,35 +34,31 @@ fn action_and_candidate(question: &Question) -> (String, String) {
 /// Critical if it is refused or a finding speaks against it, unknown if it depends.
 pub fn service(prediction: &Prediction) -> Service {
     let (action, candidate) = action_and_candidate(&prediction.question);
-    let (state, verdict) = match prediction.verdict {
-        Verdict::Accepted if prediction.objection().is_some() => (State::Critical, "accepted, but unsafe"),
-        Verdict::Accepted => (State::Ok, "accepted"),
-        Verdict::Refused => (State::Critical, "refused"),
-        Verdict::Depends => (State::Unknown, "depends"),
+    let state = match prediction.verdict {
+        Verdict::Accepted if prediction.objection().is_none() => State::Ok,
+        Verdict::Accepted | Verdict::Refused => State::Critical,
+        Verdict::Depends => State::Unknown,
     };
-    let to = if candidate.is_empty() { String::new() } else { format!(" to {candidate}") };
     let winners = &prediction.evaluation.winners;
-    let taken = match (prediction.evaluation.outcome(), winners.as_slice()) {
-        (outcome @ (Outcome::LeaderStays(_) | Outcome::StepsDown(_)), _) if prediction.verdict != Verdict::Depends => {
-            format!("; {}", words::outcome(&outcome))
-        }
-        (_, []) => String::new(),
-        (_, names) => format!("; {} can take the leader key", any_of(names)),
-    };
+    let reasons = if prediction.verdict == Verdict::Refused { reason::refusal(prediction) } else { Vec::new() };
     let metric = |name, help, value| Metric {
         name,
         help,
         labels: vec![("action", action.clone()), ("candidate", candidate.clone())],
         value,
     };
-    let depends_on = prediction.depends_on.iter().map(|it| format!("depends on: {}", words::missing(&it.missing)));
-    let losses = prediction.losses.iter().flat_map(|it| [losses::commits(&it.commits), losses::writes(&it.writes)]);
+    let depends_on =
+        prediction.depends_on.iter().map(|it| format!("The input does not show {}.", words::missing(&it.missing)));
+    let losses = prediction.losses.iter().flat_map(|it| {
+        [losses::commits(&it.commits), format!("Downtime: {}", consequence::downtime(prediction, &it.writes))]
+    });
     Service {
         scope: prediction.scope.clone(),
         labels: labels(&prediction.question),
         state,
-        summary: format!("{action}{to}: {verdict}{taken}"),
+        summary: consequence::summary(prediction),
         details: depends_on
+            .chain(reasons)
             .chain(losses)
             .chain(coverage::distinct(&prediction.voided).into_iter().map(coverage::consequence))
             .collect(),

@@ -1,7 +1,9 @@
 //! Predictions as text and JSON.
 
 pub mod json;
+mod options;
 pub mod releases;
+mod stages;
 pub mod text;
 mod trace;
 

@@ -3,14 +3,16 @@
 use std::io::{self, Write};
 
 use serde::Serialize;
-use unicode_width::UnicodeWidthStr;
 
-use crate::decision::prediction::Question;
+use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::releases::{ReleaseChange, ReleaseGroup, across_releases};
+use crate::decision::prediction::{Gate, Question};
 use crate::evidence::ClusterSnapshot;
 use crate::evidence::node::Given;
-use crate::report::document::{Cell, Document, Role};
+use crate::report::document::{Cell, Document};
+use crate::report::headline::Headline;
 use crate::report::palette::Tone;
+use crate::report::words::cluster;
 use crate::report::words::prediction::{outcome, ranges};
 
 /// Version of the JSON form; it grows when a field changes its meaning or goes.
@@ -42,32 +44,56 @@ impl Report {
 
 /// One row per group of releases that answer alike, then what changed between them.
 pub fn document(Report { scope, groups, changes }: &Report) -> Document<'static> {
-    let mut out = Document::of_lines();
-    out.heading(0, &format!("Cluster {scope}, as if every node and patronictl were of one release"));
+    let mut out = Document::default();
+    let (word, answer) = headline(groups);
+    out.verdict(word.cell(), &format!("{answer} (cluster {}).", cluster(scope)));
     out.gap();
-    let width = groups.iter().map(|group| outcome(&group.outcome).width()).max().unwrap_or(0);
-    for group in groups {
-        let (outcome, tone) = (outcome(&group.outcome), if group.evaluation.accepted { Tone::Good } else { Tone::Bad });
-        let lead = [tone.of(&outcome), Cell::new(" ".repeat(width + 3 - outcome.width()))];
-        out.line(Role::Verdict, 2, lead, Some(width + 5), ranges(&group.releases));
-    }
-    if !changes.is_empty() {
-        out.gap();
-        out.heading(2, "The changes behind the different answers");
-    }
+    let row = |group: &ReleaseGroup| {
+        let tone = if group.evaluation.accepted { Tone::Good } else { Tone::Bad };
+        [Cell::new(ranges(&group.releases)), tone.of(outcome(&group.outcome))]
+    };
+    out.table(["Patroni version", "result"], groups.iter().map(row));
+    out.gap();
     for change in changes {
-        let lead = format!("{} → {}: ", change.before, change.after);
-        if change.behaviours.is_empty() {
-            out.line(Role::Field, 2, &lead, Some(6), "how the data is read");
+        let mut lines = Vec::new();
+        for row in &change.behaviours {
+            let pull = row.pull_request.map(|number| format!(", PR {number}")).unwrap_or_default();
+            let gained = if row.holds_in(change.after) { "" } else { "it is no longer true that " };
+            lines.push(format!("{gained}{} ({}{pull}).", row.summary, row.name));
         }
-        for (index, row) in change.behaviours.iter().enumerate() {
-            let pull = row.pull_request.map(|number| format!(" (PR {number})")).unwrap_or_default();
-            let lead = if index == 0 { lead.clone() } else { " ".repeat(lead.width()) };
-            let gained = if row.holds_in(change.after) { "" } else { "no longer: " };
-            out.line(Role::Field, 2, lead, Some(6), format!("{}{pull}: {gained}{}", row.name, row.summary));
+        if lines.is_empty() {
+            lines.push("Patroni reads the data in the DCS differently.".to_owned());
         }
+        out.fields(&format!("Since {}", change.after), &lines);
     }
+    out.field("Assumes", "patronictl and all members run the same version.");
+    out.field(
+        "Note",
+        "This compares only Patroni's decision. To see data loss, downtime, risks and what to do, pass a single version to \
+         --patroni-version.",
+    );
+    out.gap();
     out
+}
+
+/// The verdict for the worst version, and its sentence without the full stop.
+fn headline(groups: &[ReleaseGroup]) -> (Headline, String) {
+    let mut stages = groups.iter().flat_map(|group| &group.evaluation.gates);
+    let is_request = stages.any(|stage| matches!(stage.gate, Gate::Ctl | Gate::Api));
+    let refusing = groups.iter().filter(|group| !group.evaluation.accepted);
+    let mut versions: Vec<_> = refusing.flat_map(|group| group.releases.iter().copied()).collect();
+    versions.sort_unstable();
+    let staying = groups.iter().filter(|group| matches!(group.outcome, Outcome::LeaderStays(_))).count();
+    match (versions.as_slice(), is_request) {
+        ([], true) => (Headline::Accepted, "Every Patroni version would accept the request".to_owned()),
+        ([], false) if staying == groups.len() => {
+            (Headline::LeaderStays, "No Patroni version would change the leader".to_owned())
+        }
+        ([], false) if staying == 0 => (Headline::Failover, "Every Patroni version would promote a replica".to_owned()),
+        ([], false) => (Headline::Failover, "Some Patroni versions would promote a replica".to_owned()),
+        (versions, true) => (Headline::Refused, format!("Patroni {} would refuse the request", ranges(versions))),
+        (versions, false) => (Headline::Outage, format!("With Patroni {}, there would be no leader", ranges(versions))),
+    }
 }
 
 /// Writes the same as one JSON object.

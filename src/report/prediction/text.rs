@@ -1,43 +1,43 @@
 //! A prediction for people: the answer first, then why, then what to do.
 
-use unicode_width::UnicodeWidthStr;
-
 use crate::decision::losses::Losses;
 use crate::decision::prediction::evaluation::Outcome;
-use crate::decision::prediction::seen::Seen;
-use crate::decision::prediction::{Gate, GateReport, GateVerdict, LogLine, Prediction, Racer, Verdict};
+use crate::decision::prediction::open::{Assumption, Dependency};
+use crate::decision::prediction::remarks::Remark;
+use crate::decision::prediction::{GateVerdict, LogLine, Prediction, Question, Verdict};
 use crate::input::source_map::one_line;
-use crate::report::document::{Block, Cell, Document, Role, Term};
-use crate::report::palette::Tone;
-use crate::report::prediction::{BugRule, Report, trace};
-use crate::report::terminal::Detail;
-use crate::report::voided::add_warnings;
-use crate::report::words::gate as gate_words;
-use crate::report::words::{cluster, consequence, coverage, losses, prediction as words, ways};
+use crate::parse::citus_command::with_group;
+use crate::report::document::Document;
+use crate::report::headline::Headline;
+use crate::report::prediction::{BugRule, Report, options, stages, trace};
+use crate::report::terminal::{Detail, listed};
+use crate::report::voided::{add_findings, add_warnings};
+use crate::report::words::phrase::{agreeing, sentence};
+use crate::report::words::{cluster, consequence, coverage, event, losses, prediction as words, reason};
 
-/// The reasons of so many racing members are shown.
-const MAX_RACERS: usize = 20;
+/// The columns for the title of a field.
+const TITLE_WIDTH: usize = 13;
+
+/// The logs of so many members are shown without `--verbose`.
+const MAX_LOGS: usize = 3;
 
 /// The prediction for people.
 pub fn document(report: &Report, detail: Detail) -> Document<'static> {
     let Report { prediction, bug, trace } = report;
-    let mut report = Text { prediction, verbose: detail == Detail::Full, out: Document::default() };
-    report.headline();
-    if detail == Detail::Brief {
-        trace.iter().for_each(|it| trace::add(it, &mut report.out));
-        return report.out;
+    let mut text = Text { prediction, verbose: detail == Detail::Full, out: Document::default() };
+    text.out.titles.1 = TITLE_WIDTH;
+    text.headline(detail);
+    if detail != Detail::Brief {
+        text.out.gap();
+        text.body(bug.as_ref());
     }
-    add_warnings(&prediction.voided, &mut report.out);
-    report.dependencies();
-    report.gates();
-    report.consequences();
-    report.counting();
-    report.racers();
-    report.known_bug(bug.as_ref());
-    report.ways();
-    trace.iter().for_each(|it| trace::add(it, &mut report.out));
-    report.evidence();
-    report.out
+    if let Some(trace) = trace {
+        trace::add(trace, &mut text.out);
+    }
+    if detail != Detail::Brief {
+        text.out.gap();
+    }
+    text.out
 }
 
 struct Text<'a> {
@@ -47,207 +47,199 @@ struct Text<'a> {
 }
 
 impl Text<'_> {
-    fn headline(&mut self) {
+    fn headline(&mut self, detail: Detail) {
         let prediction = self.prediction;
-        let is_crash = !prediction.question.is_request();
-        let keeps_leader = matches!(prediction.evaluation.outcome(), Outcome::LeaderStays(_));
-        let steps_down = matches!(prediction.evaluation.outcome(), Outcome::StepsDown(_));
-        let word = match prediction.verdict {
-            Verdict::Depends => Tone::Open.of("DEPENDS"),
-            Verdict::Accepted if prediction.objection().is_some() => Tone::Bad.of("UNSAFE"),
-            Verdict::Accepted if keeps_leader => Tone::Good.of("NO FAILOVER"),
-            Verdict::Accepted if is_crash => Tone::Good.of("FAILOVER"),
-            Verdict::Accepted => Tone::Good.of("ACCEPTED"),
-            Verdict::Refused if steps_down => Tone::Bad.of("STEPS DOWN"),
-            Verdict::Refused if is_crash => Tone::Bad.of("NO FAILOVER"),
-            Verdict::Refused => Tone::Bad.of("REFUSED"),
-        };
-        let joint = if prediction.verdict == Verdict::Refused && !is_crash { ", " } else { ": " };
-        let (subject, answer) = (consequence::subject(prediction), consequence::answer(prediction));
-        let objection = prediction.objection().map(|it| format!(", but {}", coverage::finding(it)));
-        let hang = objection.is_some().then_some(2);
-        let text = format!(
-            "{subject} (cluster {}){joint}{answer}{}",
-            cluster(&prediction.scope),
-            objection.unwrap_or_default()
-        );
-        self.out.line(Role::Verdict, 0, [word, Cell::new("  ")], hang, &*one_line(&text));
+        let mut text = format!("{} (cluster {}).", consequence::summary(prediction), cluster(&prediction.scope));
+        if let (Detail::Brief, Some(objection)) = (detail, prediction.objection()) {
+            text.push_str(&format!(" Reason: {}.", coverage::finding(objection)));
+        }
+        self.out.verdict(consequence::headline(prediction).cell(), &one_line(&text));
+    }
+
+    fn body(&mut self, bug: Option<&BugRule>) {
+        let prediction = self.prediction;
+        let objecting_rule = prediction.objection().map(|it| &it.code);
+        let (objections, warnings): (Vec<_>, Vec<_>) =
+            coverage::distinct(&prediction.voided).into_iter().partition(|it| objecting_rule == Some(&it.code));
+        if prediction.verdict == Verdict::Depends {
+            self.dependencies();
+            self.known_bug(bug);
+        } else {
+            let reasons = self.reasons();
+            self.out.fields("Reason", &reasons);
+            add_findings("Reason", &objections, &mut self.out);
+            self.known_bug(bug);
+            self.result();
+            self.cost();
+            self.logs();
+            self.remarks(&reasons);
+        }
+        self.assumptions();
+        add_warnings(warnings, &mut self.out);
+        options::add(prediction, &mut self.out);
+        if self.verbose {
+            stages::add(prediction, &mut self.out);
+            self.out.gap();
+            self.out.fields("Evidence", &words::seen(&prediction.seen));
+        }
     }
 
     fn dependencies(&mut self) {
-        for dependency in &self.prediction.depends_on {
-            self.out.gap();
-            self.out.fields("Missing", &[words::missing(&dependency.missing)]);
-            for (value, outcome) in words::outcomes(dependency) {
-                self.out.fields("", &[format!("{value} → {outcome}")]);
+        for (index, dependency) in self.prediction.depends_on.iter().enumerate() {
+            if 0 < index {
+                self.out.gap();
             }
-            self.out.fields("", &[format!("To find out: {}", words::how_to_tell(&dependency.missing))]);
-            if let Some(options) = words::how_to_state(&dependency.missing) {
-                self.out.fields("", &[format!("To state it: {options}")]);
-            }
+            self.dependency(dependency);
         }
     }
 
-    fn gates(&mut self) {
-        let is_hopeless = self.prediction.depends_on.iter().any(|dependency| dependency.outcomes.is_empty());
-        if !self.prediction.question.is_request() || is_hopeless {
-            return;
+    fn dependency(&mut self, dependency: &Dependency) {
+        let missing = &dependency.missing;
+        self.out.field("Reason", format!("The input does not show {}.", words::missing(missing)));
+        let outcomes = words::outcomes(dependency).into_iter().map(|(value, outcome)| format!("{value} → {outcome}"));
+        self.out.fields("Outcomes", &outcomes.collect::<Vec<_>>());
+        let (instruction, commands) = words::lookup(missing);
+        self.out.field("What to do", sentence(&instruction));
+        for command in commands {
+            self.out.command("", &with_group(&command, &self.prediction.scope, self.prediction.group));
         }
-        self.out.gap();
-        if self.prediction.verdict == Verdict::Depends {
-            self.out.paragraph(2, 2, "With the facts in the input:");
-        }
-        let rows = self.prediction.evaluation.gates.iter().map(|gate| row(gate, &self.prediction.seen));
-        self.out.table(["gate", "judged on", "verdict", "because"], rows);
-    }
-
-    fn consequences(&mut self) {
-        if self.prediction.verdict == Verdict::Depends {
-            return;
-        }
-        let what = consequence::consequences(self.prediction);
-        if !what.is_empty() {
-            self.out.gap();
-            self.out.fields("What happens", &what);
-        }
-        if let Some(Losses { commits, writes }) = &self.prediction.losses {
-            self.out.fields("Commits", &[losses::commits(commits)]);
-            self.out.fields("Writes", &[losses::writes(writes)]);
-        }
-        let gate = self.prediction.evaluation.gate;
-        for report in self.prediction.evaluation.gates.iter().filter(|report| Some(report.gate) == gate) {
-            self.log_lines(&report.log_lines());
-        }
-        if let Some(shutdown) = self.prediction.evaluation.reached_shutdown() {
-            self.log_lines(&shutdown.log_lines());
-        }
-        for remark in &self.prediction.remarks {
-            self.out.fields("Note", &[words::remark(remark)]);
+        if let Some(options) = words::how_to_state(missing) {
+            self.out.field("", format!("If you know the answer, add {options}."));
         }
     }
 
-    fn log_lines(&mut self, lines: &[LogLine]) {
-        let mut nodes: Vec<&str> = lines.iter().map(|line| line.node.as_str()).collect();
-        nodes.dedup();
-        for node in nodes {
-            let of_node: Vec<String> = lines
-                .iter()
-                .filter(|line| line.node == node)
-                .map(|line| format!("{}: {}", line.level.name(), line.text))
-                .collect();
-            self.out.fields(&format!("{node}'s log"), &of_node);
+    fn reasons(&self) -> Vec<String> {
+        let prediction = self.prediction;
+        let mut reasons = reason::refusal(prediction);
+        if prediction.verdict == Verdict::Accepted && consequence::blocks_commits(prediction) {
+            let strict = ", and synchronous_mode_strict forbids commits without them";
+            let strict = if prediction.config.synchronous_mode_strict { strict } else { "" };
+            reasons.push(format!("Too few synchronous standbys are left to acknowledge commits{strict}."));
         }
-    }
-
-    fn counting(&mut self) {
-        let is_shown = |report: &&GateReport| self.verbose || report.verdict == GateVerdict::Refuses && report.reached;
-        let rounding = self.prediction.seen.lag_rounding_bytes();
-        let counted =
-            |report| Some((report, gate_words::counting(report, rounding))).filter(|(_, lines)| !lines.is_empty());
-        let mut reports = self.prediction.evaluation.gates.iter().filter(is_shown);
-        let Some((report, counting)) = reports.find_map(counted) else { return };
-        let node = report.node.as_deref().unwrap_or("the leader");
-        self.out.gap();
-        let mut terms: Vec<Term> =
-            counting.into_iter().map(|it| Term { what: it.what, adds: it.adds, total: it.total }).collect();
-        // The last line is what is needed.
-        terms.last_mut().into_iter().for_each(|needed| needed.adds = None);
-        self.out.push(Block::Sum(format!("How {node} counts"), terms));
-    }
-
-    fn racers(&mut self) {
-        let is_crash = !self.prediction.question.is_request();
-        let race_decides = self.prediction.evaluation.gate == Some(Gate::Race);
-        if !(is_crash || race_decides || self.verbose) || !self.prediction.depends_on.is_empty() {
-            return;
+        // A finding that makes it unsafe can contradict what Patroni would normally do.
+        if let (Some((event, leader)), None) = (consequence::event_on_leader(prediction), prediction.objection()) {
+            reasons.extend(event::reaction(prediction, event, leader));
         }
-        let racers: Vec<&Racer> = self.prediction.evaluation.gates.iter().flat_map(GateReport::racers).collect();
-        if racers.is_empty() {
-            return;
-        }
-        self.out.gap();
-        let mut lines: Vec<String> = racers
-            .iter()
-            .take(MAX_RACERS)
-            .map(|racer| {
-                let verdict = if racer.takes_lock { "can take the leader key" } else { "does not take the leader key" };
-                format!("{} ({}) {verdict}: {}", racer.node, racer.version, gate_words::racer(racer).join("; "))
-            })
-            .collect();
-        if MAX_RACERS < racers.len() {
-            lines.push(format!("{} more members: --format json lists them", racers.len() - MAX_RACERS));
-        }
-        self.out.fields("The race", &lines)
+        reasons
     }
 
     fn known_bug(&mut self, rule: Option<&BugRule>) {
         let Some((bug, BugRule { code, slug, title, reference })) = self.prediction.known_bug.as_ref().zip(rule) else {
             return;
         };
-        self.out.gap();
-        let text = format!("{code} {slug}: {}, fixed in {} ({reference})", words::affected(bug), bug.fixed_in);
-        self.out.fields("Known bug", &[text, title.clone()])
-    }
-
-    fn ways(&mut self) {
-        let ways = self.prediction.ways.iter().map(|way| {
-            let command = ways::command(&way.measure, &self.prediction.scope, self.prediction.group);
-            (format!("{}: {}", ways::what(way), ways::way(way)), command)
-        });
-        self.out.steps("Ways out, each predicted on this snapshot", ways);
-    }
-
-    fn evidence(&mut self) {
-        self.out.gap();
-        let seen = words::seen(&self.prediction.seen).join("; ");
-        let assumptions = &self.prediction.assumptions;
-        if assumptions.is_empty() && self.prediction.verdict != Verdict::Depends {
-            return self.out.paragraph(2, 4, format!("Seen: {seen}. Nothing had to be assumed."));
+        let versions = words::ranges(&bug.releases);
+        self.out.field("Known bug", format!("{code} in {versions}, fixed in {} ({reference}).", bug.fixed_in));
+        // The reason for a refusal by the leader already describes the bug.
+        let is_described = self.prediction.verdict == Verdict::Refused && self.prediction.leader.is_some();
+        if self.verbose || !is_described {
+            self.out.field("", format!("{title} ({slug})."));
         }
-        self.out.paragraph(2, 4, format!("Seen: {seen}."));
-        for assumption in assumptions {
-            let otherwise = words::otherwise(assumption).map(|text| format!("; {text}")).unwrap_or_default();
-            self.out.paragraph(2, 4, format!("Assumed: {}{otherwise}.", words::assumption(assumption)));
+    }
+
+    fn result(&mut self) {
+        let (prediction, evaluation) = (self.prediction, &self.prediction.evaluation);
+        let is_routine = prediction.verdict == Verdict::Accepted
+            && evaluation.outcome() != Outcome::Scheduled
+            && evaluation.gates.iter().all(|stage| stage.verdict != GateVerdict::Bypassed);
+        let mut lines = Vec::new();
+        if let Question::Change { via, .. } = prediction.question
+            && (self.verbose || !is_routine)
+        {
+            lines.push(consequence::response(prediction, via));
+        }
+        lines.extend(event::recovery(prediction));
+        if self.verbose {
+            lines.extend(consequence::failover(prediction));
+            lines.extend(evaluation.reached_shutdown().map(consequence::handover));
+        }
+        self.out.fields("Result", &lines);
+    }
+
+    fn cost(&mut self) {
+        let prediction = self.prediction;
+        if let Some(Losses { commits, writes }) = &prediction.losses {
+            self.out.field("Data loss", losses::data_loss(commits));
+            self.out.field("Downtime", consequence::downtime(prediction, writes));
+        } else if consequence::headline(prediction) != Headline::Refused {
+            self.out.field("Data loss", "Could not be estimated for this cluster.");
+            self.out.field("Downtime", "Could not be estimated for this cluster.");
+        }
+        if let Some((event, leader)) = consequence::event_on_leader(prediction) {
+            self.out.fields("Risk", event::risk(prediction, event, leader).as_slice());
+            self.out.fields("Optional", event::precaution(prediction, event).as_slice());
+        }
+    }
+
+    fn logs(&mut self) {
+        if let Some(stage) = reason::refusing_stage(self.prediction) {
+            self.log_lines(&stage.log_lines());
+        }
+        if let (true, Some(shutdown)) = (self.verbose, self.prediction.evaluation.reached_shutdown()) {
+            self.log_lines(&shutdown.log_lines());
+        }
+    }
+
+    fn log_lines(&mut self, lines: &[LogLine]) {
+        let shown = if self.verbose { usize::MAX } else { MAX_LOGS };
+        for of_node in lines.chunk_by(|one, other| one.node == other.node).take(shown) {
+            let texts: Vec<String> =
+                of_node.iter().map(|line| format!("{}: {}", line.level.name(), line.text)).collect();
+            self.out.fields(&format!("{} logs", of_node[0].node), &texts);
+        }
+    }
+
+    fn remarks(&mut self, reasons: &[String]) {
+        if self.prediction.verdict == Verdict::Accepted && !self.prediction.question.is_request() {
+            self.out.fields("Note", &reason::unfit_replicas(self.prediction));
+        }
+        for remark in &self.prediction.remarks {
+            let title = match remark {
+                Remark::MostReceived { .. } | Remark::MixedReleases { are_alike: true, .. } if !self.verbose => {
+                    continue;
+                }
+                Remark::WritesStop => "Downtime",
+                _ => "Note",
+            };
+            let text = words::remark(remark);
+            if !reasons.contains(&text) {
+                self.out.field(title, text);
+            }
+        }
+    }
+
+    fn assumptions(&mut self) {
+        let (mut lines, mut unseen) = (Vec::new(), Vec::new());
+        for assumption in &self.prediction.assumptions {
+            match assumption {
+                Assumption::Answers(nodes, _) if !self.verbose => unseen.extend(nodes.iter().cloned()),
+                _ if !self.verbose && is_routine(assumption) => {}
+                _ => {
+                    let otherwise = words::otherwise(assumption).map(|text| format!(" {}", sentence(&text)));
+                    lines.push(format!("{}.{}", words::assumption(assumption), otherwise.unwrap_or_default()));
+                }
+            }
+        }
+        if !unseen.is_empty() {
+            unseen.sort_unstable();
+            let (are, them) = (agreeing(&unseen, "is", "are"), agreeing(&unseen, "it", "them"));
+            lines.push(format!("{} {are} reachable. The input has no REST response from {them}.", listed(&unseen)));
+        }
+        self.out.fields("Assumes", &lines);
+        for doubt in self.prediction.seen.dump.iter().flat_map(|dump| &dump.doubts) {
+            self.out.field("Risk", sentence(&words::doubt(doubt)));
         }
     }
 }
 
-/// The most columns for the names of nodes.
-const MAX_NAMES_WIDTH: usize = 50;
-
-fn row(report: &GateReport, seen: &Seen) -> [Cell; 4] {
-    let judged_on = match (&report.node, report.gate) {
-        (_, Gate::Ctl) => format!("patronictl {}", report.version),
-        (Some(node), _) => format!("{node}, Patroni {}", report.version),
-        (None, Gate::Race) => {
-            let racers = report.racers();
-            let names = racers.iter().map(|racer| racer.node.as_str()).collect::<Vec<_>>().join(", ");
-            if names.width() <= MAX_NAMES_WIDTH { names } else { format!("{} members", racers.len()) }
-        }
-        (None, _) => "–".to_owned(),
-    };
-    let judged_on = match judged_on.char_indices().nth(MAX_NAMES_WIDTH) {
-        Some((end, _)) => format!("{}…", &judged_on[..end]),
-        None => judged_on,
-    };
-    let verdict = match (report.verdict, report.reached) {
-        (GateVerdict::NotApplicable, _) => "–",
-        (GateVerdict::Bypassed, _) => "bypassed",
-        (_, false) if report.gate == Gate::Race => "–",
-        (GateVerdict::Passes, _) => "passes",
-        (GateVerdict::Refuses, _) => "refuses",
-    };
-    let why = gate_words::because(report, seen);
-    let because = match (report.reached, report.gate) {
-        (false, Gate::Race) => format!("not reached; if the leader key were free: {why}"),
-        (false, Gate::Ctl) => format!("not on this path; on its own: {why}"),
-        (false, _) => format!("not reached; on its own: {why}"),
-        (true, _) => why,
-    };
-    let tone = match (report.verdict, report.reached) {
-        (GateVerdict::Refuses, true) => Tone::Bad,
-        (GateVerdict::Passes, true) => Tone::Good,
-        _ => Tone::Faint,
-    };
-    [Cell::new(report.gate.name()), Cell::new(judged_on), tone.of(verdict), Cell::new(because)]
+/// Whether it is made of every healthy cluster, or changes nothing.
+fn is_routine(assumption: &Assumption) -> bool {
+    matches!(
+        assumption,
+        Assumption::Indifferent(_)
+            | Assumption::KeepsUp { .. }
+            | Assumption::Watchdogs
+            | Assumption::Acknowledge(_)
+            | Assumption::CatchUp { .. }
+            | Assumption::Patronictl(_)
+    )
 }

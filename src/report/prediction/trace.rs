@@ -12,7 +12,7 @@ use crate::report::words::simulation;
 /// Adds a picture, and all that happens.
 pub fn add(trace: &Trace, out: &mut Document<'_>) {
     out.gap();
-    out.heading(2, &format!("One possible course (seed {})", trace.seed));
+    out.heading(2, &format!("Simulation of one possible sequence of events (seed {})", trace.seed));
     out.push(Block::Picture(picture(trace)));
     let rows = trace.moments.iter().map(|moment| {
         let (node, tone) = moment.node.map_or(("", Tone::Bold), |node| (&trace.nodes[node], Tone::Plain));
@@ -20,18 +20,19 @@ pub fn add(trace: &Trace, out: &mut Document<'_>) {
         [Cell::new(format!("{:>7.1}", moment.at as f64 / 1000.0)), Cell::new(node), tone.of(one_line(&text))]
     });
     out.table(["seconds", "node", "what happens"], rows);
-    let end = if trace.comes_to_rest { "Then nothing changes" } else { "It does not come to rest" };
-    out.paragraph(2, 4, format!("{end}. Assumed: {}.", simulation::durations()));
+    let end =
+        if trace.comes_to_rest { "After that, nothing changes" } else { "The cluster is still changing at the end" };
+    out.paragraph(2, 2, format!("{end}. The simulation assumes that {}.", simulation::durations()));
 }
 
 fn picture(trace: &Trace) -> Picture {
     let postgres = |state| match state {
         Postgres::Primary => Tone::Good.of("primary"),
         Postgres::Standby => Cell::new("standby"),
-        Postgres::Stopping => Tone::Open.of("stops"),
+        Postgres::Stopping => Tone::Open.of("stopping"),
         Postgres::Empty | Postgres::Stopped | Postgres::Crashed => Tone::Bad.of("down"),
     };
-    let writes = |can| if can { Tone::Good.of("write") } else { Tone::Bad.of("cannot write") };
+    let writes = |can| if can { Tone::Good.of("can write") } else { Tone::Bad.of("cannot write") };
     let nodes =
         trace.nodes.iter().zip(&trace.before).map(|(name, state)| (Cell::new(name), vec![(0, postgres(*state))]));
     let (mut lanes, mut clients): (Vec<_>, _) = (nodes.collect(), vec![(0, writes(trace.was_writable))]);

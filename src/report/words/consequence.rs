@@ -1,172 +1,220 @@
 //! Words for what a prediction comes to, for the person who asked.
 
-use crate::decision::api::{Kind, polled_seconds};
+use crate::decision::ailment::Ailment;
+use crate::decision::api::{Kind, Request, polled_seconds};
 use crate::decision::ctl::CtlOutcome;
+use crate::decision::losses::Gap;
 use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::event::Event;
 use crate::decision::prediction::remarks::Remark;
 use crate::decision::prediction::shutdown::{LockIsFree, ShutdownReport};
 use crate::decision::prediction::{Gate, Prediction, Question, Verdict, Via, Why};
-use crate::report::terminal::any_of;
-use crate::report::words::{event, gate, prediction as words};
+use crate::report::headline::Headline;
+use crate::report::terminal::{any_of, listed};
+use crate::report::words::phrase::agreeing;
+use crate::report::words::reason::refusing_stage;
+use crate::report::words::{event, gate, losses, prediction as words};
 
-/// The question in a few words: `switchover pg1 → pg2`.
-pub fn subject(prediction: &Prediction) -> String {
-    let leader = match (&prediction.leader, prediction.verdict) {
-        (Some(leader), _) => leader,
-        (None, Verdict::Depends) => "?",
-        (None, _) => "no leader",
+/// The verdict word.
+pub fn headline(prediction: &Prediction) -> Headline {
+    let is_request = prediction.question.is_request();
+    match prediction.verdict {
+        Verdict::Depends => Headline::Undetermined,
+        Verdict::Refused if is_request => Headline::Refused,
+        Verdict::Refused => Headline::Outage,
+        Verdict::Accepted if blocks_commits(prediction) => Headline::Outage,
+        Verdict::Accepted if prediction.objection().is_some() => Headline::Unsafe,
+        Verdict::Accepted if is_request => Headline::Accepted,
+        Verdict::Accepted if keeps_leader(prediction) => Headline::LeaderStays,
+        Verdict::Accepted => Headline::Failover,
+    }
+}
+
+/// Whether there is a leader afterwards, but too few standbys to acknowledge its commits.
+pub fn blocks_commits(prediction: &Prediction) -> bool {
+    prediction.losses.as_ref().is_some_and(|losses| losses.writes == Gap::Stop)
+}
+
+fn keeps_leader(prediction: &Prediction) -> bool {
+    matches!(prediction.evaluation.outcome(), Outcome::LeaderStays(_))
+}
+
+/// The question and its answer, as a sentence without the full stop: `If pg1 crashes, pg2 is promoted`.
+pub fn summary(prediction: &Prediction) -> String {
+    let answer = match &prediction.question {
+        Question::Change { kind, request, .. } => of_request(prediction, *kind, request),
+        Question::Crash { .. } | Question::Event { .. } => of_event(prediction),
     };
-    match &prediction.question {
-        Question::Change { kind, request, via } => {
-            let from = request.leader().unwrap_or(leader);
-            let change = match (kind, request.candidate()) {
-                (Kind::Switchover, Some(candidate)) => format!("switchover {from} → {candidate}"),
-                (Kind::Switchover, None) => format!("switchover {from} → any"),
-                (Kind::Failover, Some(candidate)) => format!("failover to {candidate}"),
-                (Kind::Failover, None) => "failover without a candidate".to_owned(),
-            };
-            let at = request.scheduled_at().map(|at| format!(" at {at}")).unwrap_or_default();
-            let via = match via {
-                Via::Ctl => "",
-                Via::Api => ", sent to the REST API",
-                Via::Dcs => ", written to the DCS",
-            };
-            format!("{change}{at}{via}")
-        }
-        Question::Event { nodes, .. } if nodes.is_empty() && prediction.leader.is_none() => "no leader".to_owned(),
-        Question::Crash { nodes } if nodes.is_empty() => match (&prediction.leader, failsafe_primary(prediction)) {
-            (Some(leader), _) => format!("crash of the leader {leader}"),
-            (None, Some(primary)) => format!("crash of the primary {primary}, which runs in failsafe mode"),
-            (None, None) if prediction.verdict == Verdict::Depends && prediction.seen.dump.is_none() => {
-                "crash of the leader".to_owned()
-            }
-            (None, None) => "no leader".to_owned(),
-        },
-        Question::Crash { nodes } => format!("crash of {}", nodes.join(", ")),
-        Question::Event { event, nodes } if nodes.is_empty() => {
-            event::subject(*event, &prediction.leader.clone().into_iter().collect::<Vec<_>>())
-        }
-        Question::Event { event, nodes } => event::subject(*event, nodes),
-    }
-}
-
-/// The answer in a few words: `pg2 becomes the leader`, `by the leader` if that refuses.
-pub fn answer(prediction: &Prediction) -> String {
-    let evaluation = &prediction.evaluation;
-    match (prediction.verdict, evaluation.gate) {
-        (Verdict::Depends, _) => "the input lacks a required fact".to_owned(),
-        (Verdict::Accepted, _) => match evaluation.outcome() {
-            Outcome::Scheduled => "it is scheduled".to_owned(),
-            Outcome::LeaderStays(leader) => format!("{leader} stays leader"),
-            _ => format!("{} becomes the leader", any_of(&evaluation.winners)),
-        },
-        (Verdict::Refused, Some(Gate::Ctl)) => "by patronictl".to_owned(),
-        (Verdict::Refused, Some(Gate::Api)) => "by the REST API".to_owned(),
-        (Verdict::Refused, Some(Gate::Leader)) => match evaluation.outcome() {
-            outcome @ Outcome::StepsDown(_) => words::outcome(&outcome),
-            _ => "by the leader".to_owned(),
-        },
-        (Verdict::Refused, Some(Gate::Race) | None) => "no member takes over".to_owned(),
-    }
-}
-
-/// What happens, a sentence or two each.
-pub fn consequences(prediction: &Prediction) -> Vec<String> {
-    match &prediction.question {
-        Question::Event { event, nodes } => of_event(prediction, *event, nodes),
-        _ => outcome(prediction).into_iter().chain(prediction.evaluation.reached_shutdown().map(lock_goes)).collect(),
-    }
-}
-
-fn of_event(prediction: &Prediction, event: Event, nodes: &[String]) -> Vec<String> {
-    let taken = if prediction.evaluation.gate.is_none() { after_crash(prediction) } else { VACANT.to_owned() };
-    let is_struck = |leader: &&String| nodes.is_empty() || nodes.contains(leader);
-    match prediction.leader.as_ref().filter(is_struck) {
-        Some(leader) => event::consequences(prediction, event, leader, taken),
-        None => vec![taken],
-    }
-}
-
-/// What becomes of a cluster in which nobody takes over.
-const VACANT: &str = "The cluster stays without a leader until an operator intervenes.";
-
-/// When the leader gives the lock away, as a sentence.
-fn lock_goes(shutdown: &ShutdownReport) -> String {
-    let (node, because) = (&shutdown.leader.node, gate::shutdown(shutdown));
-    match shutdown.lock_is_free {
-        LockIsFree::Early => format!("{node} releases the leader key while PostgreSQL still shuts down: {because}."),
-        LockIsFree::Late => format!("{node} keeps the leader key until PostgreSQL has stopped: {because}."),
-        LockIsFree::Undetermined => {
-            format!("{node} releases the leader key while PostgreSQL shuts down, or after it has stopped: {because}.")
-        }
-    }
-}
-
-fn outcome(prediction: &Prediction) -> Option<String> {
-    let evaluation = &prediction.evaluation;
-    let stays = match &prediction.leader {
-        Some(leader) => format!("{leader} stays leader."),
-        None => "There is no leader, and no member becomes leader.".to_owned(),
+    let leaves_primary = matches!(event_on_leader(prediction), Some((Event::PatroniCrash | Event::Freeze, _)));
+    let caveat = match headline(prediction) {
+        Headline::Outage if prediction.verdict == Verdict::Accepted => ", but all commits block",
+        Headline::Unsafe => ", but the cluster may not work afterwards",
+        Headline::Failover if leaves_primary => ", with a risk of split-brain",
+        _ => "",
     };
-    let answer = match (evaluation.http_status, &evaluation.http_body) {
-        (Some(status), Some(body)) if body.contains('"') => format!("HTTP {status}: {body}"),
-        (Some(status), Some(body)) => format!("HTTP {status} \"{body}\""),
-        (Some(status), None) => format!("HTTP {status}"),
-        (None, _) => "No HTTP answer".to_owned(),
-    };
-    let text = match (&prediction.question, evaluation.gate) {
-        (Question::Crash { .. } | Question::Event { .. }, None) => after_crash(prediction),
-        (Question::Crash { .. } | Question::Event { .. }, _) => VACANT.to_owned(),
-        (_, None) => match (evaluation.http_status?, &evaluation.http_body) {
-            (202, _) => format!(
-                "{answer}. The leader checks its candidates at that time; the gates leader and race show the current state."
-            ),
-            (_, Some(_)) => format!("{answer}."),
-            (_, None) => format!("{answer} \"Successfully switched over to …\", with the name of the first one."),
-        },
-        (_, Some(Gate::Ctl)) => {
-            let report = evaluation.gates.first()?;
-            let who = if matches!(report.why, Why::Ctl(CtlOutcome::Refuses { .. })) { "patronictl " } else { "" };
-            format!("{who}{}; nothing is sent. {stays}", gate::because(report, &prediction.seen))
-        }
-        (Question::Change { via: Via::Ctl, .. }, Some(Gate::Api)) => {
-            format!("{answer}. patronictl prints it and exits with 0. {stays}")
-        }
-        (_, Some(Gate::Api)) => format!("{answer}. {stays}"),
-        (Question::Change { via, .. }, Some(Gate::Leader)) => {
-            let exit = if *via == Via::Ctl { " patronictl prints it and exits with 0." } else { "" };
-            match evaluation.http_status {
-                Some(_) if evaluation.http_body.as_ref().is_some_and(|body| body.ends_with("unknown")) => {
-                    format!("{answer} after {} s.{exit} {stays}", polled_seconds(prediction.config.loop_wait_seconds))
-                }
-                Some(_) => format!("{answer} after about a second.{exit} {stays}"),
-                None => format!("The request is removed from the DCS, and the client gets no message. {stays}"),
-            }
-        }
-        (_, Some(Gate::Race)) if prediction.leader.is_none() => format!("No member takes the leader key. {answer}."),
-        (_, Some(Gate::Race)) => {
-            format!("The leader shuts PostgreSQL down, but no other member can take the leader key. {answer}.")
-        }
-    };
-    Some(text)
+    answer + caveat
 }
 
-fn after_crash(prediction: &Prediction) -> String {
-    let winners = prediction.evaluation.winners.as_slice();
-    if let Outcome::LeaderStays(leader) = prediction.evaluation.outcome() {
-        return format!("{leader} is not among these nodes and keeps the leader key.");
+fn of_request(prediction: &Prediction, kind: Kind, request: &Request) -> String {
+    let part = |word: &str, value: Option<&str>| value.map(|value| format!(" {word} {value}")).unwrap_or_default();
+    let from = part("from", request.leader().or(prediction.leader.as_deref()));
+    let (to, at) = (part("to", request.candidate()), part("at", request.scheduled_at()));
+    let change = format!("a {}{from}{to}{at}", kind.name());
+    match (prediction.verdict, prediction.evaluation.outcome()) {
+        (Verdict::Depends, _) => format!("It is not certain whether Patroni would accept {change}"),
+        (Verdict::Refused, Outcome::Refused(Gate::Race, _)) => format!("Patroni would not complete {change}"),
+        (Verdict::Refused, _) => format!("Patroni would refuse {change}"),
+        (Verdict::Accepted, Outcome::Scheduled) => format!("Patroni would schedule {change}"),
+        (Verdict::Accepted, _) => {
+            let winners = &prediction.evaluation.winners;
+            let passed_over = request.candidate().filter(|name| winners.iter().all(|winner| winner != name));
+            let instead = part("instead of", passed_over);
+            format!("Patroni would {}{from} to {}{instead}{at}", words::verb(kind), any_of(winners))
+        }
     }
-    let is_tie = !prediction.remarks.iter().any(|remark| matches!(remark, Remark::MostReceived { .. }));
-    let taken = match winners {
-        [winner] => format!(", and {winner} takes it"),
-        _ if is_tie => "; the first one to take it is the new leader".to_owned(),
+}
+
+fn of_event(prediction: &Prediction) -> String {
+    let state = match &prediction.leader {
+        Some(leader) => format!("The leader {leader} is down"),
+        None => "The cluster has no leader".to_owned(),
+    };
+    let outcome = words::outcome(&prediction.evaluation.outcome());
+    match (condition(prediction), prediction.verdict) {
+        (Some(condition), Verdict::Depends) => format!("It is not certain what happens if {condition}"),
+        (Some(condition), _) => format!("If {condition}, {outcome}"),
+        (None, Verdict::Depends) => "No running leader was found, and it is not certain what happens next".to_owned(),
+        (None, Verdict::Refused) => format!("{state}, and {outcome}"),
+        (None, Verdict::Accepted) => format!("{state}, so {} will be promoted", any_of(&prediction.evaluation.winners)),
+    }
+}
+
+/// The event as a clause after "if"; `None` for a request, and if the leader that it is about is already gone.
+pub fn condition(prediction: &Prediction) -> Option<String> {
+    let nodes = match (prediction.question.nodes(), running_leader(prediction), failsafe_primary(prediction)) {
+        (nodes @ [_, ..], ..) => nodes.to_vec(),
+        (_, Some(leader), _) => vec![leader.to_owned()],
+        (_, _, Some(primary)) => vec![format!("{primary} (the primary, in failsafe mode)")],
+        _ if prediction.seen.dump.is_none() => vec!["the leader".to_owned()],
+        _ => return None,
+    };
+    match prediction.question {
+        Question::Change { .. } => None,
+        Question::Crash { .. } => Some(format!("{} {}", listed(&nodes), agreeing(&nodes, "crashes", "crash"))),
+        Question::Event { event, .. } => Some(event::condition(event, &nodes)),
+    }
+}
+
+/// The event and the leader, if the event affects a running leader.
+pub fn event_on_leader(prediction: &Prediction) -> Option<(Event, &str)> {
+    let Question::Event { event, nodes } = &prediction.question else { return None };
+    let leader = running_leader(prediction)?;
+    (nodes.is_empty() || nodes.iter().any(|node| node == leader)).then_some((*event, leader))
+}
+
+fn running_leader(prediction: &Prediction) -> Option<&str> {
+    if prediction.remarks.iter().any(|remark| matches!(remark, Remark::Ailing(_, Ailment::Dead { .. }))) {
+        return None;
+    }
+    prediction.leader.as_deref()
+}
+
+/// How long clients cannot write, behind the title "Downtime".
+pub fn downtime(prediction: &Prediction, gap: &Gap) -> String {
+    let why = refusing_stage(prediction).map(|stage| &stage.why);
+    match (gap, why, event_on_leader(prediction)) {
+        (Gap::None, Some(_), Some((Event::Partition, leader))) => {
+            format!("Only clients that can still reach {leader} can write, until the network is back.")
+        }
+        // The gap is that of a cluster whose DCS works.
+        (Gap::None | Gap::Standby { .. } | Gap::Failover { .. }, Some(Why::NoDcs | Why::NoMajority(_)), _) => {
+            "Writes stop until the DCS is back and the cluster has a leader again.".to_owned()
+        }
+        (Gap::None, ..) if prediction.objection().is_some() => "None, apart from the problem above.".to_owned(),
+        (Gap::None, ..) => "None.".to_owned(),
+        _ if prediction.objection().is_some() => format!("{} The problem above can prolong this.", losses::writes(gap)),
+        _ => losses::writes(gap),
+    }
+}
+
+/// What becomes of a request, and what its sender sees, in sentences.
+pub fn response(prediction: &Prediction, via: Via) -> String {
+    let why = refusing_stage(prediction).map(|stage| &stage.why);
+    let effect = match (why, running_leader(prediction)) {
+        (None | Some(Why::NoDcs), _) => String::new(),
+        (Some(Why::Race { taken_back_by: Some(leader), .. }), _) => {
+            format!("{leader} shuts PostgreSQL down, then becomes the leader again. ")
+        }
+        (Some(Why::Race { .. }), Some(leader)) => {
+            format!("{leader} shuts PostgreSQL down, and the cluster is left without a leader. ")
+        }
+        (_, Some(leader)) => format!("{leader} remains the leader. "),
+        (_, None) => "The request does not give the cluster a leader. ".to_owned(),
+    };
+    let message = match (why, prediction.evaluation.http_status, via) {
+        (Some(Why::Ctl(CtlOutcome::Refuses { message })), ..) => format!("{}.", gate::patronictl_error(message)),
+        (Some(Why::Ctl(CtlOutcome::NoSuchOption { .. })), ..) => {
+            "patronictl sends nothing and exits with 2.".to_owned()
+        }
+        _ if prediction.evaluation.gate == Some(Gate::Ctl) => "The request never reaches the cluster.".to_owned(),
+        (_, Some(status), _) => http_response(prediction, status, via),
+        (_, None, Via::Dcs) => "A request that is written to the DCS gets no response.".to_owned(),
+        _ if prediction.evaluation.gate == Some(Gate::Api) => "The REST API sends no response.".to_owned(),
+        _ => "patronictl cannot use the REST API, so it writes the request to the DCS and does not see the result."
+            .to_owned(),
+    };
+    effect + &message
+}
+
+fn http_response(prediction: &Prediction, status: u16, via: Via) -> String {
+    let (gate, body) = (prediction.evaluation.gate, prediction.evaluation.http_body.as_deref());
+    let response = match body {
+        Some(body) if body.contains('"') => format!("HTTP {status} ({body})"),
+        Some(body) => format!("HTTP {status} \"{body}\""),
+        None => format!("HTTP {status}"),
+    };
+    let delay = match (status, gate) {
+        _ if body.is_some_and(|body| body.ends_with("unknown")) => {
+            format!(" after {} s", polled_seconds(prediction.config.loop_wait_seconds))
+        }
+        (503, Some(Gate::Leader)) => " after about a second".to_owned(),
         _ => String::new(),
     };
-    match prediction.leader.as_deref().or(failsafe_primary(prediction)) {
-        Some(_) => format!("After ttl ({} s) at most the leader key is free{taken}.", prediction.config.ttl_seconds),
-        None => format!("The leader key is free{taken}."),
+    match (status, via) {
+        (202, _) => format!(
+            "The REST API responds with {response}. The leader checks the candidates only at the scheduled time, and this \
+             prediction uses their current state."
+        ),
+        (400.., Via::Ctl) => format!("patronictl reports {response}{delay}, but exits with 0."),
+        _ => format!("The REST API responds with {response}{delay}."),
     }
+}
+
+/// When the leader releases its key, as a sentence.
+pub fn handover(shutdown: &ShutdownReport) -> String {
+    let (node, because) = (&shutdown.leader.node, gate::shutdown(shutdown));
+    match shutdown.lock_is_free {
+        LockIsFree::Early => {
+            format!("{node} releases the leader key before PostgreSQL has fully stopped, because {because}.")
+        }
+        LockIsFree::Late => format!("{node} keeps the leader key until PostgreSQL has stopped, because {because}."),
+        LockIsFree::Undetermined => {
+            format!("{node} may keep the leader key until PostgreSQL has stopped, because {because}.")
+        }
+    }
+}
+
+/// How the leader key changes hands after a failure, in sentences; `None` if it does not.
+pub fn failover(prediction: &Prediction) -> Option<String> {
+    let Outcome::TakenOver(winners) = prediction.evaluation.outcome() else { return None };
+    let key = match (event_on_leader(prediction), prediction.leader.as_deref().or(failsafe_primary(prediction))) {
+        (Some((Event::Shutdown, leader)), _) => format!("{leader} stops PostgreSQL and releases the leader key."),
+        (Some((Event::PostgresCrash, _)), _) | (_, None) => "The leader key is free.".to_owned(),
+        _ => format!("The leader key expires within {} s (ttl).", prediction.config.ttl_seconds),
+    };
+    let is_tie = !prediction.remarks.iter().any(|remark| matches!(remark, Remark::MostReceived { .. }));
+    let tie = if is_tie && 1 < winners.len() { ", whichever takes the key first" } else { "" };
+    Some(format!("{key} {} is then promoted{tie}.", any_of(&winners)))
 }
 
 /// The primary that runs without the leader key, if one does and the input shows its name.

@@ -1,22 +1,25 @@
 //! Words for what befalls nodes or the DCS.
 
+use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::event::{Endurance, Event, patience};
-use crate::decision::prediction::{Prediction, Verdict, Why};
+use crate::decision::prediction::{Prediction, Question, Verdict, Why};
 use crate::report::terminal::{any_of, listed};
+use crate::report::words::phrase::agreeing;
 
-/// The event in a few words: `shutdown of pg1`.
-pub fn subject(event: Event, nodes: &[String]) -> String {
-    let nodes = listed(nodes);
+/// The event as a clause after "if": `pg1 is shut down`.
+pub fn condition(event: Event, nodes: &[String]) -> String {
+    let (names, is) = (listed(nodes), agreeing(nodes, "is", "are"));
     match event {
-        Event::HostLoss => format!("loss of the host of {nodes}"),
-        Event::PatroniCrash => format!("crash of Patroni alone on {nodes}"),
-        Event::PostgresCrash => format!("crash of PostgreSQL alone on {nodes}"),
-        Event::Freeze => format!("freeze of {nodes}"),
-        Event::Shutdown => format!("shutdown of {nodes}"),
-        Event::Restart => format!("restart of PostgreSQL on {nodes}"),
-        Event::Partition => format!("{nodes} cut off from the network"),
-        Event::DcsOutage { seconds: Some(seconds) } => format!("DCS outage of {seconds} s"),
-        Event::DcsOutage { seconds: None } => "DCS outage".to_owned(),
+        Event::HostLoss if nodes.len() == 1 => format!("the host of {names} fails"),
+        Event::HostLoss => format!("the hosts of {names} fail"),
+        Event::PatroniCrash => format!("only Patroni crashes on {names}"),
+        Event::PostgresCrash => format!("PostgreSQL crashes on {names}"),
+        Event::Freeze => format!("{names} {}", agreeing(nodes, "freezes", "freeze")),
+        Event::Shutdown => format!("{names} {is} shut down"),
+        Event::Restart => format!("PostgreSQL is restarted on {names}"),
+        Event::Partition => format!("{names} {is} cut off from the network"),
+        Event::DcsOutage { seconds: Some(seconds) } => format!("the DCS is down for {seconds} s"),
+        Event::DcsOutage { seconds: None } => "the DCS goes down".to_owned(),
     }
 }
 
@@ -34,107 +37,113 @@ pub fn names(event: Event) -> (&'static str, Option<&'static str>) {
     }
 }
 
-/// What the event does to the leader, if it befalls that one, a sentence each; `taken` is the sentence on the leader key.
-pub fn consequences(prediction: &Prediction, event: Event, leader: &str, taken: String) -> Vec<String> {
+/// How Patroni on the leader reacts to the event, in sentences; `None` if there is nothing to explain.
+pub fn reaction(prediction: &Prediction, event: Event, leader: &str) -> Option<String> {
     let config = &prediction.config;
-    let start_timeout = config.primary_start_timeout_seconds;
-    let (_, most) = patience(config);
-    let is_taken = prediction.verdict == Verdict::Accepted;
-    let restart = match config.paused {
-        true => String::new(),
-        false => format!(" After primary_start_timeout ({start_timeout} s) another member takes over, if one can."),
-    };
-    let winners = any_of(&prediction.evaluation.winners);
+    Some(match (event, why(prediction)?) {
+        (_, Why::RunsOn(_, Endurance::Short)) => format!(
+            "{leader} retries for up to {} s (retry_timeout), and the DCS is back before then.",
+            config.retry_timeout_seconds
+        ),
+        (_, Why::RunsOn(_, Endurance::Failsafe)) => {
+            format!("failsafe_mode is on, so {leader} keeps running as long as it can reach every member in /failsafe.")
+        }
+        (_, Why::RunsOn(_, Endurance::Paused)) => format!("The cluster is paused, so {leader} does not demote itself."),
+        (_, Why::RunsOn(_, Endurance::StandbyCluster)) => {
+            format!("{leader} leads a standby cluster, so it keeps replicating.")
+        }
+        (Event::PostgresCrash | Event::Restart, Why::LeaderStays(_)) => {
+            "Patroni keeps the leader key while it restarts PostgreSQL.".to_owned()
+        }
+        (_, Why::NoDcs) => return None,
+        (Event::PostgresCrash, _) if config.paused => {
+            "While paused, Patroni releases the leader key and does not restart PostgreSQL.".to_owned()
+        }
+        (Event::PostgresCrash, _) => format!(
+            "primary_start_timeout is 0, so Patroni on {leader} releases the leader key instead of restarting PostgreSQL."
+        ),
+        (Event::Shutdown, _) if config.paused => {
+            format!(
+                "While paused, Patroni on {leader} exits without stopping PostgreSQL, which keeps accepting writes."
+            )
+        }
+        (Event::Partition, _) if !config.paused => format!(
+            "{leader} cannot reach the DCS, so it demotes itself within {} s (loop_wait + retry_timeout).",
+            patience(config).1
+        ),
+        _ => return None,
+    })
+}
+
+/// What else can go wrong when the event affects the leader, in sentences.
+pub fn risk(prediction: &Prediction, event: Event, leader: &str) -> Option<String> {
+    let config = &prediction.config;
+    let fails_over = prediction.verdict == Verdict::Accepted;
+    let slow_start = format!(
+        "If PostgreSQL is not up within {} s (primary_start_timeout), Patroni tries to fail over.",
+        config.primary_start_timeout_seconds
+    );
+    Some(match (event, why(prediction)?) {
+        (Event::PatroniCrash, _) if fails_over => format!(
+            "Split-brain. {leader} keeps accepting writes until a watchdog resets its host, Patroni is restarted, or \
+             PostgreSQL is stopped."
+        ),
+        (Event::PatroniCrash, _) => {
+            format!(
+                "PostgreSQL on {leader} keeps accepting writes, so promoting another member would cause split-brain."
+            )
+        }
+        (Event::Freeze, _) if fails_over => format!(
+            "Split-brain. If {leader} wakes up, it runs as a second primary until its next HA loop, unless a watchdog has \
+             reset its host."
+        ),
+        (Event::PostgresCrash, Why::LeaderStays(_)) => {
+            format!("{slow_start} If PostgreSQL hangs instead of crashing, Patroni does not restart it.")
+        }
+        (Event::Restart, Why::LeaderStays(_)) if !config.paused => slow_start,
+        (Event::Shutdown, _) if config.paused => format!(
+            "Split-brain and data loss, if you resume the cluster while Patroni on {leader} is stopped. Another member is \
+             then promoted, and later writes on {leader} are lost. Start Patroni on {leader} first."
+        ),
+        (_, Why::RunsOn(_, Endurance::Failsafe)) => {
+            format!("If any member stops responding while the DCS is down, {leader} demotes itself and writes stop.")
+        }
+        _ => return None,
+    })
+}
+
+/// What prevents split-brain after the event, in sentences.
+pub fn precaution(prediction: &Prediction, event: Event) -> Option<String> {
     match event {
-        Event::HostLoss => vec![taken],
-        Event::PatroniCrash => {
-            let beside =
-                if is_taken { format!(" beside the new leader {winners}: two primaries") } else { String::new() };
-            vec![
-                taken,
-                format!(
-                    "PostgreSQL on {leader} keeps accepting writes{beside}, until a watchdog resets the host, Patroni starts again \
-                     there, or PostgreSQL is stopped. If Patroni starts again before the leader key expires, {leader} stays leader."
-                ),
-            ]
+        Event::PatroniCrash => Some("Use a watchdog, or restart Patroni before its leader key expires.".to_owned()),
+        Event::Freeze if prediction.verdict == Verdict::Accepted => {
+            Some("Use a watchdog on every member, if you do not already.".to_owned())
         }
-        Event::Freeze if !is_taken => vec![taken, format!("If {leader} continues later, it can lead again.")],
-        Event::Freeze => vec![
-            taken,
-            format!(
-                "If {leader} continues later, its PostgreSQL runs as a second primary until Patroni's next HA loop stops it, unless a \
-                 watchdog has reset the host."
-            ),
-        ],
-        Event::PostgresCrash if stays(prediction) => vec![
-            format!("Patroni on {leader} keeps the leader key and starts PostgreSQL again.{restart}"),
-            "Patroni does not restart a PostgreSQL that hangs without ending.".to_owned(),
-        ],
-        Event::PostgresCrash if config.paused => {
-            vec!["The cluster is paused: Patroni removes the leader key and does not start PostgreSQL.".to_owned()]
-        }
-        Event::PostgresCrash => vec![format!(
-            "primary_start_timeout is 0: Patroni on {leader} releases the leader key instead of starting PostgreSQL again, and {winners} takes \
-             it."
-        )],
-        Event::Restart => {
-            vec![format!("Patroni on {leader} keeps the leader key while PostgreSQL restarts.{restart}")]
-        }
-        Event::Shutdown if config.paused => vec![
-            format!(
-                "The cluster is paused: Patroni on {leader} ends without stopping PostgreSQL, which keeps accepting writes. No member takes \
-                 over."
-            ),
-            format!(
-                "Start Patroni on {leader} again before you resume the cluster. Otherwise another member takes over, and what {leader} has \
-                 accepted since is lost."
-            ),
-        ],
-        Event::Shutdown if is_taken => {
-            vec![format!("{leader} stops PostgreSQL and releases the leader key; {winners} takes it.")]
-        }
-        Event::Shutdown => vec![format!("{leader} stops PostgreSQL and releases the leader key. {taken}")],
-        Event::Partition if config.paused => {
-            vec![taken, format!("The cluster is paused: {leader} keeps accepting writes where clients reach it.")]
-        }
-        Event::Partition => vec![
-            taken,
-            format!("{leader} does not reach the DCS and demotes itself within {most} s (loop_wait + retry_timeout)."),
-        ],
-        Event::DcsOutage { .. } => outage(prediction, leader),
+        _ => None,
     }
 }
 
-fn stays(prediction: &Prediction) -> bool {
-    matches!(prediction.evaluation.gates.first().map(|gate| &gate.why), Some(Why::LeaderStays(_)))
-}
-
-fn outage(prediction: &Prediction, leader: &str) -> Vec<String> {
-    let why = match prediction.evaluation.gates.first().map(|gate| &gate.why) {
-        Some(Why::RunsOn(_, Endurance::Short)) => {
-            let retry_timeout = prediction.config.retry_timeout_seconds;
-            format!("{leader} retries for up to {retry_timeout} s (retry_timeout), and the outage is shorter.")
-        }
-        Some(Why::RunsOn(_, Endurance::Failsafe)) => format!(
-            "failsafe_mode is on: {leader} keeps running while every member in /failsafe answers it. It demotes itself as soon as one does \
-             not."
-        ),
-        Some(Why::RunsOn(_, Endurance::Paused)) => format!("The cluster is paused: {leader} keeps running."),
-        Some(Why::RunsOn(_, Endurance::StandbyCluster)) => {
-            format!("{leader} leads a standby cluster and keeps replicating.")
-        }
-        _ => {
-            let others: Vec<&str> = prediction.evaluation.winners.iter().map(String::as_str).collect();
-            let others: Vec<&str> = others.into_iter().filter(|name| *name != leader).collect();
+/// How an outage ends by itself, in sentences; `None` if it does not.
+pub fn recovery(prediction: &Prediction) -> Option<String> {
+    match (prediction.evaluation.outcome(), &prediction.question) {
+        (Outcome::StepsDown(leader), _) => {
+            let others: Vec<&String> = prediction.evaluation.winners.iter().filter(|name| **name != leader).collect();
             let otherwise = match others.as_slice() {
                 [] => String::new(),
-                others => format!(", or {} if that has expired", any_of(others)),
+                others => {
+                    format!(" If its leader key has expired by then, {} may be promoted instead.", any_of(others))
+                }
             };
-            return vec![
-                format!("{leader} demotes itself when its retries to reach the DCS have failed (retry_timeout)."),
-                format!("When the DCS is back, {leader} leads again by its leader key{otherwise}."),
-            ];
+            Some(format!("When the DCS is back, {leader} becomes the leader again.{otherwise}"))
         }
-    };
-    vec![why]
+        (Outcome::Refused(..), Question::Event { event: Event::Freeze, .. }) => {
+            Some(format!("If {} wakes up, it can become the leader again.", prediction.leader.as_ref()?))
+        }
+        _ => None,
+    }
+}
+
+/// An event has a single stage.
+fn why(prediction: &Prediction) -> Option<&Why> {
+    prediction.evaluation.gates.first().map(|stage| &stage.why)
 }

@@ -2,39 +2,42 @@
 
 use crate::decision::api::{ApiDecision, ApiOutcome, Request};
 use crate::decision::ctl::CtlOutcome;
-use crate::decision::leader::{LeaderDecision, LeaderOutcome};
+use crate::decision::leader::LeaderOutcome;
 use crate::decision::prediction::seen::Seen;
 use crate::decision::prediction::shutdown::{LockIsFree, ShutdownReport};
-use crate::decision::prediction::{GateReport, GateVerdict, NotSent, Racer, Standpoint, Why};
+use crate::decision::prediction::{GateReport, GateVerdict, Racer, Standpoint, Why};
 use crate::decision::shutdown::ShutdownOutcome;
 use crate::decision::step::Step;
+use crate::decision::view::View;
 use crate::evidence::overview::Lag;
-use crate::model::cluster::{Answers, Limitation, MemberStatus, Raised};
+use crate::model::cluster::{Answers, Limitation, MemberStatus};
 use crate::model::version::PatroniVersion;
-use crate::report::terminal::any_of;
-use crate::report::words::step::{NO_HEALTHY_MEMBER, explain, limitation, silence};
+use crate::report::terminal::{any_of, listed};
+use crate::report::words::phrase::exact_wal_size;
+use crate::report::words::reason;
+use crate::report::words::step::{
+    NO_DCS, explain_exactly, fails, limitation, loop_fails, no_majority, not_sent, silence,
+};
 
 /// Why a gate decides as it does, in a few words.
 pub fn because(report: &GateReport, seen: &Seen) -> String {
     match &report.why {
         Why::Ctl(outcome) => ctl(outcome, report.version),
         Why::NotSent(why) if report.verdict == GateVerdict::Bypassed => {
-            format!("{}: patronictl writes /failover itself", not_sent(why))
+            format!("patronictl writes the request to the DCS itself, because {}", not_sent(why))
         }
-        Why::NotSent(why) => not_sent(why),
+        Why::NotSent(why) => format!("the request cannot be sent, because {}", not_sent(why)),
         Why::Api(node, kind, request) => api(&node.answer(*kind, request), node.view().answers, seen),
-        Why::LeaderIsDead(leader) => format!("{leader} is lost: the request waits until the leader key expires"),
-        Why::NoDcs => "the DCS is down: no request is stored, and no member gets the leader key".to_owned(),
-        Why::NoLeader => "there is no leader: the leader key is already free".to_owned(),
-        Why::Leader(node) => leader(&node.lead()),
+        Why::LeaderIsDead(leader) => format!("{leader} is down, so the request waits until the leader key expires"),
+        Why::NoDcs => NO_DCS.to_owned(),
+        Why::NoLeader => "there is no leader, so the leader key is already free".to_owned(),
+        Why::Leader(node) => leader(node),
         Why::RunsOn(leader, _) => format!("{leader} keeps running without the DCS"),
-        Why::StepsDown(leader) => format!("{leader} does not reach the DCS and demotes itself"),
-        Why::LeaderStays(leader) => format!("{leader} keeps the leader key: there is no race"),
-        Why::NoMajority(nodes) => {
-            format!("the DCS has no majority without the hosts of {}, so no member can lead", nodes.join(", "))
-        }
+        Why::StepsDown(leader) => format!("{leader} cannot reach the DCS and demotes itself"),
+        Why::LeaderStays(leader) => format!("{leader} keeps the leader key, so there is no leader race"),
+        Why::NoMajority(nodes) => no_majority(nodes),
         Why::Race { taken_back_by: Some(leader), .. } => {
-            format!("no other member can take the leader key, so {leader} takes it back")
+            format!("no other member can be promoted, so {leader} becomes the leader again")
         }
         Why::Race { racers, .. } => race(racers),
         Why::Raises(raised) => fails(raised),
@@ -57,7 +60,7 @@ pub fn message(report: &GateReport) -> Option<String> {
 /// The reasons of the leader, one a line.
 pub fn reasons(report: &GateReport) -> Vec<String> {
     match &report.why {
-        Why::Leader(node) => reasons_of(&node.lead().steps, node.view().answers),
+        Why::Leader(node) => reasons_of(&node.lead().steps, &node.view()),
         _ => Vec::new(),
     }
 }
@@ -81,12 +84,12 @@ pub fn counting(report: &GateReport, rounding_bytes: i128) -> Vec<Count> {
     let Some(Step::Votes { start, quorum, .. }) = steps.iter().find(applies) else { return Vec::new() };
     let candidate = view.failover().and_then(|failover| failover.candidate());
     let remark = |what: String| Count { what, adds: None, total: None };
-    let mut lines = vec![Count { what: "start".to_owned(), adds: None, total: Some(*start) }];
+    let mut lines = vec![Count { what: "the leader starts counting at".to_owned(), adds: None, total: Some(*start) }];
     lines.extend(steps.iter().filter_map(|step| match step {
         Step::Healthy { member, votes, wal_position } => {
             let lag_bytes = view.cluster.last_lsn.saturating_sub(*wal_position).max(0);
             let lag = match Lag::of(lag_bytes, rounding_bytes) {
-                lag if lag.most_bytes == Some(lag.least_bytes) => format!("{lag_bytes} bytes behind"),
+                lag if lag.most_bytes == Some(lag.least_bytes) => format!("{} behind", exact_wal_size(lag_bytes)),
                 lag if lag.most_bytes.is_none() => "its lag is unknown".to_owned(),
                 lag => format!("{lag} behind"),
             };
@@ -94,14 +97,16 @@ pub fn counting(report: &GateReport, rounding_bytes: i128) -> Vec<Count> {
             let what = format!("{member}: {role}, {lag}");
             Some(Count { what, adds: Some(1), total: Some(*votes) })
         }
-        Step::Limited { .. } | Step::Lagging { .. } | Step::MemberTimelineBehind { .. } => Some(remark(explain(step))),
+        Step::Limited { .. } | Step::Lagging { .. } | Step::MemberTimelineBehind { .. } => {
+            Some(remark(explain_exactly(step)))
+        }
         Step::NotAsked { member } => Some(remark(format!(
-            "{member}: also healthy, but not counted: {} checks only the named candidate",
+            "{member}: healthy, but not counted, because {} checks only the named candidate",
             report.version
         ))),
         _ => None,
     }));
-    lines.push(Count { what: "needed: quorum in /sync".to_owned(), adds: None, total: Some(*quorum) });
+    lines.push(Count { what: "needed (quorum in /sync)".to_owned(), adds: None, total: Some(*quorum) });
     lines
 }
 
@@ -113,11 +118,11 @@ pub fn racer(racer: &Racer) -> Vec<String> {
     };
     let decision = standpoint.race();
     let matters = |step: &&Step<'_>| !matches!(step, Step::Votes { applies: false, .. });
-    let mut reasons: Vec<String> = decision.steps.iter().filter(matters).map(explain).collect();
+    let mut reasons: Vec<String> = decision.steps.iter().filter(matters).map(explain_exactly).collect();
     if reasons.is_empty() {
         let position = wal_position(racer.reported_lsn.unwrap_or(standpoint.view().local.lsn));
         reasons.push(match racer.reported_lsn {
-            Some(_) => format!("its WAL position {position} still grows, and no reachable member has to be ahead"),
+            Some(_) => format!("it is still receiving WAL (now at {position}) and may be the most advanced replica"),
             None => format!("no reachable member is ahead of its WAL position {position}"),
         });
     }
@@ -131,16 +136,16 @@ pub fn shutdown(report: &ShutdownReport) -> String {
     let decision = report.decision();
     match decision.outcome {
         _ if report.lock_is_free == LockIsFree::Undetermined => {
-            "undetermined which standbys receive the shutdown checkpoint by streaming".to_owned()
+            "it is not known which standbys will receive the shutdown checkpoint".to_owned()
         }
         ShutdownOutcome::GivesLockAway => {
             format!("{} will have received the shutdown checkpoint", healthy(&decision.steps))
         }
         ShutdownOutcome::HoldsLock => {
             let after_the_first = decision.steps.get(1..).unwrap_or_default();
-            reasons_of(after_the_first, report.leader.view().answers).join("; ")
+            reasons_of(after_the_first, &report.leader.view()).join("; ")
         }
-        ShutdownOutcome::DoesNotAsk => format!("{version} does not check earlier"),
+        ShutdownOutcome::DoesNotAsk => format!("Patroni {version} never hands over earlier"),
         ShutdownOutcome::Raises(raised) => format!("its check fails with {raised}"),
     }
 }
@@ -148,9 +153,9 @@ pub fn shutdown(report: &ShutdownReport) -> String {
 fn ctl(outcome: &CtlOutcome, version: PatroniVersion) -> String {
     match outcome {
         CtlOutcome::Sends { request, to, .. } => ctl_sends(request, to.as_deref()),
-        CtlOutcome::Refuses { message } => format!("prints \"Error: {message}\" and exits with 1"),
+        CtlOutcome::Refuses { message } => patronictl_error(message),
         CtlOutcome::NoSuchOption { option } => {
-            format!("patronictl failover of {version} has no option {option} and exits with 2")
+            format!("patronictl failover has no option {option} in version {version}, and exits with 2")
         }
         CtlOutcome::Raises(raised) => fails(raised),
     }
@@ -158,21 +163,18 @@ fn ctl(outcome: &CtlOutcome, version: PatroniVersion) -> String {
 
 fn ctl_sends(request: &Request, to: Option<&str>) -> String {
     let candidate = match request.candidate() {
-        Some(candidate) => format!("{candidate} is a member, not the leader, not nofailover"),
-        None => "no candidate is named, and there are eligible ones".to_owned(),
+        Some(candidate) => format!("{candidate} is a replica without the nofailover tag"),
+        None => "at least one replica is eligible".to_owned(),
     };
     match to {
-        Some(to) => format!("{candidate}; sends the request to {to}"),
-        None => format!("{candidate}; finds no member to send the request to"),
+        Some(to) => format!("{candidate}, so the request goes to {to}"),
+        None => format!("{candidate}, but there is no member to send the request to"),
     }
 }
 
-fn not_sent(why: &NotSent) -> String {
-    match why {
-        NotSent::NoMember => "there is no member to send the request to".to_owned(),
-        NotSent::NoUrl(node) => format!("no api_url of {node} is known from the DCS"),
-        NotSent::Silent(node, why) => format!("{node} does not serve its REST API ({})", silence(why)),
-    }
+/// How patronictl refuses, as a clause.
+pub(super) fn patronictl_error(message: &str) -> String {
+    format!("patronictl prints \"Error: {message}\" and exits with 1")
 }
 
 fn api(decision: &ApiDecision<'_>, answers: &Answers, seen: &Seen) -> String {
@@ -184,68 +186,38 @@ fn api(decision: &ApiDecision<'_>, answers: &Answers, seen: &Seen) -> String {
         ApiOutcome::Accepts => match decision.asked.iter().find(|(_, limited)| limited.is_none()) {
             Some((name, _)) if seen.answering.iter().any(|it| it == name) => format!("{name} responds and is eligible"),
             Some((name, _)) if seen.silent.iter().any(|it| it == name) => {
-                format!("{name} is eligible if it answers the other members; it did not answer patrolint")
+                format!("{name} is eligible if the other members can reach it (patrolint could not)")
             }
             Some((name, _)) => format!("{name} is eligible if it responds"),
-            None => "nothing to check".to_owned(),
+            None => "there is nothing to check".to_owned(),
         },
-        ApiOutcome::Schedules => "the time is accepted; candidates are checked at that time".to_owned(),
-        ApiOutcome::BadRequest => "the request is empty: 400".to_owned(),
+        ApiOutcome::Schedules => "the time is valid, and the candidates are checked when it comes".to_owned(),
+        ApiOutcome::BadRequest => "the request is empty (HTTP 400)".to_owned(),
         ApiOutcome::Refuses { status, body } => {
             let limited = decision.asked.iter().filter_map(|(name, limited)| Some(why(name, (*limited)?)));
             match limited.collect::<Vec<_>>().join("; ").as_str() {
-                "" => format!("{status} \"{body}\""),
-                limits => format!("{status} \"{body}\" ({limits})"),
+                "" => format!("the REST API responds with {status} \"{body}\""),
+                limits => format!("the REST API responds with {status} \"{body}\" ({limits})"),
             }
         }
         ApiOutcome::Raises(raised) => fails(raised),
     }
 }
 
-fn leader(decision: &LeaderDecision<'_>) -> String {
-    let votes = decision.steps.iter().find_map(|step| match step {
-        Step::Votes { votes, quorum, applies: true, .. } => Some((*votes, *quorum)),
-        _ => None,
-    });
+fn leader(node: &Standpoint) -> String {
+    let decision = node.lead();
     match &decision.outcome {
         LeaderOutcome::Demotes => {
-            let healthy = healthy(&decision.steps);
-            match votes {
-                Some((votes, quorum)) => format!(
-                    "{votes} vote{}, /sync requires {quorum} (healthy: {healthy})",
-                    if votes == 1 { "" } else { "s" }
-                ),
-                None => format!("healthy: {healthy}"),
-            }
+            let needed = decision.steps.iter().find_map(|step| match step {
+                Step::Votes { start, quorum, applies: true, .. } => Some(quorum.saturating_sub(*start)),
+                _ => None,
+            });
+            let quorum = needed.map(|needed| format!(", and the quorum needs {needed}")).unwrap_or_default();
+            format!("{} finds {} healthy{quorum}", node.node, healthy(&decision.steps))
         }
-        LeaderOutcome::Refuses => {
-            let is_reason = |step: &&Step<'_>| {
-                !matches!(
-                    step,
-                    Step::CleaningUp
-                        | Step::NoCandidates(_)
-                        | Step::NoHealthyMembers(_)
-                        | Step::NotAsked { .. }
-                        | Step::Healthy { .. }
-                        | Step::Votes { applies: false, .. }
-                )
-            };
-            let found_nobody = || decision.steps.iter().find(|step| matches!(step, Step::NoCandidates(_)));
-            match (votes, decision.steps.iter().rev().find(is_reason).or_else(found_nobody)) {
-                (Some((votes, quorum)), _) if votes < quorum => {
-                    format!("{votes} {} where /sync requires {quorum}", if votes == 1 { "vote" } else { "votes" })
-                }
-                (_, Some(step)) => explain(step),
-                (_, None) => NO_HEALTHY_MEMBER.to_owned(),
-            }
+        LeaderOutcome::Refuses | LeaderOutcome::NothingRequested | LeaderOutcome::Waits => {
+            reason::of_leader(node).join("; ")
         }
-        LeaderOutcome::NothingRequested => {
-            "it ignores /failover, which names neither a leader nor a candidate".to_owned()
-        }
-        LeaderOutcome::Waits => match decision.steps.last() {
-            Some(step) => explain(step),
-            None => "the request stays: a paused leader that is not a primary ignores it".to_owned(),
-        },
         LeaderOutcome::Raises(raised) => loop_fails(raised),
     }
 }
@@ -253,39 +225,33 @@ fn leader(decision: &LeaderDecision<'_>) -> String {
 fn race(racers: &[Racer]) -> String {
     let winners: Vec<&str> = racers.iter().filter(|it| it.takes_lock).map(|it| it.node.as_str()).collect();
     match winners.as_slice() {
-        [] => "no member can take the leader key".to_owned(),
-        [winner] => format!("{winner} takes the leader key"),
-        winners => format!("{} can take the leader key, the first one gets it", any_of(winners)),
+        [] => "no replica can be promoted".to_owned(),
+        [winner] => format!("{winner} is promoted"),
+        winners => format!("{} is promoted, whichever wins the leader race", any_of(winners)),
     }
-}
-
-fn fails(raised: &Raised) -> String {
-    format!("Patroni's code fails on malformed data: {raised}")
-}
-
-fn loop_fails(raised: &Raised) -> String {
-    format!("its HA loop fails with {raised}")
 }
 
 /// The members found fit to take over, by name.
 fn healthy(steps: &[Step<'_>]) -> String {
     let names = steps.iter().filter_map(|step| match step {
-        Step::Healthy { member, .. } => Some(*member),
+        Step::Healthy { member, .. } => Some((*member).to_owned()),
         _ => None,
     });
-    names.collect::<Vec<_>>().join(", ")
+    let names: Vec<String> = names.collect();
+    if names.is_empty() { "no replica".to_owned() } else { listed(&names) }
 }
 
 /// The steps that are reasons.
-fn reasons_of(steps: &[Step<'_>], answers: &Answers) -> Vec<String> {
+fn reasons_of(steps: &[Step<'_>], view: &View<'_>) -> Vec<String> {
     let is_reason =
         |step: &&Step<'_>| !matches!(step, Step::CleaningUp | Step::Votes { .. } | Step::QuorumUnreachable(_));
     let reason = |step: &Step<'_>| match step {
-        Step::Limited { member, limitation: Limitation::NotReachable } => match answers.of(member) {
-            MemberStatus::Unreachable(why) => format!("{member} counts as unreachable: {}", silence(why)),
-            MemberStatus::Reachable { .. } => explain(step),
+        Step::Limited { member, limitation: Limitation::NotReachable } => match view.answers.of(member) {
+            MemberStatus::Unreachable(why) => format!("{member} counts as unreachable ({})", silence(why)),
+            MemberStatus::Reachable { .. } => explain_exactly(step),
         },
-        step => explain(step),
+        Step::CandidateNotSync { candidate, .. } => reason::exclusion(view, candidate),
+        step => explain_exactly(step),
     };
     steps.iter().filter(is_reason).map(reason).collect()
 }

@@ -7,9 +7,11 @@ pub mod diagnosis;
 pub mod event;
 pub mod gate;
 pub mod losses;
+pub(crate) mod phrase;
 pub mod plan;
 pub mod prediction;
 pub mod quorum;
+pub(crate) mod reason;
 pub(crate) mod runbook;
 pub mod simulation;
 pub mod step;
@@ -20,11 +22,11 @@ use std::borrow::Cow;
 use crate::evidence::UNNAMED;
 use crate::model::version::PatroniVersion;
 
-/// `4.1.5`, or `4.9.0 (judged as 4.1.5)` for a release that patrolint does not support.
+/// `4.1.5`, or `4.9.0 (treated as 4.1.5)` for a release that patrolint does not support.
 pub fn release(version: PatroniVersion) -> String {
     match version.is_known() {
         true => version.to_string(),
-        false => format!("{version} (judged as {})", version.judged_as()),
+        false => format!("{version} (treated as {})", version.judged_as()),
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::decision::ailment::Ailment;
+use crate::decision::api::Kind;
 use crate::decision::failsafe::Failsafe;
 use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::open::{Assumption, Dependency, Fact, Missing, Value};
@@ -19,21 +20,31 @@ use crate::parse::forms::content::ViewKind;
 use crate::parse::shell::quoted;
 use crate::report::configuration::scalar::scalar;
 use crate::report::terminal::{any_of, listed};
+use crate::report::words::phrase::{agreeing, exact_wal_size};
+use crate::report::words::reason::PAUSED;
 
-/// What a world leads to: `accepted; pg2 wins`, `refused by the leader with 503`.
+/// What a world leads to: `pg2 becomes the leader`, `the leader refuses (HTTP 503)`.
 pub fn outcome(outcome: &Outcome) -> String {
-    let status = |lead: &str, status: &Option<u16>| status.map(|it| format!("{lead} {it}")).unwrap_or_default();
+    let status = |status: &Option<u16>| status.map(|it| format!(" (HTTP {it})")).unwrap_or_default();
     match outcome {
-        Outcome::Accepted(winners) => format!("accepted; {} wins", any_of(winners)),
-        Outcome::Scheduled => "accepted: scheduled (202)".to_owned(),
-        Outcome::Refused(Gate::Ctl, _) => "refused by patronictl".to_owned(),
-        Outcome::Refused(Gate::Api, None) => "refused: no HTTP answer".to_owned(),
-        Outcome::Refused(Gate::Api, http) => format!("refused by the REST API{}", status(" with", http)),
-        Outcome::Refused(Gate::Leader, http) => format!("refused by the leader{}", status(" with", http)),
-        Outcome::Refused(Gate::Race, http) => format!("no member takes over{}", status(", HTTP", http)),
-        Outcome::TakenOver(winners) => format!("{} takes over", any_of(winners)),
-        Outcome::LeaderStays(leader) => format!("{leader} stays leader"),
-        Outcome::StepsDown(leader) => format!("{leader} steps down until the DCS is back"),
+        Outcome::Accepted(winners) => format!("{} becomes the leader", any_of(winners)),
+        Outcome::Scheduled => "the switchover is scheduled (HTTP 202)".to_owned(),
+        Outcome::Refused(Gate::Ctl, _) => "patronictl refuses".to_owned(),
+        Outcome::Refused(Gate::Api, None) => "the request fails without an HTTP response".to_owned(),
+        Outcome::Refused(Gate::Api, http) => format!("the REST API refuses{}", status(http)),
+        Outcome::Refused(Gate::Leader, http) => format!("the leader refuses{}", status(http)),
+        Outcome::Refused(Gate::Race, http) => format!("no replica can be promoted{}", status(http)),
+        Outcome::TakenOver(winners) => format!("{} is promoted", any_of(winners)),
+        Outcome::LeaderStays(leader) => format!("{leader} remains the leader"),
+        Outcome::StepsDown(leader) => format!("{leader} is read-only until the DCS is back"),
+    }
+}
+
+/// `switch over` or `fail over`.
+pub(super) fn verb(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Switchover => "switch over",
+        Kind::Failover => "fail over",
     }
 }
 
@@ -59,46 +70,46 @@ pub fn missing(missing: &Missing) -> String {
     let prefix = prefix(missing);
     match &missing.fact {
         Fact::Keys(unreachable) => {
-            let why = unreachable.as_ref().map(|reason| format!("; it could not be read ({reason})"));
+            let why = unreachable.as_ref().map(|reason| format!(", which could not be read ({reason})"));
             let why = why.unwrap_or_default();
-            format!("the contents of the DCS (leader, members, /config, /sync below {prefix}){why}")
+            format!("the contents of the DCS below {prefix}{why}")
         }
         Fact::MemberKeys => format!("the keys below {prefix}members/"),
         Fact::SomeKeys { reason, absent } => {
             let absent: Vec<String> = absent.iter().map(|key| format!("{prefix}{key}")).collect();
             let hint = match absent.as_slice() {
-                [] => format!("any key below {prefix}, such as a member"),
-                absent => format!("perhaps {}, or a member", absent.join(", ")),
+                [] => format!("any key below {prefix}"),
+                absent => format!("{} or a member key", absent.join(", ")),
             };
-            format!("keys that the dump lacks: {reason}; {hint}")
+            format!("the rest of the DCS dump ({reason}), which may include {hint}")
         }
-        Fact::Releases(nodes) => format!("the Patroni release of {}", nodes.join(", ")),
+        Fact::Releases(nodes) => format!("the Patroni version of {}", nodes.join(", ")),
         Fact::Config { is_unusable: true } => {
-            format!("a usable {prefix}config (the key is not a JSON object: Patroni keeps the last configuration)")
+            format!("a usable {prefix}config (the key is not a JSON object, so Patroni keeps its last configuration)")
         }
         Fact::Config { is_unusable: false } => format!("the key {prefix}config"),
-        Fact::Leader(primary) => format!("the key {prefix}leader ({primary} reports that it runs as a primary)"),
+        Fact::Leader(primary) => format!("the key {prefix}leader ({primary} reports that it is a primary)"),
         Fact::Sync => format!("the key {prefix}sync (synchronous_mode is on)"),
         Fact::Status => format!("the key {prefix}status"),
         Fact::UnseenLeader => format!("the key {prefix}leader (none of the members shown is the leader)"),
         Fact::ExactLag(members) => {
-            format!("the exact lag of {}, which the input rounds or lacks", members.join(", "))
+            format!("the exact lag of {} (it is rounded or missing)", members.join(", "))
         }
-        Fact::Hosts { nodes, servers } => format!(
-            "whether the hosts of {} are lost as well; they run {}, without which the DCS has no majority",
-            nodes.join(", "),
-            servers.join(", ")
-        ),
+        Fact::Hosts { nodes, servers } => {
+            format!("whether {} down too (the DCS has no majority without {})", hosts_are(nodes), servers.join(", "))
+        }
         Fact::Received { standbys, leader } => {
             format!("how much WAL {} will have received when {leader} stops", listed(standbys))
         }
         Fact::OutageBegins { leader, .. } => {
-            format!("how soon after the beginning of the outage {leader} runs its HA loop")
+            format!("how soon {leader} notices the DCS outage")
         }
-        Fact::SyncUpdate(leader) => format!("whether {leader} has written its standbys to /sync by then"),
-        Fact::Started(names) => format!("whether PostgreSQL on {} finishes its start, with enough WAL", listed(names)),
+        Fact::SyncUpdate(leader) => format!("whether {leader} will have listed its standbys in /sync by then"),
+        Fact::Started(names) => {
+            format!("whether PostgreSQL on {} will have started and caught up in time", listed(names))
+        }
         Fact::Reach(members) => format!(
-            "whether {} {} at the REST API; from where this input was read: {}",
+            "whether {} the REST API of {} (the attempt from here failed: {})",
             who_reaches(members),
             listed(&names(members)),
             reasons(members)
@@ -114,9 +125,9 @@ fn names(members: &[Unasked]) -> Vec<String> {
 fn who_reaches(members: &[Unasked]) -> &'static str {
     let leaders = members.iter().filter(|member| member.is_leader).count();
     match leaders {
-        0 => "the other members reach",
-        _ if leaders == members.len() => "the sender of the request reaches",
-        _ => "the other members and the sender of the request reach",
+        0 => "the other members can reach",
+        _ if leaders == members.len() => "the client can reach",
+        _ => "the other members and the client can reach",
     }
 }
 
@@ -127,43 +138,64 @@ fn reasons(members: &[Unasked]) -> String {
     reasons.join("; ")
 }
 
-/// How to get a fact that the input lacks.
+/// How to get a fact that the input lacks: an instruction, followed by its commands.
 pub fn how_to_tell(missing: &Missing) -> String {
+    let (instruction, commands) = lookup(missing);
+    if commands.is_empty() { instruction } else { format!("{instruction}: {}", commands.join("; ")) }
+}
+
+/// The same with the commands apart.
+pub fn lookup(missing: &Missing) -> (String, Vec<String>) {
+    const ADD_KEY: &str = "read the key (shown for etcd) and add it to the input";
     let key = |name: &str| quoted(&(prefix(missing) + name));
-    let (prefix, scope) = (key(""), quoted(&missing.scope));
-    match &missing.fact {
-        Fact::Keys(_) => format!("etcdctl get --prefix {prefix} -w json, or the like for your DCS"),
-        Fact::MemberKeys => format!("dump all keys: etcdctl get --prefix {prefix} -w json"),
-        Fact::SomeKeys { .. } => format!("etcdctl get --prefix {prefix} -w json, without --limit"),
-        Fact::Releases(_) => format!("patronictl version {scope}; then pass it as --patroni-version"),
-        Fact::Config { .. } => "patronictl show-config".to_owned(),
-        Fact::Leader(_) => format!("etcdctl get {}", key("leader")),
-        Fact::Sync => format!("etcdctl get {}", key("sync")),
-        Fact::Status => format!("etcdctl get {}", key("status")),
-        Fact::UnseenLeader => format!("etcdctl get {}", key("leader")),
-        Fact::ExactLag(_) => {
-            "on the leader: SELECT application_name, pg_wal_lsn_diff(pg_current_wal_lsn(), flush_lsn) \
-                              FROM pg_stat_replication"
-                .to_owned()
+    let scope = quoted(&missing.scope);
+    let (dump, list) = (format!("etcdctl get --prefix {} -w json", key("")), format!("patronictl list {scope}"));
+    let (instruction, command) = match &missing.fact {
+        Fact::Keys(Some(_)) => ("check that the DCS is up and reachable (shown for etcd), then try again", dump),
+        Fact::Keys(None) | Fact::MemberKeys => ("dump all keys (shown for etcd) and add them to the input", dump),
+        Fact::SomeKeys { .. } => ("dump all keys again, without --limit", dump),
+        Fact::Releases(_) => {
+            ("look up the version and pass it with --patroni-version", format!("patronictl version {scope}"))
         }
-        Fact::Hosts { nodes, .. } => format!("ping the hosts of {}", nodes.join(", ")),
-        Fact::SyncUpdate(_) => format!("wait for a Sync Standby or Quorum Standby: patronictl list {scope}"),
-        Fact::Started(_) => format!("wait for the state streaming or running: patronictl list {scope}"),
-        Fact::Received { .. } => format!("watch the lag: patronictl list {scope}"),
+        Fact::Config { .. } => {
+            ("save the dynamic configuration and add it to the input", "patronictl show-config".to_owned())
+        }
+        Fact::Leader(_) | Fact::UnseenLeader => (ADD_KEY, format!("etcdctl get {}", key("leader"))),
+        Fact::Sync => (ADD_KEY, format!("etcdctl get {}", key("sync"))),
+        Fact::Status => (ADD_KEY, format!("etcdctl get {}", key("status"))),
+        Fact::ExactLag(_) => (
+            "query the lag on the leader",
+            "SELECT application_name, pg_wal_lsn_diff(pg_current_wal_lsn(), flush_lsn) FROM pg_stat_replication;"
+                .to_owned(),
+        ),
+        Fact::SyncUpdate(_) => ("wait until a member has the role Sync Standby or Quorum Standby", list),
+        Fact::Started(_) => ("wait until the state is streaming or running", list),
+        Fact::Received { .. } => ("check whether the lag is shrinking, then try again", list),
+        Fact::Hosts { nodes, .. } => {
+            return (format!("check with ping whether {} still up", hosts_are(nodes)), Vec::new());
+        }
         Fact::OutageBegins { leader, survived_seconds } => {
-            format!("not possible in advance; {leader} certainly survives an outage of up to {survived_seconds} s")
+            let advice = format!(
+                "plan for downtime, because this cannot be known in advance. {leader} is only certain to survive an outage of \
+                 up to {survived_seconds} s"
+            );
+            return (advice, Vec::new());
         }
         Fact::Reach(members) => {
             let urls = members.iter().filter_map(|member| member.url.as_deref());
-            let commands: Vec<String> = urls.map(|url| format!("curl -s {}", quoted(url))).collect();
-            let place = if members.iter().all(|member| member.is_leader) {
-                "from where the request is sent"
-            } else {
-                "on another member"
-            };
-            format!("{place} run: {}", commands.join("; "))
+            let are_leaders = members.iter().all(|member| member.is_leader);
+            let place = if are_leaders { "the host that will send the request" } else { "another member" };
+            return (
+                format!("test the REST API from {place}"),
+                urls.map(|url| format!("curl -s {}", quoted(url))).collect(),
+            );
         }
-    }
+    };
+    (instruction.to_owned(), vec![command])
+}
+
+fn hosts_are(nodes: &[String]) -> String {
+    format!("the {} of {} {}", agreeing(nodes, "host", "hosts"), listed(nodes), agreeing(nodes, "is", "are"))
 }
 
 /// The options that state a fact which the input lacks; `None`: none does.
@@ -173,11 +205,11 @@ pub fn how_to_state(missing: &Missing) -> Option<String> {
         Fact::Keys(_) | Fact::OutageBegins { .. } | Fact::Releases(_) => return None,
         Fact::ExactLag(names) | Fact::Received { standbys: names, .. } => return of(names, "lag=SIZE"),
         Fact::Started(names) => return of(names, "state=streaming"),
-        Fact::Reach(members) => return of(&names(members), "reachable=yes, or no"),
+        Fact::Reach(members) => return of(&names(members), "reachable=yes (or no)"),
         Fact::MemberKeys | Fact::SomeKeys { .. } | Fact::Status => "--assume keys=complete",
         Fact::Config { .. } => "--assume config=defaults, or --assume config.KEY=VALUE",
-        Fact::Leader(_) | Fact::UnseenLeader => "--assume leader=NODE, or none",
-        Fact::Sync | Fact::SyncUpdate(_) => "--assume sync=NODE,NODE, --assume quorum=NUMBER",
+        Fact::Leader(_) | Fact::UnseenLeader => "--assume leader=NODE (or none)",
+        Fact::Sync | Fact::SyncUpdate(_) => "--assume sync=NODE,NODE and, in quorum mode, --assume quorum=NUMBER",
         Fact::Hosts { .. } => "--what host",
     };
     Some(options.to_owned())
@@ -215,8 +247,8 @@ fn value(value: &Value) -> String {
         Value::Config([]) => "the defaults (asynchronous)".to_owned(),
         Value::Config(settings) => settings.iter().map(setting).collect::<Vec<_>>().join(", "),
         Value::Absent(Fact::Leader(_) | Fact::UnseenLeader) => "no leader".to_owned(),
-        Value::Absent(Fact::Sync) => "no such key: synchronous mode is not active yet".to_owned(),
-        Value::Absent(Fact::Status) => "no such key: no member counts as lagging".to_owned(),
+        Value::Absent(Fact::Sync) => "no such key (synchronous mode is not active yet)".to_owned(),
+        Value::Absent(Fact::Status) => "no such key (no member counts as lagging)".to_owned(),
         Value::Absent(_) => "no such key".to_owned(),
         Value::Leader(name) => format!("leader {name}"),
         Value::Sync(standbys, quorum) => {
@@ -226,26 +258,26 @@ fn value(value: &Value) -> String {
                 None => format!("sync_standby {listed}"),
             }
         }
-        Value::Position(_) => "the leader's position in its own key".to_owned(),
+        Value::Position(_) => "the same WAL position as in the leader's member key".to_owned(),
         Value::LessLag(0) => "more than maximum_lag_on_failover".to_owned(),
         Value::LessLag(_) => "at most maximum_lag_on_failover".to_owned(),
-        Value::HostsAreLost(true) => "the hosts are lost".to_owned(),
+        Value::HostsAreLost(true) => "the hosts are down".to_owned(),
         Value::HostsAreLost(false) => "only PostgreSQL and Patroni stop".to_owned(),
-        Value::RetriesSuffice(true) => "late: its retries last until the DCS is back".to_owned(),
-        Value::RetriesSuffice(false) => "early: it gives up during the outage".to_owned(),
-        Value::Received(_, None) => "less than others, or more than maximum_lag_on_failover behind".to_owned(),
-        Value::Received(_, Some(_)) => "as much as the others".to_owned(),
-        Value::Started(names) if names.is_empty() => "it still starts, or lags too much".to_owned(),
-        Value::SyncUpdated(None) => "/sync is as it is now".to_owned(),
+        Value::RetriesSuffice(true) => "late, so it is still retrying when the DCS is back".to_owned(),
+        Value::RetriesSuffice(false) => "early, so it gives up before the DCS is back".to_owned(),
+        Value::Received(_, None) => "behind the other replicas, or beyond maximum_lag_on_failover".to_owned(),
+        Value::Received(_, Some(_)) => "caught up".to_owned(),
+        Value::Started(names) if names.is_empty() => "still starting, or too far behind".to_owned(),
+        Value::SyncUpdated(None) => "/sync is unchanged".to_owned(),
         Value::SyncUpdated(Some(_)) => "/sync lists the standbys".to_owned(),
-        Value::Started(_) => "it runs and has caught up".to_owned(),
+        Value::Started(_) => "running and caught up".to_owned(),
         Value::Answering { who, of } => match (who.as_slice(), of.as_slice()) {
-            ([], [_]) => "it does not answer them".to_owned(),
-            ([_], [_]) => "it answers them".to_owned(),
-            ([], _) => "none of them answers".to_owned(),
-            (who, of) if who.len() == of.len() => format!("{} answer", listed(who)),
-            ([only], _) => format!("only {only} answers"),
-            (who, _) => format!("only {} answer", listed(who)),
+            ([], [_]) => "unreachable".to_owned(),
+            ([_], [_]) => "reachable".to_owned(),
+            ([], _) => "none is reachable".to_owned(),
+            (who, of) if who.len() == of.len() => format!("{} are reachable", listed(who)),
+            ([only], _) => format!("only {only} is reachable"),
+            (who, _) => format!("only {} are reachable", listed(who)),
         },
     }
 }
@@ -261,22 +293,19 @@ pub fn assumption(assumption: &Assumption) -> String {
     match assumption {
         Assumption::Stated(fact) => format!("{fact}, as given"),
         Assumption::Indifferent(missing) => {
-            format!("{} is not in the input; the answer is the same for every value of it", self::missing(missing))
+            format!("the result does not depend on {}, which the input does not show", self::missing(missing))
         }
-        Assumption::Answers(nodes, Some(_)) => {
-            let nodes = nodes.join(", ");
-            format!("{nodes} answers its REST API as its key in the DCS indicates (no REST answer in this input)")
-        }
-        Assumption::Answers(nodes, None) => {
-            let answer = if nodes.len() == 1 { "answers its REST API" } else { "answer their REST APIs" };
-            format!("{} {answer} as the DCS indicates (no REST answer in this input)", nodes.join(", "))
-        }
+        Assumption::Answers(nodes, _) => format!(
+            "{} {} reachable and in the state that the DCS shows (no REST response in this input)",
+            nodes.join(", "),
+            agreeing(nodes, "is", "are")
+        ),
         Assumption::Untried(count) => format!(
-            "{count} members answer their REST APIs as the DCS indicates (no REST answer in this input); with more than \
-             {MAXIMUM_TRIED} of them it is not tried what happens if one does not answer"
+            "{count} members are reachable (no REST response in this input). With more than {MAXIMUM_TRIED} members, \
+             patrolint does not check what happens if one is not"
         ),
         Assumption::Reached(members, _) => format!(
-            "{} {} at the REST API, as the DCS indicates; from where this input was read: {}",
+            "{} the REST API of {}, although the attempt from here failed ({})",
             who_reaches(members),
             listed(&names(members)),
             reasons(members)
@@ -286,35 +315,43 @@ pub fn assumption(assumption: &Assumption) -> String {
                 [only] => only.clone(),
                 many => format!("at least one of {}", listed(many)),
             };
-            format!("{who} lags at most {allowed_bytes} bytes (maximum_lag_on_failover) when {leader} fails")
+            format!(
+                "{who} is at most {} behind (maximum_lag_on_failover) when {leader} fails",
+                exact_wal_size(*allowed_bytes)
+            )
         }
-        Assumption::Watchdogs => "watchdogs, where required, work".to_owned(),
+        Assumption::Watchdogs => "every required watchdog works".to_owned(),
         Assumption::WatchdogsActivate(names, _) => {
-            format!("the required watchdog on {} can be activated, which shows only at the promotion", listed(names))
+            format!(
+                "the required watchdog on {} can be activated, which Patroni tries only when it promotes",
+                listed(names)
+            )
         }
         Assumption::LeaderRuns(leader, _) => {
-            format!("{leader} runs, although it was not reached; if it is dead, its key expires within ttl")
+            format!(
+                "{leader} is running, although it could not be reached (otherwise its leader key expires within ttl)"
+            )
         }
         Assumption::StillStart(names, _) => {
-            format!("PostgreSQL on {} is still starting during the race", listed(names))
+            format!("PostgreSQL on {} is still starting during the leader race", listed(names))
         }
         Assumption::Distinct(names) => format!(
-            "{} are different servers, although they share an api_url; the old key of a renamed member is no member",
+            "{} are different servers, although they share an api_url (one could be the old key of a renamed member)",
             listed(names)
         ),
         Assumption::Acknowledge(names) => format!(
-            "no WAL receiver hangs on {}; it would look like one that streams, and acknowledge no commit",
+            "replication to {} is not stuck (a stuck replica also shows as \"streaming\", but acknowledges no commits)",
             any_of(names)
         ),
         Assumption::CatchUp { standbys, leader } => {
-            format!("{} catch up with {leader}'s WAL while it shuts down", standbys.join(", "))
+            format!("{} will receive the remaining WAL while {leader} shuts down", standbys.join(", "))
         }
-        Assumption::Patronictl(release) => format!("patronictl is of release {release}, like the leader"),
+        Assumption::Patronictl(release) => format!("patronictl is version {release}, like the leader"),
         Assumption::JudgedAs { node, release, as_release } if *release < OLDEST_COVERED => {
-            format!("{node}, Patroni {release}, decides as {as_release}: older releases are not covered yet")
+            format!("Patroni {release} on {node} behaves like {as_release}, the oldest version that patrolint supports")
         }
         Assumption::JudgedAs { node, release, as_release } => {
-            format!("{node} runs Patroni {release}, which patrolint does not support, and is judged as {as_release}")
+            format!("Patroni {release} on {node}, which patrolint does not support, behaves like {as_release}")
         }
     }
 }
@@ -322,13 +359,13 @@ pub fn assumption(assumption: &Assumption) -> String {
 /// What happens if what was taken for granted is not so, when that differs.
 pub fn otherwise(assumption: &Assumption) -> Option<String> {
     match assumption {
-        Assumption::Answers(_, Some(otherwise)) => Some(format!("if it does not answer: {}", outcome(otherwise))),
+        Assumption::Answers(_, Some(otherwise)) => Some(format!("if it is unreachable, {}", outcome(otherwise))),
         Assumption::WatchdogsActivate(_, otherwise) => {
-            Some(format!("if not, the member takes the leader key and gives it back: {}", outcome(otherwise)))
+            Some(format!("if not, the member gives up the leader key again, and {}", outcome(otherwise)))
         }
-        Assumption::LeaderRuns(_, Some(otherwise)) => Some(format!("then: {}", outcome(otherwise))),
-        Assumption::StillStart(_, otherwise) => Some(format!("if it has caught up by then: {}", outcome(otherwise))),
-        Assumption::Reached(_, Some(otherwise)) => Some(format!("if they do not: {}", outcome(otherwise))),
+        Assumption::LeaderRuns(_, Some(otherwise)) => Some(format!("if it is down, {}", outcome(otherwise))),
+        Assumption::StillStart(_, otherwise) => Some(format!("if it has caught up by then, {}", outcome(otherwise))),
+        Assumption::Reached(_, Some(otherwise)) => Some(format!("if not, {}", outcome(otherwise))),
         _ => None,
     }
 }
@@ -345,43 +382,48 @@ pub fn remark(remark: &Remark) -> String {
         Remark::UnderWay { leader, candidate, polled_seconds } => {
             let candidate = candidate.as_ref().map(|candidate| format!(" to {candidate}")).unwrap_or_default();
             format!(
-                "The request in /failover is being carried out: {leader} shuts PostgreSQL down for the \
-                 switchover{candidate} and keeps the leader key meanwhile. After {polled_seconds} s patronictl reports \
-                 503 \"status unknown\", which is no failure."
+                "A switchover{candidate} is already in progress. {leader} keeps the leader key while it shuts \
+             PostgreSQL down. After {polled_seconds} s patronictl reports \
+                 503 \"status unknown\", which does not mean that it failed."
             )
         }
         Remark::Misled { member, url, answered_by } => {
             let effect = match answered_by {
-                Some(other) => format!("is answered by {other}"),
-                None => "leads other members back to themselves".to_owned(),
+                Some(other) => format!("points to {other}"),
+                None => "makes other members connect to themselves".to_owned(),
             };
-            format!("{url}, the api_url of {member}, {effect}: correct restapi.connect_address of {member}.")
+            format!("The api_url of {member} ({url}) {effect}. Correct restapi.connect_address on {member}.")
         }
         Remark::Replaces { is_scheduled } => {
             let what = if *is_scheduled { "scheduled " } else { "" };
-            format!("A {what}request is pending in /failover; this one replaces it.")
+            format!("This request would replace a {what}request that is pending in /failover.")
         }
         Remark::InFailsafe(failsafe) => format!("The leader key has expired, but {}.", in_failsafe(failsafe)),
         Remark::MostReceived { winners, leader, by_priority } => {
             let equal = match by_priority {
-                true => "of members with the same position, that with the highest failover_priority",
-                false => "of members with the same position, the first one to take the leader key",
+                true => "the highest failover_priority",
+                false => "the first to take the leader key",
             };
-            format!("{}: whichever has received more WAL when {leader} fails; {equal}.", any_of(winners))
+            format!(
+                "{} is promoted, whichever has received more WAL when {leader} fails. In a tie, {equal} wins.",
+                any_of(winners)
+            )
         }
         Remark::Starting(names) => format!(
-            "PostgreSQL on {} does not run yet; it can win only if it has started, with enough WAL, when the leader key expires.",
+            "PostgreSQL on {} is not running yet. It can be promoted only if it has started and caught up when \
+             the leader key expires.",
             listed(names)
         ),
-        Remark::Paused => "The cluster is paused (pause in /config): no automatic failover.".to_owned(),
-        Remark::WritesStop => "The leader steps down before the others detect it: writes stop meanwhile.".to_owned(),
+        Remark::Paused => PAUSED.to_owned(),
+        Remark::WritesStop => "Writes stop from the shutdown until the cluster has a leader again.".to_owned(),
         Remark::NoTimeZone => {
-            "The time has no zone: patronictl uses that of its own machine; UTC is assumed here.".to_owned()
+            "The time has no time zone, so patronictl uses that of its host. UTC is assumed here.".to_owned()
         }
         Remark::MixedReleases { nodes, are_alike } => {
             let list: Vec<String> = nodes.iter().map(|(name, release)| format!("{name} {release}")).collect();
-            let effect = if *are_alike { "which decide the same way" } else { "and they decide differently" };
-            format!("Mixed releases of Patroni ({}), {effect}.", list.join(", "))
+            let effect =
+                if *are_alike { "which follow the same failover rules" } else { "whose failover rules differ" };
+            format!("The members run different Patroni versions ({}), {effect}.", list.join(", "))
         }
     }
 }
@@ -390,18 +432,19 @@ pub fn remark(remark: &Remark) -> String {
 pub fn ailment(leader: &str, ailment: Ailment) -> String {
     match ailment {
         Ailment::Dead { ttl_seconds } => format!(
-            "{leader} shows no sign of life and counts as lost; no member takes over before its key expires, within {ttl_seconds} s (ttl)"
+            "{leader} appears to be down, and no replica can be promoted until its leader key expires, \
+             within {ttl_seconds} s (ttl)"
         ),
         Ailment::PostgresDown { start_timeout_seconds: Some(seconds) } => format!(
-            "PostgreSQL on {leader} does not run, and writes are stopped; Patroni keeps the leader key while it starts PostgreSQL, for up \
+            "PostgreSQL on {leader} is down, so writes fail. Patroni keeps the leader key while it starts PostgreSQL, for up \
              to {seconds} s (primary_start_timeout)"
         ),
         Ailment::PostgresDown { start_timeout_seconds: None } => format!(
-            "PostgreSQL on {leader} does not run, and writes are stopped; Patroni does not start it while the cluster is paused"
+            "PostgreSQL on {leader} is down, so writes fail. Patroni does not start it while the cluster is paused"
         ),
         Ailment::Stalled { seconds } => format!(
-            "{leader} has not read the DCS for {seconds} s, by its clock; if its HA loop hangs, it carries out no request, and without a \
-             watchdog there are two primaries once its key expires"
+            "{leader} has not read the DCS for {seconds} s, by its own clock. If its HA loop is stuck, it ignores \
+             requests, and without a watchdog there is a split-brain once its leader key expires"
         ),
     }
 }
@@ -410,8 +453,8 @@ pub fn ailment(leader: &str, ailment: Ailment) -> String {
 pub fn in_failsafe(Failsafe { primary, followers }: &Failsafe) -> String {
     let primary = primary.as_ref().map(|name| format!(" {name}")).unwrap_or_default();
     format!(
-        "the primary{primary} has lost the DCS and keeps running in failsafe mode while every member answers it; no member takes \
-         the leader key from it (reported by {})",
+        "the primary{primary} cannot reach the DCS and is running in failsafe mode (reported by {}). It remains the \
+             primary as long as it can reach every member",
         listed(followers)
     )
 }
@@ -422,11 +465,11 @@ pub fn seen(seen: &Seen) -> Vec<String> {
     match &seen.dump {
         Some(dump) if !dump.views.is_empty() => lines.extend(dump.views.iter().map(|view| {
             let view = match view {
-                ViewKind::Cluster => "answer of GET /cluster",
+                ViewKind::Cluster => "response to GET /cluster",
                 ViewKind::Config => "dynamic configuration",
                 ViewKind::History => "history",
-                ViewKind::List => "table of patronictl",
-                ViewKind::Log => "logs of Patroni",
+                ViewKind::List => "output of patronictl list",
+                ViewKind::Log => "Patroni logs",
             };
             view.to_owned()
         })),
@@ -440,18 +483,23 @@ pub fn seen(seen: &Seen) -> Vec<String> {
                 DcsKind::Unknown => "unknown kind",
             };
             let revision = dump.revision.map(|revision| format!(", revision {revision}")).unwrap_or_default();
-            let time = dump.taken_at.map(|at| format!(" of {}", format_time(at))).unwrap_or_default();
+            let time = dump.taken_at.map(|at| format!(" taken at {}", format_time(at))).unwrap_or_default();
             lines.push(format!("DCS dump ({kind}{revision}){time}"));
-            lines.extend(dump.doubts.iter().map(|it| format!("the DCS data may be stale or inconsistent: {it}")));
+            lines.extend(dump.doubts.iter().map(|it| doubt(it)));
         }
         None => lines.push("no DCS dump".to_owned()),
     }
     lines.push(match seen.answering.as_slice() {
-        [] => "no REST answers".to_owned(),
-        nodes => format!("REST answers of {}", nodes.join(", ")),
+        [] => "no REST responses".to_owned(),
+        nodes => format!("REST responses from {}", nodes.join(", ")),
     });
     if !seen.silent.is_empty() {
-        lines.push(format!("{} did not answer", seen.silent.join(", ")));
+        lines.push(format!("{} did not respond", seen.silent.join(", ")));
     }
     lines
+}
+
+/// That the keys may not be current, for this reason.
+pub fn doubt(reason: &str) -> String {
+    format!("the DCS data may be stale or inconsistent: {reason}")
 }

@@ -9,8 +9,8 @@ use crate::report::terminal::counted;
 pub fn happening(what: &Happening, nodes: &[String]) -> (&'static str, String) {
     match what {
         Happening::Logs(level, text) => ("log", format!("{}: {text}", level.name())),
-        Happening::Leader(Some(name)) => ("leader", format!("/leader names {name}")),
-        Happening::Leader(None) => ("leader", "/leader is gone".to_owned()),
+        Happening::Leader(Some(name)) => ("leader", format!("{name} holds the leader key")),
+        Happening::Leader(None) => ("leader", "the leader key is gone".to_owned()),
         Happening::Sync(Some(key)) => {
             let quorum = key.quorum.map(|quorum| format!(", quorum {quorum}")).unwrap_or_default();
             (
@@ -30,10 +30,10 @@ pub fn happening(what: &Happening, nodes: &[String]) -> (&'static str, String) {
         Happening::WatchdogFires => ("watchdog", "the watchdog resets the host".to_owned()),
         Happening::Refused(Some(status)) => ("refusal", format!("the request is refused with HTTP {status}")),
         Happening::Refused(None) => ("refusal", "the request is refused before it reaches a member".to_owned()),
-        Happening::Raises(raised) => ("exception", format!("its HA loops end in {raised}")),
+        Happening::Raises(raised) => ("exception", format!("its HA loop fails with {raised}")),
         Happening::Writes(true) => ("writes", "clients can write".to_owned()),
         Happening::Writes(false) => ("writes", "clients cannot write".to_owned()),
-        Happening::Loses(why) => ("loss", format!("acknowledged commits are lost: {}", exposure(*why))),
+        Happening::Loses(why) => ("loss", format!("data loss, because {}", exposure(*why))),
     }
 }
 
@@ -41,7 +41,7 @@ fn postgres(state: Postgres) -> &'static str {
     match state {
         Postgres::Empty => "has no data directory",
         Postgres::Stopped => "is stopped",
-        Postgres::Crashed => "ends without a shutdown",
+        Postgres::Crashed => "crashes",
         Postgres::Standby => "runs as a standby",
         Postgres::Primary => "runs as a primary",
         Postgres::Stopping => "shuts down",
@@ -51,15 +51,15 @@ fn postgres(state: Postgres) -> &'static str {
 /// Why commits can be lost.
 pub fn exposure(why: Exposure) -> &'static str {
     match why {
-        Exposure::Asynchronous => "no commit waited for the new primary",
-        Exposure::Forced => "a forced promotion does not require the last commits",
-        Exposure::Unsupervised => "a second primary accepts writes, and its Patroni does not demote it",
-        Exposure::Switchover => "the winner of a switchover need not have received the last WAL",
-        Exposure::StaleDecision => "the new leader hung between the race and its promotion",
-        Exposure::ShrunkQuorum => "the quorum shrank to voters that were behind",
-        Exposure::OldTimeline => "the new primary won with WAL of an older timeline",
-        Exposure::EarlyStandby => "/sync named the new primary before it had caught up",
-        Exposure::Unexplained => "the new primary lacks them although synchronous mode is on",
+        Exposure::Asynchronous => "replication to the new primary was asynchronous",
+        Exposure::Forced => "a manual failover can promote a replica that lacks recent commits",
+        Exposure::Unsupervised => "a second primary accepts writes and is not demoted (split-brain)",
+        Exposure::Switchover => "a switchover can promote a replica that has not received the last WAL",
+        Exposure::StaleDecision => "the new leader hung between the leader race and its promotion",
+        Exposure::ShrunkQuorum => "the quorum was reduced to voters that were behind",
+        Exposure::OldTimeline => "the new primary was promoted with WAL from an older timeline",
+        Exposure::EarlyStandby => "/sync listed the new primary before it had caught up",
+        Exposure::Unexplained => "the new primary lacks commits although synchronous mode is on",
     }
 }
 
@@ -69,8 +69,8 @@ pub fn durations() -> String {
         [Lasting::Shutdown, Lasting::Start, Lasting::Promotion, Lasting::Recovery, Lasting::Copy]
             .map(|it| seconds(it.bounds().1));
     format!(
-        "a shutdown of PostgreSQL takes at most {shutdown} s, a start {start} s, a promotion {promotion} s, crash recovery {recovery} s, \
-         pg_rewind or a base backup {copy} s; a large or busy database takes longer"
+        "a PostgreSQL shutdown takes at most {shutdown} s, a start {start} s, a promotion {promotion} s, crash recovery {recovery} s, \
+         and pg_rewind or a base backup {copy} s (a large or busy database takes longer)"
     )
 }
 
@@ -82,10 +82,10 @@ pub fn seconds(duration: Millis) -> i64 {
 /// What is survived one loss after another.
 pub fn succession(Succession { survived, breaking, is_bound }: &Succession) -> String {
     let count = format!("{}{}", if *is_bound { "at least " } else { "" }, counted(*survived, "host"));
-    let adapts = format!("writes survive the loss of {count} in any order, if Patroni has time to adapt after each");
+    let adapts = format!("writes survive the failure of {count} in any order, if Patroni has time to adapt after each");
     match breaking.as_slice() {
         [] => adapts,
-        [first] => format!("the loss of {first} alone stops writes"),
-        order => format!("{adapts}; they stop after {}", order.join(", then ")),
+        [first] => format!("writes stop if {first} alone fails"),
+        order => format!("{adapts}. They stop after the failure of {}", order.join(", then ")),
     }
 }

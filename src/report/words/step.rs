@@ -1,101 +1,122 @@
 //! Words for the steps of a decision.
 
 use crate::decision::loop_failure::LoopFailure;
+use crate::decision::prediction::NotSent;
 use crate::decision::step::Step;
-use crate::model::cluster::{Limitation, ReportedTimeline, Silence};
+use crate::model::cluster::{Limitation, Raised, ReportedTimeline, Silence};
+use crate::report::terminal::listed;
+use crate::report::words::phrase::{agreeing, exact_wal_size, wal_size};
 
 /// Why a leader refuses when there is no better reason.
-pub(super) const NO_HEALTHY_MEMBER: &str = "no healthy member to take over";
+pub(super) const NO_HEALTHY_MEMBER: &str = "there is no healthy replica to promote";
+pub(super) const NO_DCS: &str = "the DCS is down, so it cannot store a request or a leader key";
+pub(super) const PAUSED_WITHOUT_CANDIDATE: &str = "the cluster is paused, so the request must name a candidate";
 
-/// A step as a sentence.
+/// A step as a clause.
 pub fn explain(step: &Step<'_>) -> String {
+    clause(step, wal_size)
+}
+
+/// The same with exact amounts of WAL.
+pub(super) fn explain_exactly(step: &Step<'_>) -> String {
+    clause(step, exact_wal_size)
+}
+
+fn clause(step: &Step<'_>, size: fn(i128) -> String) -> String {
+    let lags = |who: &str, lag: i128, allowed: i128| {
+        format!("{who} is {} behind the leader, and maximum_lag_on_failover allows {}", size(lag), size(allowed))
+    };
     match step {
         Step::Demoting => "it shuts PostgreSQL down".to_owned(),
         Step::HistoryUnreadable(_) => "/history contains no timeline".to_owned(),
         Step::CheckpointMissing { member, bytes } => {
-            format!("{member} lacks the last {bytes} bytes before the shutdown")
+            format!("{member} is missing the last {} of WAL before the shutdown", size(*bytes))
         }
-        Step::NoCandidates(_) => "there is no member to query".to_owned(),
+        Step::NoCandidates(_) => "no replica is eligible for promotion".to_owned(),
         Step::CandidateNotSync { candidate, sync_standby, .. } => format!(
-            "{candidate} cannot be queried: it is not a sync standby (/sync: {}), has nofailover or no api_url",
+            "{candidate} is not an eligible synchronous standby (/sync lists {})",
             sync_standby.filter(|names| !names.is_empty()).unwrap_or("none")
         ),
-        Step::Limited { member, limitation } => format!("{member}: {}", self::limitation(*limitation)),
-        Step::NoVote { member, limitation } => {
-            format!("no vote of {member}: {}", self::limitation(*limitation))
+        Step::Limited { member, limitation } => {
+            format!("{member} cannot be promoted because {}", self::limitation(*limitation))
         }
-        Step::Lagging { member, lag_bytes, allowed_bytes } => format!(
-            "{member} is {lag_bytes} bytes behind the position in /status; maximum_lag_on_failover allows \
-             {allowed_bytes}"
-        ),
+        Step::NoVote { member, limitation } => {
+            format!("{member} cannot vote because {}", self::limitation(*limitation))
+        }
+        Step::Lagging { member, lag_bytes, allowed_bytes } => lags(member, *lag_bytes, *allowed_bytes),
         Step::MemberTimelineBehind { member, timeline: ReportedTimeline::Unknown(_), .. } => {
             format!("{member} does not report its timeline")
         }
         Step::MemberTimelineBehind { member, timeline, cluster_timeline } => {
-            format!("{member} is on timeline {timeline}, the cluster on {cluster_timeline} by /history")
+            format!(
+                "{member} is on timeline {timeline}, but the cluster is on {cluster_timeline} according to /history"
+            )
         }
         Step::Healthy { member, .. } => format!("{member} is healthy and not too far behind"),
-        Step::NotAsked { member } => format!("{member} is not queried: only the named candidate is"),
-        Step::Votes { votes, quorum, .. } => format!("{votes} of {quorum} votes needed by /sync"),
+        Step::NotAsked { member } => format!("{member} is not checked, because it is not the named candidate"),
+        Step::Votes { start, votes, quorum, .. } => match (quorum.saturating_sub(*start), votes - start) {
+            (..=0, _) => "it needs no votes".to_owned(),
+            (1, got) => format!("it needs 1 vote for the quorum and gets {got}"),
+            (needed, got) => format!("it needs {needed} votes for the quorum and gets {got}"),
+        },
         Step::QuorumUnreachable(quorum) => format!("the quorum of {quorum} in /sync cannot be reached"),
         Step::NoHealthyMembers(_) => NO_HEALTHY_MEMBER.to_owned(),
-        Step::PausedWithoutCandidate(_) => "the cluster is paused, and no candidate is named".to_owned(),
-        Step::AlreadyLeader(_) => "the candidate is the leader itself".to_owned(),
-        Step::LeaderNameMismatch { named, leader, .. } => {
-            format!("the request names {named} as the leader, but {leader} is")
-        }
+        Step::PausedWithoutCandidate(_) => PAUSED_WITHOUT_CANDIDATE.to_owned(),
+        Step::AlreadyLeader(_) => "the candidate is already the leader".to_owned(),
+        Step::LeaderNameMismatch { named, leader, .. } => wrong_leader(named, leader),
         Step::CleaningUp => "the request is removed from the DCS".to_owned(),
-        Step::Awaiting { scheduled_at, seconds, .. } => format!("it waits until {scheduled_at}, in {seconds} s"),
-        Step::Stale { scheduled_at, .. } => format!("{scheduled_at} is past: the request is removed"),
-        Step::Due { scheduled_at, .. } => format!("{scheduled_at} has come"),
-        Step::IncorrectSchedule(text) => format!("{text} has no time zone: the request is removed"),
-        Step::IAmLagging { lag_bytes, allowed_bytes } => format!(
-            "it is {lag_bytes} bytes behind the position in /status; maximum_lag_on_failover allows {allowed_bytes}"
-        ),
+        Step::Awaiting { scheduled_at, seconds, .. } => {
+            format!("the request is scheduled for {scheduled_at}, in {seconds} s")
+        }
+        Step::Stale { scheduled_at, .. } => format!("{scheduled_at} is in the past, so the request is removed"),
+        Step::Due { scheduled_at, .. } => format!("the request for {scheduled_at} is due"),
+        Step::IncorrectSchedule(text) => format!("{text} has no time zone, so the request is removed"),
+        Step::IAmLagging { lag_bytes, allowed_bytes } => lags("it", *lag_bytes, *allowed_bytes),
         Step::MyTimelineUnknown => "its timeline is unknown".to_owned(),
         Step::MyTimelineBehind { timeline, cluster_timeline }
         | Step::PrimaryTimelineBehind { timeline, cluster_timeline } => {
-            format!("it is on timeline {timeline}, the cluster on {cluster_timeline} by /history")
+            format!("it is on timeline {timeline}, but the cluster is on {cluster_timeline} according to /history")
         }
-        Step::PrimaryAlive { member, .. } => format!("{member} still runs as a primary"),
-        Step::Ahead { member, bytes } => format!("{member} is {bytes} bytes ahead"),
-        Step::FormerLeaderAheadIgnored => "the former leader's lead is ignored".to_owned(),
+        Step::PrimaryAlive { member, .. } => format!("{member} is still running as a primary"),
+        Step::Ahead { member, bytes } => format!("{member} is {} ahead of it", size(*bytes)),
+        Step::FormerLeaderAheadIgnored => "the former leader's WAL position is ignored".to_owned(),
         Step::HigherPriority { member, theirs, mine } => {
-            format!("{member} is equally good and has failover_priority {theirs}, it has {mine}")
+            format!("{member} has the same WAL position and a higher failover_priority ({theirs} against {mine})")
         }
         Step::FormerLeaderPriorityIgnored { member, theirs, .. } => {
             format!("the former leader {member} has failover_priority {theirs}, which is ignored")
         }
-        Step::Vote { member, .. } => format!("has the vote of {member}"),
+        Step::Vote { member, .. } => format!("{member} votes for it"),
         Step::FormerLeaderNeedsNoVotes => "the former leader needs no votes".to_owned(),
-        Step::WatchdogUnusable(_) => "its watchdog is required and does not work".to_owned(),
+        Step::WatchdogUnusable(_) => "its watchdog is required but does not work".to_owned(),
         Step::NoFailover => limitation(Limitation::NotAllowedToPromote).to_owned(),
         Step::Starting => "its PostgreSQL is still starting".to_owned(),
-        Step::NotRunning => "its PostgreSQL does not run, or it does not answer".to_owned(),
-        Step::Paused => "the cluster is paused: there is no race".to_owned(),
-        Step::FollowsInFailsafe => {
-            "failsafe mode is active: it follows the primary, which runs without the DCS".to_owned()
+        Step::NotRunning => "it is unreachable or its PostgreSQL is down".to_owned(),
+        Step::Paused => "the cluster is paused, so there is no leader race".to_owned(),
+        Step::FollowsInFailsafe => "it still follows the primary, which is running in failsafe mode".to_owned(),
+        Step::PausedForeignSystem => {
+            "the cluster is paused, and its system identifier differs from the cluster's".to_owned()
         }
-        Step::PausedForeignSystem => "the cluster is paused, and its system identifier is not the cluster's".to_owned(),
-        Step::IsPrimary => "it runs as a primary already".to_owned(),
-        Step::NotSync => "it is not in /sync, and only sync standbys and the former leader can race".to_owned(),
+        Step::IsPrimary => "it is already running as a primary".to_owned(),
+        Step::NotSync => "it is not a synchronous standby (not in /sync)".to_owned(),
         Step::NotInFailsafe => "it is not in /failsafe".to_owned(),
         Step::IAmCandidate => "it is the named candidate".to_owned(),
-        Step::LeftToCandidate { candidate, .. } => format!("leaves the leader key to the candidate {candidate}"),
+        Step::LeftToCandidate { candidate, .. } => format!("it gives way to the candidate {candidate}"),
         Step::CandidateUnfit { candidate, limitation, .. } => {
-            format!("the candidate {candidate} is {}, so every member can race", limitation.text())
+            format!("the candidate {candidate} is {}, so the leader race is open to other members", limitation.text())
         }
-        Step::CandidateGone(_) => "the candidate is not a member: the request is removed".to_owned(),
-        Step::LeftToOthers => "it was the leader and leaves the leader key to others".to_owned(),
-        Step::OnlyMeLeft => "it was the leader, and no other member can take over".to_owned(),
+        Step::CandidateGone(_) => "the candidate is not a member, so the request is removed".to_owned(),
+        Step::LeftToOthers => "it was the leader and gives way to the other members".to_owned(),
+        Step::OnlyMeLeft => "it was the leader, and no other member can be promoted".to_owned(),
         Step::LoopFails(failure) => {
-            let fixed = failure.fixed_in().map(|release| format!("; fixed in Patroni {release}")).unwrap_or_default();
-            format!("every HA loop of it fails {}: {}{fixed}", loop_failure(failure), failure.raised().class)
+            let fixed =
+                failure.fixed_in().map(|release| format!(", a bug that Patroni {release} fixes")).unwrap_or_default();
+            format!("its HA loop fails with {} {}{fixed}", failure.raised().class, loop_failure(failure))
         }
     }
 }
 
-/// What makes a node's HA loop fail.
+/// What makes a node's HA loop fail. This is part of the message of PTL813, so a new word in it invalidates stored baselines.
 pub fn loop_failure(failure: &LoopFailure<'_>) -> String {
     match failure {
         LoopFailure::NoLeader { downstream } => {
@@ -114,28 +135,54 @@ pub fn loop_failure(failure: &LoopFailure<'_>) -> String {
 /// Why a limitation keeps a node from voting, in words.
 pub fn limitation(limitation: Limitation) -> &'static str {
     match limitation {
-        Limitation::NotReachable => "its REST API does not answer",
-        Limitation::NotAllowedToPromote => "its tags forbid a promotion (nofailover, or failover_priority 0)",
-        Limitation::NotWatchdogCapable => "its watchdog is required and failed",
+        Limitation::NotReachable => "its REST API does not respond",
+        Limitation::NotAllowedToPromote => "it is tagged nofailover (or failover_priority 0)",
+        Limitation::NotWatchdogCapable => "its watchdog is required but has failed",
     }
 }
 
 /// Why there is no answer of a member's REST API, or none that Patroni can use.
 pub fn silence(why: &Silence) -> String {
     let fixed = match why {
-        Silence::NoAnswer => "its REST API does not answer",
+        Silence::NoAnswer => "its REST API does not respond",
         Silence::Failed(error) => return error.clone(),
         Silence::NoKey(name) => return format!("there is no key members/{name} in the DCS"),
-        Silence::NotJson => "its REST API answered something that is not JSON",
-        Silence::NotMapping => "its REST API answered JSON that is not an object",
-        Silence::NoRole => "its REST API answered without a role",
+        Silence::NotJson => "its REST response is not JSON",
+        Silence::NotMapping => "its REST response is not a JSON object",
+        Silence::NoRole => "its REST response has no role",
         Silence::NotRunning(state) => {
             let state = state.as_ref().map(|state| format!(" (state '{state}')")).unwrap_or_default();
-            return format!("its PostgreSQL is not running{state}: its REST API reports no WAL position");
+            return format!("its PostgreSQL is not running{state}, so it reports no WAL position");
         }
-        Silence::OddPosition => "its REST API answered with a WAL position that is not a number",
+        Silence::OddPosition => "the WAL position in its REST response is not a number",
         Silence::ShutDown => "its PostgreSQL has been shut down",
-        Silence::Lost => "it is lost in this question",
+        Silence::Lost => "it is down in this scenario",
     };
     fixed.to_owned()
+}
+
+/// Why a request cannot be sent to the REST API.
+pub(super) fn not_sent(why: &NotSent) -> String {
+    match why {
+        NotSent::NoMember => "there is no member to receive it".to_owned(),
+        NotSent::NoUrl(node) => format!("{node} has no api_url in the DCS"),
+        NotSent::Silent(node, why) => format!("{node} does not serve its REST API ({})", silence(why)),
+    }
+}
+
+pub(super) fn wrong_leader(named: &str, leader: &str) -> String {
+    format!("the request names {named} as the leader, but the leader is {leader}")
+}
+
+pub(super) fn no_majority(nodes: &[String]) -> String {
+    let hosts = agreeing(nodes, "host", "hosts");
+    format!("the DCS has no majority without the {hosts} of {}, so no member can hold the leader key", listed(nodes))
+}
+
+pub(super) fn fails(raised: &Raised) -> String {
+    format!("Patroni fails on malformed data with {raised}")
+}
+
+pub(super) fn loop_fails(raised: &Raised) -> String {
+    format!("its HA loop fails with {raised}")
 }

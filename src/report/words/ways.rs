@@ -1,5 +1,6 @@
 //! Words for what can be done about a refusal.
 
+use crate::decision::losses::Commits;
 use crate::decision::prediction::measure::Measure;
 use crate::decision::prediction::ways::Way;
 use crate::model::cluster::{Restriction, SyncKey};
@@ -8,36 +9,49 @@ use crate::parse::citus_command::with_group;
 use crate::parse::shell::quoted;
 use crate::report::terminal::listed;
 use crate::report::words::losses;
-use crate::report::words::prediction::{outcome, setting};
+use crate::report::words::phrase::{exact_wal_size, sentence};
+use crate::report::words::prediction::{outcome, setting, verb};
 
-/// What can be done or waited for.
-pub fn what(Way { measure, awaited_sync, .. }: &Way) -> String {
-    match (self::measure(measure), awaited_sync.as_ref().map(sync)) {
-        (measure, None) => measure,
-        (measure, Some(sync)) if measure.is_empty() => format!("wait until {sync}"),
-        (measure, Some(sync)) => format!("{measure}, then wait until {sync}"),
+/// What can be done or waited for, with its side effect.
+pub fn what(way: &Way) -> String {
+    with_wait(measure(&way.measure), way)
+}
+
+/// The same without the side effect, which is among the [`risks`].
+pub fn instruction(way: &Way) -> String {
+    with_wait(action(&way.measure), way)
+}
+
+fn with_wait(action: String, way: &Way) -> String {
+    match way.awaited_sync.as_ref().map(sync) {
+        None => action,
+        Some(sync) if action.is_empty() => format!("wait until {sync}"),
+        Some(sync) => format!("{action}, and wait until {sync}"),
     }
 }
 
-/// The measure alone; empty for waiting.
+/// The measure alone, with its side effect; empty for waiting.
 pub fn measure(measure: &Measure) -> String {
+    action(measure) + &side_effect(measure).map(|effect| format!(" ({effect})")).unwrap_or_default()
+}
+
+fn action(measure: &Measure) -> String {
     match measure {
         Measure::AwaitSync => String::new(),
-        Measure::AwaitWal(standby) => format!("wait until {standby} has caught up: its lag in the table is 0"),
-        Measure::BringBack(node) => format!("bring {node} back (its host, then Patroni)"),
-        Measure::Set(SupposedSetting::Pause(false)) => "resume the cluster first".to_owned(),
-        Measure::Set(setting @ SupposedSetting::SynchronousNodeCount(count)) => {
-            format!("set {} (commits then wait for {count} standbys)", self::setting(setting))
+        Measure::AwaitWal(standby) => format!("wait until {standby} has caught up and shows a lag of 0"),
+        Measure::BringBack(node) => format!("bring {node} back (start its host, then Patroni)"),
+        Measure::Set(SupposedSetting::Pause(false)) => "resume the cluster".to_owned(),
+        Measure::Set(SupposedSetting::MaximumLag(bytes)) => {
+            format!("set maximum_lag_on_failover to {}", exact_wal_size(*bytes))
         }
-        Measure::Set(setting @ (SupposedSetting::QuorumMode | SupposedSetting::SynchronousMode)) => {
-            format!("set {} (commits then wait for a standby)", self::setting(setting))
+        Measure::Set(setting) => format!("set {}", self::setting(setting).replace(": ", " to ")),
+        Measure::Free(member, restriction) => {
+            format!("remove {} from the tags in patroni.yml on {member} and reload Patroni", tag(*restriction))
         }
-        Measure::Set(setting) => format!("set {}", self::setting(setting)),
-        Measure::Free(member, restriction) => format!("remove {} from the tags of {member}", tag(*restriction)),
-        Measure::NameLeader(leader) => format!("name the leader: \"leader\": \"{leader}\""),
+        Measure::NameLeader(leader) => format!("add \"leader\": \"{leader}\" to the request"),
         Measure::Request(kind, request) => match request.candidate() {
-            Some(candidate) => format!("{} to {candidate}", kind.name()),
-            None => format!("{} without a candidate", kind.name()),
+            Some(candidate) => format!("{} to {candidate}", verb(*kind)),
+            None => format!("{} without naming a candidate", verb(*kind)),
         },
         Measure::FailoverAfterLoss(candidate) => format!("fail over to {candidate} manually"),
         Measure::Upgrade { leader, release, or_newer } => {
@@ -47,11 +61,45 @@ pub fn measure(measure: &Measure) -> String {
     }
 }
 
-/// `/sync names pg2 and pg3, with quorum 1`
+/// What a changed setting costs from then on.
+fn side_effect(measure: &Measure) -> Option<String> {
+    let Measure::Set(setting) = measure else { return None };
+    let effect = match setting {
+        SupposedSetting::SynchronousNodeCount(1) | SupposedSetting::QuorumMode | SupposedSetting::SynchronousMode => {
+            "commits then wait for a standby"
+        }
+        SupposedSetting::SynchronousNodeCount(count) => return Some(format!("commits then wait for {count} standbys")),
+        SupposedSetting::AsynchronousMode => "any later failover can lose recent commits",
+        SupposedSetting::NotStrict => "without a standby, commits then exist only on the leader",
+        SupposedSetting::MaximumLag(_) => "a replica that is this far behind can then be promoted",
+        SupposedSetting::Pause(_) | SupposedSetting::FailsafeMode => return None,
+    };
+    Some(effect.to_owned())
+}
+
+/// Data loss, downtime that remains, and the side effect, in sentences.
+pub fn risks(way: &Way) -> Vec<String> {
+    let mut risks = Vec::new();
+    match way.losses.as_ref().map(|losses| &losses.commits) {
+        None => risks.push("Data loss could not be estimated.".to_owned()),
+        Some(Commits::Kept | Commits::Elsewhere) => {}
+        Some(Commits::KeptByShutdown { leader, members, not_awaited }) if not_awaited.is_empty() => {
+            risks.push(format!("Data loss only if {} misses the last WAL from {leader}.", losses::successor(members)));
+        }
+        Some(commits) => risks.push(losses::commits(commits)),
+    }
+    if way.stops_writes() {
+        risks.extend(way.losses.iter().map(|it| losses::writes(&it.writes)));
+    }
+    risks.extend(side_effect(&way.measure).as_deref().map(sentence));
+    risks
+}
+
+/// `/sync lists pg2 and pg3 with quorum 1`
 fn sync(key: &SyncKey) -> String {
     let names: Vec<String> = key.sync_standby.iter().flat_map(|names| names.split(',')).map(str::to_owned).collect();
-    let quorum = key.quorum.map(|quorum| format!(", with quorum {quorum}")).unwrap_or_default();
-    format!("/sync names {}{quorum}", listed(&names))
+    let quorum = key.quorum.map(|quorum| format!(" with quorum {quorum}")).unwrap_or_default();
+    format!("/sync lists {}{quorum}", listed(&names))
 }
 
 fn tag(restriction: Restriction) -> &'static str {
@@ -75,9 +123,7 @@ fn command_without_group(measure: &Measure, scope: &str) -> Option<String> {
         Measure::Set(setting) => {
             Some(format!("patronictl edit-config {scope} -s {}", self::setting(setting).replace(": ", "=")))
         }
-        Measure::Free(member, _) => {
-            Some(format!("in its patroni.yml, then: patronictl reload {scope} {}", quoted(member)))
-        }
+        Measure::Free(member, _) => Some(format!("patronictl reload {scope} {}", quoted(member))),
         Measure::Request(..) | Measure::FailoverAfterLoss(_) => {
             let (kind, request) = measure.request()?;
             let leader = request.leader().map(|leader| format!(" --leader {}", quoted(leader))).unwrap_or_default();

@@ -1,0 +1,82 @@
+//! What to do about a refusal or an outage: each option with its command, its result and its risks.
+
+use crate::decision::losses::Commits;
+use crate::decision::prediction::evaluation::Outcome;
+use crate::decision::prediction::measure::Measure;
+use crate::decision::prediction::ways::Way;
+use crate::decision::prediction::{Prediction, Verdict};
+use crate::report::document::{Document, Role};
+use crate::report::palette::Tone;
+use crate::report::words::phrase::sentence;
+use crate::report::words::prediction::outcome;
+use crate::report::words::{consequence, ways};
+
+/// The column in which the text of an option begins.
+const INDENT: usize = 7;
+
+/// Adds the options, the safest first.
+pub fn add(prediction: &Prediction, out: &mut Document<'_>) {
+    let is_blocked = consequence::blocks_commits(prediction);
+    if is_blocked {
+        out.field("What to do", "Add a standby beforehand. If commits are already blocked, bring a standby back.");
+    }
+    if prediction.ways.is_empty() {
+        if prediction.verdict == Verdict::Refused {
+            out.field("What to do", "Fix the cause above, then run this prediction again.");
+        }
+        return;
+    }
+    let title = if prediction.verdict == Verdict::Depends {
+        "Options for the worst case"
+    } else if is_blocked || !prediction.voided.is_empty() {
+        "Options"
+    } else {
+        "What to do"
+    };
+    out.gap();
+    out.heading(2, &format!("{title}{}", if prediction.ways.len() == 1 { "" } else { " (choose one)" }));
+    for (index, way) in prediction.ways.iter().enumerate() {
+        out.line(Role::Field, 4, format!("{}  ", index + 1), Some(INDENT), action(prediction, way));
+        if let Some(command) = ways::command(&way.measure, &prediction.scope, prediction.group) {
+            out.line(Role::Command, INDENT, "", None, Tone::Code.of(command));
+        }
+        let mut add_line = |text: String| out.line(Role::Field, INDENT, "", Some(INDENT), text);
+        add_line(format!("Result: {}", result(prediction, way)));
+        let risks = ways::risks(way);
+        if !risks.is_empty() {
+            add_line(format!("Risk: {}", risks.join(" ")));
+        }
+    }
+}
+
+fn action(prediction: &Prediction, way: &Way) -> String {
+    let action = ways::instruction(way);
+    match consequence::condition(prediction) {
+        Some(_) if is_recovery(prediction, &way.measure) => format!("If it happens, {action}."),
+        Some(_) => format!("Beforehand, {action}."),
+        _ if prediction.question.is_request() && way.measure.request().is_none() => {
+            format!("{} Then try again.", sentence(&action))
+        }
+        _ => sentence(&action),
+    }
+}
+
+fn result(prediction: &Prediction, way: &Way) -> String {
+    let condition = match consequence::condition(prediction) {
+        Some(condition) if !is_recovery(prediction, &way.measure) => format!("If {condition}, "),
+        _ => String::new(),
+    };
+    let is_lossless = way.losses.as_ref().is_some_and(|losses| losses.commits == Commits::Kept)
+        && !matches!(way.outcome, Outcome::LeaderStays(_));
+    format!("{condition}{}{}.", outcome(&way.outcome), if is_lossless { ", with no data loss" } else { "" })
+}
+
+/// Whether it is done after the event. Other measures are precautions.
+fn is_recovery(prediction: &Prediction, measure: &Measure) -> bool {
+    match (measure, prediction.question.nodes()) {
+        (Measure::FailoverAfterLoss(_), _) => true,
+        (Measure::BringBack(node), []) => prediction.leader.as_ref() == Some(node),
+        (Measure::BringBack(node), nodes) => nodes.contains(node),
+        _ => false,
+    }
+}
