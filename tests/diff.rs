@@ -58,7 +58,7 @@ fn the_dynamic_configuration_is_edited_as_by_patronictl() {
     insta::assert_snapshot!("max_connections", report(&[CAPTURE, "-p", "max_connections=100", "-p", "work_mem=8MB"]));
     let (code, stdout, _) = diff(&[CAPTURE, "-s", "ttl=20"]);
     assert_eq!(code, 0);
-    assert!(stdout.starts_with("NOTHING CHANGES"), "{stdout}");
+    assert!(stdout.starts_with("NO CHANGES"), "{stdout}");
     let (code, _, stderr) = diff(&[CAPTURE, "-s", "ttl"]);
     assert_eq!((code, stderr.as_str()), (2, "error: a setting without =: write KEY=VALUE\n"));
     let (code, ..) = diff(&[CAPTURE]);
@@ -132,24 +132,24 @@ fn the_gravest_consequence_comes_first() {
         sentence
     };
     let asynchronous = "fixtures/captured/async-415-3n";
-    let off = "a failover can lose acknowledged commits";
+    let off = "A failover could cause data loss.";
     assert_eq!(first(CAPTURE, &["synchronous_mode=off"]), off);
     assert_eq!(first(CAPTURE, &["ttl=60", "synchronous_mode=off", "postgresql.parameters.max_connections=100"]), off);
-    assert_eq!(first(asynchronous, &["synchronous_mode=on"]), "no failover loses acknowledged commits");
-    assert_eq!(first(CAPTURE, &["pause=true", "loop_wait=5"]), "automatic failover is paused");
-    let standby = "the cluster is demoted to a standby cluster: writes stop, and commits that the primary cluster lacks are discarded";
+    assert_eq!(first(asynchronous, &["synchronous_mode=on"]), "A failover would no longer cause data loss.");
+    assert_eq!(first(CAPTURE, &["pause=true", "loop_wait=5"]), "Automatic failover would be paused.");
+    let standby = "The cluster would be demoted to a standby cluster. Writes would stop, and commits that the primary cluster lacks would be discarded.";
     assert_eq!(first(CAPTURE, &["standby_cluster.host=10.0.0.9", "pause=true"]), standby);
-    let unsafe_commits = "acknowledged commits can be lost when a host crashes (fsync)";
+    let unsafe_commits = "A host crash could cause data loss (fsync).";
     assert_eq!(first(CAPTURE, &["postgresql.parameters.fsync=off", "ttl=60"]), unsafe_commits);
     assert_eq!(
         first(CAPTURE, &["failsafe_mode=true"]),
-        "writes continue without the DCS while all members answer (failsafe_mode)"
+        "Writes would continue during a DCS outage, as long as all members respond (failsafe_mode)."
     );
     let lag =
-        "a failover can lose up to 9 bytes of WAL known to be missing, instead of 1048576 (maximum_lag_on_failover)";
+        "A replica could be promoted while missing up to 9 bytes of WAL instead of 1 MiB (maximum_lag_on_failover).";
     assert_eq!(first(asynchronous, &["maximum_lag_on_failover=9"]), lag);
     // Without the state of the cluster the settings alone show it.
-    let settings = "commits no longer wait for standbys: a failover can lose acknowledged commits";
+    let settings = "Commits would not wait for standbys, so a failover could cause data loss.";
     assert_eq!(first("fixtures/diff/dynamic.yml", &["synchronous_mode=off"]), settings);
     assert_eq!(first(CAPTURE, &["postgresql.parameters.work_mem=8MB"]), "");
 }
@@ -176,7 +176,7 @@ fn a_file_with_a_few_settings_leaves_the_others() {
         let (changes, remarks, steps) = keys(name);
         assert_eq!(changes, "\"ttl\"", "{name}");
         assert!(
-            remarks.contains("assumed to stay (as with --apply)") && steps.contains("--apply"),
+            remarks.contains("treated as unchanged (as with --apply)") && steps.contains("--apply"),
             "{remarks} {steps}"
         );
     }
@@ -229,7 +229,10 @@ fn files_are_put_over_the_configuration_or_replace_it() {
     let file = files.join("edit.yml").display().to_string();
     let (_, applied, _) = diff(&[CAPTURE, "--apply", &file]);
     let applied = applied.replace("\n  ", " ");
-    assert!(applied.starts_with("2 CHANGES  ") && applied.contains("; 2 live"), "{applied}");
+    assert!(
+        applied.starts_with("2 CHANGES  ") && applied.replace("\n  ", " ").contains("No restart is needed."),
+        "{applied}"
+    );
     let (_, replaced, _) = diff(&[CAPTURE, "--replace", &file]);
     assert!(replaced.contains("synchronous_mode  ") && replaced.contains("quorum → false (default)"), "{replaced}");
 }
@@ -249,7 +252,7 @@ fn synchronous_mode_is_followed_state_by_state() {
 fn without_the_state_of_the_cluster_the_way_is_not_known() {
     let (code, stdout, _) = diff(&["fixtures/diff/dynamic.yml", "--set", "synchronous_mode=off"]);
     assert_eq!(code, 0);
-    assert!(stdout.contains("unknown whether commits and failover are weaker on the way"), "{stdout}");
+    assert!(stdout.contains("The effect on fault tolerance is unknown"), "{stdout}");
 }
 
 #[test]
@@ -270,7 +273,7 @@ fn findings_keep_their_identity_when_their_lines_move() {
     let moved = folder("diff", "moved", &[("pg1.yml", &format!("# moved\ntags:\n{tags}\n{above}"))]);
     let (code, stdout, _) = diff(&["fixtures/config/nodes-and-dcs", &moved.display().to_string(), "--fail-on", "note"]);
     assert_eq!(code, 0, "{stdout}");
-    assert!(stdout.starts_with("NOTHING CHANGES\n"), "{stdout}");
+    assert!(stdout.starts_with("NO CHANGES  The compared settings are the same.\n"), "{stdout}");
 }
 
 #[test]
@@ -278,14 +281,14 @@ fn what_patroni_refuses_is_told() {
     let broken = folder("diff", "broken", &[("pg2.yml", "scope: demo\nname: pg2\npostgresql:\n  listen: [\n")]);
     let (code, stdout, _) = diff(&[CAPTURE, &broken.display().to_string()]);
     assert_eq!(code, 1, "{stdout}");
-    assert!(stdout.starts_with("REFUSED  Patroni does not accept it on pg2"), "{stdout}");
+    assert!(stdout.starts_with("REFUSED  Patroni would refuse the new configuration on pg2"), "{stdout}");
     let good = format!("{CAPTURE}/config/pg2/patroni.yml");
     let (code, stdout, _) = diff(&[&broken.join("pg2.yml").display().to_string(), &good, "--fail-on", "never"]);
     assert_eq!(code, 3, "{stdout}");
-    assert!(stdout.starts_with("NOT COMPARED  see the remarks"), "{stdout}");
+    assert!(stdout.starts_with("UNDETERMINED  Nothing was compared"), "{stdout}");
     let (code, stdout, _) = diff(&[CAPTURE, "--set", "loop_wait=soon"]);
     assert_eq!(code, 1, "{stdout}");
-    assert!(stdout.starts_with("REFUSED  Patroni does not accept it on pg1, pg2, pg3"), "{stdout}");
+    assert!(stdout.starts_with("REFUSED  Patroni would refuse the new configuration on pg1, pg2 and pg3"), "{stdout}");
 }
 
 #[test]
@@ -443,15 +446,18 @@ fn what_a_node_overrides_no_more_comes_from_the_dcs() {
     assert_eq!(stderr, "");
     let row = "postgresql.parameters.max_wal_size  4GB → 256MB (b.yml → dcs:/service/demo/config)";
     // The capture holds a configuration of pg1, too, for which that of -c stands in.
-    assert!(stdout.starts_with("1 CHANGE  1 with a reload on pg1") && stdout.contains(row), "{stdout}");
+    assert!(stdout.starts_with("1 CHANGE  This needs a reload (pg1).") && stdout.contains(row), "{stdout}");
 }
 
 #[test]
 fn a_directory_in_place_of_a_file_takes_a_restart() {
     let (code, stdout, _) = diff_in("started", &["-c", "whole.yml", "-c", "old.d"]);
     assert_eq!(code, 0, "{stdout}");
-    let remark = "pg1: Patroni was started with a file and is to be started with a directory";
-    assert!(stdout.starts_with("NOTHING CHANGES\n") && stdout.contains(remark), "{stdout}");
+    let remark = "Patroni on pg1 was started with a file. Switching to a directory needs a restart";
+    assert!(
+        stdout.starts_with("NO CHANGES  The compared settings are the same.\n") && stdout.contains(remark),
+        "{stdout}"
+    );
     for arguments in [&["-c", "whole.yml", "-c", "new.d"][..], &["whole.yml", "new.d"], &["-c", "whole.yml", "new.d"]] {
         let found = takes("started", arguments);
         let restart = "tags.nosync: restart-patroni (whole.yml:14 → -)".to_owned();
@@ -551,7 +557,10 @@ fn findings_keep_their_identity_in_another_file_of_their_node() {
         ["-c", &at("old.d"), "-c", &at("new.d"), "--env-file", &at("node.env"), "--env-file", &at("renamed.env")];
     let (_, stdout, stderr) = diff(&arguments);
     assert_eq!(stderr, "");
-    assert!(stdout.starts_with("NOTHING CHANGES\n") && !stdout.contains("vanishes"), "{stdout}");
+    assert!(
+        stdout.starts_with("NO CHANGES  The compared settings are the same.\n") && !stdout.contains("Resolved"),
+        "{stdout}"
+    );
     let findings = |arguments: &[&str]| {
         let (_, stdout, _) = diff(&[arguments, &["--format", "json"]].concat());
         let document: serde_json::Value = serde_json::from_str(&stdout).expect("the report is JSON");
@@ -715,7 +724,7 @@ fn tags_of_a_node_change_the_margins() {
         &folder("diff", "tags-text", &files).join("before").display().to_string(),
         &folder("diff", "tags-after", &files).join("after.yml").display().to_string(),
     ]);
-    assert!(text.contains("survive the loss of"), "{text}");
+    assert!(text.contains("would tolerate 0 failed members instead of 1"), "{text}");
 }
 
 #[test]
@@ -754,9 +763,8 @@ fn the_leader_is_restarted_last() {
     assert_eq!(
         restarts("restart-both", &both, true),
         [
-            "install the new configuration on pg1, pg2, then restart Patroni on pg1, pg2, one after the other, the leader \
-             pg1 last and after a switchover; it stops PostgreSQL with it unless the cluster is paused | systemctl restart \
-             patroni"
+            "Install the new configuration on pg1, pg2. Restart Patroni on pg2, pg1, one at a time. Restart the leader pg1 last, \
+             after a switchover. This also restarts PostgreSQL, unless the cluster is paused. | systemctl restart patroni"
         ]
     );
     // What else changes is not installed for the restart.
@@ -764,13 +772,13 @@ fn the_leader_is_restarted_last() {
     let initdb = format!("{old_2}bootstrap: {{initdb: [data-checksums]}}\n");
     let more = [("after/keys.txt", other_keys.as_str()), both[0], ("after/pg2.yml", &initdb)];
     let steps = restarts("restart-and-more", &more, true);
-    assert!(steps[1].starts_with("install the new configuration on pg1, then restart Patroni on pg1;"), "{steps:?}");
+    assert!(steps[1].starts_with("Install the new configuration on pg1. Restart Patroni on pg1."), "{steps:?}");
     for steps in [
         restarts("restart-leader", &both[..1], true),
         restarts("restart-standby", &both[1..], true),
         restarts("restart-unknown", &both, false),
     ] {
-        assert!(steps[0].contains("restart Patroni on ") && !steps[0].contains("one after the other"), "{steps:?}");
+        assert!(steps[0].contains("Restart Patroni on ") && !steps[0].contains("one at a time"), "{steps:?}");
     }
     // patronictl names the cluster, whichever file tells it.
     let reload = |topic: &str, files: &[(&str, &str)]| self::steps(topic, files, &["keys.txt", "--set", "ttl=31"]);

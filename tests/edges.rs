@@ -18,7 +18,7 @@ use patrolint::decision::sync_replication::process_sync_replication;
 use patrolint::evidence::ClusterSnapshot;
 use patrolint::evidence::node::Given;
 use patrolint::evidence::world::World;
-use patrolint::report::words::{gate, prediction, quorum as words, step, ways};
+use patrolint::report::words::{gate, prediction, quorum as words, quorum_advice, step, ways};
 use serde_json::{Value, json};
 
 use crate::cluster::cluster;
@@ -350,7 +350,7 @@ fn an_overlap_names_up_to_eight() {
     let eight = "1 of pg02, pg03, pg04, pg05, pg06, pg07, pg08, pg09 acknowledge a commit, 8 of them elect; 1 + 8 > 8: \
                  at least one is in both";
     assert_eq!(overlap(8), eight);
-    let nine = "1 of 9 names in /sync acknowledge a commit, 9 of them elect; 1 + 9 > 9: at least one is in both";
+    let nine = "A commit reaches 1 of the 9 standbys in /sync, and a promotion involves 9 of them. Because 1 + 9 > 9, at least one member is in both groups.";
     assert_eq!(overlap(9), nine);
 }
 
@@ -524,8 +524,10 @@ fn quorums_of_small_clusters() {
                 let _ = writeln!(out, "  without {}: {:?}", margins.names_of(lost).join(" "), outcome.writes);
             }
         }
-        let _ =
-            report.advice().iter().try_for_each(|it| writeln!(out, "advice: {}", words::advice(it, "demo", None, 3).0));
+        let _ = report
+            .advice()
+            .iter()
+            .try_for_each(|it| writeln!(out, "advice: {}", quorum_advice::suggestion(it, "demo", None, 3).text()));
         out.push('\n');
     };
     let fine = || json!({});

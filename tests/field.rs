@@ -265,7 +265,7 @@ fn a_leader_that_is_its_own_standby_is_no_steady_state() {
     let run = patrolint("own-standby", &[&["check"], &files[..]].concat());
     assert!(run.finds(&["error", "/sync", "db1", "198.51.100.7", "3.3.3"]), "{:#?}", run.findings);
     let run = patrolint("own-standby", &[&["quorum"], &files[..]].concat());
-    assert!(run.text.contains("3.3.3") && !run.text.contains("Steady state reached"), "{}", run.text);
+    assert!(run.text.contains("3.3.3") && !run.text.starts_with("OK"), "{}", run.text);
 }
 
 /// Captures of live clusters: what they hold moves, and was read from one place.
@@ -289,12 +289,16 @@ fn a_member_that_was_not_reached_from_here_is_not_dead() {
         assert!(run.text.contains(part), "{part}: {}", run.text);
     }
     let run = patrolint("live", &["quorum", "unreached.tar.zst"]);
-    assert!(run.code == 3 && run.text.starts_with("DEPENDS") && !run.text.contains("NO MARGIN"), "{}", run.text);
+    assert!(
+        run.code == 3 && run.text.starts_with("UNDETERMINED") && !run.text.contains("no fault tolerance"),
+        "{}",
+        run.text
+    );
     let run = patrolint("live", &["check", "unreached.tar.zst"]);
     assert!(!run.finds(&["PTL405"]) && !run.finds(&["PTL310"]), "{:#?}", run.findings);
     assert!(run.text.contains("whether the other members can reach the REST API of pg2 and pg3"), "{}", run.text);
     let run = patrolint("live", &["diff", "unreached.tar.zst", "--set", "synchronous_node_count=2"]);
-    assert!(run.text.contains("pg2, pg3: the REST API was not reached"), "{}", run.text);
+    assert!(run.text.contains("The REST API of pg2, pg3 was unreachable"), "{}", run.text);
 }
 
 #[test]
@@ -304,7 +308,11 @@ fn a_primary_in_failsafe_mode_goes_on() {
     let run = patrolint("live", &["predict", "crash", "failsafe.tar.zst"]);
     assert!(run.code == 0 && run.text.contains("If pg1 (the primary, in failsafe mode) crashes"), "{}", run.text);
     let run = patrolint("live", &["quorum", "failsafe.tar.zst"]);
-    assert!(run.text.starts_with("FAILSAFE the primary pg1 cannot reach the DCS and is running"), "{}", run.text);
+    assert!(
+        run.text.starts_with("CRITICAL") && run.text.contains("the primary pg1 cannot reach the DCS"),
+        "{}",
+        run.text
+    );
     let run = patrolint("live", &["check", "failsafe.tar.zst"]);
     assert!(run.finds(&["error", "PTL501", "the primary pg1 cannot reach the DCS"]), "{:#?}", run.findings);
 }
@@ -312,7 +320,7 @@ fn a_primary_in_failsafe_mode_goes_on() {
 #[test]
 fn strict_mode_that_ends_frees_the_writes_that_hang() {
     let run = patrolint("live", &["diff", "strict.tar.zst", "--set", "synchronous_mode_strict=false"]);
-    assert!(run.text.contains("writes continue after the leader's next HA loop, within 3 s"), "{}", run.text);
+    assert!(run.text.contains("writes resume within 3 s"), "{}", run.text);
     let run = patrolint("live", &["quorum", "strict.tar.zst"]);
     assert!(run.text.contains("patronictl edit-config demo -s synchronous_mode_strict=false"), "{}", run.text);
 }
@@ -320,7 +328,11 @@ fn strict_mode_that_ends_frees_the_writes_that_hang() {
 #[test]
 fn a_standby_cluster_without_its_source_is_promoted() {
     let run = patrolint("live", &["diff", "standby-cluster.tar.zst", "--set", "standby_cluster=null"]);
-    assert!(run.text.contains("the standby leader is promoted in its next HA loop, on a new timeline"), "{}", run.text);
+    assert!(
+        run.text.contains("The standby leader would be promoted in its next HA loop, on a new timeline"),
+        "{}",
+        run.text
+    );
 }
 
 #[test]

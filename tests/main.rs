@@ -51,6 +51,7 @@ mod schema;
 mod schema_facts;
 mod secrets;
 mod settings;
+mod short_answers;
 mod show;
 mod simulation;
 mod states;

@@ -455,7 +455,7 @@ fn monitoring_systems_are_told_in_their_own_form() {
     let cluster = Cluster::start();
     let url = cluster.url();
     let (code, stdout, _) = run(&["quorum", "--dcs", &url, "--scope", "demo", "--format", "nagios"]);
-    let expect = "PATROLINT OK demo - automatic failover: survives the loss of any 1, ";
+    let expect = "PATROLINT OK demo - the cluster tolerates the failure of any 1 member ";
     assert!(code == 0 && stdout.starts_with(expect), "{stdout}");
     let switchover = ["predict", "switchover", "--candidate", "pg2", "--dcs", &url, "--scope", "demo", "--format"];
     let (code, stdout, _) = run(&[&switchover[..], &["nagios"]].concat());

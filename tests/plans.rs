@@ -51,7 +51,10 @@ fn a_host_of_two_members_is_not_rebooted() {
     let dump = std::fs::read_to_string("fixtures/captured/sync-415-3n/dcs/etcdctl-get.simple.txt").expect("a dump");
     let dump = file(&folder("plan-host"), "dump.txt", dump.replace("127.0.0.1", "192.0.2.1"));
     assert!(
-        finish(&mut program(&["plan", "reboot", "pg3", &dump])).exits(1).stdout.contains("pg1 has the address of pg3")
+        finish(&mut program(&["plan", "reboot", "pg3", &dump]))
+            .exits(1)
+            .stdout
+            .contains("pg1 has the same host address as pg3")
     );
 }
 
@@ -99,7 +102,7 @@ fn the_script_runs_no_program_without_execute_and_stops_if_its_check_fails() {
     let listed = start(&[]).exits(0);
     assert!(listed.stdout.contains("== 3. Reboot pg1") && !listed.stderr.contains("not found"));
     let unreachable = start(&["--execute"]).exits(1);
-    assert!(unreachable.stderr.contains("this failed: ssh pg1 ") && !unreachable.stdout.contains("== 1."));
+    assert!(unreachable.stderr.contains("failed (ssh pg1 ") && !unreachable.stdout.contains("== 1."));
     let hook = [("PATH", "/nowhere"), ("PLAN_HOOK", "true")];
     let stopped = finish(Command::new("/bin/sh").args([&script, "--execute"]).env_clear().envs(hook)).exits(1);
     assert!(stopped.stderr.contains("STOPPED at step 1") && !stopped.stderr.contains("patronictl"));

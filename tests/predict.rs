@@ -212,7 +212,7 @@ fn counted(name: &str, change: &dyn Fn(&mut serde_json::Map<String, Value>)) -> 
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("counts-{name}.json"));
     fs::write(&file, Value::Object(keys).to_string()).expect("the dump is written");
     let file = file.to_string_lossy().into_owned();
-    let (code, text, _) = patrolint(&["quorum", &file]);
+    let (code, text, _) = patrolint(&["quorum", "-v", &file]);
     (code, answer("quorum", &[&file]), text)
 }
 
@@ -275,17 +275,17 @@ fn every_member_is_told_why_it_does_not_count() {
         "archive",
         &outside(&|keys| edit(keys, "members/pg3", "streaming", "in archive recovery")),
         "commit",
-        "does not stream",
+        "is not streaming",
     );
-    check("new", &outside(&|_| {}), "commit", "about to add it");
+    check("new", &outside(&|_| {}), "commit", "about to become synchronous");
     let lagging = outside(&|keys| {
         edit(keys, "members/pg3", r#""xlog_location":671"#, r#""xlog_location":61"#);
         edit(keys, "config", "{", r#"{"maximum_lag_on_syncnode":1000,"#);
     });
-    check("lagging-standby", &lagging, "commit", "maximum_lag_on_syncnode allows 1000");
-    check("no-seat", &outside(&|_| {}), "election", "not a voter");
-    check("nofailover", &tag(r#""nofailover":true"#), "election", "a voter, but never votes");
-    check("priority", &tag(r#""failover_priority":0"#), "election", "never votes");
+    check("lagging-standby", &lagging, "commit", "maximum_lag_on_syncnode (1000 bytes)");
+    check("no-seat", &outside(&|_| {}), "election", "does not vote");
+    check("nofailover", &tag(r#""nofailover":true"#), "election", "is a voter, but can neither vote");
+    check("priority", &tag(r#""failover_priority":0"#), "election", "can neither vote");
     check(
         "stopped",
         &|keys| edit(keys, "members/pg3", r#""state":"running""#, r#""state":"stopped""#),
@@ -314,16 +314,19 @@ fn every_member_is_told_why_it_does_not_count() {
         edit(keys, "config", r#""synchronous_mode":"quorum""#, r#""synchronous_mode":true"#);
         set(keys, "sync", only_pg2);
     };
-    check("plain", &plain, "election", "not in /sync");
-    check("enough", &plain, "commit", "not needed");
+    check("plain", &plain, "election", "not a synchronous standby");
+    check("enough", &plain, "commit", "prefers others");
 
     let (_, document, _) = counted("letters", &|keys| edit(keys, "sync", "pg3", "PG3"));
-    assert_eq!(standing(&document, "pg3", "election"), (true, "votes, can win".to_owned()));
+    assert_eq!(standing(&document, "pg3", "election"), (true, "votes and is eligible".to_owned()));
     let reasons = document["members"][2]["election"]["reasons"].to_string();
     assert!(reasons.contains("/sync spells it PG3") && reasons.contains("dcs:/service/demo/sync"), "{reasons}");
     let (_, document, text) = counted("stranger", &|keys| edit(keys, "sync", "pg3", "pg9"));
-    assert_eq!(standing(&document, "pg9", "election"), (false, "a voter, but not a member: never votes".to_owned()));
-    assert!(text.starts_with("NO MARGIN  does not survive the loss of pg1"), "{text}");
+    assert_eq!(
+        standing(&document, "pg9", "election"),
+        (false, "is a voter in /sync, but is down or has left the cluster".to_owned())
+    );
+    assert!(text.starts_with("WARNING  Cluster demo has no fault tolerance. If pg1 fails"), "{text}");
 }
 
 #[test]
@@ -342,12 +345,12 @@ fn a_way_through_a_weaker_state_is_told() {
     let steps: Vec<(&str, bool)> =
         writes.iter().map(|write| (write["what"].as_str().expect("a string"), write["weaker"].is_string())).collect();
     let expected = [
-        ("/sync: leader pg1, sync_standby nobody", true),
-        ("synchronous_standby_names: pg3", true),
-        ("/sync: leader pg1, sync_standby pg3", false),
+        ("/sync is set to leader pg1, sync_standby none", true),
+        ("synchronous_standby_names is set to pg3", true),
+        ("/sync is set to leader pg1, sync_standby pg3", false),
     ];
     assert_eq!(steps, expected, "{text}");
-    assert!(text.contains("(weaker: "), "{text}");
+    assert!(text.contains("briefly lowers the fault tolerance"), "{text}");
     let (_, document, _) = counted("not-weaker", &|_| {});
     assert_eq!(document["steady_state"]["writes"], json!([]));
 }
@@ -371,51 +374,68 @@ fn every_kind_of_cluster_is_told_what_it_survives() {
         move |keys: &mut serde_json::Map<String, Value>| edit(keys, "config", from, to)
     };
     let quorum = r#""synchronous_mode":"quorum""#;
-    check("whole", &|_| {}, 0, "SURVIVES  the loss of any 1 member", [json!(1), json!(3), json!(1)]);
+    check(
+        "whole",
+        &|_| {},
+        0,
+        "OK  Cluster demo tolerates the failure of any 1 member",
+        [json!(1), json!(3), json!(1)],
+    );
     check(
         "async",
         &config(quorum, r#""synchronous_mode":"off""#),
         0,
-        "SURVIVES  the loss of any 2 members",
+        "OK  Cluster demo tolerates the failure of any 2 members",
         [json!(2), json!(0), json!(2)],
     );
-    let (_, text) = check("pause", &config("{", r#"{"pause":true,"#), 0, "PAUSED", [json!(0), json!(3), json!(0)]);
+    let (_, text) = check(
+        "pause",
+        &config("{", r#"{"pause":true,"#),
+        0,
+        "WARNING  Cluster demo is paused",
+        [json!(0), json!(3), json!(0)],
+    );
     assert!(text.contains("patronictl resume demo"), "{text}");
     let standby = config("{", r#"{"standby_cluster":{"host":"10.0.0.9"},"#);
-    let (document, _) = check("standby", &standby, 0, "SURVIVES", [json!(1), json!(0), json!(1)]);
+    let (document, _) = check("standby", &standby, 0, "OK", [json!(1), json!(0), json!(1)]);
     assert_eq!(document["margins"]["losses"][0]["writes"], "elsewhere");
     let strict = |keys: &mut serde_json::Map<String, Value>| {
         edit(keys, "config", "{", r#"{"synchronous_mode_strict":true,"#);
     };
-    let (document, text) = check("strict", &strict, 0, "SURVIVES", [json!(1), json!(3), json!(1)]);
+    let (document, text) = check("strict", &strict, 0, "OK", [json!(1), json!(3), json!(1)]);
     assert!(
         document["margins"]["fatal_for_writes"].to_string().contains(r#"["pg2","pg3"]"#)
-            && text.contains("until one returns")
+            && text.contains("until a standby is back")
     );
     let broken = |keys: &mut serde_json::Map<String, Value>| edit(keys, "sync", r#""quorum":1"#, r#""quorum":0"#);
-    let (document, text) = check("broken", &broken, 0, "SURVIVES", [json!(2), json!(1), json!(2)]);
+    let (document, text) = check("broken", &broken, 0, "WARNING", [json!(2), json!(1), json!(2)]);
     assert_eq!(document["overlap"]["holds"], false);
-    assert!(text.contains("BROKEN: ") && text.contains("loop 1: /sync: leader pg1, quorum 1 of pg2, pg3"), "{text}");
+    assert!(
+        text.contains("Quorum intersection is broken")
+            && text.contains("loop 1, /sync is set to leader pg1, quorum 1, voters pg2, pg3"),
+        "{text}"
+    );
     let moving = |keys: &mut serde_json::Map<String, Value>| {
         set(keys, "sync", r#"{"leader":"pg1","quorum":0,"sync_standby":"pg2"}"#)
     };
-    let (document, _) = check("moving", &moving, 0, "SURVIVES", [json!(1), json!(3), json!(1)]);
+    let (document, _) = check("moving", &moving, 0, "OK", [json!(1), json!(3), json!(1)]);
     assert_eq!(document["steady_state"]["then"]["voters"], json!(["pg2", "pg3"]));
     assert_eq!(document["steady_state"]["then"]["quorum"], 1);
     let none = |keys: &mut serde_json::Map<String, Value>| {
         keys.remove("/service/demo/leader");
         edit(keys, "members/pg1", r#""role":"primary""#, r#""role":"replica""#);
     };
-    check("nobody", &none, 1, "NO LEADER", [json!(1), json!(3), json!(1)]);
+    check("nobody", &none, 1, "CRITICAL  Cluster demo has no leader", [json!(1), json!(3), json!(1)]);
     let lacks = |key: &'static str| {
         move |keys: &mut serde_json::Map<String, Value>| {
             keys.remove(key);
         }
     };
-    let (document, _) = check("no-sync", &lacks("/service/demo/sync"), 3, "DEPENDS", [json!(2), json!(0), json!(2)]);
+    let (document, _) =
+        check("no-sync", &lacks("/service/demo/sync"), 3, "UNDETERMINED", [json!(2), json!(0), json!(2)]);
     assert!(document["missing"].to_string().contains("the key /service/demo/sync"));
     let (document, _) =
-        check("no-config", &lacks("/service/demo/config"), 3, "DEPENDS", [json!(2), json!(0), json!(2)]);
+        check("no-config", &lacks("/service/demo/config"), 3, "UNDETERMINED", [json!(2), json!(0), json!(2)]);
     assert!(document["missing"].to_string().contains("the key /service/demo/config"));
 }
 

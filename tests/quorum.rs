@@ -29,7 +29,8 @@ use patrolint::model::dcs_key::RawValue;
 use patrolint::model::version::PatroniVersion;
 use patrolint::parse::json;
 use patrolint::report::quorum::json as json_report;
-use patrolint::report::quorum::text::{self, set_text};
+use patrolint::report::quorum::names::set_text;
+use patrolint::report::quorum::text;
 use patrolint::report::terminal::{Detail, Look};
 use patrolint::report::words::quorum as words;
 use proptest::prelude::*;
@@ -82,16 +83,20 @@ fn any_cluster_gets_a_report() {
         let snapshot = cluster(scenario);
         let world = World::collect(&snapshot, Given::default());
         let Ok(report) = report(&snapshot, &world) else { continue };
-        for width in [80, 140] {
+        for (width, detail) in [(80, Detail::Usual), (80, Detail::Full), (140, Detail::Full)] {
             let mut out = Vec::new();
             patrolint::report::document::text::write(
-                &text::document(&report, Detail::Usual),
+                &text::document(&report, detail),
                 Look::new(true, Some(width)),
                 &mut out,
             )
             .expect("memory");
             let out = String::from_utf8(out).expect("text");
-            assert!(out.ends_with(".\n") && out.lines().count() < 200, "{}: {out}", scenario["id"]);
+            assert!(
+                (detail == Detail::Usual || out.ends_with(".\n")) && out.lines().count() < 200,
+                "{}: {out}",
+                scenario["id"]
+            );
         }
         let mut out = Vec::new();
         json_report::write(&report, &mut out).expect("memory");
@@ -153,9 +158,9 @@ fn a_failed_watchdog_and_a_silent_api_take_the_vote() {
     };
     let text = r#"{"state":"running","role":"replica","xlog":{"received_location":1000,"replayed_location":1000},"timeline":1,"watchdog_failed":true}"#;
     let failed = RestAnswer::Answered { source: NOWHERE, json: json::parse(NOWHERE, text).ok() };
-    check(failed, "a voter, but cannot vote: its watchdog is required and failed");
+    check(failed, "is a voter, but cannot vote: its watchdog is required and failed");
     let silent = RestAnswer::Unreachable { reason: "timed out".to_owned() };
-    check(silent, "a voter, but cannot vote: its REST API does not answer (timed out)");
+    check(silent, "is a voter, but cannot vote: its REST API does not respond (timed out)");
 }
 
 #[test]

@@ -82,7 +82,7 @@ fn a_dead_leader_with_a_live_key_counts_as_lost() {
     assert_eq!(losses.writes, Gap::Failover { least_seconds: 0, seconds: 40 });
     let quorum = analysis.quorum().expect("keys");
     assert_eq!(quorum.tolerance().and_then(|it| it.failover), Some(1));
-    assert!(text(&Report::Quorum(Box::new(quorum))).starts_with("LEADER LOST"));
+    assert!(text(&Report::Quorum(Box::new(quorum))).starts_with("CRITICAL  Cluster demo has no working leader"));
 }
 
 #[test]

@@ -210,10 +210,10 @@ fn measured_rates_give_the_downtime_and_the_time_away() {
     let busy = changed_probe("busy", "pg1", moving(4 << 20, 0));
     let plan = json(&format!("plan reboot pg2 {} {busy}", patroni_alone(HEALTHY)), 0);
     let time_away = plan["steps"][1]["time_away"].as_str().expect("a sentence");
-    assert!(time_away.ends_with("At the measured 4 MiB/s of WAL, pg2 can stay away for about 30 min"), "{time_away}");
+    assert!(time_away.ends_with("At the measured 4 MiB/s of WAL, pg2 can be down for about 30 min"), "{time_away}");
     assert_eq!(codes(&plan), [""; 0]);
     let plan = json(&format!("plan reboot pg2 {} {busy} --set member_slots_ttl=0", patroni_alone(HEALTHY)), 0);
-    assert!(plan["warnings"].to_string().contains("pg2 can stay away for about 20 s"), "{plan}");
+    assert!(plan["warnings"].to_string().contains("pg2 can be down for about 20 s"), "{plan}");
 }
 
 #[test]

@@ -5,6 +5,7 @@
 #![deny(clippy::disallowed_methods)]
 
 pub mod catalogue;
+mod caveats;
 pub mod check;
 pub mod configuration;
 mod coverage;

@@ -13,6 +13,9 @@ use crate::report::terminal::{Detail, counted, listed};
 use crate::rules::finding::Finding;
 use crate::rules::registry::Rule;
 
+/// The title of the rows that list the checks without a finding.
+pub(crate) const PASSED: &str = "Passed";
+
 /// So many reasons are printed without `--verbose`.
 const LISTED_REASONS: usize = 4;
 
@@ -52,11 +55,11 @@ impl Readiness {
         };
         // A brief answer still says what was skipped, because a GO or an OK does not cover that.
         let passed = if detail == Detail::Brief { &[] } else { self.passed.as_slice() };
-        let passed = summary(passed, " of the running systems").into_iter().map(|text| ("Passed", text));
+        let passed = summary(passed, "").into_iter().map(|text| (PASSED, text));
         let shown = if detail == Detail::Full { usize::MAX } else { LISTED_REASONS };
         let reasons =
             self.unread.iter().take(shown).map(|(what, why)| one_line(&format!("{what}: {why}.")).into_owned());
-        let unknown = summary(&self.unknown, " without the facts that they need");
+        let unknown = summary(&self.unknown, ", because facts are missing");
         passed.chain(reasons.chain(unknown).map(|text| ("Skipped", text))).collect()
     }
 
@@ -74,7 +77,8 @@ impl Readiness {
         let is_untried = |name: &&str| !probes.sql.contains_key(*name) && !probes.unreached.contains_key(*name);
         let untried = cluster.member_names().into_iter().filter(is_untried);
         let untried = untried.map(|name| (format!("PostgreSQL on {name}"), "it was not read".to_owned()));
-        let unknown = self.unknown.iter().map(|(code, _)| (code.clone(), "it lacks a fact".to_owned()));
+        let unknown =
+            self.unknown.iter().map(|(code, _)| (code.clone(), "a fact that this check needs is missing".to_owned()));
         let mut gaps: Vec<_> = self.unread.iter().cloned().chain(untried).collect();
         if gaps.is_empty() {
             gaps.extend(unknown);
@@ -107,11 +111,11 @@ fn unread(cluster: &ClusterSnapshot) -> Vec<(String, String)> {
         let names = members.entry((kind, reason)).or_default();
         names.extend((names.last() != Some(name)).then(|| name.clone()));
     }
-    const WHAT: [&str; 3] = ["PostgreSQL on", "Part of PostgreSQL on", "Part of the host of"];
+    const WHAT: [&str; 3] = ["PostgreSQL on", "Some PostgreSQL checks on", "Some host checks on"];
     let named = |((kind, reason), names): ((usize, &str), Vec<String>)| {
         (format!("{} {}", WHAT[kind], listed(&names)), reason.to_owned())
     };
     let strange = cluster.client_path().filter(|(_, is_compared)| !is_compared);
-    let strange = strange.map(|(file, _)| (file.to_owned(), "it could not be matched with any member".to_owned()));
+    let strange = strange.map(|(file, _)| (file.to_owned(), "none of its servers matches a cluster member".to_owned()));
     members.into_iter().map(named).chain(strange).collect()
 }

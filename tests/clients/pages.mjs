@@ -81,7 +81,7 @@ await visit(write('pictures.html', '<!DOCTYPE html><body>'), async page => {
 if (analyser) await visit(analyser, async page => {
   const input = await page.context().newCDPSession(page);
   execSync(`tar -czf "${PAGES}/capture.tar.gz" -C ${CAPTURE} .`);
-  for (const [file, expected] of [[TICKET, /leads to db2/], [secrets, /pasword/], [`${PAGES}/capture.tar.gz`, /PTL801[^]*SURVIVES/]]) {
+  for (const [file, expected] of [[TICKET, /leads to db2/], [secrets, /pasword/], [`${PAGES}/capture.tar.gz`, /PTL801[^]*tolerates the failure/]]) {
     const data = { items: [], files: [path.resolve(file)], dragOperationsMask: 1 };
     for (const type of ['dragEnter', 'dragOver', 'drop']) await input.send('Input.dispatchDragEvent', { type, x: 600, y: 40, data });
     await page.getByText(new RegExp(`^(Read ${path.basename(file)}|No report)`)).waitFor();

@@ -49,7 +49,7 @@ fn commits_that_do_not_wait_are_not_called_safe() {
     let cluster =
         Cluster::synchronous("commit-off", json!({"postgresql": {"parameters": {"synchronous_commit": "off"}}}));
     cluster.run("predict crash").says("PTL113").never_says(safe);
-    cluster.run("quorum").says("Data loss is possible").never_says("any number");
+    cluster.run("quorum").says("Data loss is possible").never_says("Data loss None");
 
     let cluster = Cluster::synchronous("other-names", json!({}));
     file(
@@ -59,7 +59,7 @@ fn commits_that_do_not_wait_are_not_called_safe() {
     );
     cluster.run("check").says("PTL331");
     cluster.run("predict crash").says("PTL331").never_says(safe);
-    cluster.run("quorum").says("PTL331").never_says("any number");
+    cluster.run("quorum").says("PTL331").never_says("Data loss None");
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn a_plan_avoids_a_candidate_from_which_nobody_can_replicate() {
         .into_iter()
         .for_each(|(number, lines)| cluster.configure(number, lines));
     cluster.run("plan reboot pg1").exits(0).says("from pg1 to pg3").says("PTL437");
-    cluster.run("plan switch-site b=pg2").exits(1).says("pg2 must not become the leader");
+    cluster.run("plan switch-site b=pg2").exits(1).says("pg2 would not work as the leader");
     cluster.run("predict switchover --candidate pg2").exits(1).says("UNSAFE");
     cluster.run("predict switchover --candidate pg3").exits(0);
     cluster.member("pg3")["tags"] = json!({"nofailover": true});
@@ -105,17 +105,17 @@ fn a_plan_restarts_no_member_that_would_not_start() {
     cluster.member("pg1")["pending_restart"] = true.into();
     cluster.run("plan switch-site b=pg2").exits(0).says("pg1 has a pending restart");
     ["pg2", "pg3"].into_iter().for_each(|name| cluster.member(name)["pending_restart"] = true.into());
-    cluster.run("plan switch-site b=pg2").exits(1).says("untried parameters");
+    cluster.run("plan switch-site b=pg2").exits(1).says("parameters that no member has started with");
 }
 
 #[test]
 fn a_plan_tells_how_long_a_member_can_stay_away() {
     let cases = [
         (json!({"ttl": 30}), "the slot of pg3 is kept for 30 min"),
-        (json!({"ttl": 45, "member_slots_ttl": 0}), "dropped 45 s (ttl) after the stop"),
+        (json!({"ttl": 45, "member_slots_ttl": 0}), "dropped 45 s (ttl) after it stops"),
         (json!({"postgresql": {"use_slots": false, "parameters": {"wal_keep_size": "16MB"}}}), "only the last 16 MiB"),
         (json!({"postgresql": {"parameters": {"max_slot_wal_keep_size": "2GB"}}}), "up to 2048 MiB"),
-        (json!({"slots": {"pg3": {"type": "physical"}}}), "the permanent slot of pg3"),
+        (json!({"slots": {"pg3": {"type": "physical"}}}), "The permanent slot of pg3"),
         (json!({"postgresql": {"recovery_conf": {"restore_command": "cp /a/%f %p"}}}), "it needs the WAL archive"),
     ];
     for (config, expected) in cases {
@@ -166,8 +166,8 @@ fn a_plan_stops_no_standby_that_commits_need() {
     let names = |value| json!({"postgresql": {"parameters": {"synchronous_standby_names": value}}});
     Cluster::new("by-hand", names("ANY 1 (pg1,pg2,pg3)")).run("plan reboot pg3").exits(0);
     let cluster = Cluster::new("by-hand", names("FIRST 2 (pg2,pg3)"));
-    cluster.run("plan reboot pg3").exits(1).says("commits would wait while pg3 is stopped");
-    cluster.run("plan switch-site b=pg2").exits(1).says("pg2 must not become the leader");
+    cluster.run("plan reboot pg3").exits(1).says("commits would block while pg3 is stopped");
+    cluster.run("plan switch-site b=pg2").exits(1).says("pg2 would not work as the leader");
     cluster.run("predict shutdown pg3").exits(1);
     cluster.run("quorum --require 1").exits(1);
 }

@@ -17,7 +17,7 @@ use patrolint::{Analysis, AnalysisError, Detail, Format, Look, Report};
 fn green(analysis: &Analysis, report: Result<Report<'_>, AnalysisError>) -> Option<String> {
     let covered = analysis.covered(report.ok()?);
     let mut text = Vec::new();
-    covered.write(Format::Text, Look::new(false, Some(10_000)), Detail::Usual, &mut text).expect("it has a text");
+    covered.write(Format::Text, Look::new(false, Some(10_000)), Detail::Full, &mut text).expect("it has a text");
     let text = String::from_utf8(text).expect("it is UTF-8").split_whitespace().collect::<Vec<_>>().join(" ");
     (!covered.is_bad(None) && !covered.is_open()).then_some(text)
 }
@@ -43,12 +43,12 @@ fn claims(analysis: &Analysis, voided: &VoidedGuarantee) -> Vec<String> {
             vec![quorum(None), state, plan(Goal::Reboot(Vec::new()))]
         }
         Guarantee::NoDataLoss => {
-            vec![with(predict(Question::crash()), "Data loss None"), with(quorum(None), "acknowledged commits any")]
+            vec![with(predict(Question::crash()), "Data loss None"), with(quorum(None), "Data loss None")]
         }
         Guarantee::AutomaticFailover => vec![
             predict(Question::crash()),
             quorum(Some(1)),
-            with(plan(Goal::Reboot(Vec::new())), "survives the loss of any"),
+            with(plan(Goal::Reboot(Vec::new())), "tolerates one more failure"),
         ],
         Guarantee::Candidate => {
             let request = Request { candidate: member.clone(), ..Request::default() };

@@ -207,7 +207,7 @@ impl Action {
     }
 
     /// The member that it names as the next leader.
-    pub(super) fn candidate(&self) -> Option<&str> {
+    pub(crate) fn candidate(&self) -> Option<&str> {
         match self.verb {
             Verb::Switchover if !self.value.is_empty() => Some(&self.value),
             Verb::Failover => Some(&self.subject),

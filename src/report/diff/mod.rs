@@ -1,6 +1,7 @@
 //! What a configuration change does, for people and for programs.
 
 pub mod json;
+mod summary;
 pub mod text;
 
 use std::collections::BTreeMap;
@@ -157,41 +158,41 @@ impl<'a> Report<'a> {
         };
         let [before, after] = &self.names;
         if let Some(names) = named(&|standing| *standing == Standing::New) {
-            remarks.push(format!("{names}: a configuration only in {after}, not compared"));
+            remarks.push(format!("Only {after} has a configuration for {names}, so it was not compared."));
         }
         if let Some(names) = named(&|standing| *standing == Standing::DynamicAlone) {
             remarks.push(format!(
-                "{names}: no configuration file in the input, which could override the dynamic configuration"
+                "The input has no configuration file for {names}. Local settings could override the dynamic configuration."
             ));
         }
         if self.after.is_newer.contains(&true)
             && let Some(names) = named(&|standing| *standing == Standing::Whole { is_newer: false })
         {
-            remarks.push(format!("{names}: no configuration file in {after}: the one in {before} is assumed to stay"));
+            remarks.push(format!("{after} has no configuration file for {names}, so that is treated as unchanged."));
         }
         if let Some(Lacking { held, settings, is_part }) = &self.after.lacking {
             let lacks = settings.len();
             remarks.push(match is_part {
                 true => format!(
-                    "{after} holds {} and lacks {lacks} of the current dynamic configuration, which are assumed to stay (as with --apply); if it is the whole new configuration, use --replace",
+                    "{after} has {} and omits {lacks} of the current dynamic settings. Omitted settings are treated as unchanged (as with --apply). If this is the whole new configuration, use --replace.",
                     counted(*held, "setting")
                 ),
                 false => format!(
-                    "{after} lacks {} of the current dynamic configuration, {} to be removed (as with --replace); if only \
-                     its own settings are to change, use --apply",
+                    "{after} omits {}, {} as removed (as with --replace). To change only \
+                     the settings in the file, use --apply.",
                     settings.join(", "),
-                    if lacks == 1 { "which is assumed" } else { "which are assumed" },
+                    if lacks == 1 { "which is treated" } else { "which are treated" },
                 ),
             });
         }
         if !self.after.has_dynamic && self.before.clusters.iter().any(|cluster| cluster.dcs.is_some()) {
-            remarks.push(format!("the dynamic configuration is that of {before}: {after} contains none"));
+            remarks.push(format!("{after} has no dynamic configuration, so that is treated as unchanged."));
         }
         if let Some(unreached) =
             self.cluster.transition.as_ref().ok().map(|it| &it.unreached).filter(|it| !it.is_empty())
         {
             remarks.push(format!(
-                "{}: the REST API was not reached from where this input was read; what is survived assumes that the other members reach it",
+                "The REST API of {} was unreachable when this input was collected. The fault tolerance assumes that the other members can reach it.",
                 unreached.join(", ")
             ));
         }
@@ -199,19 +200,19 @@ impl<'a> Report<'a> {
             let [start, new_start] = node.starts.map(started_with);
             if start != new_start {
                 remarks.push(format!(
-                    "{}: Patroni was started with {start} and is to be started with {new_start}; a reload reads what it was \
-                     started with",
+                    "Patroni on {} was started with {start}. Switching to {new_start} needs a restart, because a reload \
+                     reads the original source.",
                     node.name
                 ));
             } else if node.changes.iter().any(is_left_by_reload) {
                 remarks.push(format!(
-                    "{}: Patroni reads its environment when it starts, and a reload does not read it again",
+                    "Patroni on {} reads its environment only at startup, so a reload is not enough.",
                     node.name
                 ));
             }
             if let Standing::RefusedBefore(raised) = &node.standing {
                 remarks.push(format!(
-                    "{}: Patroni does not start with the configuration in {before} ({raised}), so there is nothing to compare with",
+                    "Patroni on {} cannot start with the configuration in {before} ({raised}), so there is nothing to compare.",
                     node.name
                 ));
             }

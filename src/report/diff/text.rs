@@ -2,15 +2,14 @@
 
 use unicode_width::UnicodeWidthStr;
 
-use crate::decision::change::cluster::Standing;
-use crate::decision::change::consequences::Consequence;
+use crate::decision::change::cluster::NotFollowed;
 use crate::decision::change::transition::{State, Transition};
 use crate::decision::change::{Change, Effect};
 use crate::decision::quorum::margins::Property;
 use crate::parse::python;
 use crate::parse::tree::Value;
 use crate::report::configuration::scalar::scalar;
-use crate::report::diff::{Report, Row, grouped, places};
+use crate::report::diff::{Report, Row, grouped, places, summary};
 use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::{Detail, counted, printable};
@@ -31,15 +30,15 @@ const MAXIMUM_ITEMS: usize = 6;
 /// The report for people.
 pub fn document(report: &Report<'_>, detail: Detail) -> Document<'static> {
     let mut text = Text { report, rows: report.rows(), is_full: detail == Detail::Full, out: Document::default() };
-    text.headline();
+    text.out.titles = (2, 13);
+    summary::add(report, &text.rows, detail, &mut text.out);
     if detail == Detail::Brief {
         return text.out;
     }
-    text.refusals();
     text.changes();
     text.transition();
     text.findings();
-    text.out.steps("What to do", report.worded_steps());
+    text.steps();
     text.remarks();
     text.out
 }
@@ -53,81 +52,6 @@ struct Text<'a, 'b> {
 }
 
 impl Text<'_, '_> {
-    fn headline(&mut self) {
-        let refused: Vec<&str> = self.refused().map(|(name, ..)| name).collect();
-        let (word, text) = match (refused.is_empty(), self.rows.len()) {
-            (false, _) => (Tone::Bad.of("REFUSED"), format!("Patroni does not accept it on {}", refused.join(", "))),
-            (true, 0) if self.report.is_uncompared() => (Tone::Open.of("NOT COMPARED"), "see the remarks".to_owned()),
-            (true, 0) => (Tone::Good.of("NOTHING CHANGES"), String::new()),
-            (true, count) => {
-                let restarts =
-                    |row: &Row<'_>| matches!(row.change.effect, Effect::RestartPatroni | Effect::RestartPostgresql(_));
-                let is_restarting = self.rows.iter().any(restarts);
-                let consequences = self.report.cluster.consequences();
-                let paint = match consequences.first().map(Consequence::is_loss) {
-                    Some(true) => Tone::Bad,
-                    _ if is_restarting => Tone::Open,
-                    _ => Tone::Good,
-                };
-                // The table below shows what is gained beside the first one.
-                let is_shown = |(index, it): &(usize, &Consequence)| {
-                    *index == 0 || it.is_loss() || !matches!(it, Consequence::Margin { .. })
-                };
-                let shown = consequences.iter().filter(|it| !it.is_detail()).enumerate().filter(is_shown);
-                let (slight, grave): (Vec<_>, Vec<_>) =
-                    shown.partition(|(_, it)| matches!(it, Consequence::FailoverDelay { .. }) && is_restarting);
-                let worded = |(_, it): (usize, &Consequence)| consequence(it);
-                let grave = grave.into_iter().map(worded).chain([self.summary()]);
-                let texts = grave.chain(slight.into_iter().map(worded));
-                (paint.of(counted(count, "change").to_uppercase()), texts.collect::<Vec<_>>().join("; "))
-            }
-        };
-        let findings = &self.report.findings;
-        let mut more = Vec::new();
-        match grouped(&findings.appeared, &self.report.after.snapshot.sources).len() {
-            0 => {}
-            1 => more.push("1 finding appears".to_owned()),
-            count => more.push(format!("{count} findings appear")),
-        }
-        match grouped(&findings.vanished, &self.report.before.sources).len() {
-            0 => {}
-            1 => more.push("1 finding disappears".to_owned()),
-            count => more.push(format!("{count} findings disappear")),
-        }
-        let parts: Vec<String> = [text].into_iter().filter(|text| !text.is_empty()).chain(more).collect();
-        self.out.verdict(word, &parts.join("; "));
-        let cluster = &self.report.cluster;
-        let scope = cluster.scope.as_deref().filter(|scope| !scope.is_empty());
-        let scope = scope.map(|scope| format!("Cluster {scope}: ")).unwrap_or_default();
-        let leader = cluster.leader.as_ref().map(|leader| format!("leader {leader}, ")).unwrap_or_default();
-        let [before, after] = &self.report.names;
-        self.out.paragraph(2, 4, format!("{scope}{leader}{}; {before} → {after}", self.versions()))
-    }
-
-    /// `2 live, 1 with a restart of PostgreSQL on pg1, pg2`
-    fn summary(&self) -> String {
-        // What it takes, and whether the nodes are named.
-        let kind = |effect: &Effect| match effect {
-            Effect::RestartPatroni => ("with a restart of Patroni", true),
-            Effect::RestartPostgresql(_) => ("with a restart of PostgreSQL", true),
-            Effect::Standbys(_) => ("that Patroni carries out on standbys", false),
-            Effect::Reload => ("with a reload", true),
-            Effect::Live => ("live", false),
-            Effect::Bootstrap => ("only for new clusters or replicas", false),
-            Effect::Nothing(_) => ("without effect", false),
-        };
-        let mut kinds: Vec<(&str, bool)> = self.rows.iter().map(|row| kind(&row.change.effect)).collect();
-        kinds.dedup();
-        let parts = kinds.into_iter().map(|(text, names_nodes)| {
-            let rows: Vec<&Row<'_>> = self.rows.iter().filter(|row| kind(&row.change.effect).0 == text).collect();
-            let all = self.report.cluster.nodes.iter().map(|node| node.name.as_str());
-            let nodes: Vec<&str> = all.filter(|name| rows.iter().any(|row| row.nodes.contains(name))).collect();
-            let on = if names_nodes { format!(" on {}", nodes.join(", ")) } else { String::new() };
-            format!("{} {text}{on}", rows.len())
-        });
-        parts.collect::<Vec<_>>().join("; ")
-    }
-
     fn versions(&self) -> String {
         let nodes = &self.report.cluster.nodes;
         let distinct = |of: &dyn Fn(usize) -> String| {
@@ -146,38 +70,12 @@ impl Text<'_, '_> {
         format!("Patroni {patroni}, PostgreSQL {postgres}")
     }
 
-    fn refused(&self) -> impl Iterator<Item = (&str, String)> {
-        self.report.cluster.nodes.iter().filter_map(|node| match &node.standing {
-            Standing::Refused(raised) => {
-                Some((node.name.as_str(), format!("{raised}; a reload keeps the old configuration, a start fails")))
-            }
-            Standing::Rejected(raised) => Some((
-                node.name.as_str(),
-                format!("{raised}; it keeps the old dynamic configuration, and after a restart uses defaults"),
-            )),
-            _ => None,
-        })
-    }
-
-    fn refusals(&mut self) {
-        let mut reasons: Vec<(Vec<String>, String)> = Vec::new();
-        for (name, why) in self.refused() {
-            match reasons.iter_mut().find(|(_, known)| *known == why) {
-                Some((names, _)) => names.push(name.to_owned()),
-                None => reasons.push((vec![name.to_owned()], why)),
-            }
-        }
-        for (names, why) in reasons {
-            self.out.paragraph(2, 4, format!("{}: {why}", names.join(", ")));
-        }
-    }
-
     fn changes(&mut self) {
         let sources = &self.report.after.snapshot.sources;
         let all = self.report.cluster.nodes.iter().filter(|node| node.is_compared()).count();
         let head = |row: &Row<'_>| {
             let what = match row.change.effect {
-                Effect::Nothing(_) => "no effect".to_owned(),
+                Effect::Nothing(_) => "Has no effect".to_owned(),
                 _ => effect(row.change, sources),
             };
             let nodes = match row.nodes.len() {
@@ -208,7 +106,7 @@ impl Text<'_, '_> {
                 (Some(before), Some(after)) => scalar(before) == scalar(after),
                 _ => false,
             };
-            let other = reads_alike.then(|| "another one".to_owned());
+            let other = reads_alike.then(|| "the hidden value differs".to_owned());
             let notes: Vec<String> = [other, place, why, row.change.remark.as_ref().map(|it| remark(it, sources))]
                 .into_iter()
                 .flatten()
@@ -248,12 +146,17 @@ impl Text<'_, '_> {
             None => {}
             Some(Err(missing)) => {
                 self.out.gap();
-                let text = format!(
-                    "unknown whether commits and failover are weaker on the way: {}; pass a dump (etcdctl get --prefix /service/ -w json)",
-                    not_followed(missing)
+                self.out.field(
+                    "Not checked",
+                    format!("The effect on fault tolerance is unknown, because {}.", not_followed(missing)),
                 );
-                self.out.field("Replication", &text)
+                if matches!(missing, NotFollowed::NoMembers) {
+                    self.out.field("", "Add a DCS dump to the first input. For etcd:");
+                    self.out.command("", "etcdctl get --prefix /service/ -w json");
+                }
             }
+            // The consequences sum up an ordinary transition.
+            Some(Ok(it)) if !self.is_full && it.stuck.is_none() && it.after.tolerance.is_some() => {}
             Some(Ok(transition)) => self.margins(transition),
         }
     }
@@ -263,7 +166,7 @@ impl Text<'_, '_> {
         self.out.gap();
         let (before, after) = (posture(&transition.before), posture(&transition.after));
         match before == after {
-            true => self.out.field("Replication", format!("{before}, as before")),
+            true => self.out.field("Replication", format!("{before} (unchanged)")),
             false => self.out.field("Replication", format!("{before} → {after}")),
         }
         if let (Some(before), Some(after)) = (transition.before.tolerance, transition.after.tolerance) {
@@ -273,29 +176,29 @@ impl Text<'_, '_> {
                 [Cell::new(property(of)), Cell::new(tolerated(before, members)), paint.of(tolerated(after, members))]
             };
             let rows = Property::ALL.map(row);
-            let titles = ["survive the loss of", "now", "in the end"];
+            let titles = ["failures tolerated", "before", "after"];
             self.out.table(titles, rows);
         } else {
-            self.out.field("", "too many members: no set of losses was evaluated");
+            self.out.field("", "Fault tolerance was not checked, because the cluster has too many members.");
         }
         if let Some(why) = &transition.stuck {
-            self.out.field("On the way", [Tone::Bad.of("STUCK: "), Cell::new(stuck(why))]);
+            self.out.field("Transition", Tone::Bad.of(stuck(why)));
         }
         let shown: &[State] = if transition.states.len() < 2 { &[] } else { &transition.states };
         for (position, state) in shown.iter().enumerate() {
-            let title = if position == 0 && transition.stuck.is_none() { "On the way" } else { "" };
+            let title = if position == 0 && transition.stuck.is_none() { "Transition" } else { "" };
             let when = match state.in_loop {
-                0 => "at once".to_owned(),
-                number => format!("loop {number}"),
+                0 => "First".to_owned(),
+                number => format!("In HA loop {number}"),
             };
-            let text = format!("{when}: {}{}", event(&state.event), meanwhile(state, members));
+            let text = format!("{when}, {}.{}", event(&state.event), meanwhile(state, members));
             match state.weaker.is_empty() {
                 true => self.out.field(title, &text),
-                false => self.out.field(title, [Tone::Bad.of("WEAKER "), Cell::new(text)]),
+                false => self.out.field(title, Tone::Bad.of(text)),
             }
         }
         if !shown.is_empty() {
-            let text = format!("the leader's loop runs every {} s (loop_wait)", transition.loop_wait_seconds);
+            let text = format!("The HA loop runs every {} s (loop_wait).", transition.loop_wait_seconds);
             self.out.field("", &text);
         }
     }
@@ -307,40 +210,62 @@ impl Text<'_, '_> {
         }
         self.out.gap();
         let (before, after) = (&self.report.before.sources, &self.report.after.snapshot.sources);
-        for (sign, list, sources) in [("appears ", &findings.appeared, after), ("vanishes", &findings.vanished, before)]
-        {
-            for (finding, places) in grouped(list, sources) {
-                self.finding(sign, finding, &places);
+        for (finding, places) in grouped(&findings.appeared, after) {
+            self.finding(&format!("New {}", finding.severity.name()), finding, &places);
+            if let Some(help) = finding.help.as_ref().filter(|_| finding.severity >= Severity::Warning) {
+                self.out.field("", format!("Fix: {help}"));
             }
         }
-        match findings.remaining {
-            0 => {}
-            count => {
-                let text = format!("{} as before (patrolint check shows them)", counted(count, "finding"));
-                self.out.paragraph(2, 4, &text)
-            }
+        for (finding, places) in grouped(&findings.vanished, before) {
+            self.finding("Resolved", finding, if self.is_full { &places } else { &[] });
+        }
+        if findings.remaining > 0 {
+            self.out
+                .field("Unchanged", format!("{}; see patrolint check.", counted(findings.remaining, "other finding")));
         }
     }
 
-    fn finding(&mut self, sign: &str, finding: &Finding, places: &[String]) {
-        let kind = format!("{}[{}]", finding.severity.name(), finding.code);
-        let severity = if sign.starts_with('a') { finding.severity } else { Severity::Note };
-        let first = [
-            Cell::new(format!("{sign}  ")),
-            Tone::Severity(severity).of(kind),
-            Cell::new(format!(" {}: ", finding.slug)),
-        ];
-        let places = if places.is_empty() { String::new() } else { format!(" ({})", places.join(", ")) };
-        self.out.line(Role::Paragraph, 2, first, Some(12), format!("{}{places}", finding.message))
+    fn finding(&mut self, title: &str, finding: &Finding, places: &[String]) {
+        let rule = if self.is_full { format!("{} {}", finding.code, finding.slug) } else { finding.code.clone() };
+        let places = match places {
+            [] => String::new(),
+            [first, _, ..] if !self.is_full => format!(", {first} and {} more", places.len() - 1),
+            _ => format!(", {}", places.join(", ")),
+        };
+        self.out.field(title, format!("{} ({rule}{places}).", finding.message));
+    }
+
+    fn steps(&mut self) {
+        let report = self.report;
+        let first = if report.is_refused() {
+            Some("Do not apply this change. Correct the configuration, then run diff again.")
+        } else if report.is_uncompared() {
+            Some(
+                "Pass the old and the new configuration of the same node. Run patrolint check on each to see whether it loads.",
+            )
+        } else {
+            report.reaches(Severity::Error).then_some("Fix the new errors before you apply this change.")
+        };
+        if let Some(first) = first {
+            self.out.gap();
+            self.out.field("What to do", first);
+        }
+        if !report.is_refused() {
+            self.out.steps("How to apply it", report.worded_steps());
+        }
     }
 
     fn remarks(&mut self) {
-        let remarks = self.report.remarks();
-        if remarks.is_empty() {
-            return;
-        }
+        let cluster = &self.report.cluster;
+        let scope = cluster.scope.as_deref().filter(|scope| !scope.is_empty()).map(|scope| format!("cluster {scope}"));
+        let leader = cluster.leader.as_ref().map(|leader| format!("leader {leader}"));
+        let facts: Vec<String> = scope.into_iter().chain(leader).chain([self.versions()]).collect();
         self.out.gap();
-        self.out.fields("Remarks", &remarks);
+        self.out.fields("Note", &self.report.remarks());
+        self.out.field("Based on", facts.join(", "));
+        if self.is_full {
+            self.out.field("Compared", self.report.names.join(" → "));
+        }
     }
 }
 
@@ -358,7 +283,7 @@ fn values(change: &Change, most: usize) -> String {
         let mut lines = signed("−", lacking(before, after));
         lines.extend(signed("+", lacking(after, before)));
         if lines.is_empty() {
-            lines.push("the same items in another order or number".to_owned());
+            lines.push("the same items, reordered or repeated".to_owned());
         }
         return lines.join("\n");
     }

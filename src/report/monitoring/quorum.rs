@@ -1,8 +1,9 @@
 //! `quorum` for monitoring systems.
 
 use crate::decision::quorum::QuorumReport;
-use crate::decision::quorum::margins::Property;
+use crate::decision::quorum::situation::Mode;
 use crate::report::monitoring::{Metric, Service, State, command_label};
+use crate::report::quorum::verdict;
 use crate::report::words::coverage::{consequence, distinct};
 use crate::report::words::prediction::{ailment, missing};
 use crate::report::words::quorum as words;
@@ -19,7 +20,7 @@ pub fn service(report: &QuorumReport<'_>) -> Service {
             (_, Some(_)) => State::Warning,
             (_, None) => State::Unknown,
         };
-        let summary = words::not_tried(report.failsafe.as_ref());
+        let summary = summary(report);
         return Service {
             scope,
             labels: command_label("quorum"),
@@ -29,12 +30,7 @@ pub fn service(report: &QuorumReport<'_>) -> Service {
             metrics: Vec::new(),
         };
     };
-    let properties = [
-        ("failover", Property::Failover, tolerance.failover),
-        ("commits", Property::Commits, tolerance.commits),
-        ("writes", Property::Writes, tolerance.writes),
-    ];
-    let survivals = properties.map(|(_, property, survived)| words::survival(property, survived));
+    let properties = [("failover", tolerance.failover), ("commits", tolerance.commits), ("writes", tolerance.writes)];
     let state = match (tolerance.failover, tolerance.writes) {
         _ if !report.missing.is_empty() => State::Unknown,
         _ if report.is_unsafe() => State::Critical,
@@ -49,30 +45,38 @@ pub fn service(report: &QuorumReport<'_>) -> Service {
         (Some(0), _) | (_, Some(0)) => State::Warning,
         _ => State::Ok,
     };
-    let survived = properties.iter().map(|(property, _, survived)| Metric {
+    let survived = properties.iter().map(|(property, survived)| Metric {
         name: "survived_losses",
-        help: "Number of members, whichever they are, that can be lost without breaking the property; see patrolint_holds for 0.",
+        help: "Number of failed members that the property tolerates. If it is 0, see patrolint_holds.",
         labels: vec![("property", (*property).to_owned())],
         value: survived.unwrap_or(0) as u64,
     });
-    let holds = properties.iter().map(|(property, _, survived)| Metric {
+    let holds = properties.iter().map(|(property, survived)| Metric {
         name: "holds",
         help: "Whether the property holds with all present members.",
         labels: vec![("property", (*property).to_owned())],
         value: u64::from(survived.is_some()),
     });
     let required = report.required.map(|required| words::requirement(report, required));
-    let missing = report.missing.iter().map(|it| format!("missing: {}", missing(&it.missing)));
+    let missing = report.missing.iter().map(|it| format!("Missing: {}", missing(&it.missing)));
     Service {
         scope,
         labels: command_label("quorum"),
         state,
-        summary: report.ailment.map_or_else(|| survivals.join(", "), |(leader, what)| ailment(leader, what)),
+        summary: summary(report),
         details: required
             .into_iter()
+            .chain(report.ailment.map(|(leader, what)| ailment(leader, what)))
             .chain(missing)
             .chain(distinct(report.warnings()).into_iter().map(consequence))
             .collect(),
         metrics: survived.chain(holds).collect(),
     }
+}
+
+fn summary(report: &QuorumReport<'_>) -> String {
+    let situation = &report.situation;
+    let is_lossy =
+        situation.mode == Mode::Asynchronous && !situation.config.standby_cluster && report.missing.is_empty();
+    format!("the cluster {}{}", verdict::predicate(report).1, if is_lossy { "; a failover can lose data" } else { "" })
 }

@@ -8,6 +8,7 @@ use crate::report::document::{Block, Cell, Document, Role};
 use crate::report::overview::{Report, command, gaps, name, topology};
 use crate::report::palette::Tone;
 use crate::report::terminal::{Detail, listed};
+use crate::report::words::quorum::lag;
 
 /// Stands for what no input shows.
 const GAP: &str = "?";
@@ -31,14 +32,18 @@ fn write_cluster(cluster: &Overview, detail: Detail, out: &mut Document<'_>) {
     out.push(Block::Picture(topology::picture(cluster)));
     out.gap();
     let rows: Vec<[Cell; 8]> = cluster.members.iter().map(|(member, facts)| row(cluster, member, facts)).collect();
-    let heading = ["member", "role", "state", "TL", "lag, bytes", "Patroni", "PostgreSQL", "tags"];
+    let heading = ["member", "role", "state", "TL", "lag", "Patroni", "PostgreSQL", "tags"];
     out.table(heading, rows);
     out.gap();
     for known in &cluster.facts {
         if known.topic == Topic::DcsServers && known.counts.is_none() {
             continue;
         }
-        let value = known.counts.as_ref().map_or_else(|| Tone::Open.of(GAP), |it| Cell::new(&it.value));
+        let value = match known.counts.as_ref().map(|it| it.value.as_str()) {
+            None => Tone::Open.of(GAP),
+            Some("no such key" | "no standby") if known.topic == Topic::Sync => Cell::new("none"),
+            Some(value) => Cell::new(value),
+        };
         out.field(title(known.topic), value);
     }
     for doubt in &cluster.doubts {
@@ -56,6 +61,7 @@ fn row(cluster: &Overview, member: &str, facts: &[Known]) -> [Cell; 8] {
         let is_leader = cluster.leader.as_deref() == Some(member);
         match known.and_then(|known| known.counts.as_ref()) {
             Some(counts) if topic == Topic::Tags && counts.value == "none" => Cell::new(""),
+            Some(counts) if topic == Topic::Lag => Cell::new(lag(&counts.value)),
             Some(counts) => Cell::new(&counts.value),
             None if topic == Topic::Lag && is_leader => Cell::new("–"),
             None => Tone::Open.of(GAP),
@@ -78,7 +84,11 @@ fn write_gaps(cluster: &Overview, out: &mut Document<'_>) {
     let mut by_command: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (member, topic) in gaps(cluster) {
         let topics = by_command.entry(command(cluster, member, topic)).or_default();
-        let topic = title(topic).to_lowercase();
+        let topic = match topic {
+            Topic::Patroni => title(topic).to_owned(),
+            Topic::Pause => "pause state".to_owned(),
+            _ => title(topic).to_lowercase(),
+        };
         if !topics.contains(&topic) {
             topics.push(topic);
         }
@@ -87,8 +97,8 @@ fn write_gaps(cluster: &Overview, out: &mut Document<'_>) {
         out.gap();
     }
     for (command, topics) in by_command {
-        let text = [Cell::new(format!("{}: run ", listed(&topics))), Tone::Code.of(command)];
-        out.field("Not in the input", text);
+        out.field("Missing (?)", format!("For the {}, add the output of:", listed(&topics)));
+        out.command("", &command);
     }
 }
 
@@ -111,14 +121,14 @@ fn write_contradictions(cluster: &Overview, out: &mut Document<'_>) {
         out.gap();
     }
     for (member, known) in contradicted {
-        let text = format!("{}: {}", subject(member, known.topic), voices(known));
-        out.field("Contradiction", text);
+        let text = format!("{}: {}. The first value is used.", subject(member, known.topic), voices(known));
+        out.field("Sources differ", text);
     }
 }
 
 fn write_statements(cluster: &Overview, out: &mut Document<'_>) {
     out.gap();
-    out.heading(0, "Statements: the one that counts, then the others");
+    out.heading(0, "Sources (patrolint uses the first value in each row)");
     for (member, known) in all(cluster).filter(|(_, known)| known.counts.is_some()) {
         let title = format!("{:<23} ", subject(member, known.topic));
         out.line(Role::Field, 2, title, Some(26), voices(known));
@@ -140,8 +150,8 @@ fn title(topic: Topic) -> &'static str {
         Topic::State => "State",
         Topic::Timeline => "Timeline",
         Topic::Lag => "Lag",
-        Topic::Patroni => "Release of Patroni",
-        Topic::Postgresql => "Version of PostgreSQL",
+        Topic::Patroni => "Patroni version",
+        Topic::Postgresql => "PostgreSQL version",
         Topic::Tags => "Tags",
         Topic::SynchronousMode => "Synchronous mode",
         Topic::Sync => "Sync standbys",

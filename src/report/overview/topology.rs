@@ -4,6 +4,7 @@ use crate::evidence::overview::{Overview, Topic};
 use crate::report::document::Cell;
 use crate::report::document::picture::{MAX_MEMBERS, Picture, Shape, Tile};
 use crate::report::palette::Tone;
+use crate::report::words::quorum::lag;
 
 /// The leader, and below each member those that follow it. Members whose tags form a circle stand apart.
 pub fn picture(cluster: &Overview) -> Picture {
@@ -19,7 +20,7 @@ pub fn picture(cluster: &Overview) -> Picture {
         next.extend(followers.into_iter().rev().map(|follower| (Some(tiles.len()), follower)));
         tiles.push((parent, tile(cluster, name)));
     }
-    let part = if tiles.len() < cluster.members.len() { ", the first members" } else { "" };
+    let part = if tiles.len() < cluster.members.len() { " (first members only)" } else { "" };
     Picture { title: format!("Topology of {}{part}", cluster.scope), shape: Shape::Tree(tiles) }
 }
 
@@ -32,8 +33,7 @@ fn tile(cluster: &Overview, name: &str) -> Tile {
         "running" | "streaming" => Tone::Plain,
         _ => Tone::Open,
     };
-    let lag =
-        of(Topic::Lag).map(|lag| format!("lag {lag}{}", if lag.ends_with(char::is_numeric) { " bytes" } else { "" }));
+    let lag = of(Topic::Lag).map(|shown| format!("lag {}", lag(shown)));
     let facts: Vec<&str> = [of(Topic::Role), Some(state), lag.as_deref()].into_iter().flatten().collect();
     [Cell::new(name), tone.of(facts.join(", "))]
 }

@@ -152,7 +152,7 @@ impl Commands<'_> {
             other => return words::way_back(*other).map(str::to_owned),
         };
         let back = Action { verb, subject: subject.clone(), value: value.to_owned() };
-        self.of(&back, step).or_else(|| Some(runbook::title(&back, self.deployment)))
+        self.of(&back, step).or_else(|| Some(runbook::title(&back, self.deployment) + "."))
     }
 
     /// The options with which patrolint reads the cluster.

@@ -106,8 +106,7 @@ fn time_away(snapshot: &Snapshot, member: &str, given: Given) -> Option<(Finding
         caused_by: None,
         latent_in: None,
     };
-    let help =
-        "wait for a time with fewer writes, or raise the limit that the row Time away names and check the free space";
+    let help = "wait for a quieter time, or check the free disk space and raise the setting shown under \"Time limit\"";
     let warning = measured.clone().filter(|_| is_short).map(|message| finding(Severity::Warning, message, Some(help)));
     let sentences: Vec<String> = [words::time_away(member, retention)].into_iter().chain(measured).collect();
     Some((finding(Severity::Note, sentences.join(". "), None), warning))

@@ -8,9 +8,11 @@ use crate::decision::plan::Recorded;
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::Condition;
 use crate::decision::plan::step::{Step, Writes};
+use crate::decision::prediction::Verdict;
 use crate::report::plan::Report;
 use crate::report::plan::deployment::Deployment;
 use crate::report::readiness::{Readiness, finding_json};
+use crate::report::terminal::Detail;
 use crate::report::words::plan as words;
 use crate::report::words::prediction::seen;
 use crate::report::words::runbook;
@@ -34,7 +36,13 @@ pub(crate) fn write(
     readiness: &Readiness,
     out: &mut impl Write,
 ) -> io::Result<()> {
-    let (plan, (word, summary)) = (&report.plan, report.headline());
+    let plan = &report.plan;
+    let verdict = match report.verdict() {
+        Verdict::Accepted => "go",
+        Verdict::Refused => "no-go",
+        Verdict::Depends => "depends",
+    };
+    let obstacle = report.objection().map(|it| [vec![it.cause + "."], it.details, vec![it.remedy]].concat().join(" "));
     let steps: Vec<Value> =
         plan.steps.iter().enumerate().map(|(index, it)| step(report, index, it, deployment)).collect();
     let (steps, changes) = if plan.obstacle.is_none() { (steps, Vec::new()) } else { (Vec::new(), steps) };
@@ -48,9 +56,9 @@ pub(crate) fn write(
         "cluster": report.scope,
         "goal": words::goal(&plan.goal),
         "is_recovery": plan.goal.is_rescue(),
-        "verdict": word.to_lowercase(),
-        "summary": summary,
-        "obstacle": report.objection(),
+        "verdict": verdict,
+        "summary": report.summary(),
+        "obstacle": obstacle,
         "progress": progress,
         "errors": report.hazards_after(0, &[Severity::Error]).collect::<Vec<_>>(),
         "warnings": report.hazards_after(0, &[Severity::Warning]).collect::<Vec<_>>(),
@@ -90,7 +98,7 @@ fn step(report: &Report, index: usize, step: &Step, deployment: &Deployment) -> 
         "command": commands.of(action, step),
         "wait": commands.wait(&step.awaited),
         "verify": commands.verify(action),
-        "checks_afterwards": runbook::checks_afterwards(step, deployment),
+        "checks_afterwards": runbook::checks_afterwards(step, deployment, Detail::Full),
         "after": texts(&step.after),
         "writes": writes,
         "writes_stop_seconds": gap.map(seconds),

@@ -4,21 +4,24 @@ pub(crate) mod command;
 pub(crate) mod deployment;
 pub(crate) mod hazards;
 pub mod json;
+mod rows;
 pub(crate) mod script;
 pub(crate) mod text;
 
-use crate::decision::plan::step::{Step, Writes};
+use crate::decision::plan::step::Writes;
 use crate::decision::plan::{Plan, Progress};
 use crate::decision::prediction::Verdict;
 use crate::decision::prediction::open::{Assumption, Dependency};
 use crate::decision::prediction::seen::Seen;
 use crate::parse::shell::quoted;
+use crate::report::headline::Headline;
 use crate::report::plan::command::Commands;
 use crate::report::plan::deployment::Deployment;
-use crate::report::terminal::counted;
+use crate::report::terminal::listed;
+use crate::report::words::obstacle::{self, Objection};
+use crate::report::words::plan as words;
 use crate::report::words::prediction::{assumption, how_to_tell, missing};
-use crate::report::words::simulation::{durations, exposure};
-use crate::report::words::{cluster, plan as words, runbook};
+use crate::report::words::simulation::{durations, seconds};
 use crate::rules::finding::{Finding, Severity};
 
 /// The configuration that commands name, unless the user names another one.
@@ -62,41 +65,56 @@ impl Report {
     }
 
     /// Why it is no-go.
-    fn objection(&self) -> Option<String> {
+    fn objection(&self) -> Option<Objection> {
         let astray = self.progress.as_ref().filter(|progress| !progress.differences.is_empty());
-        astray.map(words::progress).or_else(|| self.plan.obstacle.as_ref().map(words::obstacle))
+        astray.map(obstacle::deviation).or_else(|| self.plan.obstacle.as_ref().map(obstacle::obstacle))
     }
 
-    /// The verdict in a word, and in a sentence.
-    fn headline(&self) -> (&'static str, String) {
+    /// The verdict in a word, and in sentences.
+    fn headline(&self) -> (Headline, String) {
+        let task = words::task(&self.plan.goal, &self.scope);
+        let (word, answer) = match self.objection() {
+            _ if !self.depends_on.is_empty() => (
+                Headline::Undetermined,
+                format!("A fact is missing, so it is not known whether you can safely {task}."),
+            ),
+            Some(objection) => (Headline::NoGo, format!("You cannot safely {task}, because {}.", objection.cause)),
+            None if self.plan.steps.is_empty() => (Headline::Go, format!("Nothing needs to be done to {task}.")),
+            None => (Headline::Go, format!("You can {task}{}", self.cost())),
+        };
+        match self.plan.left_out.as_slice() {
+            [] => (word, answer),
+            names => (word, format!("{answer} The plan skips members that are down: {}.", listed(names))),
+        }
+    }
+
+    /// The headline with the blocker and the remedy, where nothing else is printed.
+    fn summary(&self) -> String {
+        let rest = self.objection().into_iter().flat_map(|it| it.details.into_iter().chain([it.remedy]));
+        [self.headline().1].into_iter().chain(rest).collect::<Vec<_>>().join(" ")
+    }
+
+    /// The end of the headline of a go: the number of steps, the downtime and any data loss.
+    fn cost(&self) -> String {
         let steps = &self.plan.steps;
-        let pauses =
-            steps.iter().filter_map(|step| if let Writes::Pause(gap) = step.writes { Some(gap) } else { None });
+        let count = if steps.len() > 1 { format!(" in {} steps", steps.len()) } else { String::new() };
+        let pauses = steps
+            .iter()
+            .filter_map(|step| if let Writes::Pause(gap) = step.writes { Some(seconds(gap)) } else { None });
         let returns = steps.iter().position(|step| matches!(step.writes, Writes::Return(_)));
-        let writes = match (returns, pauses.clone().count(), pauses.max()) {
-            (Some(step), ..) => format!("are possible after step {}", self.number(step)),
-            (_, 1, Some(gap)) => format!("{}, once", words::writes(Writes::Pause(gap))),
-            (_, times, Some(gap)) => format!("{}, {times} times", words::writes(Writes::Pause(gap))),
-            (.., None) => words::writes(steps.last().map_or(Writes::GoOn, |last| last.writes)),
+        let downtime = match (returns, pauses.clone().count(), pauses.max()) {
+            (Some(step), ..) => format!(". Writes resume after step {}", self.number(step)),
+            (_, 1, Some(most)) => format!(", with up to {most} s of downtime"),
+            (_, times, Some(most)) => format!(". Writes stop {times} times, for up to {most} s each"),
+            (.., None) => match steps.last().map_or(Writes::GoOn, |last| last.writes) {
+                Writes::GoOn => ", with no downtime".to_owned(),
+                Writes::Stopped => ". Writes are still down afterwards".to_owned(),
+                writes => format!(". {}", words::downtime(writes)),
+            },
         };
         let loses = steps.iter().position(|step| step.loses.is_some());
-        let loses =
-            loses.map(|step| format!("; step {} CAN LOSE acknowledged commits", self.number(step))).unwrap_or_default();
-        let answer = match self.objection() {
-            Some(objection) => objection,
-            None if steps.is_empty() => "nothing to do".to_owned(),
-            None => format!("{}; writes {writes}{loses}", counted(steps.len(), "step")),
-        };
-        let answer = match self.plan.left_out.as_slice() {
-            [] => answer,
-            names => format!("{answer}; left out, because down: {}", names.join(", ")),
-        };
-        let (word, doubt) = match self.verdict() {
-            Verdict::Accepted => ("GO", ""),
-            Verdict::Refused => ("NO-GO", ""),
-            Verdict::Depends => ("DEPENDS", "the input lacks a required fact; by the others: "),
-        };
-        (word, format!("{} (cluster {}): {doubt}{answer}", words::goal(&self.plan.goal), cluster(&self.scope)))
+        let loses = loses.map(|step| format!(" Step {} can cause DATA LOSS.", self.number(step))).unwrap_or_default();
+        format!("{count}{downtime}.{loses}")
     }
 
     /// The number of the step of this index.
@@ -112,9 +130,9 @@ impl Report {
     fn findings(&self) -> Vec<(bool, &Finding)> {
         let objection = self.objection();
         let blocks = |finding: &Finding| {
-            objection
-                .as_ref()
-                .is_some_and(|text| finding.severity == Severity::Error || text.contains(&finding.message))
+            objection.as_ref().is_some_and(|it| {
+                finding.severity == Severity::Error || it.details.iter().any(|text| text.contains(&finding.message))
+            })
         };
         let before = self.hazards.iter().filter(|(after, it)| *after == 0 && Severity::Warning <= it.severity);
         let mut findings: Vec<_> = before.map(|(_, finding)| (blocks(finding), finding)).collect();
@@ -139,36 +157,5 @@ impl Report {
 
     fn assumed(&self) -> impl Iterator<Item = String> {
         self.assumptions.iter().map(assumption).chain((!self.plan.steps.is_empty()).then(durations))
-    }
-
-    /// What people read of a step: titles and texts, each with whether it is a command.
-    fn rows(&self, index: usize, step: &Step, deployment: &Deployment) -> Vec<(&'static str, String, bool)> {
-        let commands = self.commands(deployment);
-        let writes = [words::writes(step.writes)].into_iter().chain(runbook::measured(step, deployment));
-        let actions = [
-            ("Check", commands.guard(&step.action)),
-            ("Drain", runbook::drain(step, deployment)),
-            ("Prepare", commands.checkpoint(step)),
-            ("Run", commands.of(&step.action, step)),
-            ("Wait", commands.wait(&step.awaited)),
-            ("Verify", commands.verify(&step.action)),
-        ];
-        let checks = runbook::checks_afterwards(step, deployment).into_iter().map(|text| ("Verify", Some(text)));
-        let rows = [
-            ("Writes", Some(writes.collect::<Vec<_>>().join(", "))),
-            ("Commits", step.loses.map(|why| format!("acknowledged commits CAN BE LOST: {}", exposure(why)))),
-            ("Margin", words::margin(step)),
-            ("Time away", self.time_away(index).map(str::to_owned)),
-            ("Unsafe if", words::risk(step)),
-            ("Unsafe if", runbook::archive_trial(step, deployment)),
-            ("Go back", commands.undo(step)),
-        ];
-        let rows = actions.into_iter().chain(checks).chain(rows).chain(
-            self.hazards_after(index + 1, &[Severity::Error, Severity::Warning]).map(|text| ("Hazard", Some(text))),
-        );
-        let is_command = |text: &str| {
-            ["patrolint ", "patronictl ", "ssh ", "kubectl ", "curl "].iter().any(|program| text.starts_with(program))
-        };
-        rows.filter_map(|(title, text)| text.map(|text| (title, text.clone(), is_command(&text)))).collect()
     }
 }

@@ -7,9 +7,10 @@ use crate::decision::prediction::Verdict;
 use crate::decision::prediction::open::Assumption;
 use crate::input::source_map::one_line;
 use crate::parse::shell::quoted;
-use crate::report::plan::Report;
 use crate::report::plan::command::{Commands, arguments};
 use crate::report::plan::deployment::Deployment;
+use crate::report::plan::{Report, rows};
+use crate::report::terminal::Detail;
 use crate::report::words::prediction::assumption;
 use crate::report::words::runbook;
 
@@ -22,21 +23,20 @@ const HEAD: &str = include_str!("script.sh");
 ///
 /// The writer fails.
 pub fn write(report: &Report, deployment: &Deployment, out: &mut impl Write) -> io::Result<()> {
-    let (word, answer) = report.headline();
-    let headline = one_line(&format!("{word}: {answer}")).into_owned();
+    let headline = one_line(&format!("{}: {}", report.headline().0.word(), report.summary())).into_owned();
     writeln!(out, "#!/bin/sh\n# {headline}")?;
     let is_go = report.verdict() == Verdict::Accepted;
     if !is_go || report.plan.steps.is_empty() {
         return writeln!(out, "printf '%s\\n' {} >&2\nexit {}", quoted(&headline), u8::from(!is_go));
     }
     let mut stated = report.assumptions.iter().filter(|it| matches!(it, Assumption::Stated(_)));
-    stated.try_for_each(|it| writeln!(out, "# Assumed: {}", one_line(&assumption(it))))?;
+    stated.try_for_each(|it| writeln!(out, "# Assumes: {}", one_line(&assumption(it))))?;
     let commands = Commands { config: "\"$config\"".to_owned(), ..report.commands(deployment) };
     writeln!(out, "{HEAD}\nconfig={}\nconfig=${{PLAN_CONFIG:-$config}}\n", quoted(&report.configuration))?;
     writeln!(out, "# expect SECONDS CONDITION...\nexpect() {{")?;
     writeln!(
         out,
-        "    patrolint wait {} --timeout \"$@\" || stop 'the cluster differs from the plan'\n}}",
+        "    patrolint wait {} --timeout \"$@\" || stop 'the cluster is not in the state that the plan expects'\n}}",
         commands.live()
     )?;
     commands.access(&report.plan.steps).iter().try_for_each(|command| writeln!(out, "reach {command}"))?;
@@ -44,12 +44,12 @@ pub fn write(report: &Report, deployment: &Deployment, out: &mut impl Write) -> 
     for (index, step) in report.plan.steps.iter().enumerate() {
         let action @ Action { verb, subject, value } = &step.action;
         writeln!(out)?;
-        let remarks = report
-            .rows(index, step, deployment)
-            .into_iter()
-            .filter(|(title, _, is_command)| !is_command || *title == "Go back");
-        remarks.into_iter().try_for_each(|(title, text, _)| writeln!(out, "# {title}: {}", one_line(&text)))?;
-        let warning = if step.loses.is_some() { " (CAN LOSE acknowledged commits)" } else { "" };
+        for row in rows::of(report, index, deployment, Detail::Full) {
+            if !row.is_command() || row.title == rows::ROLLBACK {
+                writeln!(out, "# {}: {}", row.title, one_line(&row.text))?;
+            }
+        }
+        let warning = if step.loses.is_some() { " (can cause DATA LOSS)" } else { "" };
         writeln!(
             out,
             "if begin {} {}; then",
@@ -62,7 +62,7 @@ pub fn write(report: &Report, deployment: &Deployment, out: &mut impl Write) -> 
         if let Some(guard) = commands.guard(action) {
             writeln!(
                 out,
-                "    {guard} --quiet --wait-for accepted --timeout {patience} || stop 'Patroni would refuse'"
+                "    {guard} --quiet --wait-for accepted --timeout {patience} || stop 'the request would be refused, or is not known to be safe'"
             )?;
         }
         commands.checkpoint(step).into_iter().try_for_each(|command| writeln!(out, "    prepare {command}"))?;
@@ -72,7 +72,7 @@ pub fn write(report: &Report, deployment: &Deployment, out: &mut impl Write) -> 
                 let usual = commands.of(action, step).unwrap_or_else(|| "manually".to_owned());
                 format!("on_host {} {} {} {usual}", verb.name(), quoted(subject), quoted(value))
             });
-            writeln!(out, "    {command} || stop 'it failed'")?;
+            writeln!(out, "    {command} || stop 'the command failed or was not confirmed'")?;
         }
         before = commands.observable(&step.after);
         writeln!(out, "    expect \"${{PLAN_TIMEOUT:-1800}}\" {}\nfi", arguments(&before))?;
@@ -81,5 +81,8 @@ pub fn write(report: &Report, deployment: &Deployment, out: &mut impl Write) -> 
         // The steps are done, so what it finds is information.
         writeln!(out, "\n[ -z \"$execute\" ] || patrolint status {} || true", commands.live())?;
     }
-    writeln!(out, "\nif [ -n \"$execute\" ]; then echo 'Done.'; else echo 'Nothing was changed: add --execute.'; fi")
+    writeln!(
+        out,
+        "\nif [ -n \"$execute\" ]; then echo 'Done.'; else echo 'Nothing was changed. Add --execute to run the steps.'; fi"
+    )
 }

@@ -1,26 +1,27 @@
 #
-#   sh THIS_FILE                           lists the steps, and changes nothing
-#   sh THIS_FILE --execute [--from STEP]   carries them out, and stops where the cluster differs from the plan
+#   sh THIS_FILE                           lists the steps (dry run)
+#   sh THIS_FILE --execute [--from STEP]   runs them, and stops if the cluster differs from the plan
 #
-# PLAN_CONFIG    Patroni's configuration on this host
-# PLAN_TIMEOUT   how many seconds a step may take; default: 1800
-# PLAN_PATIENCE  for how many seconds the cluster may differ before a step; default: 60
-# PLAN_HOOK      a program for all that patronictl does not do, in place of ssh and of questions: PLAN_HOOK VERB SUBJECT VALUE
+# PLAN_CONFIG    path of Patroni's configuration file on this host
+# PLAN_TIMEOUT   seconds to wait for a step to finish (default 1800)
+# PLAN_PATIENCE  seconds to wait for the expected state before a step (default 60)
+# PLAN_HOOK      program that replaces ssh and the manual steps; called as PLAN_HOOK VERB SUBJECT VALUE
 set -eu
 
 execute='' from=1 step=0
 while [ $# -gt 0 ]; do
     case $1 in
         --execute) execute=yes ;;
-        --from) from=${2:?a step is missing} && shift ;;
+        --from) from=${2:?--from needs a step number} && shift ;;
         *) echo "usage: $0 [--execute] [--from STEP]" >&2 && exit 2 ;;
     esac
     shift
 done
-case $from in *[!0-9]*) echo "--from takes the number of a step" >&2 && exit 2 ;; esac
+case $from in *[!0-9]*) echo "--from needs a step number" >&2 && exit 2 ;; esac
 
 stop() {
-    echo "STOPPED at step $step: $1. No further step was taken." >&2
+    echo "STOPPED at step $step: $1. No later step was run." >&2
+    echo "Check the cluster with patrolint status. To continue, add --from and the first step that is not done." >&2
     exit 1
 }
 
@@ -32,13 +33,13 @@ begin() {
 
 # manually: lets the operator do it.
 manually() {
-    printf 'Do this now, then type "done": '
+    printf 'Do this step manually, then type "done": '
     read -r answer && [ "$answer" = 'done' ]
 }
 
 # reach COMMAND...: tries ssh and sudo before the first step. A later run may have to start a host that is down.
 reach() {
-    [ -z "$execute" ] || [ -n "${PLAN_HOOK:-}" ] || [ "$from" -gt 1 ] || "$@" >/dev/null || stop "this failed: $*"
+    [ -z "$execute" ] || [ -n "${PLAN_HOOK:-}" ] || [ "$from" -gt 1 ] || "$@" >/dev/null || stop "the test of ssh and sudo failed ($*)"
 }
 
 # prepare COMMAND...: shortens the step, which is safe without it. A hook replaces ssh, so it is left out then.

@@ -1,97 +1,133 @@
 //! A plan for people.
 
-use crate::decision::prediction::Verdict;
+use crate::decision::plan::action::Verb;
 use crate::input::source_map::one_line;
+use crate::report::caveats;
 use crate::report::document::{Document, Role};
+use crate::report::headline::Headline;
 use crate::report::palette::Tone;
-use crate::report::plan::Report;
 use crate::report::plan::deployment::Deployment;
-use crate::report::readiness::Readiness;
+use crate::report::plan::{Report, rows};
+use crate::report::readiness::{PASSED, Readiness};
 use crate::report::terminal::Detail;
 use crate::report::words::plan as words;
 use crate::report::words::prediction::seen;
 use crate::report::words::runbook;
 use crate::rules::finding::Severity;
 
+/// Where the titles begin and how wide they are, for the plan and for a step.
+const PLAN_TITLES: (usize, usize) = (2, 12);
+const STEP_TITLES: (usize, usize) = (5, 12);
+
+type Field = (&'static str, String);
+
 /// The verdict, and each step with its commands.
 pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness, detail: Detail) -> Document<'static> {
-    let ((word, answer), mut out) = (report.headline(), Document::default());
-    let tone = match report.verdict() {
-        Verdict::Accepted => Tone::Good,
-        Verdict::Refused => Tone::Bad,
-        Verdict::Depends => Tone::Open,
-    };
-    // The blockers follow in full, so their codes are enough here.
-    let blockers = report.findings().into_iter().filter(|(blocks, _)| *blocks && detail != Detail::Brief);
-    let answer =
-        blockers.fold(answer, |answer, (_, finding)| answer.replace(&format!(": {} (", finding.message), " ("));
-    out.verdict(tone.of(word), &one_line(&answer));
-    let checks = readiness.rows(detail).into_iter().map(|(title, text)| (title, text, false));
+    let ((headline, answer), mut out) = (report.headline(), Document::default());
+    out.titles = PLAN_TITLES;
     if detail == Detail::Brief {
-        add(&mut out, 2, checks.collect());
+        out.verdict(headline.cell(), &one_line(&report.summary()));
+        add_fields(readiness.rows(detail), &mut out);
         return out;
     }
-    let preface = preface(report);
-    let before = report.commands(deployment).wait(&report.plan.before).filter(|_| !report.plan.steps.is_empty());
-    let before = report.commands(deployment).access(&report.plan.steps).into_iter().chain(before);
-    let preface: Vec<_> = preface.into_iter().chain(checks).chain(before.map(|it| ("Before", it, true))).collect();
+    out.verdict(headline.cell(), &one_line(&answer));
+    let mut preface = [notes(report), findings(report), readiness.rows(detail)].concat();
+    preface.retain(|(title, _)| *title != PASSED || headline != Headline::Go || detail == Detail::Full);
+    if detail != Detail::Full {
+        preface.extend(caveats::doubts(&report.seen).map(|text| ("Risk", text)));
+        preface.extend(caveats::assumptions(&report.assumptions, detail).into_iter().map(|text| ("Assumes", text)));
+    }
+    preface.extend(next_action(report));
+    for dependency in &report.depends_on {
+        out.gap();
+        caveats::add_missing(&dependency.missing, &mut out);
+    }
+    let is_short = preface.is_empty() && report.plan.steps.len() == 1;
     if !preface.is_empty() {
         out.gap();
-        add(&mut out, 2, preface);
+        add_fields(preface, &mut out);
     }
-    if report.plan.obstacle.is_some() && !report.plan.steps.is_empty() {
+    // Steps that rest on a guess must not be followed.
+    if headline != Headline::Undetermined || detail == Detail::Full {
+        for index in 0..report.plan.steps.len() {
+            if !is_short {
+                out.gap();
+            }
+            add_step(report, index, deployment, detail, &mut out);
+        }
+    }
+    if detail == Detail::Full {
         out.gap();
-        out.heading(2, "The smallest change that makes a safe order; plan again after it");
+        out.field("Evidence", &*one_line(&format!("{}.", seen(&report.seen).join("; "))));
+        add_fields(report.assumed().map(|text| ("Assumes", format!("{text}."))).collect(), &mut out);
     }
-    for (index, step) in report.plan.steps.iter().enumerate() {
-        let title = Tone::Bold.of(one_line(&runbook::title(&step.action, deployment)));
-        out.gap();
-        out.line(Role::Heading, 0, format!("{:>3}  ", report.number(index)), Some(5), title);
-        add(&mut out, 5, report.rows(index, step, deployment));
-    }
-    out.gap();
-    out.heading(2, "Evidence");
-    add(&mut out, 2, evidence(report));
     out
 }
 
-fn add(out: &mut Document<'_>, indent: usize, rows: Vec<(&str, String, bool)>) {
-    out.titles = (indent, 11);
+fn add_fields(fields: Vec<Field>, out: &mut Document<'_>) {
     let mut last = "";
-    for (title, text, is_command) in rows {
-        let is_continued = std::mem::replace(&mut last, title) == title
-            && ["Before", "Verify", "Unsafe if", "Passed", "Skipped"].contains(&title);
-        let title = if is_continued { "" } else { title };
-        match is_command {
-            true => out.command(title, &one_line(&text)),
-            false => out.field(title, &*one_line(&text)),
-        }
+    for (title, text) in fields {
+        let is_continued =
+            std::mem::replace(&mut last, title) == title && [PASSED, "Skipped", "Assumes"].contains(&title);
+        out.field(if is_continued { "" } else { title }, &*one_line(&text));
     }
 }
 
-fn preface(report: &Report) -> Vec<(&'static str, String, bool)> {
-    let progress = report
-        .progress
-        .iter()
-        .filter(|it| it.differences.is_empty())
-        .map(|it| ("Progress", words::progress(it), false));
-    let unknown = report.unknown().map(|text| ("Unknown", text, false));
-    let findings = report.findings().into_iter().flat_map(|(blocks, finding)| {
-        let title = match finding.severity {
-            _ if blocks => "Blocker",
-            Severity::Error => "Error now",
-            _ => "Warning",
-        };
-        let fix = finding.help.iter().map(|help| ("", format!("Fix: {help}"), false));
-        [(title, format!("{} {}", finding.code, finding.message), false)].into_iter().chain(fix)
-    });
-    let is_up = |name: &&String| report.plan.before.iter().any(|it| it.to_string() == format!("{name}.state=up"));
-    let needless = report.plan.goal.reinitialised().filter(is_up);
-    let needless = needless.map(|name| ("Note", format!("{name} is streaming, so it may not need a new copy"), false));
-    progress.chain(unknown).chain(needless).chain(findings).collect()
+fn add_step(report: &Report, index: usize, deployment: &Deployment, detail: Detail, out: &mut Document<'_>) {
+    let step = &report.plan.steps[index];
+    let title = Tone::Bold.of(one_line(&runbook::title(&step.action, deployment)));
+    let hint =
+        if step.action.verb == Verb::Switchover && detail != Detail::Full { " (-v adds follow-up checks)" } else { "" };
+    out.line(Role::Heading, 0, format!("{:>3}  ", report.number(index)), Some(5), [title, Tone::Faint.of(hint)]);
+    out.titles = STEP_TITLES;
+    let mut last = "";
+    for row in rows::of(report, index, deployment, detail) {
+        let title = if std::mem::replace(&mut last, row.title) == row.title { "" } else { row.title };
+        if row.is_command() {
+            out.command(title, &one_line(&row.text));
+        } else {
+            out.field(title, &*one_line(&row.text));
+        }
+    }
+    out.titles = PLAN_TITLES;
 }
 
-fn evidence(report: &Report) -> Vec<(&'static str, String, bool)> {
-    let assumed = report.assumed().map(|text| ("Assumed", text, false));
-    [("Seen", seen(&report.seen).join("; "), false)].into_iter().chain(assumed).collect()
+fn notes(report: &Report) -> Vec<Field> {
+    let progress = report.progress.iter().filter(|it| it.differences.is_empty() && it.total > 0);
+    let is_up = |name: &&String| report.plan.before.iter().any(|it| it.to_string() == format!("{name}.state=up"));
+    let needless = report.plan.goal.reinitialised().filter(|name| is_up(name) && report.plan.obstacle.is_none());
+    let needless = needless.map(|name| ("Note", format!("{name} is streaming, so it may not need a reinit.")));
+    progress.map(|it| ("Progress", words::progress(it))).chain(needless).collect()
+}
+
+/// The blockers, and then the warnings.
+fn findings(report: &Report) -> Vec<Field> {
+    let findings = report.findings();
+    let mut fields = Vec::new();
+    if let Some(objection) = report.objection() {
+        if !report.depends_on.is_empty() {
+            fields.push(("Blocker", format!("The known facts suggest that {}.", objection.cause)));
+        }
+        let is_new = |text: &String| !findings.iter().any(|(_, finding)| text.contains(&finding.message));
+        fields.extend(objection.details.into_iter().filter(is_new).map(|text| ("Blocker", text)));
+    }
+    for (blocks, finding) in findings {
+        let title = match finding.severity {
+            _ if blocks => "Blocker",
+            Severity::Error => "Error",
+            _ => "Warning",
+        };
+        let note = if title == "Error" && report.depends_on.is_empty() { " This does not block the plan." } else { "" };
+        fields.push((title, format!("{} ({}).{note}", finding.message, finding.code)));
+        fields.extend(finding.help.iter().map(|help| ("", format!("Fix: {help}"))));
+    }
+    fields
+}
+
+/// What to do about a no-go.
+fn next_action(report: &Report) -> Option<Field> {
+    let objection = report.objection().filter(|_| report.depends_on.is_empty())?;
+    let is_astray = report.progress.as_ref().is_some_and(|it| !it.differences.is_empty());
+    let has_steps = !is_astray && !report.plan.steps.is_empty();
+    Some(("What to do", if has_steps { "Do this first, then plan again:".to_owned() } else { objection.remedy }))
 }

@@ -18,6 +18,7 @@ use crate::report::voided;
 use crate::report::words::prediction::ailment;
 use crate::report::words::prediction::{assumption, how_to_tell, missing, otherwise, seen};
 use crate::report::words::quorum as words;
+use crate::report::words::quorum_advice::suggestion;
 
 /// Version of the form; it grows when a field changes its meaning or goes.
 const SCHEMA_VERSION: u32 = 1;
@@ -314,8 +315,8 @@ fn document<'a>(report: &'a QuorumReport<'a>) -> Document<'a> {
 
 fn advice(advice: &Advice, situation: &Situation<'_>) -> AdviceDocument {
     let world = &situation.world;
-    let (what, command) = words::advice(advice, &world.scope, world.group, world.nodes.len());
-    AdviceDocument { what, command }
+    let suggestion = suggestion(advice, &world.scope, world.group, world.nodes.len());
+    AdviceDocument { what: suggestion.text(), command: suggestion.command }
 }
 
 fn assumptions(report: &QuorumReport<'_>) -> Vec<AssumptionDocument> {
@@ -336,7 +337,7 @@ fn member<'a>(report: &QuorumReport<'_>, seat: &Seat<'a>) -> MemberDocument<'a> 
         dcs: StandingDocument {
             counts: !servers.is_empty(),
             because: match servers.as_slice() {
-                [] => "the DCS has servers of its own, and none is known to run on this host".to_owned(),
+                [] => "no DCS server is known to run on this host".to_owned(),
                 servers => format!("its host runs {}", servers.join(", ")),
             },
             reasons: Vec::new(),

@@ -12,7 +12,7 @@ use crate::report::words::quorum as words;
 pub fn votes(report: &QuorumReport<'_>, [commit, election]: [String; 2], seats: &[Seat<'_>]) -> Picture {
     let row = |counts: fn(&Seat<'_>) -> bool| {
         let state = |seat: &Seat<'_>| match counts(seat) {
-            _ if seat.role == Role::Leader => Cell::new("leads"),
+            _ if seat.role == Role::Leader => Cell::new("leader"),
             true => Tone::Good.of("counts"),
             false => Tone::Open.of("does not count"),
         };
@@ -29,16 +29,16 @@ pub fn margins(report: &QuorumReport<'_>) -> Option<Picture> {
         let state = |lost| match Some(lost) <= tolerance.of_property(property) {
             true if property == Property::Commits && !report.commits.behind().is_empty() => Tone::Open.of("see PTL335"),
             true => Tone::Good.of("holds"),
-            false => Tone::Bad.of(if lost == 0 { "is broken" } else { "can break" }),
+            false => Tone::Bad.of(if lost == 0 { "broken now" } else { "at risk" }),
         };
-        let tiles = (0..members).map(|lost| [Cell::new(format!("{lost} lost")), state(lost)]);
+        let tiles = (0..members).map(|lost| [Cell::new(format!("{lost} down")), state(lost)]);
         (words::property(property).to_owned(), tiles.collect())
     };
     let applies = |property: &Property| !report.situation.config.standby_cluster || *property == Property::Failover;
-    Some(picture(report, "Margins", Property::ALL.into_iter().filter(applies).map(row).collect()))
+    Some(picture(report, "Fault tolerance", Property::ALL.into_iter().filter(applies).map(row).collect()))
 }
 
 fn picture(report: &QuorumReport<'_>, title: &str, rows: Vec<(String, Vec<[Cell; 2]>)>) -> Picture {
-    let doubt = if report.missing.is_empty() { "" } else { ", uncertain: the input lacks a fact" };
+    let doubt = if report.missing.is_empty() { "" } else { " (uncertain, because a fact is missing)" };
     Picture { title: format!("{title}{doubt}"), shape: Shape::Rows(rows) }
 }

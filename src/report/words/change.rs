@@ -13,125 +13,138 @@ use crate::parse::python;
 use crate::parse::shell::quoted;
 use crate::report::configuration;
 use crate::report::configuration::scalar::scalar;
+use crate::report::terminal::{counted, listed};
+use crate::report::words::phrase::exact_wal_size;
 use crate::report::words::quorum::{property, tolerated, written};
 
-/// What a change costs or brings, as a sentence without its period.
+/// What a change costs or brings, in whole sentences.
 pub fn consequence(consequence: &Consequence) -> String {
     use Turned::{Off, On};
     match consequence {
-        Consequence::Stuck => "the leader cannot complete the change".to_owned(),
+        Consequence::Stuck => "The leader could not complete the change.".to_owned(),
         Consequence::StandbyCluster(On) => {
-            "the cluster is demoted to a standby cluster: writes stop, and commits that the primary cluster lacks are discarded".to_owned()
+            "The cluster would be demoted to a standby cluster. Writes would stop, and commits that the primary cluster lacks would be discarded.".to_owned()
         },
         Consequence::StandbyCluster(Off) => {
-            "the standby leader is promoted in its next HA loop, on a new timeline: this cluster accepts writes and no longer follows \
-             the primary cluster"
+            "The standby leader would be promoted in its next HA loop, on a new timeline. This cluster would accept writes and stop following \
+             the primary cluster."
                 .to_owned()
         }
         Consequence::Demotion(Demotion { leader, is_clean, is_paused, keeps_sync }) => {
-            let when = if *is_paused { "once the cluster is resumed" } else { "in its next HA loop" };
+            let when = if *is_paused { "Once the cluster is resumed" } else { "In its next HA loop" };
             let how = match is_clean {
-                true => "shuts PostgreSQL down cleanly; unless it archives WAL it releases the leader key, and any member that has caught up \
+                true => "would shut PostgreSQL down cleanly. Unless it archives WAL, it releases the leader key, and any member that has caught up \
                          can become the standby leader",
-                false => "stops PostgreSQL without a checkpoint, keeps the leader key, and becomes the standby leader",
+                false => "would stop PostgreSQL without a checkpoint, keep the leader key and become the standby leader",
             };
-            let sync = if *keeps_sync { "; /sync stays as it is until the cluster is promoted again" } else { "" };
-            format!("{when} {leader} {how}{sync}")
+            let sync = if *keeps_sync { " /sync stays unchanged until the cluster is promoted again." } else { "" };
+            format!("{when}, {leader} {how}.{sync}")
         }
-        Consequence::Rewinds(true) => "a member with WAL that the primary cluster lacks is rewound by pg_rewind".to_owned(),
+        Consequence::Rewinds(true) => "pg_rewind would discard any WAL that the primary cluster lacks.".to_owned(),
         Consequence::Rewinds(false) => {
-            "use_pg_rewind is off: a member with WAL that the primary cluster lacks cannot follow it, and requires a new copy".to_owned()
+            "use_pg_rewind is off, so a member with WAL that the primary cluster lacks would need a reinit.".to_owned()
         }
-        Consequence::Pause(On) => "automatic failover is paused".to_owned(),
-        Consequence::Pause(Off) => "automatic failover is resumed".to_owned(),
-        Consequence::SynchronousMode(On) => "commits wait for standbys".to_owned(),
+        Consequence::Pause(On) => "Automatic failover would be paused.".to_owned(),
+        Consequence::Pause(Off) => "Automatic failover would resume.".to_owned(),
+        Consequence::SynchronousMode(On) => "Commits would wait for standbys.".to_owned(),
         Consequence::SynchronousMode(Off) => {
-            "commits no longer wait for standbys: a failover can lose acknowledged commits".to_owned()
+            "Commits would not wait for standbys, so a failover could cause data loss.".to_owned()
         }
         Consequence::Margin { property, before, after, members } => margin(*property, *before, *after, *members),
         Consequence::WritesContinue { loop_wait_seconds } => {
-            format!("writes continue after the leader's next HA loop, within {loop_wait_seconds} s (loop_wait)")
+            format!("If you apply this, writes resume within {loop_wait_seconds} s (loop_wait).")
         }
         Consequence::Durability(name, Off) => {
-            format!("acknowledged commits can be lost when a host crashes ({name})")
+            format!("A host crash could cause data loss ({name}).")
         }
-        Consequence::Durability(name, On) => format!("acknowledged commits survive the crash of a host ({name})"),
-        Consequence::Strict(On) => "writes stop when no standby is left (synchronous_mode_strict)".to_owned(),
+        Consequence::Durability(name, On) => format!("Acknowledged commits would survive a host crash ({name})."),
+        Consequence::Strict(On) => "Commits would block if no standby is left (synchronous_mode_strict).".to_owned(),
         Consequence::Strict(Off) => {
-            "when no standby is left, the leader acknowledges commits alone (synchronous_mode_strict)".to_owned()
+            "If no standby is left, commits would exist only on the leader (synchronous_mode_strict).".to_owned()
         }
         Consequence::Failsafe(On) => {
-            "writes continue without the DCS while all members answer (failsafe_mode)".to_owned()
+            "Writes would continue during a DCS outage, as long as all members respond (failsafe_mode).".to_owned()
         }
-        Consequence::Failsafe(Off) => "writes stop when the DCS is lost (failsafe_mode)".to_owned(),
+        Consequence::Failsafe(Off) => "Writes would stop during a DCS outage (failsafe_mode).".to_owned(),
         Consequence::LagAllowed { before, after } => format!(
-            "a failover can lose up to {after} bytes of WAL known to be missing, instead of {before} \
-             (maximum_lag_on_failover)"
+            "A replica could be promoted while missing up to {} of WAL instead of {} (maximum_lag_on_failover).", exact_wal_size(*after), exact_wal_size(*before)
         ),
         Consequence::FailoverDelay { before, after } => format!(
-            "after a crash of the leader a failover begins within {after} s instead of {before} s (ttl + loop_wait)"
+            "If the leader crashes, failover would begin within {after} s instead of {before} s (ttl + loop_wait)."
         ),
         Consequence::WeakerMeanwhile(properties) => {
-            let names: Vec<&str> = properties.iter().map(|it| self::property(*it)).collect();
-            format!("weaker on the way: {}", names.join(", "))
+            let harm = |property: &Property| match property {
+                Property::Commits => "lose data".to_owned(),
+                Property::Failover => "prevent a failover".to_owned(),
+                Property::Writes => "stop writes".to_owned(),
+            };
+            let harms: Vec<String> = properties.iter().map(harm).collect();
+            format!("Fault tolerance would drop briefly during the change, so a failure at that moment could {}.", harms.join(" or "))
         }
     }
 }
 
 fn margin(property: Property, before: Option<usize>, after: Option<usize>, members: usize) -> String {
-    let is_whole = |number: Option<usize>| number.is_some_and(|number| members <= number);
-    let name = self::property(property);
     match (property, after) {
-        (Property::Commits, None | Some(0)) => "a failover can lose acknowledged commits".to_owned(),
-        (Property::Commits, _) if is_whole(after) => "no failover loses acknowledged commits".to_owned(),
-        (Property::Failover, None) => "no member can take over".to_owned(),
-        (_, None) => format!("{name} stop at once"),
-        (_, Some(0)) => format!("the loss of one member can stop {name}"),
-        _ => {
-            let verb = if property == Property::Failover { "survives" } else { "survive" };
-            let before = if before < Some(1) { "none".to_owned() } else { tolerated(before, members) };
-            format!("{name} {verb} the loss of {} instead of {before}", tolerated(after, members))
+        (Property::Commits, None | Some(0)) => "A failover could cause data loss.".to_owned(),
+        (Property::Commits, Some(after)) if members <= after => {
+            "A failover would no longer cause data loss.".to_owned()
         }
+        (Property::Commits, Some(after)) => format!(
+            "There would be no data loss with up to {} (at present: {}).",
+            counted(after, "failed member"),
+            tolerated(before, members)
+        ),
+        (Property::Failover, None) => "No member could be promoted.".to_owned(),
+        (Property::Writes, None) => "Writes would stop immediately.".to_owned(),
+        (_, Some(0)) => format!("One failed member could stop {}.", self::property(property)),
+        (Property::Failover, Some(after)) => tolerance("Automatic failover", before, after),
+        (Property::Writes, Some(after)) => tolerance("Writes", before, after),
     }
+}
+
+/// That the subject would tolerate a different number of failed members.
+pub fn tolerance(subject: &str, before: Option<usize>, after: usize) -> String {
+    format!("{subject} would tolerate {} instead of {}.", counted(after, "failed member"), before.unwrap_or(0))
 }
 
 /// Why nothing comes of a change.
 pub fn reason(reason: &Reason, sources: &SourceMap) -> String {
     match reason {
         Reason::Unused(because) => configuration::because(because, sources, ""),
-        Reason::UnknownKey => "no release of Patroni reads this key".to_owned(),
+        Reason::UnknownKey => "no Patroni version reads this key".to_owned(),
         Reason::OtherReleases(releases) => {
-            format!("this release does not read it ({})", releases_text(releases))
+            format!("this Patroni version does not read it ({})", releases_text(releases))
         }
-        Reason::SameValue => "the same to PostgreSQL".to_owned(),
+        Reason::SameValue => "PostgreSQL treats both values as equal".to_owned(),
         Reason::LeftOut => "Patroni leaves it out of postgresql.conf".to_owned(),
-        Reason::Preset => "PostgreSQL does not read it from a configuration".to_owned(),
+        Reason::Preset => "this PostgreSQL parameter is read-only".to_owned(),
     }
 }
 
 /// What a change takes until it counts.
 pub fn effect(change: &Change, sources: &SourceMap) -> String {
     match &change.effect {
-        Effect::RestartPatroni => "restart of Patroni".to_owned(),
-        Effect::RestartPostgresql(_) => "restart of PostgreSQL, pending until then in patronictl list".to_owned(),
+        Effect::RestartPatroni => "Needs a Patroni restart".to_owned(),
+        Effect::RestartPostgresql(_) => "Needs a PostgreSQL restart".to_owned(),
         Effect::Standbys(restarts) => {
             let how = match restarts {
-                Some(true) => "Patroni restarts PostgreSQL on standbys by itself",
-                Some(false) => "Patroni reloads PostgreSQL on standbys by itself",
-                None => "Patroni reloads or restarts PostgreSQL on standbys by itself, by its version",
+                Some(true) => "Patroni restarts PostgreSQL on standbys automatically",
+                Some(false) => "Patroni reloads PostgreSQL on standbys automatically",
+                None => "Patroni reloads or restarts PostgreSQL on standbys automatically, depending on its version",
             };
             match change.place {
                 Place::Dynamic => how.to_owned(),
-                Place::Local => format!("reload; then {how}"),
+                Place::Local => format!("Needs a reload, after which {how}"),
             }
         }
-        Effect::Reload => "reload".to_owned(),
-        Effect::Live => "live: next HA loop".to_owned(),
+        Effect::Reload => "Needs a reload".to_owned(),
+        Effect::Live => "Takes effect in the next HA loop".to_owned(),
         Effect::Bootstrap => match change.path.first().is_some_and(|first| first == "bootstrap") {
-            true => "nothing until a cluster is initialised".to_owned(),
-            false => "when a replica is created next".to_owned(),
+            true => "Applies only when a new cluster is initialized".to_owned(),
+            false => "Applies when the next replica is created".to_owned(),
         },
-        Effect::Nothing(why) => format!("none: {}", reason(why, sources)),
+        Effect::Nothing(why) => format!("Has no effect ({})", reason(why, sources)),
     }
 }
 
@@ -139,27 +152,25 @@ pub fn effect(change: &Change, sources: &SourceMap) -> String {
 pub fn remark(remark: &Remark, sources: &SourceMap) -> String {
     match remark {
         Remark::Written(value, because) => {
-            format!("{} is written, {}", scalar(value), configuration::because(because, sources, ""))
+            format!("configured as {}, {}", scalar(value), configuration::because(because, sources, ""))
         }
         Remark::MovedToRecovery => "Patroni moves it to postgresql.recovery_conf".to_owned(),
-        Remark::ContextUnknown => {
-            "a restart of PostgreSQL if the context that its extension gives it in pg_settings is postmaster".to_owned()
-        }
-        Remark::NewValueLeftOut => "Patroni leaves the new value out: PostgreSQL's default applies".to_owned(),
-        Remark::OutOfRange(value) => format!("out of range: Patroni writes {} instead", python::str(value)),
+        Remark::ContextUnknown => "needs a PostgreSQL restart if its context in pg_settings is postmaster".to_owned(),
+        Remark::NewValueLeftOut => "Patroni drops the new value, so PostgreSQL's default applies".to_owned(),
+        Remark::OutOfRange(value) => format!("out of range, so Patroni writes {} instead", python::str(value)),
         Remark::RestartIn(versions) => {
             let versions: Vec<String> = versions.iter().map(|(first, last)| format!("{first} to {last}")).collect();
-            format!("a restart of PostgreSQL {}", versions.join(", "))
+            format!("needs a restart on PostgreSQL {}", versions.join(", "))
         }
         Remark::NewSessions => "only for new sessions".to_owned(),
-        Remark::DynamicStays => "/config in the DCS stays as it is".to_owned(),
+        Remark::DynamicStays => "this does not change the dynamic configuration".to_owned(),
     }
 }
 
 /// What brings a state on the way about.
 pub fn event(event: &Event) -> String {
     match event {
-        Event::InForce => "the change is in force".to_owned(),
+        Event::InForce => "the new settings take effect".to_owned(),
         Event::Writes(what) => written(what),
         Event::RemovesKey => "/sync is removed".to_owned(),
     }
@@ -170,9 +181,9 @@ pub fn meanwhile(state: &State, members: usize) -> String {
     let Some(tolerance) = state.tolerance.filter(|_| !state.weaker.is_empty()) else { return String::new() };
     let parts = state.weaker.iter().map(|it| {
         let survived = tolerated(tolerance.of_property(*it), members);
-        format!("{} {survived}", property(*it))
+        format!("{survived} for {}", property(*it))
     });
-    format!("; losses survived until the next write: {}", parts.collect::<Vec<_>>().join(", "))
+    format!(" Failures tolerated until the next change: {}.", listed(&parts.collect::<Vec<_>>()))
 }
 
 /// How replication is configured.
@@ -188,7 +199,7 @@ pub fn posture(posture: &Posture) -> String {
 pub fn not_followed(why: &NotFollowed) -> String {
     match why {
         NotFollowed::NoMembers => "the input contains no DCS dump with the members of the cluster".to_owned(),
-        NotFollowed::SeveralClusters => "the input contains several clusters: select one with --scope".to_owned(),
+        NotFollowed::SeveralClusters => "the input contains several clusters (select one with --scope)".to_owned(),
         NotFollowed::Unloadable(raised) => format!("Patroni itself cannot load the keys in the DCS: {raised}"),
     }
 }
@@ -199,29 +210,29 @@ pub fn step(step: &Step, scope: &str, edit: Option<&str>) -> (String, Option<Str
     match step {
         Step::EditDynamic => {
             let command = format!("patronictl edit-config {scope} {}", edit.unwrap_or_default()).trim_end().to_owned();
-            ("change the dynamic configuration; every node reads it in its next HA loop".to_owned(), Some(command))
+            ("Change the dynamic configuration.".to_owned(), Some(command))
         }
         Step::Reload(nodes) => (
-            format!("install the new configuration on {}, then reload Patroni there", nodes.join(", ")),
+            format!("Install the new configuration on {}, then reload Patroni.", nodes.join(", ")),
             Some(format!("patronictl reload {scope} {}", arguments(nodes))),
         ),
         Step::RestartPatroni { nodes, leader_last, of_files, of_environment } => {
             let news = [("configuration", of_files), ("environment", of_environment)];
             let news = news.iter().filter(|(_, nodes)| !nodes.is_empty());
             let install: String =
-                news.map(|(what, nodes)| format!("install the new {what} on {}, then ", nodes.join(", "))).collect();
+                news.map(|(what, nodes)| format!("Install the new {what} on {}. ", nodes.join(", "))).collect();
             let last = leader_last.as_ref().map_or_else(String::new, |leader| {
-                format!(", one after the other, the leader {leader} last and after a switchover")
+                format!(", one at a time. Restart the leader {leader} last, after a switchover")
             });
             let what = format!(
-                "{install}restart Patroni on {}{last}; it stops PostgreSQL with it unless the cluster is paused",
+                "{install}Restart Patroni on {}{last}. This also restarts PostgreSQL, unless the cluster is paused.",
                 nodes.join(", ")
             );
             (what, Some("systemctl restart patroni".to_owned()))
         }
         Step::Split { growing, shrinking } => {
             let what = format!(
-                "split it into two changes: restart the standbys first for what grows ({}), the primary first for what shrinks ({})",
+                "Split this into two changes. To raise {}, restart the standbys first. To lower {}, restart the primary first.",
                 growing.join(", "),
                 shrinking.join(", ")
             );
@@ -231,18 +242,20 @@ pub fn step(step: &Step, scope: &str, edit: Option<&str>) -> (String, Option<Str
             let (whom, how) = match turn {
                 Turn::Any => (nodes.join(", "), ""),
                 Turn::StandbysBeforePrimary => (nodes.join(", "), ", the standbys before the primary"),
-                Turn::PrimaryFirst => ("the primary".to_owned(), " first"),
+                Turn::PrimaryFirst => ("the primary".to_owned(), " first. Writes stop until it is back"),
                 Turn::StandbysAfterPrimary => (
                     "the standbys".to_owned(),
-                    " after they have replayed that; a standby restarted earlier starts with the old value again, and its restart stays pending",
+                    " after they have replayed the primary's restart. A standby that restarts earlier keeps the old value, and its restart stays pending",
                 ),
                 Turn::StandbysFirst => (
                     "the standbys".to_owned(),
-                    " first: with a lower value than the primary they stop replay, or shut down",
+                    " first. A standby with a lower value than the primary pauses replay or shuts down",
                 ),
-                Turn::PrimaryAfterStandbys => ("the primary".to_owned(), ""),
+                Turn::PrimaryAfterStandbys => ("the primary".to_owned(), ". Writes stop until it is back"),
                 Turn::Standbys => ("the standbys".to_owned(), ""),
-                Turn::PrimaryLast => ("the primary".to_owned(), ", or switch over first"),
+                Turn::PrimaryLast => {
+                    ("the primary".to_owned(), ". Writes stop until it is back, so consider a switchover first")
+                }
             };
             let names = match (nodes.as_slice(), turn) {
                 ([], Turn::PrimaryFirst | Turn::PrimaryAfterStandbys | Turn::PrimaryLast) => "PRIMARY".to_owned(),
@@ -250,7 +263,7 @@ pub fn step(step: &Step, scope: &str, edit: Option<&str>) -> (String, Option<Str
                 (nodes, _) => arguments(nodes),
             };
             let command = format!("patronictl restart {scope} {names}").trim_end().to_owned();
-            (format!("restart PostgreSQL on {whom}{how}"), Some(command))
+            (format!("Restart PostgreSQL on {whom}{how}."), Some(command))
         }
     }
 }

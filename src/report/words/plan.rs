@@ -2,15 +2,16 @@
 
 use crate::decision::plan::Progress;
 use crate::decision::plan::action::{Action, Verb};
-use crate::decision::plan::condition::{ASPECTS, Aspect, Condition};
+use crate::decision::plan::condition::{ASPECTS, Condition};
 use crate::decision::plan::estimates::TimeAway;
 use crate::decision::plan::goal::Goal;
-use crate::decision::plan::step::{Mishap, Obstacle, Step, Writes};
+use crate::decision::plan::step::{Step, Writes};
 use crate::decision::simulation::DEMOTES_CLEANLY;
+use crate::evidence::UNNAMED;
 use crate::evidence::wal_retention::{SlotLifetime, WalRetention};
 use crate::model::time::human_duration;
 use crate::report::terminal::{any_of, listed, size};
-use crate::report::words::simulation::{exposure, seconds};
+use crate::report::words::simulation::seconds;
 
 /// What is to be done.
 pub fn goal(goal: &Goal) -> String {
@@ -24,10 +25,10 @@ pub fn goal(goal: &Goal) -> String {
         Goal::Rename(old, new) => format!("rename {old} to {new}"),
         Goal::Remove(name) => format!("remove {name}"),
         Goal::Add(name) => format!("add {name}"),
-        Goal::Dcs => "restart the servers of the DCS".to_owned(),
+        Goal::Dcs => "restart the DCS servers".to_owned(),
         Goal::SwitchSite(site) if site.members.is_empty() => "switch over".to_owned(),
         Goal::SwitchSite(site) if site.name.is_empty() => format!("switch over to {}", any_of(&site.members)),
-        Goal::SwitchSite(site) => format!("move the leader to the site {}", site.name),
+        Goal::SwitchSite(site) => format!("move the leader to site {}", site.name),
         Goal::PromoteStandbyCluster => "promote the standby cluster".to_owned(),
         Goal::DemoteToStandbyCluster(host, port) => format!("demote to a standby cluster of {host}:{port}"),
         Goal::ChangeMode(mode) => format!("change synchronous_mode to {}", mode.name()),
@@ -41,26 +42,45 @@ pub fn goal(goal: &Goal) -> String {
     }
 }
 
+/// The goal with its cluster, to follow "You can".
+pub fn task(goal: &Goal, scope: &str) -> String {
+    let cluster = if scope == UNNAMED { "the cluster".to_owned() } else { format!("cluster {scope}") };
+    match goal {
+        Goal::Pause | Goal::Resume => format!("{} {cluster}", self::goal(goal)),
+        Goal::Recover(lost) if lost.is_empty() => format!("recover {cluster}"),
+        Goal::Recover(lost) => format!("recover {cluster} without {}", listed(lost)),
+        Goal::PromoteStandbyCluster => format!("promote {cluster}"),
+        Goal::DemoteToStandbyCluster(host, port) => format!("make {cluster} a standby cluster of {host}:{port}"),
+        Goal::Restart(names) if names.is_empty() => format!("apply pending restarts in {cluster}"),
+        Goal::SwitchSite(site) if site.members.is_empty() => format!("switch over {cluster}"),
+        Goal::SwitchSite(site) if site.name.is_empty() => format!("switch {cluster} over to {}", any_of(&site.members)),
+        Goal::Add(name) => format!("add {name} to {cluster}"),
+        Goal::Remove(name) => format!("remove {name} from {cluster}"),
+        Goal::Continue(..) if goal.reinitialised().is_none() => format!("finish the plan for {cluster}"),
+        _ => format!("{} in {cluster}", self::goal(goal)),
+    }
+}
+
 /// What to do, as an imperative.
 pub fn action(Action { verb, subject, value }: &Action) -> String {
     match verb {
-        Verb::Wait => "Wait: Patroni acts by itself".to_owned(),
+        Verb::Wait => "Wait for Patroni to act on its own".to_owned(),
         Verb::CatchUp => {
-            format!("Let {subject} catch up: resume its replay if that is paused, and check its disk and its network")
+            format!("Let {subject} catch up. Resume WAL replay if it is paused, and check the disk and network")
         }
         Verb::Examine => format!(
-            "Read in PostgreSQL's log on {subject} why it does not stream; go on only if its WAL has diverged or is missing"
+            "Check the PostgreSQL log on {subject} to see why it is not streaming. Continue only if its WAL has diverged or is missing"
         ),
         Verb::Stop => format!("Stop Patroni on {subject}"),
         Verb::Start => format!("Start Patroni on {subject}"),
-        Verb::Reboot => format!("Reboot {subject}; Patroni has to start with the host"),
+        Verb::Reboot => format!("Reboot {subject} (Patroni must be enabled to start at boot)"),
         Verb::UpgradePatroni => {
             format!("Install Patroni {value} on {subject}, then run systemctl restart patroni there")
         }
         Verb::UpgradePostgres => {
             format!("Install PostgreSQL {value} on {subject}, then run systemctl start patroni there")
         }
-        Verb::Retire => format!("Keep Patroni on {subject} from starting again"),
+        Verb::Retire => format!("Disable the Patroni service on {subject}"),
         Verb::Expire => format!("Wait until the member key of {subject} has expired"),
         Verb::Rename => {
             format!("Set name: {value} in the configuration of {subject}, then run systemctl start patroni there")
@@ -69,9 +89,9 @@ pub fn action(Action { verb, subject, value }: &Action) -> String {
             format!("Configure Patroni on a new host with name: {subject} and an empty data directory, then start it")
         }
         Verb::Restart | Verb::RestartFirst => format!("Restart PostgreSQL on {subject}"),
-        Verb::RestartAgain => format!("Restart PostgreSQL on {subject} again, if that is still pending"),
-        Verb::Reinit => format!("Replace the data of {subject} by a new copy"),
-        Verb::Switchover if value.is_empty() => format!("Switch over from {subject}, without a candidate"),
+        Verb::RestartAgain => format!("Restart PostgreSQL on {subject} again if a restart is still pending"),
+        Verb::Reinit => format!("Reinitialize {subject} from a new base backup"),
+        Verb::Switchover if value.is_empty() => format!("Switch over from {subject} without naming a candidate"),
         Verb::Switchover => format!("Switch over from {subject} to {value}"),
         Verb::Failover => format!("Fail over to {subject}"),
         Verb::NoSync | Verb::NoFailover => format!(
@@ -80,16 +100,16 @@ pub fn action(Action { verb, subject, value }: &Action) -> String {
         ),
         Verb::Flush => "Cancel the scheduled switchover".to_owned(),
         Verb::RemoveRequest => {
-            "Remove the key /failover of the cluster with the client of the DCS, such as etcdctl del".to_owned()
+            "Delete the cluster's /failover key from the DCS, for example with etcdctl del".to_owned()
         }
         Verb::Pause => "Pause the cluster".to_owned(),
         Verb::Resume => "Resume the cluster".to_owned(),
         Verb::Set => format!("Set {subject} to {value}"),
-        Verb::RestartDcs if subject.is_empty() => "Restart the servers of the DCS, one after another".to_owned(),
+        Verb::RestartDcs if subject.is_empty() => "Restart the DCS servers one at a time".to_owned(),
         Verb::RestartDcs => format!("Restart the DCS server {subject}"),
-        Verb::RepairDcs => "Bring every server of the DCS back, and clear its alarms".to_owned(),
+        Verb::RepairDcs => "Bring all DCS servers back and clear their alarms".to_owned(),
         Verb::Fence => {
-            "Make sure that the source accepts no more writes, and that the standby leader has received its last WAL"
+            "Stop all writes on the source cluster, and check that the standby leader has received all of its WAL"
                 .to_owned()
         }
         Verb::PromoteCluster => "Promote the standby cluster".to_owned(),
@@ -102,55 +122,58 @@ pub fn risk(step: &Step) -> Option<String> {
     let subject = &step.action.subject;
     Some(match step.action.verb {
         Verb::Wait | Verb::CatchUp | Verb::Examine | Verb::Expire | Verb::Fence | Verb::RepairDcs => return None,
-        Verb::Stop => format!("{subject} has become the leader meanwhile, or clients still read from it"),
-        Verb::Start => format!("{subject} lost data with its host; if it cannot come back, plan again with recover --lost {subject}"),
-        Verb::Reboot if step.hosts_dcs => "the DCS has no majority without the server on this host".to_owned(),
-        Verb::Reboot | Verb::UpgradePostgres => format!("{subject} stays away longer than the leader keeps WAL for it; it then needs a new copy"),
-        Verb::UpgradePatroni => format!("the configuration does not fit the release: run patrolint check --patroni-version {} on it first", step.action.value),
-        Verb::Retire | Verb::Rename => format!("a replicatefrom tag, a permanent slot or a load balancer still names {subject}"),
-        Verb::Add => "pg_hba refuses the new host, or no WAL sender or slot is free: run patrolint check with its configuration first".to_owned(),
-        Verb::Restart | Verb::RestartFirst | Verb::RestartAgain => "PostgreSQL does not start with the new parameters".to_owned(),
-        Verb::Reinit => format!("{subject} holds commits that exist nowhere else: its data directory is deleted"),
-        Verb::Switchover => "the new leader has much WAL left to replay, or archiving hangs: writes then stop for longer".to_owned(),
-        Verb::Failover => "the former primary still runs where nobody reaches it: turn its host off first".to_owned(),
-        Verb::NoSync | Verb::NoFailover => "the tag had its value for a reason, such as a distant site or a delayed replay".to_owned(),
-        Verb::Flush | Verb::RemoveRequest => "somebody else relies on this request".to_owned(),
-        Verb::Pause => "nobody watches the cluster: while it is paused, no failover happens and no PostgreSQL is started".to_owned(),
-        Verb::Resume => "PostgreSQL was promoted or stopped manually: Patroni then demotes or starts it at once".to_owned(),
-        Verb::Set if matches!(step.action.value.as_str(), "off" | "false") => "commits must not exist on the primary alone: from now on they can".to_owned(),
-        Verb::Set => "clients depend on the present latency or number of copies of a commit".to_owned(),
-        Verb::RestartDcs => "another server of the DCS is down, or this one loses its data".to_owned(),
-        Verb::PromoteCluster => "the source still accepts writes: the two clusters then diverge".to_owned(),
-        Verb::DemoteCluster => format!("{subject} lacks commits of this cluster: they are discarded. Before Patroni {DEMOTES_CLEANLY} the primary stops without sending its last WAL"),
+        Verb::Stop => format!("Clients of {subject} are disconnected. If it has become the leader in the meantime, this causes a failover."),
+        Verb::Start => format!("If {subject} has lost its data or cannot start, run patrolint plan recover --lost {subject} instead."),
+        Verb::Reboot if step.hosts_dcs => "This host runs a DCS server. Check that the others have a majority without it.".to_owned(),
+        Verb::Reboot | Verb::UpgradePostgres => format!("If {subject} is down for too long, it needs a reinit."),
+        Verb::UpgradePatroni => format!("The new version may reject the configuration. Run patrolint check --patroni-version {} on it first.", step.action.value),
+        Verb::Retire | Verb::Rename => format!("A replicatefrom tag, a permanent slot or a load balancer may still refer to {subject}."),
+        Verb::Add => "This fails if pg_hba rejects the new host, or if no WAL sender or slot is free. Run patrolint check with the new configuration first.".to_owned(),
+        Verb::Restart | Verb::RestartFirst | Verb::RestartAgain => "PostgreSQL may fail to start with the new parameters.".to_owned(),
+        Verb::Reinit => format!("This deletes the data directory of {subject}, including any commits that exist only there."),
+        Verb::Switchover => "Heavy load, replay lag or stuck archiving adds downtime.".to_owned(),
+        Verb::Failover => "If the old primary is still running, this causes split-brain. Power off its host first.".to_owned(),
+        Verb::NoSync | Verb::NoFailover if step.action.value == "true" => format!("While {subject} has this tag, the cluster may tolerate fewer failures."),
+        Verb::NoSync | Verb::NoFailover => "If the tag predates this plan, it may have been set on purpose, for example for a remote site or a delayed replica.".to_owned(),
+        Verb::Flush | Verb::RemoveRequest => "Someone else may be relying on this request.".to_owned(),
+        Verb::Pause => "While paused, Patroni does not fail over or start PostgreSQL, so someone must watch the cluster.".to_owned(),
+        Verb::Resume => "If PostgreSQL was promoted or stopped manually, Patroni demotes or starts it immediately.".to_owned(),
+        Verb::Set if matches!(step.action.value.as_str(), "off" | "false") => "Commits may then exist only on the primary, so data loss is possible if it fails.".to_owned(),
+        Verb::Set => "This can change commit latency and the number of standbys that have each commit.".to_owned(),
+        Verb::RestartDcs => "The DCS can become unavailable if another server is down, or if this one loses its data.".to_owned(),
+        Verb::PromoteCluster => "If the source cluster still accepts writes, this causes split-brain.".to_owned(),
+        Verb::DemoteCluster => format!("Commits that have not reached {subject} are discarded. Before Patroni {DEMOTES_CLEANLY}, the primary stops without sending its last WAL."),
     })
 }
 
-/// How to go back where no single command does it; `None`: the step changes nothing that lasts.
+/// The rollback where no single command does it; `None`: the step changes nothing that lasts.
 pub fn way_back(verb: Verb) -> Option<&'static str> {
     Some(match verb {
-        Verb::UpgradePatroni | Verb::UpgradePostgres => "install the former version, and restart Patroni",
+        Verb::UpgradePatroni | Verb::UpgradePostgres => "Install the previous version and restart Patroni.",
         Verb::Restart | Verb::RestartFirst | Verb::RestartAgain => {
-            "set the former parameters, and plan the restart again"
+            "Restore the previous parameters and plan another restart."
         }
-        Verb::Reboot => "if the host does not return, stop here: the cluster runs without it",
-        Verb::Flush | Verb::RemoveRequest => "make the request again",
-        Verb::Reinit => "not possible: copy the data directory before",
-        Verb::Failover => "not possible: copy the data directory of the former primary before it joins again",
-        Verb::PromoteCluster => "plan demote-to-standby-cluster, which discards what was written here",
-        Verb::Fence => "let clients write to the source again",
+        Verb::Reboot => "If the host stays down, stop here. The cluster runs without it.",
+        Verb::Flush | Verb::RemoveRequest => "Submit the request again.",
+        Verb::Reinit => "Not possible. Back up the data directory first.",
+        Verb::Failover => "Not possible. Back up the old primary's data directory before it rejoins.",
+        Verb::PromoteCluster => {
+            "Use patrolint plan demote-to-standby-cluster. That discards everything written here since the promotion."
+        }
+        Verb::Fence => "Let clients write to the source cluster again.",
         _ => return None,
     })
 }
 
-/// What clients notice.
-pub fn writes(writes: Writes) -> String {
+/// The downtime of a step, as a sentence without its period.
+pub fn downtime(writes: Writes) -> String {
     match writes {
-        Writes::GoOn => "continue".to_owned(),
-        Writes::Pause(gap) => format!("stop for up to {} s", seconds(gap)),
-        Writes::Return(gap) => format!("are possible after up to {} s", seconds(gap)),
-        Writes::Stopped => "are still not possible".to_owned(),
-        Writes::Elsewhere => "go to the source of the standby cluster".to_owned(),
-        Writes::Unknown => "are not predicted: that requires the DCS".to_owned(),
+        Writes::GoOn => "None".to_owned(),
+        Writes::Pause(gap) => format!("Up to {} s", seconds(gap)),
+        Writes::Return(gap) => format!("Writes resume within {} s", seconds(gap)),
+        Writes::Stopped => "Writes are still down after this step".to_owned(),
+        Writes::Elsewhere => "Clients must write to the source cluster, because this is a standby cluster".to_owned(),
+        Writes::Unknown => "It cannot be predicted until the DCS is back".to_owned(),
     }
 }
 
@@ -160,32 +183,34 @@ pub fn time_away(member: &str, retention: WalRetention) -> String {
     let limit =
         retention.slot_limit_bytes.map(|bytes| format!(", up to {} of WAL (max_slot_wal_keep_size)", mebibytes(bytes)));
     let limit = limit.unwrap_or_default();
-    let kept = format!("only the last {} of WAL are kept (wal_keep_size)", mebibytes(retention.kept_bytes));
+    let kept = format!("only the last {} of WAL is kept (wal_keep_size)", mebibytes(retention.kept_bytes));
     let duration =
         |seconds: i128| if seconds % 60 == 0 { format!("{} min", seconds / 60) } else { format!("{seconds} s") };
     let slot = match retention.slot {
-        SlotLifetime::NoSlot => format!("{member} has no replication slot, because use_slots is off, and {kept}"),
+        SlotLifetime::NoSlot => format!("{member} has no replication slot, because use_slots is off. So {kept}"),
         SlotLifetime::WithKey(ttl) => {
-            format!("the slot of {member} is dropped {} (ttl) after the stop; then {kept}", duration(ttl))
+            format!("The slot of {member} is dropped {} (ttl) after it stops. After that, {kept}", duration(ttl))
         }
         SlotLifetime::Retained(ttl) => {
-            format!("the slot of {member} is kept for {} (member_slots_ttl){limit}; then {kept}", duration(ttl))
+            format!("The slot of {member} is kept for {} (member_slots_ttl){limit}. After that, {kept}", duration(ttl))
         }
         SlotLifetime::Permanent if limit.is_empty() => {
-            return format!("the permanent slot of {member} keeps WAL until the leader's disk is full");
+            return format!("The permanent slot of {member} keeps WAL until the leader's disk is full");
         }
-        SlotLifetime::Permanent => format!("the permanent slot of {member} is kept{limit}"),
+        SlotLifetime::Permanent => format!("The permanent slot of {member} is kept{limit}"),
     };
-    let way_back = if retention.restores { "the WAL archive (restore_command)" } else { "a new copy" };
-    format!("{slot}. If it misses more, it needs {way_back}")
+    let way_back = if retention.restores { "the WAL archive (restore_command)" } else { "a reinit" };
+    format!("{slot}. If {member} misses more, it needs {way_back}")
 }
 
 /// What the measured rate of WAL means for a stopped member, as a sentence without its period.
 pub fn measured_time_away(member: &str, time: TimeAway) -> Option<String> {
     let rate = format!("At the measured {}/s of WAL", size(time.wal_bytes_per_second));
     match (time.disk_seconds, time.kept_seconds) {
-        (Some(disk), _) => Some(format!("{rate}, its slot fills the WAL disk in about {}", human_duration(disk))),
-        (None, kept) => Some(format!("{rate}, {member} can stay away for about {}", human_duration(kept?))),
+        (Some(disk), _) => {
+            Some(format!("{rate}, the slot of {member} fills the WAL disk in about {}", human_duration(disk)))
+        }
+        (None, kept) => Some(format!("{rate}, {member} can be down for about {}", human_duration(kept?))),
     }
 }
 
@@ -193,88 +218,8 @@ pub fn measured_time_away(member: &str, time: TimeAway) -> Option<String> {
 pub fn margin(step: &Step) -> Option<String> {
     match step.indispensable.as_slice() {
         _ if matches!(step.writes, Writes::Stopped | Writes::Unknown) => None,
-        [] => Some("survives the loss of any one more member".to_owned()),
-        names => Some(format!(
-            "none: the loss of {} at the wrong moment stops the cluster until somebody acts",
-            any_of(names)
-        )),
-    }
-}
-
-/// Why there is no safe order.
-pub fn obstacle(obstacle: &Obstacle) -> String {
-    match obstacle {
-        Obstacle::Unready(condition, found) => match condition.aspect {
-            Aspect::Dcs => "a server of the DCS does not answer, or has an alarm".to_owned(),
-            Aspect::Request if !condition.member.is_empty() => format!(
-                "a restart of {} is scheduled, and may happen in the middle of the work; wait for it, or cancel it with patronictl flush",
-                condition.member
-            ),
-            Aspect::Request => {
-                "a switchover or failover is requested, and may happen in the middle of the work".to_owned()
-            }
-            Aspect::Pause => {
-                "the cluster is paused: Patroni neither stops nor starts PostgreSQL, and no failover happens".to_owned()
-            }
-            // For these five, the value is a finding.
-            Aspect::InSync => format!("commits would wait while {} is stopped: {found}", condition.member),
-            Aspect::Key => format!("{} would get no copy of the data: {found}", condition.member),
-            Aspect::Leader => format!("{} must not become the leader: {found}", condition.values),
-            Aspect::State => format!("{} would not come back from a restart: {found}", condition.member),
-            Aspect::Writes => format!("the cluster is broken now: {found}"),
-            Aspect::PendingRestart if found == "untried" => format!(
-                "a restart is pending on every member, and a switchover restarts the leader with the untried parameters; restart {} first",
-                condition.member
-            ),
-            Aspect::PendingRestart => {
-                format!("{} has to be restarted before the primary, for a parameter that grows", condition.member)
-            }
-            _ => difference(condition, found),
-        },
-        Obstacle::Trouble => {
-            "the cluster has no healthy leader that accepts writes; run patrolint plan recover first".to_owned()
-        }
-        Obstacle::Lags(name, 0) => format!("replay is paused on {name}, which would not follow a new primary"),
-        Obstacle::Lags(name, bytes) => format!(
-            "{name} lags {} MiB, and the primary does not finish a shutdown before it has caught up",
-            bytes >> 20
-        ),
-        Obstacle::SharedHost(other, name) => {
-            format!("{other} has the address of {name}, and would go down with that host; stop {other} first")
-        }
-        Obstacle::UnusableName(name) => {
-            format!("the name \"{name:.80}\" is taken, or cannot be used safely in a command")
-        }
-        Obstacle::NoQuorumMode(name) => {
-            format!("Patroni on {name} has no quorum mode; run patrolint plan upgrade first")
-        }
-        Obstacle::OtherMajor => {
-            "this is another major version, which cannot replicate from the present one; it requires pg_upgrade"
-                .to_owned()
-        }
-        Obstacle::NoCandidate(leader) => format!("no member can take over from {leader}"),
-        Obstacle::NoWayOut => {
-            "no step leads to a leader that accepts writes; patrolint predict crash shows each member's reason"
-                .to_owned()
-        }
-        Obstacle::Fails(failing, Mishap::Refused(_)) if failing.verb == Verb::Reinit => format!(
-            "Patroni reinitializes only a replica on which it runs, and only while there is a leader, so it refuses {}",
-            failing.subject
-        ),
-        Obstacle::Fails(failing, mishap) => {
-            let what = match mishap {
-                Mishap::Refused(Some(status)) => format!("is refused with HTTP {status}; patrolint predict shows why"),
-                Mishap::Refused(None) => "is refused".to_owned(),
-                Mishap::StopsWrites => "leaves the cluster without writes".to_owned(),
-                Mishap::Loses(why) => format!("loses acknowledged commits: {}", exposure(*why)),
-                Mishap::Raises(name, raised) => format!("leaves every HA loop of {name} ending in {raised}"),
-                Mishap::Misses(condition, found) => {
-                    format!("does not end as required: {}", difference(condition, found))
-                }
-                Mishap::Restless => "leaves a cluster that does not come to rest".to_owned(),
-            };
-            format!("the step \"{}\" {what}", action(failing))
-        }
+        [] => Some("The cluster tolerates one more failure during this step.".to_owned()),
+        names => Some(format!("If {} fails mid-step, you may have to recover manually.", any_of(names))),
     }
 }
 
@@ -284,21 +229,17 @@ pub fn difference(condition: &Condition, found: &str) -> String {
 }
 
 /// Where the work stands.
-pub fn progress(Progress { total, done, alike, differences }: &Progress) -> String {
-    let place = if *done == 0 { "before step 1".to_owned() } else { format!("after step {done}") };
-    let differences: Vec<String> = differences.iter().map(|(condition, found)| difference(condition, found)).collect();
+pub fn progress(Progress { total, done, alike, .. }: &Progress) -> String {
+    let place = match done {
+        0 => format!("Step 1 of {total} is next."),
+        done => format!("Step {done} of {total} is done."),
+    };
     let alike: Vec<String> = alike.iter().map(ToString::to_string).collect();
-    match (differences.is_empty(), alike.is_empty()) {
-        (false, _) => format!(
-            "the cluster is in no state of the plan; a step may be under way. The nearest state is {place} of {total}: {}",
-            differences.join("; ")
-        ),
-        (true, true) => format!("the cluster stands {place} of {total}"),
-        (true, false) => format!(
-            "the cluster stands {place} of {total}, or after step {}, which looks the same; state which with --done",
-            any_of(&alike)
-        ),
-    }
+    let Some(last) = alike.last() else { return place };
+    format!(
+        "{place} The cluster would look the same after step {}. If you have finished step {last}, add --done {last}.",
+        any_of(&alike)
+    )
 }
 
 /// How conditions are written.

@@ -1,7 +1,6 @@
 //! Words for who counts, and what a cluster survives.
 
 use crate::decision::failsafe::Failsafe;
-use crate::decision::quorum::advice::{Advice, Effect};
 use crate::decision::quorum::commits::{CommitQuorum, Contradiction};
 use crate::decision::quorum::contest::Obstacle;
 use crate::decision::quorum::margins::{MAXIMUM_MEMBERS, MAXIMUM_MEMBERS_WITH_REQUEST, Margins, Property};
@@ -12,12 +11,13 @@ use crate::decision::quorum::situation::{Mode, Situation};
 use crate::decision::quorum::{QuorumReport, Supposition};
 use crate::decision::step::Step;
 use crate::decision::sync_standbys::Choice;
+use crate::evidence::UNNAMED;
 use crate::evidence::dcs_servers::DcsServers;
 use crate::model::cluster::Silence;
-use crate::report::terminal::listed;
+use crate::report::terminal::{counted, listed};
+use crate::report::words::phrase::{exact_wal_size, wal_size};
 use crate::report::words::prediction::in_failsafe;
 use crate::report::words::step::{self, explain};
-use crate::report::words::ways;
 
 /// More names than this are only counted.
 const MAXIMUM_NAMES: usize = 8;
@@ -26,24 +26,30 @@ const MAXIMUM_NAMES: usize = 8;
 pub fn property(property: Property) -> &'static str {
     match property {
         Property::Failover => "automatic failover",
-        Property::Commits => "acknowledged commits",
+        Property::Commits => "no data loss",
         Property::Writes => "writes",
     }
 }
 
-/// How many losses a property survives, in a few words.
-pub fn survival(property: Property, survived: Option<usize>) -> String {
-    let what = self::property(property);
-    match survived {
-        None => format!("{what}: broken now"),
-        Some(count) => format!("{what}: survives the loss of any {count}"),
-    }
+/// The cluster at the start of a sentence.
+pub fn cluster_subject(scope: &str) -> String {
+    if scope == UNNAMED { "The cluster".to_owned() } else { format!("Cluster {scope}") }
+}
+
+/// `1 vote`, `2 votes`.
+pub fn votes(number: i128) -> String {
+    format!("{number} {}", if number == 1 { "vote" } else { "votes" })
+}
+
+/// A lag with its unit; one that is rounded or unknown stays as it is.
+pub fn lag(shown: &str) -> String {
+    shown.parse().ok().filter(|bytes| *bytes != 0).map_or_else(|| shown.to_owned(), wal_size)
 }
 
 /// How many members may be lost: `any 2 members`, `none`.
 pub fn tolerated(number: Option<usize>, members: usize) -> String {
     match number {
-        None => "not even now".to_owned(),
+        None => "already broken".to_owned(),
         Some(0) => "none".to_owned(),
         Some(number) if members <= number => "any number".to_owned(),
         Some(1) => "any 1 member".to_owned(),
@@ -54,34 +60,35 @@ pub fn tolerated(number: Option<usize>, members: usize) -> String {
 /// Whether the required number of losses is survived, and if not, which loss is too much.
 pub fn requirement(report: &QuorumReport<'_>, required: usize) -> String {
     let members = (0 < required).then(|| tolerated(Some(required), usize::MAX));
-    let sites = report.sites.iter().map(|site| site.name.clone());
-    let losses: Vec<String> = members.into_iter().chain(sites).collect();
-    let wanted = match losses.as_slice() {
-        [] => "required: automatic failover and writes work".to_owned(),
-        losses => format!("required: automatic failover and writes survive the loss of {}", losses.join(", and of ")),
+    let sites = report.sites.iter().map(|site| format!("site {}", site.name));
+    let failures: Vec<String> = members.into_iter().chain(sites).collect();
+    let wanted = match failures.as_slice() {
+        [] => "The requirement to have a leader that accepts writes".to_owned(),
+        failures => format!("The requirement to tolerate the failure of {}", failures.join(" or ")),
     };
     let Some(margins) = &report.margins else {
-        return format!("{wanted}; {}", not_tried(report.failsafe.as_ref()));
+        return match (&report.failsafe, report.is_too_weak()) {
+            (Some(_), Some(true)) => format!("{wanted} is not met in failsafe mode."),
+            (Some(_), Some(false)) => format!("{wanted} is met, but only by failsafe mode."),
+            _ => format!("{wanted} could not be checked."),
+        };
     };
     match report.breaking(margins, required) {
-        None => format!("{wanted}: met"),
-        Some((0, Property::Writes)) => format!("{wanted}: not met, writes wait for a synchronous standby now"),
-        Some((0, _)) => format!("{wanted}: not met, no member can take over now"),
+        _ if !report.missing.is_empty() => format!("{wanted} could not be checked."),
+        None if report.is_too_weak() == Some(true) => format!("{wanted} is not met, because of a finding."),
+        None => format!("{wanted} is met."),
+        Some((0, Property::Writes)) => format!("{wanted} is not met. Commits are already blocked."),
+        Some((0, _)) => format!("{wanted} is not met. No member can be promoted."),
         Some((lost, property)) => {
             let names: Vec<String> = margins.names_of(lost).into_iter().map(str::to_owned).collect();
-            format!("{wanted}: not met, the loss of {} stops {}", listed(&names), self::property(property))
+            format!("{wanted} is not met. A failure of {} would stop {}.", listed(&names), self::property(property))
         }
     }
 }
 
 /// Why the leader keeps its own name in `/sync`.
-pub const KEEPS_OWN_STANDBY: &str = "the leader keeps its own name in /sync, because the leader of a standby cluster has the same name; \
-                                     Patroni 3.3.3 and newer ignore that connection";
-
-/// Who can take the leader key while the leader is its own standby.
-pub fn own_standby(leader: &str) -> String {
-    format!("only {leader} can take the leader key: /sync names it as its own standby")
-}
+pub const KEEPS_OWN_STANDBY: &str = "The leader lists itself as a standby in /sync, because the leader of a standby cluster has the same \
+                                     name. Patroni 3.3.3 and newer ignore that connection.";
 
 /// Why not every set of losses was tried.
 pub fn not_tried(failsafe: Option<&Failsafe>) -> String {
@@ -99,15 +106,15 @@ pub fn with_hosts_up(margins: &Margins<'_>) -> Option<String> {
     let members = margins.names().len();
     let differing = Property::ALL.into_iter().filter_map(|property| {
         let survived = with_hosts_up.of_property(property);
-        let text = || format!("{}: {}", self::property(property), tolerated(survived, members));
+        let text = || format!("{} for {}", tolerated(survived, members), self::property(property));
         (survived != margins.tolerated(property)).then(text)
     });
     let differing: Vec<String> = differing.collect();
-    let what = "Servers of the DCS run on hosts of members and are lost with them";
+    let what = "DCS servers run on the members' hosts, so they fail together";
     Some(match differing.is_empty() {
         true => format!("{what}."),
         false => {
-            format!("{what}. If only PostgreSQL and Patroni stop there, more can be lost: {}.", differing.join("; "))
+            format!("{what}. If only PostgreSQL and Patroni fail, the tolerance is {}.", listed(&differing))
         }
     })
 }
@@ -115,26 +122,31 @@ pub fn with_hosts_up(margins: &Margins<'_>) -> Option<String> {
 /// The servers of the DCS, and how many can be lost.
 pub fn dcs_servers(servers: &DcsServers) -> String {
     match (servers.all.as_slice(), servers.survived_losses()) {
-        ([], _) => "its servers are not in this input, so their losses were not judged".to_owned(),
-        ([_], Some(survived)) => format!("1 server seen, {survived} can be lost"),
-        (all, Some(survived)) => format!("{} servers seen, {survived} can be lost", all.len()),
+        ([], _) => "The input lists no DCS servers, so their failure was not checked.".to_owned(),
+        (all, Some(survived)) => format!(
+            "The DCS has {} and tolerates {}.",
+            counted(all.len(), "known server"),
+            counted(survived, "failure")
+        ),
         (all, None) => {
             let names: Vec<&str> = all.iter().map(|server| server.endpoint.as_str()).collect();
-            format!("there may be other servers than {}, so their losses were not judged", names.join(", "))
+            format!("The DCS may have more servers than {}, so their failure was not checked.", names.join(", "))
         }
     }
 }
 
 /// A value that the leader writes, with where to.
 pub fn written(written: &Written) -> String {
-    let list = |names: &[String]| if names.is_empty() { "nobody".to_owned() } else { names.join(", ") };
+    let list = |names: &[String]| if names.is_empty() { "none".to_owned() } else { names.join(", ") };
     match written {
         Written::Quorum { leader, quorum, voters } => {
-            format!("/sync: leader {leader}, quorum {quorum} of {}", list(voters))
+            format!("/sync is set to leader {leader}, quorum {quorum}, voters {}", list(voters))
         }
-        Written::Key { leader, standbys } => format!("/sync: leader {leader}, sync_standby {}", list(standbys)),
-        Written::Names(names) if names.is_empty() => "synchronous_standby_names: nobody".to_owned(),
-        Written::Names(names) => format!("synchronous_standby_names: {names}"),
+        Written::Key { leader, standbys } => {
+            format!("/sync is set to leader {leader}, sync_standby {}", list(standbys))
+        }
+        Written::Names(names) if names.is_empty() => "synchronous_standby_names is cleared".to_owned(),
+        Written::Names(names) => format!("synchronous_standby_names is set to {names}"),
     }
 }
 
@@ -142,19 +154,19 @@ pub fn written(written: &Written) -> String {
 pub fn stuck(stuck: &Stuck) -> String {
     match stuck {
         Stuck::Raises(exception) => {
-            format!("in each of its loops the leader fails with {exception}, and changes nothing")
+            format!("The leader is stuck, because every HA loop fails with {exception}.")
         }
-        Stuck::Restless(loops) => format!("the leader still changes something after {loops} loops"),
+        Stuck::Restless(loops) => {
+            format!("The leader is still changing its synchronous standbys after {loops} HA loops.")
+        }
     }
 }
 
 /// What a write leaves weaker until the next one.
 pub fn weaker(property: Property) -> &'static str {
     match property {
-        Property::Failover => "until the next write an election survives fewer losses than before and after",
-        Property::Commits | Property::Writes => {
-            "until the next write commits survive fewer losses than before and after"
-        }
+        Property::Failover => "Until the next change, automatic failover tolerates fewer failures.",
+        Property::Commits | Property::Writes => "Until the next change, commits tolerate fewer failures.",
     }
 }
 
@@ -170,47 +182,47 @@ pub fn role(role: Role) -> &'static str {
     }
 }
 
-/// What a member is to commits.
+/// What a member is to commits, as a sentence without the member's name.
 pub fn in_commits(standing: &InCommits<'_>) -> String {
     match standing {
         InCommits::Leader => "–".to_owned(),
-        InCommits::MadeElsewhere => "commits are made elsewhere".to_owned(),
-        InCommits::NotAwaited => "commits wait for no standby".to_owned(),
-        InCommits::Acknowledges => "acknowledges".to_owned(),
-        InCommits::Absent(why) => format!("named, but {}", absence(*why)),
-        InCommits::Soon => "not yet: the leader is about to add it".to_owned(),
-        InCommits::NotChosen(why) => choice(why),
+        InCommits::MadeElsewhere => "follows the primary cluster".to_owned(),
+        InCommits::NotAwaited => "is asynchronous".to_owned(),
+        InCommits::Acknowledges => "acknowledges commits".to_owned(),
+        InCommits::Absent(why) => format!("is listed as synchronous, but {}", absence(*why)),
+        InCommits::Soon => "is about to become synchronous".to_owned(),
+        InCommits::NotChosen(why) => format!("is not synchronous: {}", choice(why)),
         InCommits::NoStandby { is_forbidden: true, absence: why } => {
-            format!("{}; {}", choice(&Choice::NoSync), absence(*why))
+            format!("is not synchronous: {}, and {}", choice(&Choice::NoSync), absence(*why))
         }
-        InCommits::NoStandby { is_forbidden: false, absence: why } => absence(*why),
-        InCommits::Stranger => "in /sync, but not a member: never acknowledges".to_owned(),
+        InCommits::NoStandby { is_forbidden: false, absence: why } => format!("is not synchronous: {}", absence(*why)),
+        InCommits::Stranger => "is in /sync but is not a member, so it cannot acknowledge commits".to_owned(),
     }
 }
 
-/// What a member is to elections.
+/// What a member is to the leader race, as a sentence without the member's name.
 pub fn in_elections(standing: &InElections<'_>) -> String {
     let but_now = |step: &Option<Step<'_>>| match step {
-        Some(step) => format!(", but now {}", explain(step)),
+        Some(step) => format!(", but not at present: {}", explain(step)),
         None => String::new(),
     };
     match standing {
-        InElections::Leader { needs_votes: true } => "leads".to_owned(),
-        InElections::Leader { needs_votes: false } => "leads; as the former leader it needs no votes".to_owned(),
-        InElections::Paused => "paused: no race".to_owned(),
-        InElections::FormerLeader => "former leader: needs no votes unless others are ahead".to_owned(),
-        InElections::VoterWins(now) => format!("votes, can win{}", but_now(now)),
-        InElections::VoterLoses(why) => format!("votes, cannot win: {}", fact(why)),
-        InElections::VoterForbidden => "a voter, but never votes and never wins (nofailover)".to_owned(),
-        InElections::VoterSilent(why) => format!("a voter, but cannot vote: {}", fact(why)),
-        InElections::OtherWins(now) => format!("not a voter; can win with the voters' votes{}", but_now(now)),
-        InElections::OtherLoses(why) => format!("not a voter; cannot win: {}", fact(why)),
-        InElections::NotSync => "not in /sync: cannot win".to_owned(),
-        InElections::Wins(now) => format!("may win{}", but_now(now)),
-        InElections::Loses(why) => format!("cannot win: {}", fact(why)),
-        InElections::StrangeLeader => "leader of /sync, but not a member".to_owned(),
-        InElections::StrangeVoter => "a voter, but not a member: never votes".to_owned(),
-        InElections::StrangeStandby => "in /sync, but not a member".to_owned(),
+        InElections::Leader { needs_votes: true } => "is the leader".to_owned(),
+        InElections::Leader { needs_votes: false } => "is the leader and needs no votes".to_owned(),
+        InElections::Paused => "is not promoted while the cluster is paused".to_owned(),
+        InElections::FormerLeader => "was the leader, so it needs no votes unless others are ahead".to_owned(),
+        InElections::VoterWins(now) => format!("votes and is eligible{}", but_now(now)),
+        InElections::VoterLoses(why) => format!("votes, but cannot be promoted: {}", fact(why)),
+        InElections::VoterForbidden => "is a voter, but can neither vote nor be promoted (nofailover)".to_owned(),
+        InElections::VoterSilent(why) => format!("is a voter, but cannot vote: {}", fact(why)),
+        InElections::OtherWins(now) => format!("does not vote, and is eligible with enough votes{}", but_now(now)),
+        InElections::OtherLoses(why) => format!("does not vote and cannot be promoted: {}", fact(why)),
+        InElections::NotSync => "cannot be promoted: it is not a synchronous standby".to_owned(),
+        InElections::Wins(now) => format!("can be promoted{}", but_now(now)),
+        InElections::Loses(why) => format!("cannot be promoted: {}", fact(why)),
+        InElections::StrangeLeader => "is the leader in /sync, but is down or has left the cluster".to_owned(),
+        InElections::StrangeVoter => "is a voter in /sync, but is down or has left the cluster".to_owned(),
+        InElections::StrangeStandby => "is a standby in /sync, but is down or has left the cluster".to_owned(),
     }
 }
 
@@ -218,7 +230,7 @@ pub fn in_elections(standing: &InElections<'_>) -> String {
 pub fn fact(fact: &Fact<'_>) -> String {
     let fixed = match fact {
         Fact::HasEveryCommit => "the leader has every commit itself",
-        Fact::StandbyCluster => "a standby cluster: clients commit elsewhere",
+        Fact::StandbyCluster => "this is a standby cluster, so clients commit elsewhere",
         Fact::Asynchronous => "synchronous_mode is off",
         Fact::AnyStandby => "any standby can acknowledge (*)",
         Fact::LeadsSync => "it is the leader of /sync",
@@ -229,7 +241,7 @@ pub fn fact(fact: &Fact<'_>) -> String {
         Fact::Streams => "it streams from the leader",
         Fact::TooFewVotes => "there are too few votes",
         Fact::Limited(limitation) => step::limitation(*limitation),
-        Fact::Spelled(spelled) => return format!("/sync spells it {spelled}: the names differ only in case"),
+        Fact::Spelled(spelled) => return format!("/sync spells it {spelled}, which differs only in case"),
         Fact::Choice(why) => return choice(why),
         Fact::Absent(why) => return absence(*why),
         Fact::Silent(reason) => return silence(reason),
@@ -245,27 +257,31 @@ pub fn source(source: Source<'_>, situation: &Situation<'_>) -> String {
         Source::Key(key) => situation.key(key),
         Source::Member(name) => situation.key(&format!("members/{name}")),
         Source::Rest(name) => format!("rest:{name}"),
-        Source::Others => "the answers of others".to_owned(),
+        Source::Others => "the responses of other members".to_owned(),
     }
 }
 
 /// Why the leader chooses a standby as a synchronous one, or does not.
 pub fn choice(choice: &Choice<'_>) -> String {
     match choice {
-        Choice::Chosen { confirmed: true } => "synchronous".to_owned(),
-        Choice::Chosen { confirmed: false } => "chosen, not synchronous yet".to_owned(),
-        Choice::EnoughOthers { wanted } => format!("not needed: others come first, {wanted} wanted"),
-        Choice::NoFailover => "not needed: it must not be promoted (nofailover)".to_owned(),
+        Choice::Chosen { confirmed: true } => "it is synchronous".to_owned(),
+        Choice::Chosen { confirmed: false } => "it was chosen, but is not confirmed yet".to_owned(),
+        Choice::EnoughOthers { wanted } => format!("the leader needs only {wanted} and prefers others"),
+        Choice::NoFailover => "it has the tag nofailover, so others come first".to_owned(),
         Choice::Lagging { lag_bytes, allowed_bytes } => {
-            format!("{lag_bytes} bytes behind; maximum_lag_on_syncnode allows {allowed_bytes}")
+            format!(
+                "its lag of {} exceeds maximum_lag_on_syncnode ({})",
+                exact_wal_size(*lag_bytes),
+                exact_wal_size(*allowed_bytes)
+            )
         }
-        Choice::NotStreaming(state) => format!("not streaming: its state is {state}"),
-        Choice::NoPosition => "it reports no position".to_owned(),
+        Choice::NotStreaming(state) => format!("its state is {state}, not streaming"),
+        Choice::NoPosition => "it reports no WAL position".to_owned(),
         Choice::NotAMember => "no member has this name".to_owned(),
         Choice::IsLeader => "it has the leader's name".to_owned(),
         Choice::NotRunning(Some(state)) => format!("its state in the DCS is {state}, not running"),
         Choice::NotRunning(None) => "its key in the DCS has no state".to_owned(),
-        Choice::NoSync => "nosync, or sync_priority 0".to_owned(),
+        Choice::NoSync => "it has the tag nosync or sync_priority 0".to_owned(),
         Choice::Cascades(from) => format!("it has to replicate from {from} (replicatefrom)"),
         Choice::Superseded => "another connection has the same name".to_owned(),
     }
@@ -275,9 +291,9 @@ fn absence(absence: Absence<'_>) -> String {
     match absence {
         Absence::Silent(reason) => silence(reason),
         Absence::NotRunning => "its PostgreSQL is not running".to_owned(),
-        Absence::NoStream => "nostream: it reads the archive".to_owned(),
+        Absence::NoStream => "it replays from the WAL archive (nostream)".to_owned(),
         Absence::Cascades(upstream) => format!("it replicates from {upstream} (replicatefrom)"),
-        Absence::NotStreaming => "it does not stream".to_owned(),
+        Absence::NotStreaming => "it is not streaming".to_owned(),
         Absence::Primary => "it runs as a primary itself".to_owned(),
         Absence::Keyless => "it has no member key".to_owned(),
         Absence::NotListed => "the leader does not list it among its standbys".to_owned(),
@@ -287,7 +303,7 @@ fn absence(absence: Absence<'_>) -> String {
 /// Why a node does not answer: a whole sentence, or the error of the request.
 fn silence(why: &Silence) -> String {
     match why {
-        Silence::Failed(error) => format!("its REST API does not answer ({error})"),
+        Silence::Failed(error) => format!("its REST API does not respond ({error})"),
         why => step::silence(why),
     }
 }
@@ -295,9 +311,9 @@ fn silence(why: &Silence) -> String {
 /// Why the sets that acknowledge and those that elect do not have to overlap.
 pub fn lawless(why: Lawless) -> &'static str {
     match why {
-        Lawless::StandbyCluster => "a standby cluster makes no commits",
-        Lawless::Asynchronous => "commits wait for no standby, so a new leader may lack some",
-        Lawless::NotActive => "synchronous mode is not active yet: /sync has no leader, and any member can take over",
+        Lawless::StandbyCluster => "A standby cluster accepts no writes, so it needs no quorum.",
+        Lawless::Asynchronous => "Replication is asynchronous, so a failover can lose recent commits.",
+        Lawless::NotActive => "Synchronous mode is not active yet, so any member can be promoted.",
     }
 }
 
@@ -305,40 +321,50 @@ pub fn lawless(why: Lawless) -> &'static str {
 pub fn law(law: &Law) -> String {
     match law {
         Law::OnlyLeader(leader) => {
-            format!("/sync names too few for an election, so only {leader} can take the leader key")
+            format!("/sync names too few standbys for a failover, so only {leader} can be the leader.")
         }
-        Law::All(names) => format!("every commit is on all of {}, and only they can take over", names.join(", ")),
+        Law::All(names) => format!("Every commit is on {}, and no other replica can be promoted.", listed(names)),
         Law::Numbers { names, acknowledging, electing } => {
             let count = names.len();
-            let who = if count <= MAXIMUM_NAMES { names.join(", ") } else { format!("{count} names in /sync") };
+            let who = if count <= MAXIMUM_NAMES { names.join(", ") } else { format!("the {count} standbys in /sync") };
             format!(
-                "{acknowledging} of {who} acknowledge a commit, {electing} of them elect; \
-                 {acknowledging} + {electing} > {count}: at least one is in both"
+                "A commit reaches {acknowledging} of {who}, and a promotion involves {electing} of them. \
+                 Because {acknowledging} + {electing} > {count}, at least one member is in both groups."
             )
         }
     }
+}
+
+/// Who can acknowledge a commit, and who can elect a leader that lacks it.
+pub fn broken_intersection(situation: &Situation<'_>, acknowledging: &[String], electing: &[String]) -> String {
+    let commit = match acknowledging {
+        [] if situation.world.can_lose_commits() => "No standby is certain to have every commit".to_owned(),
+        [] => "A commit may exist only on the leader".to_owned(),
+        names => format!("A commit may have reached only {}", listed(names)),
+    };
+    format!("Quorum intersection is broken. {commit}, yet {} alone can elect a new leader.", listed(electing))
 }
 
 /// Where `/sync`, the configuration and PostgreSQL disagree.
 pub fn contradiction(contradiction: &Contradiction) -> String {
     match contradiction {
         Contradiction::FormerLeader { former, leader } => {
-            format!("/sync still names the leader {former}, but {leader} is the leader")
+            format!("/sync still names {former} as the leader, but the leader is {leader}.")
         }
         Contradiction::Asynchronous(name) => {
-            format!("/sync names {name}, but to the leader's PostgreSQL it is asynchronous")
+            format!("/sync names {name} as synchronous, but PostgreSQL on the leader treats it as asynchronous.")
         }
         Contradiction::NotInSync(name) => {
-            format!("to the leader's PostgreSQL {name} is synchronous, but /sync lacks it")
+            format!("PostgreSQL on the leader treats {name} as synchronous, but /sync does not name it.")
         }
         Contradiction::Behind(names) => format!(
-            "{} reported less WAL than /status shows: if the quorum has shrunk since, a failover can lose commits that a former voter \
-             acknowledged (PTL335)",
+            "{} reported less WAL than /status shows. If the quorum has shrunk since, a failover can lose commits that a former voter \
+             acknowledged (PTL335).",
             listed(names)
         ),
         Contradiction::Count { quorum, fitting, wanted } => format!(
-            "quorum {quorum} in /sync fits {fitting} acknowledgements, and synchronous_node_count is {wanted}: the leader is \
-             about to change them, or /sync was edited manually (check SHOW synchronous_standby_names)"
+            "The quorum of {quorum} in /sync implies synchronous_node_count {fitting}, but that is {wanted}. Either the leader is \
+             about to update /sync, or it was edited manually. Check SHOW synchronous_standby_names on the leader."
         ),
     }
 }
@@ -361,59 +387,16 @@ pub fn supposition(supposition: &Supposition, report: &QuorumReport<'_>) -> Stri
         Supposition::StandbyNames(leader) => {
             let setting = standby_names(&report.commits, report.situation.mode);
             let agrees = match report.situation.rows_are_seen {
-                true => "its list of standbys was checked",
-                false => "the input has no REST answer of it",
+                true => "and was compared with the leader's list of standbys",
+                false => "because the input has no REST response from the leader",
             };
-            format!("synchronous_standby_names on {leader} is {setting} (the setting itself is in no input; {agrees})")
+            format!("synchronous_standby_names on {leader} is {setting}. This is derived from /sync, {agrees}.")
         }
         Supposition::Replicate { leader, members } if members.is_empty() => {
-            format!("no member replicates from {leader}")
+            format!("No member replicates from {leader}.")
         }
         Supposition::Replicate { leader, members } => {
-            format!("{} replicate from {leader}, by their own keys and answers", members.join(", "))
+            format!("Replication from {leader} to {} works, as the replicas report.", listed(members))
         }
-    }
-}
-
-/// What to do, with the command for it if there is one.
-pub fn advice(advice: &Advice, scope: &str, group: Option<u32>, members: usize) -> (String, Option<String>) {
-    match advice {
-        Advice::NoSwitchover { leader_repairs } => {
-            let until = match leader_repairs {
-                true => "until the leader has repaired /sync (above)",
-                false => "and the leader does not repair it by itself",
-            };
-            (format!("do not switch over now: a new leader may lack acknowledged commits, {until}"), None)
-        }
-        Advice::Way(way) => {
-            (format!("{}: {}", ways::what(way), ways::way(way)), ways::command(&way.measure, scope, group))
-        }
-        Advice::Widen { measure, effects } if effects.is_empty() => {
-            (format!("{}: until then it counts as lost", ways::measure(measure)), ways::command(measure, scope, group))
-        }
-        Advice::Widen { measure, effects } => {
-            let (better, worse): (Vec<&Effect>, Vec<&Effect>) = effects.iter().partition(|it| it.before < it.after);
-            let text = |effects: Vec<&Effect>| {
-                let texts: Vec<String> = effects.into_iter().map(|it| effect(it, members)).collect();
-                texts.join("; ")
-            };
-            let price = if worse.is_empty() { String::new() } else { format!("; but {}", text(worse)) };
-            (format!("{}: {}{price}", ways::measure(measure), text(better)), ways::command(measure, scope, group))
-        }
-    }
-}
-
-/// `automatic failover then survives the loss of any 1 member (now none)`
-fn effect(Effect { property, before, after }: &Effect, members: usize) -> String {
-    let survives = match property {
-        Property::Failover => "automatic failover then survives",
-        Property::Commits => "acknowledged commits then survive",
-        Property::Writes => "writes then survive",
-    };
-    match (before, after, property) {
-        (None, Some(_), Property::Writes) => "writes continue".to_owned(),
-        (None, Some(_), Property::Failover) => "a member can take over again".to_owned(),
-        (_, Some(0), _) => format!("{survives} no loss (now {})", tolerated(*before, members)),
-        _ => format!("{survives} the loss of {} (now {})", tolerated(*after, members), tolerated(*before, members)),
     }
 }

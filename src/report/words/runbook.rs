@@ -4,7 +4,7 @@ use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::step::{Step, Writes};
 use crate::model::time::human_duration;
 use crate::report::plan::deployment::Deployment;
-use crate::report::terminal::listed;
+use crate::report::terminal::{Detail, listed};
 use crate::report::words::plan;
 
 /// What to do, as an imperative. In Kubernetes a pod is deleted instead of stopped.
@@ -12,11 +12,11 @@ pub fn title(action: &Action, deployment: &Deployment) -> String {
     let Action { verb, subject, value } = action;
     match verb {
         _ if deployment.kubernetes.is_none() => plan::action(action),
-        Verb::Stop => format!("Delete the pod {subject}; cordon its node first if the pod has to move"),
-        Verb::Start | Verb::Reboot => format!("Wait until the pod {subject} runs again"),
+        Verb::Stop => format!("Delete the pod {subject} (cordon its node first if the pod must move)"),
+        Verb::Start | Verb::Reboot => format!("Wait until the pod {subject} is running again"),
         Verb::UpgradePatroni | Verb::UpgradePostgres => {
             format!(
-                "Wait until the pod {subject} runs again; its template must name an image with {value} before step 1"
+                "Wait until the pod {subject} is running again (set an image with {value} in its template before step 1)"
             )
         }
         Verb::Retire => format!("Lower the number of replicas in the resource that owns the pod {subject}"),
@@ -41,15 +41,15 @@ pub fn drain(step: &Step, deployment: &Deployment) -> Option<String> {
     let subject = &step.action.subject;
     match step.action.verb {
         _ if stops_primary(step) && deployment.has_pooler => Some(
-            "run PAUSE in the console of each PgBouncer, and RESUME after the step; clients then wait instead of failing"
+            "Run PAUSE on each PgBouncer, and RESUME after this step, so that clients wait instead of failing."
                 .to_owned(),
         ),
-        _ if stops_primary(step) => {
-            Some(format!("stop batch jobs, because the shutdown of {subject} rolls back every open transaction"))
+        _ if stops_primary(step) => Some(format!("Stop batch jobs, because {subject} will abort open transactions.")),
+        Verb::Stop | Verb::Reinit | Verb::Restart | Verb::RestartFirst if deployment.kubernetes.is_none() => {
+            Some(format!(
+                "If clients read from {subject}, set its noloadbalance tag and reload Patroni. Remove the tag when {subject} is back."
+            ))
         }
-        Verb::Stop | Verb::Reinit | Verb::Restart | Verb::RestartFirst if deployment.kubernetes.is_none() => Some(format!(
-            "if clients read from {subject}, set its tag noloadbalance and reload Patroni there; remove the tag when it is back"
-        )),
         _ => None,
     }
 }
@@ -60,7 +60,7 @@ pub fn archive_trial(step: &Step, deployment: &Deployment) -> Option<String> {
     let candidate = if value.is_empty() { "each candidate" } else { value };
     (*verb == Verb::Switchover && deployment.archives == Some(true)).then(|| {
         format!(
-            "{candidate} does not reach the archive with its own keys; try that there, for example with pgbackrest info"
+            "Archiving fails if the new leader cannot reach the archive. Test that on {candidate} first, for example with pgbackrest info."
         )
     })
 }
@@ -82,11 +82,12 @@ pub fn measured(step: &Step, deployment: &Deployment) -> Option<String> {
     (!parts.is_empty()).then(|| format!("including {}", listed(&parts)))
 }
 
-/// What to look at after a change of the leader, beyond what `status` shows.
-pub fn checks_afterwards(step: &Step, deployment: &Deployment) -> Vec<String> {
+/// What to look at after a change of the leader, beyond what `status` shows. Checks that are not known to apply are for `--verbose`.
+pub fn checks_afterwards(step: &Step, deployment: &Deployment, detail: Detail) -> Vec<String> {
     if step.action.verb == Verb::UpgradePostgres {
         return vec![
-            "after the last member, run ALTER EXTENSION … UPDATE where \\dx shows an older version".to_owned(),
+            "After the last member, run ALTER EXTENSION … UPDATE for each extension that \\dx shows as outdated."
+                .to_owned(),
         ];
     }
     if !matches!(step.action.verb, Verb::Switchover | Verb::Failover) || step.writes == Writes::Elsewhere {
@@ -95,17 +96,20 @@ pub fn checks_afterwards(step: &Step, deployment: &Deployment) -> Vec<String> {
     let archive = "last_archived_time in pg_stat_archiver is later than the promotion";
     let archive = match deployment.archives {
         Some(false) => None,
-        Some(true) => Some(format!("archiving continues: {archive}")),
-        None => Some(format!("if WAL is archived, {archive}")),
+        None if detail != Detail::Full => None,
+        Some(true) => Some(format!("Check that {archive}.")),
+        None => Some(format!("If you archive WAL, check that {archive}.")),
     };
     let subscribers = match deployment.logical_slots.as_deref() {
         Some([]) => None,
-        Some(slots) => {
-            Some(format!("the subscribers are back: pg_replication_slots shows {} as active", listed(slots)))
+        None if detail != Detail::Full => None,
+        Some(slots) => Some(format!("Check that pg_replication_slots shows {} as active.", listed(slots))),
+        None => {
+            Some("If you have subscribers, check that pg_replication_slots shows their slots as active.".to_owned())
         }
-        None => Some("if there are subscribers, pg_replication_slots shows their slots as active".to_owned()),
     };
     // The planner's statistics are replicated, but the counters by which autovacuum chooses tables are not.
-    let analyze = "run vacuumdb --all --analyze-only, because autovacuum's counters start at zero; caches start cold";
-    archive.into_iter().chain(subscribers).chain([analyze.to_owned()]).collect()
+    let analyze =
+        "Run vacuumdb --all --analyze-only, because autovacuum's counters restart at zero. Expect cold caches.";
+    archive.into_iter().chain(subscribers).chain((detail == Detail::Full).then(|| analyze.to_owned())).collect()
 }

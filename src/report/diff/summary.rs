@@ -1,0 +1,141 @@
+//! The headline of a configuration change, and its consequences.
+
+use crate::decision::change::cluster::Standing;
+use crate::decision::change::consequences::Consequence;
+use crate::decision::change::{Effect, Remark};
+use crate::decision::quorum::margins::Property;
+use crate::report::diff::{Report, Row, grouped};
+use crate::report::document::{Cell, Document};
+use crate::report::headline::Headline;
+use crate::report::palette::Tone;
+use crate::report::terminal::{Detail, counted, listed};
+use crate::report::words::change::{consequence, tolerance};
+use crate::rules::finding::Severity;
+
+/// Adds the headline with the most serious consequence, and the other consequences below it.
+pub fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &mut Document<'_>) {
+    if report.is_refused() {
+        return add_refusal(report, detail, out);
+    }
+    if rows.is_empty() && report.is_uncompared() {
+        let reason = "Nothing was compared, because no node has a usable configuration in both inputs.";
+        return out.verdict(Headline::Undetermined.cell(), reason);
+    }
+    let restarts =
+        rows.iter().any(|row| matches!(row.change.effect, Effect::RestartPatroni | Effect::RestartPostgresql(_)));
+    let mut consequences = consequences(report);
+    // A restart matters more than a different failover delay.
+    let is_major = |(it, _): &(Consequence, String)| !(restarts && matches!(it, Consequence::FailoverDelay { .. }));
+    let first = consequences.first().is_some_and(is_major).then(|| consequences.remove(0));
+    let tone = match &first {
+        Some((it, _)) if it.is_loss() => Tone::Bad,
+        _ if report.reaches(Severity::Error) => Tone::Bad,
+        _ if restarts => Tone::Open,
+        _ => Tone::Good,
+    };
+    let sentences = first.map(|(_, text)| text).into_iter().chain([needs(report, rows)]).chain(new_findings(report));
+    out.verdict(count(rows.len(), tone), &sentences.collect::<Vec<_>>().join(" "));
+    if !consequences.is_empty() && detail != Detail::Brief {
+        out.gap();
+    }
+    for (title, is_loss) in [("Risk", true), ("Result", false)] {
+        let texts = consequences.iter().filter(|(it, _)| it.is_loss() == is_loss).map(|(_, text)| text.clone());
+        out.fields(title, &texts.collect::<Vec<_>>());
+    }
+}
+
+fn count(changes: usize, tone: Tone) -> Cell {
+    if changes == 0 { tone.of("NO CHANGES") } else { tone.of(counted(changes, "change").to_uppercase()) }
+}
+
+/// Each consequence with its sentence. Failover and writes usually change together, which is said once.
+fn consequences(report: &Report<'_>) -> Vec<(Consequence, String)> {
+    let all = report.cluster.consequences();
+    let worded = all.iter().filter(|it| !it.is_detail()).filter_map(|it| {
+        if let Consequence::Margin { property, before, after: after @ Some(count), members } = *it
+            && property != Property::Commits
+            && [Property::Failover, Property::Writes]
+                .into_iter()
+                .all(|property| all.contains(&Consequence::Margin { property, before, after, members }))
+        {
+            return (property == Property::Failover).then(|| (it.clone(), tolerance("The cluster", before, count)));
+        }
+        Some((it.clone(), consequence(it)))
+    });
+    worded.collect()
+}
+
+/// What it takes to apply the changes.
+fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
+    let on = |what: &str, is_meant: fn(&Effect) -> bool| {
+        let is_affected = |name: &&str| rows.iter().any(|row| is_meant(&row.change.effect) && row.nodes.contains(name));
+        let nodes: Vec<&str> = report.cluster.nodes.iter().map(|node| node.name.as_str()).filter(is_affected).collect();
+        (!nodes.is_empty()).then(|| format!("{what} ({})", nodes.join(", ")))
+    };
+    let needs = [
+        on("a Patroni restart", |it| *it == Effect::RestartPatroni),
+        on("a PostgreSQL restart", |it| matches!(it, Effect::RestartPostgresql(_))),
+        on("a reload", |it| *it == Effect::Reload),
+    ];
+    let needs: Vec<String> = needs.into_iter().flatten().collect();
+    let rows_with = |is_meant: fn(&Effect) -> bool| rows.iter().filter(|row| is_meant(&row.change.effect)).count();
+    let mut sentences = Vec::from_iter((!needs.is_empty()).then(|| format!("This needs {}.", listed(&needs))));
+    if rows_with(|it| matches!(it, Effect::Standbys(_))) > 0 {
+        sentences.push("Patroni would reload or restart the standbys.".to_owned());
+    }
+    if sentences.is_empty() && rows_with(|it| *it == Effect::Live) > 0 {
+        let is_unsure =
+            rows.iter().any(|row| matches!(row.change.remark, Some(Remark::ContextUnknown | Remark::RestartIn(_))));
+        sentences.push(if is_unsure { "A restart may be needed." } else { "No restart is needed." }.to_owned());
+    }
+    match rows_with(|it| matches!(it, Effect::Bootstrap | Effect::Nothing(_))) {
+        _ if rows.is_empty() => sentences.push("The compared settings are the same.".to_owned()),
+        0 => {}
+        idle if idle == rows.len() => sentences.push("This would have no effect on running members.".to_owned()),
+        idle => sentences.push(format!("{} would have no effect on running members.", counted(idle, "change"))),
+    }
+    sentences.join(" ")
+}
+
+fn new_findings(report: &Report<'_>) -> Option<String> {
+    let appeared = grouped(&report.findings.appeared, &report.after.snapshot.sources);
+    let counts = [Severity::Error, Severity::Warning].into_iter().filter_map(|severity| {
+        let count = appeared.iter().filter(|(finding, _)| finding.severity == severity).count();
+        (count > 0).then(|| counted(count, severity.name()))
+    });
+    let counts: Vec<String> = counts.collect();
+    (!counts.is_empty()).then(|| format!("It would introduce {}.", listed(&counts)))
+}
+
+fn add_refusal(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {
+    let mut reasons: Vec<(Vec<String>, String, &str)> = Vec::new();
+    for node in &report.cluster.nodes {
+        let (error, risk) = match &node.standing {
+            Standing::Refused(raised) => (
+                raised.to_string(),
+                "A reload would keep the old configuration, and the next start of Patroni would fail.",
+            ),
+            Standing::Rejected(raised) => (
+                raised.to_string(),
+                "Patroni would keep the old dynamic configuration, and use the defaults after a restart.",
+            ),
+            _ => continue,
+        };
+        match reasons.iter_mut().find(|known| known.1 == error && known.2 == risk) {
+            Some((names, ..)) => names.push(node.name.clone()),
+            None => reasons.push((vec![node.name.clone()], error, risk)),
+        }
+    }
+    let names: Vec<String> = reasons.iter().flat_map(|(names, ..)| names.clone()).collect();
+    out.verdict(
+        Headline::Refused.cell(),
+        &format!("Patroni would refuse the new configuration on {}.", listed(&names)),
+    );
+    if detail != Detail::Brief {
+        out.gap();
+        for (names, error, risk) in reasons {
+            out.field("Reason", format!("On {}, loading it fails with {error}.", listed(&names)));
+            out.field("Risk", risk);
+        }
+    }
+}

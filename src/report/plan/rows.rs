@@ -1,0 +1,67 @@
+//! The rows of one step, for the text and for the comments of the script.
+
+use crate::decision::plan::step::{Step, Writes};
+use crate::report::plan::Report;
+use crate::report::plan::deployment::Deployment;
+use crate::report::terminal::Detail;
+use crate::report::words::simulation::exposure;
+use crate::report::words::{plan as words, runbook};
+use crate::rules::finding::Severity;
+
+/// The title of the row that undoes a step.
+pub const ROLLBACK: &str = "Rollback";
+
+/// A sentence or a command behind a title.
+pub struct StepRow {
+    pub title: &'static str,
+    pub text: String,
+}
+
+impl StepRow {
+    pub fn is_command(&self) -> bool {
+        ["patrolint ", "patronictl ", "ssh ", "kubectl ", "curl "].iter().any(|program| self.text.starts_with(program))
+    }
+}
+
+/// The rows of the step with this index. What can go wrong comes before the commands.
+pub fn of(report: &Report, index: usize, deployment: &Deployment, detail: Detail) -> Vec<StepRow> {
+    let (step, commands) = (&report.plan.steps[index], report.commands(deployment));
+    let mut rows = Vec::new();
+    let mut add = |title, text: Option<String>| rows.extend(text.map(|text| StepRow { title, text }));
+    add("Data loss", step.loses.map(|why| format!("Possible, because {}.", exposure(why))));
+    add("Downtime", downtime(report, step, deployment, detail));
+    add("Risk", words::risk(step));
+    add("Risk", runbook::archive_trial(step, deployment));
+    if detail == Detail::Full || !step.indispensable.is_empty() {
+        add("Risk", words::margin(step));
+    }
+    for hazard in report.hazards_after(index + 1, &[Severity::Error, Severity::Warning]) {
+        add("Risk", Some(format!("After this step: {hazard}.")));
+    }
+    add("Time limit", report.time_away(index).map(|text| format!("{text}.")));
+    if index == 0 {
+        commands.access(&report.plan.steps).into_iter().for_each(|command| add("Before", Some(command)));
+        add("Before", commands.wait(&report.plan.before));
+    }
+    add("Check", commands.guard(&step.action));
+    add("Prepare", runbook::drain(step, deployment));
+    add("Prepare", commands.checkpoint(step));
+    add("Run", commands.of(&step.action, step));
+    add("Wait", commands.wait(&step.awaited));
+    add("Verify", commands.verify(&step.action));
+    runbook::checks_afterwards(step, deployment, detail).into_iter().for_each(|text| add("Verify", Some(text)));
+    add(ROLLBACK, commands.undo(step));
+    rows
+}
+
+fn downtime(report: &Report, step: &Step, deployment: &Deployment, detail: Detail) -> Option<String> {
+    let measured = runbook::measured(step, deployment).map(|text| format!(", {text}"));
+    let is_news = match step.writes {
+        Writes::GoOn | Writes::Elsewhere => false,
+        // The headline of a go has the downtime of a single step.
+        Writes::Pause(_) => report.plan.steps.len() > 1 || report.objection().is_some() || measured.is_some(),
+        _ => true,
+    };
+    (is_news || detail == Detail::Full)
+        .then(|| format!("{}{}.", words::downtime(step.writes), measured.unwrap_or_default()))
+}

@@ -1,0 +1,116 @@
+//! What to do about a weak cluster, and what is optional for a healthy one.
+
+use crate::decision::ailment::Ailment;
+use crate::decision::prediction::measure::Measure;
+use crate::decision::quorum::QuorumReport;
+use crate::decision::quorum::advice::Advice;
+use crate::decision::quorum::margins::Property;
+use crate::parse::citus_command::with_group;
+use crate::parse::shell::quoted;
+use crate::report::document::Document;
+use crate::report::terminal::Detail;
+use crate::report::words::quorum_advice::{Suggestion, suggestion};
+
+/// What to do about a verdict other than OK, the most urgent first.
+pub fn repairs(report: &QuorumReport<'_>) -> Vec<Suggestion> {
+    let is_useful = |advice: &&Advice| match advice {
+        // There are ways only while no leader runs, and only a leader writes `/sync`.
+        Advice::Way(way) => way.measure != Measure::AwaitSync,
+        Advice::Widen { measure, .. } => report.ways.iter().all(|way| way.measure != *measure),
+        Advice::NoSwitchover { .. } => true,
+    };
+    let advice = report.advice();
+    let needed = advice.iter().filter(|it| is_repair(report, it)).filter(is_useful);
+    let mut repairs: Vec<Suggestion> =
+        first_aid(report).into_iter().chain(needed.map(|it| worded(report, it))).collect();
+    // A finding is printed with its own help.
+    if repairs.is_empty() && report.warnings().all(|it| it.help.is_none()) {
+        repairs.push(next_step(report));
+    }
+    repairs
+}
+
+/// Adds the first repair, and the others as options.
+pub fn add_repairs(repairs: &[Suggestion], out: &mut Document<'_>) {
+    for (index, repair) in repairs.iter().enumerate() {
+        add_one(&if index == 0 { "What to do".to_owned() } else { format!("Option {}", index + 1) }, repair, out);
+    }
+}
+
+/// Adds what would make a sound part stronger. Beside a repair that is a distraction, so it is left to `--verbose` then.
+pub fn add_optional(report: &QuorumReport<'_>, is_healthy: bool, detail: Detail, out: &mut Document<'_>) {
+    if !is_healthy && detail != Detail::Full {
+        return;
+    }
+    let shown = if detail == Detail::Full { usize::MAX } else { 1 };
+    for advice in report.advice().iter().filter(|it| is_healthy || !is_repair(report, it)).take(shown) {
+        add_one("Optional", &worded(report, advice), out);
+    }
+}
+
+fn worded(report: &QuorumReport<'_>, advice: &Advice) -> Suggestion {
+    let world = report.situation.world;
+    suggestion(advice, &world.scope, world.group, world.nodes.len())
+}
+
+fn add_one(title: &str, suggestion: &Suggestion, out: &mut Document<'_>) {
+    out.field(title, &suggestion.action);
+    suggestion.command.iter().for_each(|command| out.command("", command));
+    out.fields("", &suggestion.effects);
+}
+
+/// Whether the advice addresses what is wrong, as opposed to making a sound part stronger.
+fn is_repair(report: &QuorumReport<'_>, advice: &Advice) -> bool {
+    let Advice::Widen { measure, effects } = advice else { return true };
+    let mut gains = effects.iter().filter(|it| it.property != Property::Commits && it.before < it.after);
+    matches!(measure, Measure::BringBack(_))
+        || gains.any(|it| it.before < Some(1) || report.is_too_weak() == Some(true))
+}
+
+/// What to do about the leader itself.
+fn first_aid(report: &QuorumReport<'_>) -> Option<Suggestion> {
+    let has_successor = report.margins.as_ref().is_some_and(|it| it.outcome(0).winners != 0);
+    Some(match report.ailment {
+        _ if report.failsafe.is_some() => Suggestion::plain(
+            "Restore the primary's connection to the DCS. Do not stop or restart any member until then.",
+        ),
+        _ if has_successor => watch(report, "Wait for the promotion, and check that a new leader appears."),
+        Some((leader, Ailment::PostgresDown { .. })) => {
+            Suggestion::plain(format!("Read the PostgreSQL log on {leader} to see why it is not running."))
+        }
+        Some((leader, Ailment::Stalled { .. })) => {
+            Suggestion::plain(format!("Check the Patroni log, the clock and the DCS connection on {leader}."))
+        }
+        _ => return None,
+    })
+}
+
+/// The next step when no change of a setting or tag is known to help.
+fn next_step(report: &QuorumReport<'_>) -> Suggestion {
+    let Some(margins) = &report.margins else {
+        return Suggestion::plain("Run patrolint predict crash on the same input to check one failure at a time.");
+    };
+    let members = margins.names().len();
+    if let Some(finding) = report.objection().or_else(|| report.warnings().next()) {
+        let command = Some(format!("patrolint explain {}", finding.code));
+        Suggestion { command, ..Suggestion::plain(format!("Fix {} first. For details, run:", finding.code)) }
+    } else if report.outlook.stuck.is_some() {
+        Suggestion::plain("Read the Patroni log on the leader, and run patrolint check on the same input.")
+    } else if report.steady.is_some_and(|steady| Some(steady) != report.tolerance()) {
+        watch(report, "Wait until the leader has updated its synchronous standbys, then check again.")
+    } else if (0..members).any(|index| !margins.outcome(1 << index).has_dcs) {
+        Suggestion::plain("Run at least three DCS servers, each on a different host.")
+    } else if members > 1 && margins.outcome(margins.leader()).winners == 0 {
+        Suggestion::plain("Run patrolint predict crash on the same input to see how a replica can become eligible.")
+    } else if report.is_too_weak() == Some(true) && !report.sites.is_empty() {
+        Suggestion::plain("Add or move members and DCS servers, so that enough of them remain when a site fails.")
+    } else {
+        Suggestion::plain("Start any replica that is down, or add one. patrolint plan add lists the steps.")
+    }
+}
+
+fn watch(report: &QuorumReport<'_>, action: &str) -> Suggestion {
+    let world = report.situation.world;
+    let command = with_group(&format!("patronictl list {}", quoted(&world.scope)), &world.scope, world.group);
+    Suggestion { command: Some(command), ..Suggestion::plain(action) }
+}

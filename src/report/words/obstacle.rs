@@ -1,0 +1,202 @@
+//! Words for why a plan is a no-go, and for what to do about it.
+
+use crate::decision::plan::Progress;
+use crate::decision::plan::action::{Action, Verb};
+use crate::decision::plan::condition::{Aspect, Condition};
+use crate::decision::plan::step::{Mishap, Obstacle};
+use crate::report::terminal::size;
+use crate::report::words::plan::action;
+use crate::report::words::simulation::exposure;
+
+/// Why a plan is a no-go.
+#[derive(Debug)]
+pub struct Objection {
+    /// The clause that follows "because" in the headline.
+    pub cause: String,
+    /// The sentences that explain it.
+    pub details: Vec<String>,
+    /// What to do if the plan has no steps that remove it.
+    pub remedy: String,
+}
+
+impl Objection {
+    fn new(cause: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self { cause: cause.into(), details: Vec::new(), remedy: remedy.into() }
+    }
+
+    fn with(mut self, detail: impl Into<String>) -> Self {
+        self.details.push(detail.into());
+        self
+    }
+}
+
+/// Why there is no safe plan.
+pub fn obstacle(obstacle: &Obstacle) -> Objection {
+    match obstacle {
+        Obstacle::Unready(condition, found) => unready(condition, found),
+        Obstacle::Fails(failing, mishap) => failure(failing, mishap),
+        Obstacle::Trouble => Objection::new(
+            "there is no healthy leader that accepts writes",
+            "Recover the cluster first. Run patrolint plan recover on the same input for the steps.",
+        ),
+        Obstacle::Lags(name, 0) => Objection::new(
+            format!("WAL replay is paused on {name}"),
+            format!("Run SELECT pg_wal_replay_resume() on {name}, then plan again."),
+        )
+        .with(format!("{name} would not follow a new primary.")),
+        Obstacle::Lags(name, bytes) => Objection::new(
+            format!("{name} is {} behind", size(*bytes as f64)),
+            format!("Wait until patronictl list shows no lag for {name}, then plan again."),
+        )
+        .with(format!("The primary cannot finish its shutdown until {name} has caught up.")),
+        Obstacle::SharedHost(other, name) => Objection::new(
+            format!("{other} would go down too"),
+            format!("Stop {other} first, then plan again. If {other} is the leader, switch over before you stop it."),
+        )
+        .with(format!("{other} has the same host address as {name}.")),
+        Obstacle::UnusableName(name) => Objection::new(
+            format!("the name \"{name:.80}\" is already taken or is not safe in a command"),
+            "Use a unique member name that begins with a letter and contains only letters, digits, dots and hyphens.",
+        ),
+        Obstacle::NoQuorumMode(name) => Objection::new(
+            format!("Patroni on {name} is too old for quorum mode"),
+            "Upgrade to Patroni 4 first. patrolint plan upgrade lists the steps.",
+        ),
+        Obstacle::OtherMajor => Objection::new(
+            "that is a different major version",
+            "Name a minor version of the major version that is running, or use pg_upgrade, which patrolint does not plan.",
+        )
+        .with("Streaming replication does not work between major versions."),
+        Obstacle::NoCandidate(leader) => Objection::new(
+            format!("no replica can replace {leader} as the leader"),
+            "Run patrolint predict switchover on the same input to see what rules out each replica.",
+        ),
+        Obstacle::NoWayOut => Objection::new(
+            "no known step leads to a leader that accepts writes",
+            "Run patrolint predict crash on the same input to see why each member cannot be promoted.",
+        ),
+    }
+}
+
+/// That the cluster has left a saved plan.
+pub fn deviation(Progress { total, done, differences, .. }: &Progress) -> Objection {
+    let place = if *done == 0 { "Before step 1".to_owned() } else { format!("After step {done}") };
+    let objection = Objection::new(
+        "the cluster is not in a state that the plan expects",
+        "If a step is still running, wait for it and check again. Otherwise correct the difference, or make a new plan.",
+    );
+    let differences: Vec<String> = differences.iter().map(|(condition, found)| mismatch(condition, found)).collect();
+    objection.with(format!("\"{place} of {total}\" is the closest match, but {}.", differences.join(", and ")))
+}
+
+fn unready(condition: &Condition, found: &str) -> Objection {
+    let member = &condition.member;
+    let finding = |cause: String| Objection::new(cause, "Fix each blocker, then plan again.").with(format!("{found}."));
+    match condition.aspect {
+        Aspect::Dcs => Objection::new("a DCS server is down or has an alarm", "Repair the DCS, then plan again."),
+        Aspect::Request if !member.is_empty() => Objection::new(
+            format!("a restart of {member} is scheduled"),
+            "Wait for the restart or cancel it with patronictl flush, then plan again.",
+        )
+        .with("The restart could begin in the middle of your work."),
+        Aspect::Request => Objection::new(
+            "a switchover or failover is already pending",
+            "Wait for the request or cancel it with patronictl flush, then plan again.",
+        )
+        .with("The pending request could change the leader in the middle of your work."),
+        Aspect::Pause => Objection::new(
+            "the cluster is paused",
+            "Resume the cluster first. Run patrolint plan resume on the same input for the steps.",
+        )
+        .with("While paused, Patroni does not stop or start PostgreSQL, and there is no automatic failover."),
+        // For these five, the value is a finding.
+        Aspect::InSync => finding(format!("commits would block while {member} is stopped")),
+        Aspect::Key => finding(format!("the base backup for {member} would fail")),
+        Aspect::Leader => finding(format!("{} would not work as the leader", condition.values)),
+        Aspect::State => finding(format!("{member} would not come back from a restart")),
+        Aspect::Writes => finding("the cluster already has a failure".to_owned()),
+        Aspect::PendingRestart if found == "untried" => Objection::new(
+            "a restart is pending on every member",
+            format!("Restart PostgreSQL on {member} to test the new parameters, then plan again."),
+        )
+        .with("A switchover would restart the leader with parameters that no member has started with yet."),
+        Aspect::PendingRestart => Objection::new(
+            format!("{member} must be restarted before the primary"),
+            format!("Plan again, and include {member} in the restart."),
+        )
+        .with("A parameter was raised that must not be lower on a standby than on the primary."),
+        _ => Objection::new(
+            mismatch(condition, found),
+            "Check that this is the right cluster and task, then plan again.",
+        ),
+    }
+}
+
+fn failure(failing: &Action, mishap: &Mishap) -> Objection {
+    const CHECK: &str = "Run patrolint check on the same input, fix what it reports, then plan again.";
+    let step = format!("The step \"{}\"", action(failing));
+    match mishap {
+        Mishap::Refused(_) if failing.verb == Verb::Reinit => Objection::new(
+            "Patroni would refuse",
+            format!(
+                "Make sure that another member is the leader and that Patroni is running on {}, then plan again.",
+                failing.subject
+            ),
+        )
+        .with("Patroni reinitializes only a replica on which it is running, and only while there is a leader."),
+        Mishap::Refused(status) => {
+            let status = status.map(|status| format!(" with HTTP {status}")).unwrap_or_default();
+            let objection = if matches!(failing.verb, Verb::Switchover | Verb::Failover) {
+                let request = failing.verb.name();
+                let candidate = failing.candidate().map(|name| format!(" --candidate {name}")).unwrap_or_default();
+                Objection::new(
+                    format!("Patroni would refuse the {request}"),
+                    format!(
+                        "Run patrolint predict {request}{candidate} on the same input for the reason and your options."
+                    ),
+                )
+            } else {
+                Objection::new("Patroni would refuse a step", CHECK)
+            };
+            objection.with(format!("{step} would be refused{status}."))
+        }
+        Mishap::StopsWrites => Objection::new(
+            "it would cause an outage",
+            "Run patrolint quorum on the same input to see which members and DCS servers the cluster depends on.",
+        )
+        .with(format!("{step} would stop all writes until someone intervenes.")),
+        Mishap::Loses(why) => Objection::new("it could cause data loss", CHECK)
+            .with(format!("{step} lost acknowledged commits in the simulation, because {}.", exposure(*why))),
+        Mishap::Raises(name, raised) => Objection::new(format!("Patroni on {name} would stop working"), CHECK)
+            .with(format!("{step} would make every HA loop on {name} fail with {raised}.")),
+        Mishap::Misses(condition, found) => Objection::new("a step would not have the intended result", CHECK)
+            .with(format!("{step} would end in a state where {}.", mismatch(condition, found))),
+        Mishap::Restless => Objection::new("the cluster would not become stable", CHECK)
+            .with(format!("{step} left Patroni making changes until the simulation ended.")),
+    }
+}
+
+/// A condition that does not hold, as a clause.
+fn mismatch(Condition { member, aspect, values }: &Condition, found: &str) -> String {
+    let not = if found == "yes" { "" } else { "not " };
+    let subject = match aspect {
+        Aspect::Writes => return format!("the cluster is {not}accepting writes"),
+        Aspect::InSync => return format!("{member} is {not}a synchronous standby"),
+        Aspect::StartedAfter => return format!("PostgreSQL on {member} has not been restarted"),
+        Aspect::Role => return format!("this is a {found} cluster"),
+        Aspect::Leader => "the leader".to_owned(),
+        Aspect::Sync => "the list of synchronous standbys".to_owned(),
+        Aspect::Mode => "synchronous_mode".to_owned(),
+        Aspect::Pause => "pause".to_owned(),
+        Aspect::Request => "the switchover request".to_owned(),
+        Aspect::Dcs => "the DCS".to_owned(),
+        Aspect::State => member.clone(),
+        Aspect::Key => format!("the member key of {member}"),
+        Aspect::NoSync => format!("the tag nosync on {member}"),
+        Aspect::NoFailover => format!("the tag nofailover on {member}"),
+        Aspect::PendingRestart => format!("pending_restart on {member}"),
+        Aspect::Release => format!("the Patroni version on {member}"),
+        Aspect::Postgres => format!("the PostgreSQL version on {member}"),
+    };
+    format!("{subject} is {found} instead of {}", values.replace(',', " or "))
+}
