@@ -5,6 +5,7 @@ use crate::decision::api::{Kind, Request};
 use crate::decision::prediction::{Question, Via};
 use crate::report::covered::CoveredReport;
 use crate::report::format::{Chapter, Report};
+use crate::report::summary::Summary;
 use crate::report::{diagnosis, overview, prediction};
 
 /// What `patrolint report` shows: the cluster, its incidents, its findings, a switchover, a crash of the leader, and its margins.
@@ -14,7 +15,7 @@ use crate::report::{diagnosis, overview, prediction};
 ///
 /// let files = File::read(&["fixtures/captured/sync-415-3n".to_owned()])?;
 /// let mut page = Vec::new();
-/// Survey::of(files, Options::default())?.report().write(Format::Html, Look::new(false, None), Detail::Usual, &mut page)?;
+/// Survey::of(files, Options::default())?.covered_report().write(Format::Html, Look::new(false, None), Detail::Usual, &mut page)?;
 /// assert!(page.starts_with(b"<!DOCTYPE html>"));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
@@ -43,12 +44,24 @@ impl Survey {
         Ok(Self { analysis, diagnosis })
     }
 
-    /// The same as [`Survey::report`], with its coverage.
+    /// The same as [`Survey::report`], with its coverage and with a summary before the chapters.
     pub fn covered_report(&self) -> CoveredReport<'_> {
-        match &self.analysis {
+        let mut covered = match &self.analysis {
             Some(analysis) => analysis.covered(self.report()),
             None => CoveredReport::without_snapshot(self.report()),
-        }
+        };
+        let Report::Chapters(chapters) = &covered.report else { return covered };
+        let mut reports = chapters.iter().flat_map(|chapter| &chapter.report);
+        let findings = reports.clone().find_map(|it| if let Report::Findings(it) = it { Some(it) } else { None });
+        let status = match (&self.analysis, findings) {
+            (Some(analysis), Some(findings)) if reports.any(|it| matches!(it, Report::Overview(_))) => {
+                analysis.status_with(findings).ok()
+            }
+            _ => None,
+        };
+        let page = Summary::new(status.as_ref(), findings, self.diagnosis.as_ref(), &covered.coverage).front_page();
+        covered.front_page = Some(Box::new(page));
+        covered
     }
 
     /// A chapter for each question; one that has no answer names the reason.
@@ -71,7 +84,7 @@ impl Survey {
             chapters.extend([
                 chapter("switchover", "Switchover", predicted(switchover)),
                 chapter("crash", "Failover", predicted(Question::crash())),
-                chapter("quorum", "Margins", analysis.quorum().map(|it| Report::Quorum(Box::new(it)))),
+                chapter("quorum", "Fault tolerance", analysis.quorum().map(|it| Report::Quorum(Box::new(it)))),
             ]);
         }
         Report::Chapters(incidents.into_iter().chain(chapters).collect())

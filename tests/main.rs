@@ -24,6 +24,8 @@ mod fixes;
 mod fleets;
 mod folder;
 mod formats;
+#[cfg(feature = "cli")]
+mod front_page;
 mod green;
 mod hosts;
 mod input;

@@ -57,7 +57,7 @@ fn moving(written: i64, backlog: i64) -> impl Fn(&mut Value) {
 
 #[test]
 fn a_healthy_cluster_fits_on_one_screen() {
-    let run = run(&format!("status {HEALTHY}")).exits(0);
+    let run = finish(program(&["status", HEALTHY]).env("COLUMNS", "80")).exits(0);
     assert!(run.stdout.starts_with("OK  Cluster demo is healthy."), "{}", run.stdout);
     assert!(run.stdout.lines().count() <= 15, "{}", run.stdout);
     let status = json(&format!("status --strict {HEALTHY}"), 0);
@@ -354,4 +354,11 @@ fn options_for_a_live_cluster_are_not_ignored() {
     }
     let run = run("status --dcs etcd3://127.0.0.1:1 --scope demo --client-dsn password='hunter2").exits(2);
     assert!(run.stderr.contains("--client-dsn needs") && !run.output().contains("hunter2"), "{}", run.output());
+}
+
+#[test]
+fn keys_alone_do_not_show_that_a_cluster_is_running() {
+    let headline = |input: &str| json(&format!("status fixtures/captured/{input}"), 1)["summary"].clone();
+    assert_eq!(headline("paused-415"), "Cluster demo is running, but it has no automatic failover.");
+    assert_eq!(headline("paused-415/dcs"), "Cluster demo has no automatic failover.");
 }

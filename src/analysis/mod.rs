@@ -1,7 +1,6 @@
 //! The library's way in: files in, answers out.
 
 mod diagnose;
-#[cfg(feature = "cli")]
 mod status;
 
 use std::collections::BTreeSet;

@@ -2,8 +2,9 @@
 
 use crate::analysis::{Analysis, AnalysisError};
 use crate::decision::api::{Kind, Request};
-use crate::decision::prediction::{Question, Via};
+use crate::decision::prediction::{Question, Verdict, Via};
 use crate::evidence::overview::Overview;
+use crate::report::check;
 use crate::report::status::Status;
 
 impl Analysis {
@@ -12,13 +13,26 @@ impl Analysis {
     /// # Errors
     ///
     /// The caller's: there is no cluster in the files, or [`Options`](crate::Options) select none of several.
+    #[cfg(feature = "cli")]
     pub(crate) fn status(&self) -> Result<Status, AnalysisError> {
-        let findings = self.check();
+        self.status_with(&self.check())
+    }
+
+    /// The same from the result of [`Analysis::check`].
+    pub(crate) fn status_with(&self, findings: &check::Report<'_>) -> Result<Status, AnalysisError> {
         // The predictions need them, and the rules have just been evaluated.
         self.voided.get_or_init(|| findings.voided.clone());
         let cluster = self.cluster()?;
-        let switchover = Question::Change { kind: Kind::Switchover, request: Request::default(), via: Via::Ctl };
+        let switchover_to = |candidate| {
+            let request = Request { candidate, ..Request::default() };
+            self.predict(&Question::Change { kind: Kind::Switchover, request, via: Via::Ctl })
+        };
+        let switchover = switchover_to(None)?;
+        let named = switchover.evaluation.winners.first().map(|name| switchover_to(Some(name.clone()))).transpose()?;
         let overview = Overview::of(cluster, &self.snapshot.sources, self.given);
-        Ok(Status::of(cluster, overview, &findings, self.predict(&Question::crash())?, self.predict(&switchover)?))
+        let mut status = Status::of(cluster, overview, findings, self.predict(&Question::crash())?, switchover);
+        status.refuses_named_candidates =
+            named.is_some_and(|it| it.verdict == Verdict::Refused && it.known_bug.is_some());
+        Ok(status)
     }
 }

@@ -16,6 +16,7 @@ pub mod leadership;
 mod primaries;
 pub mod released_causes;
 pub mod rest_api;
+pub(crate) mod roles;
 pub mod session;
 pub mod state;
 mod stated_release;

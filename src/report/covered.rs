@@ -10,15 +10,19 @@ use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
 use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::shell::quoted;
 use crate::report::coverage::{add_metrics, add_to_document, add_to_service, coverage_json, lines};
+use crate::report::document::front_page::FrontPage;
 use crate::report::document::{Document, html, markdown, text};
 use crate::report::format::{Format, FormatError, Report};
+use crate::report::headline::Headline;
 use crate::report::monitoring::{self, Service, State};
-use crate::report::palette::Tone;
 use crate::report::plan::{self, deployment::Deployment};
 use crate::report::readiness::Readiness;
+use crate::report::status::problem::capitalized;
+use crate::report::summary::Summary;
 use crate::report::terminal::{Detail, Look, counted};
 use crate::report::voided;
 use crate::report::words::coverage as words;
+use crate::report::words::phrase::sentence;
 use crate::report::words::quorum::not_tried;
 use crate::rules::finding::Severity;
 
@@ -42,6 +46,8 @@ pub struct CoveredReport<'a> {
     pub(crate) deployment: Deployment,
     /// How far the checks before a plan got.
     pub(crate) readiness: Readiness,
+    /// What stands before several chapters.
+    pub(crate) front_page: Option<Box<FrontPage>>,
 }
 
 impl<'a> CoveredReport<'a> {
@@ -53,7 +59,7 @@ impl<'a> CoveredReport<'a> {
             coverage.add_gaps(own.flat_map(|own| own.gaps));
         }
         if matches!(&report, Report::Quorum(report) if report.margins.is_none() && report.failsafe.is_none()) {
-            let reason = format!("its losses were not tried: it has {}", not_tried(None));
+            let reason = format!("its fault tolerance was not calculated, because it has {}", not_tried(None));
             coverage.add_gaps([CoverageGap::new("the cluster", GapKind::LimitReached, reason)]);
         }
         if let Report::Quorum(report) = &report {
@@ -67,7 +73,7 @@ impl<'a> CoveredReport<'a> {
         let taken_at = snapshot.clusters.iter().filter_map(|cluster| cluster.taken_at).reduce(f64::min);
         let group = if let [cluster] = snapshot.clusters.as_slice() { cluster.group } else { None };
         let (deployment, readiness, cluster_states) = Default::default();
-        Self { report, coverage, broken, taken_at, group, cluster_states, deployment, readiness }
+        Self { report, coverage, broken, taken_at, group, cluster_states, deployment, readiness, front_page: None }
     }
 
     /// An answer that rests on no snapshot, or that carries its own coverage.
@@ -91,7 +97,10 @@ impl<'a> CoveredReport<'a> {
             Report::Change(report) => reaches(&|severity| report.reaches(severity)) || report.is_refused(),
             Report::Configuration(report) => !report.is_sound(),
             Report::Diagnosis(report) => report.has_cause(),
-            Report::Overview(_) | Report::Chapters(_) => !self.broken.is_empty(),
+            Report::Overview(_) | Report::Chapters(_) => {
+                !self.broken.is_empty()
+                    || self.front_page.as_ref().is_some_and(|page| page.headline == Headline::Critical)
+            }
             Report::Rules(_) | Report::Fleet(_) => false,
         }
     }
@@ -194,7 +203,7 @@ impl<'a> CoveredReport<'a> {
         let mut service = self.report.service(format)?;
         if !self.coverage.is_complete() && !self.is_bad(Some(Severity::Error)) {
             service.state = State::Unknown;
-            service.summary = format!("{}; by the rest: {}", self.doubt(), service.summary);
+            service.summary = format!("{}; from the rest: {}", self.doubt(), service.summary);
         }
         add_to_service(&self.coverage, &mut service);
         if format == Format::Prometheus {
@@ -212,17 +221,28 @@ impl<'a> CoveredReport<'a> {
             }
             report => report.document(format, detail)?,
         };
-        if self.is_undetermined() {
-            let word = Tone::Open.of("UNDETERMINED");
+        document.front_page.clone_from(&self.front_page);
+        if let Report::Diagnosis(report) = &self.report
+            && format == Format::Html
+            && report.has_failure()
+        {
+            document = Document::of_chapters(vec![("Incidents", document)]);
+            let page = Summary::new(None, None, Some(report), &self.coverage).front_page();
+            document.front_page = Some(Box::new(FrontPage { tiles: Vec::new(), ..page }));
+        }
+        // A front page has the one verdict.
+        let needs_verdict = document.front_page.is_none();
+        if needs_verdict && self.is_undetermined() && self.broken.is_empty() {
+            let word = Headline::Undetermined.cell();
             match self.report {
                 Report::Diagnosis(_) | Report::Overview(_) | Report::Chapters(_) => {
-                    document.begin_with(word, self.doubt())
+                    document.begin_with(word, &sentence(self.doubt()))
                 }
-                _ => document.qualify(word, self.doubt()),
+                _ => document.qualify(word, &sentence(self.doubt())),
             }
         }
-        if let [first, ..] = self.broken.as_slice() {
-            document.begin_with(Tone::Bad.of("BROKEN"), &words::finding(first));
+        if needs_verdict && let [first, ..] = self.broken.as_slice() {
+            document.begin_with(Headline::Critical.cell(), &format!("{}.", capitalized(&words::finding(first))));
             if matches!(self.report, Report::Overview(_)) && detail != Detail::Brief {
                 voided::add_warnings(&self.broken, &mut document);
             }
@@ -251,7 +271,7 @@ impl<'a> CoveredReport<'a> {
             let mut document: Value = serde_json::from_slice(&json).map_err(std::io::Error::other)?;
             document["verdict"] = "depends".into();
             if let Some(Value::String(summary)) = document.get_mut("summary") {
-                *summary = format!("{}; by the rest: {summary}", self.doubt());
+                *summary = format!("{}; from the rest: {summary}", self.doubt());
             }
             json = format!("{document:#}").into_bytes();
         }

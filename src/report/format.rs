@@ -109,8 +109,8 @@ pub enum FormatError {
         format: Format,
     },
     /// The user's: this report has no picture.
-    #[error("this report has no picture")]
-    #[diagnostic(help("show cluster, quorum and predict --trace have pictures"))]
+    #[error("this report has no diagram")]
+    #[diagnostic(help("show cluster, quorum and predict --trace have diagrams"))]
     NoPicture,
     /// The environment's: the writer fails.
     #[error("cannot write the report: {0}")]
@@ -229,8 +229,8 @@ impl Report<'_> {
         Ok(match self {
             Self::Findings(report) => ("Findings", check::text::document(report, detail)),
             Self::Prediction(report) => ("Prediction", prediction::text::document(report, detail)),
-            Self::Releases(report) => ("Prediction for every release", prediction::releases::document(report)),
-            Self::Quorum(report) => ("Votes and margins", quorum::text::document(report, detail)),
+            Self::Releases(report) => ("Prediction for every version", prediction::releases::document(report)),
+            Self::Quorum(report) => ("Fault tolerance", quorum::text::document(report, detail)),
             Self::Change(report) => ("Configuration change", diff::text::document(report, detail)),
             Self::Diagnosis(report) => ("Diagnosis", diagnosis::text::document(report, detail)),
             Self::Plan(report) => {
@@ -243,8 +243,12 @@ impl Report<'_> {
                 for Chapter { title, report, .. } in chapters {
                     let mut chapter = Document::default();
                     match report {
+                        // The reader of a page cannot ask for -v, and its chapters are folded.
+                        Ok(report @ (Self::Prediction(_) | Self::Quorum(_))) if format == Format::Html => {
+                            chapter = report.document(format, Detail::Full)?.1;
+                        }
                         Ok(report) => chapter = report.document(format, detail)?.1,
-                        Err(why) => chapter.paragraph(0, 0, format!("No answer: {why}.")),
+                        Err(why) => chapter.paragraph(0, 0, format!("Not available: {why}.")),
                     }
                     all.push((*title, chapter));
                 }
@@ -355,7 +359,7 @@ impl Report<'_> {
         let report = match self {
             Self::Findings(_) => "the list of findings",
             Self::Prediction(_) => "a prediction",
-            Self::Releases(_) => "a prediction for every release",
+            Self::Releases(_) => "a prediction for every version",
             Self::Quorum(_) => "the quorum",
             Self::Change(_) => "a configuration change",
             Self::Configuration(_) => "a node's configuration",

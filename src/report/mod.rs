@@ -29,8 +29,9 @@ pub mod prediction;
 pub mod quorum;
 pub(crate) mod readiness;
 pub mod schema_v1;
-#[cfg(feature = "cli")]
+#[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "the library uses only what the summary of a report needs"))]
 pub(crate) mod status;
+pub(crate) mod summary;
 pub mod terminal;
 pub mod voided;
 pub mod words;

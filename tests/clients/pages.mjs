@@ -36,8 +36,11 @@ async function visit(file, look, allowed = file) {
   console.log(`ok ${file}`);
 }
 
+const unfold = page => page.evaluate(() => document.querySelectorAll('details').forEach(it => it.open = true));
+
 async function isReadable(page, name) {
   await page.evaluate(require('axe-core').source);
+  await unfold(page);
   for (const [view, width, colorScheme, media] of [['paper', 680, 'light', 'print'], ['narrow', 400, 'dark', 'screen'], ['wide', 1100, 'light', 'screen']]) {
     await page.setViewportSize({ width, height: 800 });
     await page.emulateMedia({ colorScheme, media });
@@ -51,6 +54,7 @@ async function isReadable(page, name) {
 for (const [name, command, input] of [
   ['report', 'report', CAPTURE], ['refusal', 'predict switchover --candidate pg2', CAPTURE], ['trace', 'predict crash --trace', CAPTURE],
   ['plan', 'plan reboot pg1', CAPTURE], ['diff', 'diff --set synchronous_mode=on', CAPTURE], ['ticket', 'report', TICKET],
+  ['healthy', 'report', 'fixtures/status/healthy'], ['hazards', 'report', 'fixtures/status/hazards'], ['incident', 'report', 'fixtures/faults/primary-disk-full'],
   ['fleet', 'check --fleet', 'fixtures/captured'], ['hostile', 'report', hostile], ['secrets', 'check -v', secrets],
 ]) {
   await visit(write(`${name}.html`, printed(command, input, 'html')), page => isReadable(page, name));
@@ -58,6 +62,12 @@ for (const [name, command, input] of [
 
 await visit(`${PAGES}/report.html`, async page => {
   const shown = kind => page.locator(`article${kind}:visible`).count();
+  assert.equal(await shown(''), 0, 'the details are folded');
+  await page.emulateMedia({ media: 'print' });
+  assert(await page.locator('article').first().evaluate(it => it.checkVisibility()), 'they are printed all the same');
+  await page.emulateMedia({ media: 'screen' });
+  await page.getByRole('link', { name: 'Evidence' }).first().click();
+  await page.locator('article').first().waitFor();
   const [all, notes] = [await shown(''), await shown('.note')];
   await page.getByLabel('notes').uncheck();
   assert(0 < notes && notes < all && await shown('') === all - notes);
@@ -81,7 +91,7 @@ await visit(write('pictures.html', '<!DOCTYPE html><body>'), async page => {
 if (analyser) await visit(analyser, async page => {
   const input = await page.context().newCDPSession(page);
   execSync(`tar -czf "${PAGES}/capture.tar.gz" -C ${CAPTURE} .`);
-  for (const [file, expected] of [[TICKET, /leads to db2/], [secrets, /pasword/], [`${PAGES}/capture.tar.gz`, /PTL801[^]*tolerates the failure/]]) {
+  for (const [file, expected] of [[TICKET, /leads to db2/], [secrets, /pasword/], [`${PAGES}/capture.tar.gz`, /PTL801[^]*Fault tolerance/]]) {
     const data = { items: [], files: [path.resolve(file)], dragOperationsMask: 1 };
     for (const type of ['dragEnter', 'dragOver', 'drop']) await input.send('Input.dispatchDragEvent', { type, x: 600, y: 40, data });
     await page.getByText(new RegExp(`^(Read ${path.basename(file)}|No report)`)).waitFor();
@@ -91,7 +101,7 @@ if (analyser) await visit(analyser, async page => {
   await isReadable(page, 'analyser');
   await page.getByLabel('paste').fill('ttl: 20\nloop_wait: 10\nretry_timeout: 10\n');
   await page.getByText('Analyse the text').click();
-  await page.getByText('[PTL201]').waitFor();
+  await page.getByText('(PTL201)').first().waitFor();
 });
 
 if (site) await visit(`${site}/index.html`, async page => {

@@ -58,7 +58,7 @@ pub(crate) fn add_help(out: &mut Document<'_>, mut title: &str, mut help: &str) 
 }
 
 /// The first command that is meant to be run. One of two words, or in parentheses, stays in its sentence.
-pub(super) fn first_command(text: &str) -> Option<Range<usize>> {
+pub(crate) fn first_command(text: &str) -> Option<Range<usize>> {
     let words = shell_words(text);
     let mut depth = 0_usize;
     for (index, (start, word)) in words.iter().enumerate() {

@@ -179,7 +179,7 @@ impl<'a> Report<'a> {
     }
 
     /// Whether no rule had anything to look at, so that the absence of findings means nothing.
-    fn is_unchecked(&self) -> bool {
+    pub(super) fn is_unchecked(&self) -> bool {
         self.findings.is_empty() && (self.checked == 0 || self.snapshot.has_no_facts())
     }
 

@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 
 use crate::decision::prediction::KnownBug;
 use crate::diagnosis::cause::Cause;
-use crate::diagnosis::chain::Explanation;
+use crate::diagnosis::chain::{Advice, Explanation};
 use crate::diagnosis::{Action, Diagnosis, Incident, Outcome};
 use crate::evidence::Snapshot;
 use crate::evidence::assumed::Assumed;
@@ -125,7 +125,14 @@ impl Report {
         self.failed().next().is_some()
     }
 
-    fn failed(&self) -> impl Iterator<Item = (&Incident, &Explanation)> {
+    /// What to do about an incident, starting with the remedy for its root cause.
+    pub(super) fn fixes(&self, incident: &Incident, explanation: &Explanation) -> Vec<Advice> {
+        let remedies = words::remedies(incident, explanation, self.diagnosis.scope.as_deref(), self.group);
+        let fixes = explanation.fixes.clone();
+        if words::is_race_first(incident) { [remedies, fixes].concat() } else { [fixes, remedies].concat() }
+    }
+
+    pub(super) fn failed(&self) -> impl Iterator<Item = (&Incident, &Explanation)> {
         self.explained().filter(|(incident, explanation)| !is_success(incident, explanation))
     }
 

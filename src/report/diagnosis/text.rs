@@ -131,10 +131,7 @@ impl Text<'_> {
             );
         }
         self.section("Impact", &words::impact(incident, explanation));
-        let ways = words::remedies(incident, explanation, self.report.diagnosis.scope.as_deref(), self.report.group);
-        let (ways, fixes) = (ways.into_iter(), explanation.fixes.iter().cloned());
-        let fixes =
-            if words::is_race_first(incident) { ways.chain(fixes).collect() } else { fixes.chain(ways).collect() };
+        let fixes = self.report.fixes(incident, explanation);
         self.advice("What to do", fixes);
         let prevention = words::precautions(incident);
         self.advice("Prevent", explanation.prevention.iter().cloned().chain(prevention).collect());

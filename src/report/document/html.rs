@@ -2,10 +2,11 @@
 
 use std::io::{self, Write};
 
+use crate::report::document::front_page_html::{anchor, front_page};
 use crate::report::document::svg::{self, class, escaped};
 use crate::report::document::{Block, Cell, Document, Line, Role, Term, excerpt};
 use crate::report::palette::Tone;
-use crate::report::terminal::Look;
+use crate::report::terminal::{Look, printable};
 use crate::rules::finding::Severity;
 
 /// So many columns of an excerpt fit on paper.
@@ -17,12 +18,19 @@ const EXCERPT_WIDTH: usize = 100;
 ///
 /// The writer fails.
 pub fn write(title: &str, document: &Document<'_>, out: &mut dyn Write) -> io::Result<()> {
+    let mut body = blocks(document, 2);
+    if let Some(page) = &document.front_page {
+        let titles =
+            document.blocks.iter().filter_map(|it| if let Block::Chapter(title, _) = it { Some(*title) } else { None });
+        let page = front_page(page, &Vec::from_iter(titles));
+        body = format!("{page}<section class=\"appendix\">\n<h2>Details</h2>\n{body}</section>\n");
+    }
     write!(
         out,
         include_str!("page.html"),
-        title = title,
-        style = [svg::STYLE, include_str!("page.css")].concat(),
-        body = blocks(document, 2),
+        title = escaped(&printable(document.front_page.as_ref().map_or(title, |page| &page.title))),
+        style = [svg::STYLE, include_str!("page.css"), include_str!("front_page.css")].concat(),
+        body = body,
         version = env!("CARGO_PKG_VERSION"),
     )
 }
@@ -46,7 +54,13 @@ fn block(it: &Block<'_>, level: u8) -> String {
         Block::Finding(severity, finding) => {
             format!("<article class=\"{}\">\n{}</article>\n", severity.name(), blocks(finding, level))
         }
-        Block::Chapter(title, chapter) => format!("<section>\n<h2>{title}</h2>\n{}</section>\n", blocks(chapter, 3)),
+        // A browser unfolds the chapter when a link leads to something inside it.
+        Block::Chapter(title, chapter) => format!(
+            "<details>\n<summary>{}</summary>\n<div id=\"{}\">\n{}</div>\n</details>\n",
+            escaped(title),
+            anchor(title),
+            blocks(chapter, 3)
+        ),
     }
 }
 

@@ -12,7 +12,8 @@ use crate::report::terminal::Look;
 ///
 /// The writer fails.
 pub fn write(title: &str, document: &Document<'_>, out: &mut dyn Write) -> io::Result<()> {
-    write!(out, "## {title}\n{}", blocks(document))
+    let front_page = document.front_page.as_ref().map(|page| blocks(&page.without_pictures()));
+    write!(out, "## {title}\n{}{}", front_page.unwrap_or_default(), blocks(document))
 }
 
 /// The text with every character escaped that Markdown or HTML would take for its own.

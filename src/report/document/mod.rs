@@ -3,6 +3,8 @@
 //! Indents and widths are in columns, and only a terminal uses them.
 
 mod excerpt;
+pub mod front_page;
+mod front_page_html;
 pub mod html;
 pub mod markdown;
 pub mod mermaid;
@@ -12,6 +14,7 @@ mod table;
 pub mod text;
 
 use crate::input::source_map::Source;
+use crate::report::document::front_page::FrontPage;
 use crate::report::document::picture::Picture;
 use crate::report::palette::Tone;
 use crate::report::terminal::printable;
@@ -20,6 +23,8 @@ use crate::rules::finding::{Label, Severity};
 /// A report for people.
 #[derive(Debug)]
 pub struct Document<'a> {
+    /// What stands before the chapters of a report.
+    pub front_page: Option<Box<FrontPage>>,
     blocks: Vec<Block<'a>>,
     /// Where the titles of the next fields begin, and how wide they are.
     pub titles: (usize, usize),
@@ -86,7 +91,7 @@ pub struct Term {
 }
 
 /// A text in one tone, without characters that steer a terminal.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cell {
     text: String,
     tone: Tone,
@@ -98,7 +103,7 @@ pub struct Phrase(Vec<Cell>);
 
 impl Default for Document<'_> {
     fn default() -> Self {
-        Self { blocks: Vec::new(), titles: (2, 16), is_prose: true }
+        Self { front_page: None, blocks: Vec::new(), titles: (2, 16), is_prose: true }
     }
 }
 
@@ -150,10 +155,8 @@ impl<'a> Document<'a> {
             _ => None,
         });
         let Some(line) = verdict else { return self.begin_with(word, reason) };
-        let before: String = line.lead.0.iter().chain(&line.body.0).map(|cell| cell.text.as_str()).collect();
-        let before = before.replacen("  ", " ", 1);
         (line.lead, line.hang) = ([word, Cell::new("  ")].into(), Some(2));
-        line.body = format!("{reason}; by the rest: {before}").into();
+        line.body = format!("{reason} From the rest: {}", line.body.plain()).into();
     }
 
     /// Adds a heading.
@@ -210,23 +213,9 @@ impl<'a> Document<'a> {
         ));
     }
 
-    /// The last answer of each chapter, and then the chapters.
+    /// Several reports, each below its title.
     pub fn of_chapters(chapters: Vec<(&'static str, Self)>) -> Self {
         let mut all = Self::default();
-        for (title, chapter) in chapters.iter().filter(|_| 1 < chapters.len()) {
-            let answer = chapter.blocks.iter().rev().find_map(|block| match block {
-                Block::Line(Line { role: Role::Verdict, lead, body, .. }) => Some([&lead.0[..], &body.0].concat()),
-                _ => None,
-            });
-            if let Some(mut answer) = answer {
-                // What a colon announces is in the chapter.
-                answer
-                    .last_mut()
-                    .into_iter()
-                    .for_each(|last| last.text.truncate(last.text.trim_end_matches(':').len()));
-                all.field(title, answer);
-            }
-        }
         for (title, chapter) in chapters {
             all.blocks.extend(all.blocks.last().map(|_| Block::Gap));
             all.push(Block::Chapter(title, chapter));
@@ -267,6 +256,11 @@ impl Cell {
     /// The text.
     pub fn text(&self) -> &str {
         &self.text
+    }
+
+    /// Its tone.
+    pub fn tone(&self) -> Tone {
+        self.tone
     }
 }
 

@@ -21,6 +21,10 @@ const NUMBERS_WIDTH: usize = 13;
 pub fn write(document: &Document<'_>, given: Look, out: &mut dyn Write) -> io::Result<()> {
     let width = given.width.unwrap_or(DEFAULT_WIDTH).clamp(60, 140);
     let look = if document.is_prose { Look { width: Some(width), ..given } } else { given };
+    if let Some(page) = &document.front_page {
+        write(&page.without_pictures(), given, out)?;
+        writeln!(out)?;
+    }
     document.blocks.iter().try_for_each(|block| match block {
         Block::Gap => writeln!(out),
         Block::Line(it) => write!(out, "{}", line(it, look)),

@@ -2,7 +2,7 @@
 
 pub mod json;
 pub mod text;
-mod topology;
+pub(super) mod topology;
 
 use crate::evidence::overview::{Known, Overview, Topic};
 use crate::parse::shell::quoted;

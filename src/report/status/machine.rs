@@ -38,7 +38,7 @@ pub fn json(status: &Status) -> Value {
     json!({
         "schema_version": SCHEMA_VERSION,
         "cluster": status.overview.scope,
-        "verdict": words::verdict(status.state()).to_lowercase(),
+        "verdict": words::headline(status.state()).word().to_lowercase(),
         "summary": words::summary(status),
         "taken_at": status.overview.taken_at.map(format_time),
         "leader": status.overview.leader,

@@ -1,8 +1,11 @@
 //! One screen on a cluster: is it healthy, would a failover and a switchover work, and what is to be done first.
 
 mod machine;
+pub(super) mod problem;
 mod text;
-mod words;
+pub(super) mod tiles;
+pub(super) mod topology;
+pub(super) mod words;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -19,7 +22,9 @@ use crate::report::document::{html, markdown};
 use crate::report::format::{Format, FormatError};
 use crate::report::monitoring::{State, write_nagios, write_prometheus};
 use crate::report::readiness::Readiness;
+use crate::report::status::problem::Problem;
 use crate::report::terminal::{Detail, Look};
+use crate::report::words::consequence::blocks_commits;
 use crate::rules::finding::{Finding, Severity};
 
 const TITLE: &str = "Cluster status";
@@ -43,6 +48,12 @@ pub struct Status {
     findings: Vec<Finding>,
     /// How many other warnings there are, which are about configuration alone.
     other_warnings: usize,
+    /// The findings for people, with one entry for one cause on several members.
+    pub(super) problems: Vec<Problem>,
+    /// The same for the other warnings.
+    pub(super) other_problems: Vec<Problem>,
+    /// Whether a bug of Patroni allows a switchover only without a candidate.
+    pub refuses_named_candidates: bool,
     pub readiness: Readiness,
     pub coverage: Coverage,
 }
@@ -62,7 +73,7 @@ impl Outlook {
         match prediction.verdict {
             Verdict::Depends => Self::Unknown,
             Verdict::Refused => Self::Refused,
-            Verdict::Accepted if prediction.objection().is_some() => Self::Unsafe,
+            Verdict::Accepted if prediction.objection().is_some() || blocks_commits(prediction) => Self::Unsafe,
             Verdict::Accepted => Self::Works,
         }
     }
@@ -123,6 +134,9 @@ impl Status {
             crash,
             switchover,
             voided: report.voided.clone(),
+            problems: Problem::all(&findings, report.snapshot),
+            other_problems: Problem::all(&others, report.snapshot),
+            refuses_named_candidates: false,
             findings,
             other_warnings: others.len(),
             readiness: Readiness::of(cluster, report),
@@ -133,8 +147,7 @@ impl Status {
     /// Critical if something is broken now, a warning if something would fail later, and unknown if that cannot be told.
     pub fn state(&self) -> State {
         let outlooks = [Outlook::of(&self.crash), Outlook::of(&self.switchover)];
-        // A missing row can be the member that would take over.
-        let is_firm = self.has_state && !self.coverage.has(GapKind::CutShort);
+        let is_firm = self.is_firm();
         if self.broken().is_some() || is_firm && self.overview.leader.is_none() {
             State::Critical
         } else if !self.findings.is_empty() || is_firm && outlooks.iter().any(|outlook| outlook.fails()) {
@@ -174,6 +187,11 @@ impl Status {
             _ => return Err(FormatError::Unsupported { report: "the status", format }),
         }
         Ok(())
+    }
+
+    /// A missing row can be the member that would take over.
+    fn is_firm(&self) -> bool {
+        self.has_state && !self.coverage.has(GapKind::CutShort)
     }
 
     fn broken(&self) -> Option<&VoidedGuarantee> {

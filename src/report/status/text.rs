@@ -2,16 +2,20 @@
 
 use crate::evidence::overview::{Known, Topic};
 use crate::input::source_map::one_line;
+use crate::report::check::help::add_help;
 use crate::report::coverage::add_to_document;
 use crate::report::document::{Cell, Document};
 use crate::report::monitoring::State;
 use crate::report::palette::Tone;
 use crate::report::status::{Status, fact, words};
 use crate::report::terminal::{Detail, counted, size};
-use crate::rules::finding::Severity;
+use crate::report::words::prediction::lookup;
 
 /// So many findings are printed without `--verbose`.
 const LISTED_FINDINGS: usize = 5;
+
+/// So many of them are printed with their fix.
+const LISTED_FIXES: usize = 3;
 
 /// The width of the titles.
 const TITLE_WIDTH: usize = 16;
@@ -19,12 +23,7 @@ const TITLE_WIDTH: usize = 16;
 /// The verdict, the members, the predictions, the problems, and what was checked.
 pub fn document(status: &Status, detail: Detail) -> Document<'static> {
     let (mut out, state) = (Document::default(), status.state());
-    let tone = match state {
-        State::Ok => Tone::Good,
-        State::Warning | State::Unknown => Tone::Open,
-        State::Critical => Tone::Bad,
-    };
-    out.verdict(tone.of(words::verdict(state)), &one_line(&words::summary(status)));
+    out.verdict(words::headline(state).cell(), &one_line(&words::summary(status)));
     out.titles = (2, TITLE_WIDTH);
     if detail != Detail::Brief {
         if !status.overview.members.is_empty() {
@@ -34,7 +33,10 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         }
         out.gap();
         add_predictions(status, &mut out);
-        add_findings(status, detail, &mut out);
+        add_problems(status, detail, &mut out);
+        if state == State::Unknown {
+            add_lookup(status, &mut out);
+        }
     }
     let mut last = "";
     for (title, text) in status.readiness.rows(detail) {
@@ -65,6 +67,9 @@ fn row(status: &Status, name: &str, facts: &[Known]) -> [Cell; 7] {
 }
 
 fn add_predictions(status: &Status, out: &mut Document<'_>) {
+    if !status.has_state {
+        return out.field("Failover", "Unknown, because the input lacks the cluster's state in the DCS.");
+    }
     let Some(leader) = &status.overview.leader else {
         return out.field("Failover", &*one_line(&words::crash(status)));
     };
@@ -73,19 +78,37 @@ fn add_predictions(status: &Status, out: &mut Document<'_>) {
     out.field("Switchover", &*one_line(&words::switchover(status)));
 }
 
-fn add_findings(status: &Status, detail: Detail, out: &mut Document<'_>) {
-    let listed = if detail == Detail::Full { usize::MAX } else { LISTED_FINDINGS };
-    for (index, finding) in status.findings.iter().enumerate().take(listed) {
-        let title = if finding.severity == Severity::Error { "Error" } else { "Warning" };
-        out.field(title, &*one_line(&format!("{} ({})", finding.message, finding.code)));
-        if let Some(help) = finding.help.as_ref().filter(|_| index == 0 || detail == Detail::Full) {
-            out.field(if index == 0 { "Fix first" } else { "Fix" }, &*one_line(help));
+fn add_problems(status: &Status, detail: Detail, out: &mut Document<'_>) {
+    let (listed, fixes) =
+        if detail == Detail::Full { (usize::MAX, usize::MAX) } else { (LISTED_FINDINGS, LISTED_FIXES) };
+    for (index, problem) in status.problems.iter().enumerate().take(listed) {
+        if index <= fixes {
+            out.gap();
+        }
+        out.field(problem.label().text(), &*one_line(&problem.statement()));
+        if index < fixes {
+            problem.notes.iter().for_each(|note| out.field("", &*one_line(note)));
+            let mut title = if index == 0 && status.problems.len() > 1 { "Fix first" } else { "Fix" };
+            for help in problem.help.iter().flat_map(|help| help.lines()) {
+                add_help(out, std::mem::take(&mut title), help);
+            }
         }
     }
-    if let Some(more @ 1..) = status.findings.len().checked_sub(listed) {
-        out.field("", format!("-v lists {}, and the fix of each.", counted(more, "more problem")));
+    if status.problems.len() > fixes {
+        out.field("", format!("-v lists all {} problems with their fixes.", status.problems.len()));
     }
-    if 0 < status.other_warnings {
-        out.field("Configuration", format!("{}; run patrolint check.", counted(status.other_warnings, "warning")));
+    if !status.other_problems.is_empty() {
+        let warnings = counted(status.other_problems.len(), "warning");
+        out.field("Configuration", format!("{warnings}. For the details, run patrolint check."));
     }
+}
+
+/// How to get the facts that are missing.
+fn add_lookup(status: &Status, out: &mut Document<'_>) {
+    let (text, commands) = match status.crash.depends_on.iter().chain(&status.switchover.depends_on).next() {
+        Some(dependency) => lookup(&dependency.missing),
+        None => (words::COLLECT.to_owned(), vec![words::COLLECT_COMMAND.to_owned()]),
+    };
+    out.field("What to do", text);
+    commands.iter().for_each(|command| out.command("", command));
 }

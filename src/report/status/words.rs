@@ -1,55 +1,84 @@
 //! The sentences of `status`.
 
 use crate::decision::losses::{Commits, Gap};
+use crate::decision::prediction::Prediction;
 use crate::decision::prediction::evaluation::Outcome;
-use crate::decision::prediction::{GateVerdict, Prediction};
+use crate::evidence::UNNAMED;
+use crate::evidence::coverage::Layer;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
+use crate::report::headline::Headline;
 use crate::report::monitoring::State;
 use crate::report::status::{Outlook, Status};
 use crate::report::terminal::{any_of, counted, listed};
-use crate::report::words::{cluster, gate, losses, prediction};
+use crate::report::words::reason::refusal;
+use crate::report::words::{losses, prediction};
+
+/// What to do if the input does not show enough.
+pub const COLLECT: &str = "Capture the full state on a member, and use that file as the input:";
+pub const COLLECT_COMMAND: &str = "patrolint capture --sql -o capture.tar.zst";
 
 /// The verdict in a word.
-pub fn verdict(state: State) -> &'static str {
+pub fn headline(state: State) -> Headline {
     match state {
-        State::Ok => "OK",
-        State::Warning => "WARNING",
-        State::Critical => "CRITICAL",
-        State::Unknown => "UNDETERMINED",
+        State::Ok => Headline::Ok,
+        State::Warning => Headline::Warning,
+        State::Critical => Headline::Critical,
+        State::Unknown => Headline::Undetermined,
     }
+}
+
+/// The cluster at the start of a sentence.
+pub fn subject(scope: &str) -> String {
+    if scope == UNNAMED { "The cluster".to_owned() } else { format!("Cluster {scope}") }
 }
 
 /// The verdict in a sentence.
 pub fn summary(status: &Status) -> String {
-    let name = cluster(&status.overview.scope);
-    let (crash, switchover) = (Outlook::of(&status.crash), Outlook::of(&status.switchover));
+    let predicate = match status.state() {
+        State::Ok => health(status),
+        State::Warning => risk(status),
+        State::Critical => failure(status),
+        State::Unknown => "cannot be fully checked, because facts are missing".to_owned(),
+    };
+    format!("{} {predicate}.", subject(&status.overview.scope))
+}
+
+fn health(status: &Status) -> String {
     let members = status.overview.members.keys();
     let unchecked: Vec<String> = members.filter(|name| !status.versions.contains_key(*name)).cloned().collect();
-    let problems = counted(status.findings.len(), "problem");
-    let rest = match (status.state(), status.broken()) {
-        (State::Critical, _) if status.has_state && status.overview.leader.is_none() => "has no leader".to_owned(),
-        (State::Critical, Some(broken)) if broken.guarantee == Guarantee::Writes => {
-            "has no single primary that accepts writes".to_owned()
-        }
-        (State::Critical, broken) => {
-            format!(
-                "has a failure{}",
-                broken.and_then(|it| it.member.as_ref()).map(|it| format!(" on {it}")).unwrap_or_default()
-            )
-        }
-        (State::Ok, _) if unchecked.is_empty() => "is healthy. A failover and a switchover would work".to_owned(),
-        (State::Ok, _) => format!("looks healthy, but PostgreSQL was not checked on {}", listed(&unchecked)),
-        (State::Unknown, _) => "shows no problem, but facts are missing".to_owned(),
-        (State::Warning, _) if !status.has_state => format!("has {problems}"),
-        (State::Warning, _) => match (crash, switchover) {
-            (Outlook::Refused, _) => "is running, but no member would take over from the leader".to_owned(),
-            (Outlook::Unsafe, _) => "is running, but it would not work after a failover".to_owned(),
-            (_, Outlook::Refused) => "is running, but Patroni would refuse a switchover".to_owned(),
-            (_, Outlook::Unsafe) => "is running, but a switchover is not safe".to_owned(),
-            _ => format!("is running, with {problems}"),
-        },
+    if unchecked.is_empty() {
+        "is healthy. A failover and a switchover would work".to_owned()
+    } else if status.versions.is_empty() {
+        "looks healthy, but PostgreSQL was not checked".to_owned()
+    } else {
+        format!("looks healthy, but PostgreSQL was not checked on {}", listed(&unchecked))
+    }
+}
+
+fn risk(status: &Status) -> String {
+    let problems = format!("has {}", counted(status.problems.len(), "problem"));
+    let risk = match (Outlook::of(&status.crash), Outlook::of(&status.switchover)) {
+        _ if !status.is_firm() => return problems,
+        (Outlook::Refused, _) => "has no automatic failover",
+        (Outlook::Unsafe, _) => "would not work after a failover",
+        (_, Outlook::Refused) => "would refuse a switchover",
+        (_, Outlook::Unsafe) => "is not ready for a switchover",
+        _ if status.refuses_named_candidates => "would refuse a switchover to a named candidate",
+        _ => &problems,
     };
-    format!("Cluster {name} {rest}.")
+    // Keys can be stale, so only the members themselves show that the cluster is running.
+    let mut layers = status.coverage.layers.iter().filter(|it| matches!(it.layer, Layer::RestApi | Layer::Postgresql));
+    let is_seen = layers.any(|it| it.checked > 0 && it.checked == it.known);
+    if is_seen { format!("is running, but it {risk}") } else { risk.to_owned() }
+}
+
+fn failure(status: &Status) -> String {
+    match status.broken().map(|it| (it.guarantee, &it.member)) {
+        _ if status.has_state && status.overview.leader.is_none() => "has no leader".to_owned(),
+        Some((Guarantee::Writes, _)) => "cannot safely accept writes".to_owned(),
+        Some((_, Some(member))) => format!("is degraded by a failure on {member}"),
+        _ => "is degraded".to_owned(),
+    }
 }
 
 /// What happens if the leader crashes, or what is about to happen if there is none.
@@ -58,8 +87,8 @@ pub fn crash(status: &Status) -> String {
     let winners = any_of(&crash.evaluation.winners);
     match (Outlook::of(crash), crash.objection()) {
         (Outlook::Unknown, _) => unknown(crash),
-        (Outlook::Refused, _) => "No member is promoted. To see why, run patrolint predict crash.".to_owned(),
-        (_, Some(objection)) => format!("{winners} is promoted, but that is not safe: {}.", reason(objection)),
+        (Outlook::Refused, _) => format!("No replica is promoted. {}", refusal(crash).join(" ")),
+        (_, Some(objection)) => format!("{winners} is promoted, but {}.", reason(objection)),
         _ if matches!(crash.evaluation.outcome(), Outcome::LeaderStays(_)) => format!("{winners} remains the leader."),
         _ => [format!("{winners} is promoted.")].into_iter().chain(cost(status)).collect::<Vec<_>>().join(" "),
     }
@@ -68,12 +97,12 @@ pub fn crash(status: &Status) -> String {
 fn cost(status: &Status) -> Vec<String> {
     let Some(cost) = &status.crash.losses else { return Vec::new() };
     let downtime = match &cost.writes {
-        Gap::Failover { least_seconds, seconds } => format!("Downtime about {least_seconds} to {seconds} s."),
+        Gap::Failover { least_seconds, seconds } => format!("Downtime {least_seconds} to {seconds} s."),
         gap => losses::writes(gap),
     };
     let commits = match &cost.commits {
         Commits::Elsewhere => return vec![downtime],
-        _ if status.can_lose_commits() == Some(true) => "The last commits can be lost.".to_owned(),
+        _ if status.can_lose_commits() == Some(true) => "Data loss is possible.".to_owned(),
         Commits::Kept => "No data loss.".to_owned(),
         commits => losses::commits(commits),
     };
@@ -82,33 +111,47 @@ fn cost(status: &Status) -> Vec<String> {
 
 /// Whether a switchover without a named candidate would work.
 pub fn switchover(status: &Status) -> String {
+    let prefix = match Outlook::of(&status.switchover) {
+        Outlook::Refused => "Would be refused. ",
+        Outlook::Unsafe => "Not safe, because ",
+        Outlook::Works | Outlook::Unknown => "",
+    };
+    format!("{prefix}{}", switchover_detail(status))
+}
+
+/// Who would be promoted, or why that would not work.
+pub fn switchover_detail(status: &Status) -> String {
     let switchover = &status.switchover;
-    let refusal = switchover.evaluation.gates.iter().find(|it| it.verdict == GateVerdict::Refuses);
-    match (Outlook::of(switchover), switchover.objection(), refusal) {
-        (Outlook::Unknown, ..) => unknown(switchover),
-        (Outlook::Refused, _, Some(refusal)) => format!("Refused: {}.", gate::because(refusal, &switchover.seen)),
-        (Outlook::Refused, ..) => "Refused. To see why, run patrolint predict switchover.".to_owned(),
-        (_, Some(objection), _) => format!("Not safe: {}.", reason(objection)),
-        _ => format!("Patroni would promote {}.", any_of(&switchover.evaluation.winners)),
+    let winners = any_of(&switchover.evaluation.winners);
+    match (Outlook::of(switchover), switchover.objection()) {
+        (Outlook::Unknown, _) => unknown(switchover),
+        (Outlook::Refused, _) => refusal(switchover).join(" "),
+        (_, Some(objection)) => format!("{}.", reason(objection)),
+        (Outlook::Unsafe, None) => "commits would block until a standby is back.".to_owned(),
+        _ if status.refuses_named_candidates => {
+            format!("Patroni would promote {winners}, but only if the request names no candidate.")
+        }
+        _ => format!("Patroni would promote {winners}."),
     }
 }
 
 /// The finding itself is listed below, so its consequence and its code are enough.
-fn reason(objection: &VoidedGuarantee) -> String {
+pub fn reason(objection: &VoidedGuarantee) -> String {
     let member = objection.member.as_deref().unwrap_or("a member");
     let consequence = match objection.guarantee {
         Guarantee::Candidate => format!("{member} would not work as the leader"),
-        Guarantee::Restart => format!("{member} would not start again"),
-        Guarantee::Absence => format!("commits would wait for {member}"),
-        Guarantee::Writes => "writes fail already".to_owned(),
-        _ => "it may fail".to_owned(),
+        Guarantee::Restart if objection.is_error => format!("{member} would not start again"),
+        Guarantee::Restart => format!("{member} may not start again"),
+        Guarantee::Absence => format!("commits would block while {member} is down"),
+        Guarantee::Writes => "writes are already failing".to_owned(),
+        _ => "the change of leader may fail".to_owned(),
     };
     format!("{consequence} ({})", objection.code)
 }
 
 fn unknown(answer: &Prediction) -> String {
     match answer.depends_on.first() {
-        Some(first) => format!("Not known, because a fact is missing: {}.", prediction::missing(&first.missing)),
-        None => "Not known.".to_owned(),
+        Some(first) => format!("Unknown. It depends on {}.", prediction::missing(&first.missing)),
+        None => "Unknown.".to_owned(),
     }
 }

@@ -19,7 +19,7 @@ pub fn layers(coverage: &Coverage) -> String {
 
 fn layer(LayerCoverage { layer, checked, known }: &LayerCoverage) -> String {
     let (name, unit) = match layer {
-        Layer::Configuration => ("Patroni's configuration files", "nodes"),
+        Layer::Configuration => ("the configuration", "nodes"),
         Layer::Dcs => ("the DCS", "clusters"),
         Layer::RestApi => ("the REST API", "members"),
         Layer::Postgresql => ("PostgreSQL", "members"),
@@ -47,8 +47,8 @@ pub fn consequence(voided: &VoidedGuarantee) -> String {
         Guarantee::NoDataLoss => "Data loss is possible".to_owned(),
         Guarantee::AutomaticFailover => "Automatic failover is at risk".to_owned(),
         Guarantee::Candidate => format!("Do not promote {}", member.unwrap_or("any member")),
-        Guarantee::Absence => format!("Commits wait while {} is stopped", member.unwrap_or("a replica")),
-        Guarantee::Copy => "A new copy of a member would fail".to_owned(),
+        Guarantee::Absence => format!("Commits block while {} is stopped", member.unwrap_or("a replica")),
+        Guarantee::Copy => "Reinitializing or adding a member would fail".to_owned(),
         Guarantee::Failsafe => "Failsafe mode would not keep the primary running".to_owned(),
         Guarantee::Restart if voided.is_error => {
             format!("{} would not come back from a restart", member.unwrap_or("A member"))

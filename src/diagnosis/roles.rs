@@ -1,0 +1,111 @@
+//! The role of each member over time, as far as the logs show it.
+
+use std::collections::BTreeMap;
+
+use crate::evidence::log::timeline::{LogEvent, Timeline};
+use crate::parse::log::stamp::SECOND;
+
+/// A member that logs nothing for longer may have lost the leader key, because `ttl` is at least 20 s.
+const MAX_SILENCE_MICROS: i64 = 15 * SECOND;
+
+/// What a member is at one moment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LoggedRole {
+    Primary,
+    StandbyLeader,
+    /// Others name it as the leader, but its own log is not in the input. It may be down while its key lasts.
+    KeyHolder,
+    Replica,
+    Starting,
+    /// PostgreSQL is stopped or is shutting down.
+    Down,
+    Unknown,
+}
+
+/// The changes of a member's role in order, each with its time in microseconds since 1970.
+pub type RoleChanges = Vec<(i64, LoggedRole)>;
+
+/// A time in which a member wrote to its log without a long pause.
+struct Sighting {
+    from: i64,
+    until: i64,
+    role: Option<LoggedRole>,
+}
+
+/// The changes of role for each member.
+pub fn role_changes(timeline: &Timeline) -> BTreeMap<&str, RoleChanges> {
+    let mut own: BTreeMap<&str, Vec<Sighting>> = BTreeMap::new();
+    let mut all: BTreeMap<&str, Vec<Sighting>> = BTreeMap::new();
+    for event in &timeline.events {
+        if let Some(member) = &event.member {
+            own.entry(member).or_default().extend(sightings(event, role(event)));
+        }
+        if matches!(event.id, Some("patroni.follows" | "patroni.lock_owner"))
+            && let Some(leader) = event.field("leader").filter(|name| !["", "None"].contains(name))
+        {
+            all.entry(leader).or_default().extend(sightings(event, Some(LoggedRole::KeyHolder)));
+        }
+    }
+    // A member's own log replaces what others say about it.
+    all.extend(own);
+    all.into_iter().map(|(member, sightings)| (member, changes(sightings))).collect()
+}
+
+fn role(event: &LogEvent) -> Option<LoggedRole> {
+    Some(match event.id? {
+        "patroni.promoted" | "patroni.promoted_with_lock" if event.text.contains("standby") => {
+            LoggedRole::StandbyLeader
+        }
+        "patroni.leads_standby_cluster" => LoggedRole::StandbyLeader,
+        "patroni.leads"
+        | "patroni.promoted"
+        | "patroni.promoted_with_lock"
+        | "patroni.initialized"
+        | "patroni.paused_primary_without_key"
+        | "postgres.ready" => LoggedRole::Primary,
+        "patroni.follows" | "patroni.not_healthiest" | "postgres.ready_read_only" => LoggedRole::Replica,
+        "patroni.postmaster_started" | "patroni.still_starting" | "patroni.crash_recovery" => LoggedRole::Starting,
+        "patroni.demotes"
+        | "patroni.postgres_not_running"
+        | "patroni.paused_postgres_stopped"
+        | "patroni.start_failed"
+        | "patroni.clone_started"
+        | "patroni.leader_awaited"
+        | "postgres.shutdown_requested"
+        | "postgres.shut_down"
+        | "postgres.terminating_after_crash"
+        | "postgres.postmaster_died"
+        | "kernel.boot" => LoggedRole::Down,
+        // The promotion did not take place, and the next lines show what the member is.
+        "patroni.pre_promote_failed" => LoggedRole::Unknown,
+        _ => return None,
+    })
+}
+
+/// The first and the last line of a run. The time between them counts only if the lines are frequent.
+fn sightings(event: &LogEvent, role: Option<LoggedRole>) -> Vec<Sighting> {
+    let Some(first) = event.time.map(|time| time.micros()) else { return Vec::new() };
+    let last = event.until.map_or(first, |time| time.micros()).max(first);
+    let is_frequent = (last - first) / (event.count as i64 - 1).max(1) <= MAX_SILENCE_MICROS;
+    vec![
+        Sighting { from: first, until: if is_frequent { last } else { first }, role },
+        Sighting { from: last, until: last, role },
+    ]
+}
+
+/// A member that is down has no reason to write, so only the other roles end when its log falls silent.
+fn changes(mut sightings: Vec<Sighting>) -> RoleChanges {
+    sightings.sort_by_key(|sighting| sighting.from);
+    sightings.push(Sighting { from: i64::MAX, until: i64::MAX, role: None });
+    let (mut changes, mut seen_until) = (vec![(i64::MIN, LoggedRole::Unknown)], i64::MIN);
+    for sighting in sightings {
+        let is_down = matches!(changes.last(), Some((_, LoggedRole::Down)));
+        if sighting.from.saturating_sub(seen_until) > MAX_SILENCE_MICROS && !is_down {
+            changes.push((seen_until, LoggedRole::Unknown));
+        }
+        changes.extend(sighting.role.map(|role| (sighting.from, role)));
+        seen_until = seen_until.max(sighting.until);
+    }
+    changes.dedup_by_key(|(_, role)| *role);
+    changes
+}

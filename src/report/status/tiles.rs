@@ -1,0 +1,89 @@
+//! The status as four short answers: failover, switchover, data loss and downtime.
+
+use crate::decision::losses::{Commits, Gap};
+use crate::model::guarantee::Guarantee;
+use crate::report::document::Cell;
+use crate::report::document::front_page::SummaryTile;
+use crate::report::palette::Tone;
+use crate::report::status::problem::capitalized;
+use crate::report::status::{Outlook, Status, words};
+use crate::report::words::{consequence, coverage, losses};
+
+/// The title of each tile, and of the chapter with its evidence.
+const TITLES: [(&str, &str); 4] =
+    [("Failover", "Failover"), ("Switchover", "Switchover"), ("Data loss", "Failover"), ("Downtime", "Failover")];
+
+type Answer = (Cell, String);
+
+/// The tiles; without a status, all of them are unknown.
+pub fn tiles(status: Option<&Status>) -> Vec<SummaryTile> {
+    let answers = match status.filter(|status| status.is_firm()) {
+        Some(status) => [failover(status), switchover(status), data_loss(status), downtime(status)],
+        None => std::array::from_fn(|_| unknown("The input does not show the full state of one cluster.")),
+    };
+    let tile = |((title, chapter), (value, detail))| SummaryTile { title, value, detail, chapter };
+    TITLES.into_iter().zip(answers).map(tile).collect()
+}
+
+fn unknown(detail: &str) -> Answer {
+    (Tone::Faint.of("Unknown"), detail.to_owned())
+}
+
+fn failover(status: &Status) -> Answer {
+    let summary = format!("{}.", consequence::summary(&status.crash));
+    match Outlook::of(&status.crash) {
+        Outlook::Works if status.overview.leader.is_none() => (Tone::Open.of("Pending"), summary),
+        Outlook::Works => (Tone::Good.of("Ready"), summary),
+        Outlook::Unsafe => (Tone::Bad.of("Unsafe"), summary),
+        Outlook::Refused => (Tone::Bad.of("Not possible"), summary),
+        Outlook::Unknown => unknown("It depends on facts that the input lacks."),
+    }
+}
+
+fn switchover(status: &Status) -> Answer {
+    let value = match Outlook::of(&status.switchover) {
+        Outlook::Works if status.refuses_named_candidates => Tone::Open.of("Limited"),
+        Outlook::Works => Tone::Good.of("Ready"),
+        Outlook::Unsafe => Tone::Bad.of("Unsafe"),
+        Outlook::Refused => Tone::Bad.of("Not possible"),
+        Outlook::Unknown => return unknown("It depends on facts that the input lacks."),
+    };
+    (value, words::switchover_detail(status))
+}
+
+fn data_loss(status: &Status) -> Answer {
+    if let Some(voided) = status.voided.iter().find(|it| it.guarantee == Guarantee::NoDataLoss) {
+        return (Tone::Bad.of("Possible"), format!("{}.", capitalized(&coverage::finding(voided))));
+    }
+    let Some(cost) = &status.crash.losses else { return unknown("It depends on how a failover would end.") };
+    match &cost.commits {
+        Commits::Elsewhere => (Tone::Faint.of("Not applicable"), "Clients commit in the primary cluster.".to_owned()),
+        Commits::Vacant => (
+            Tone::Open.of("Not assured"),
+            "With no automatic failover, it depends on how the cluster is recovered.".to_owned(),
+        ),
+        Commits::Kept => (Tone::Good.of("None"), "A failover would keep every acknowledged commit.".to_owned()),
+        commits if commits.are_exposed() => {
+            (Tone::Open.of("Possible"), "A failover could lose the most recent commits.".to_owned())
+        }
+        commits => (Tone::Open.of("Not assured"), losses::commits(commits)),
+    }
+}
+
+fn downtime(status: &Status) -> Answer {
+    if status.overview.leader.is_none() || status.voided.iter().any(|it| it.guarantee == Guarantee::Writes) {
+        return (Tone::Bad.of("Ongoing"), "The cluster cannot safely accept writes.".to_owned());
+    }
+    let open_ended = |detail: &str| (Tone::Bad.of("Until repaired"), detail.to_owned());
+    match (Outlook::of(&status.crash), status.crash.losses.as_ref().map(|it| &it.writes)) {
+        (_, Some(gap @ Gap::Elsewhere)) => (Tone::Faint.of("Not applicable"), losses::writes(gap)),
+        (Outlook::Refused, _) => open_ended("If the leader crashes, writes stop until someone intervenes."),
+        (Outlook::Unsafe, _) => open_ended("If the leader crashes, writes may fail until someone intervenes."),
+        (Outlook::Works, Some(Gap::Failover { least_seconds, seconds })) => (
+            Tone::Good.of(format!("{least_seconds} to {seconds} s")),
+            "If the leader crashes, writes stop for this long, plus the time to promote.".to_owned(),
+        ),
+        (Outlook::Works, Some(gap)) => (Tone::Open.of("Varies"), losses::writes(gap)),
+        _ => unknown("It depends on how a failover would end."),
+    }
+}

@@ -1,0 +1,76 @@
+//! The few things to do first.
+
+use crate::report::check::help::first_command;
+use crate::report::document::front_page::ActionItem;
+use crate::report::monitoring::State;
+use crate::report::palette::Tone;
+use crate::report::status::problem::Problem;
+use crate::report::status::words;
+use crate::report::summary::Summary;
+use crate::report::summary::incidents::FailedIncident;
+use crate::report::terminal::counted;
+use crate::report::words::coverage;
+use crate::report::words::phrase::sentence;
+use crate::rules::finding::Severity;
+
+const LISTED_ACTIONS: usize = 3;
+
+/// The actions, and a sentence on those that are left out.
+pub(super) fn most_urgent(summary: &Summary<'_>) -> (Vec<ActionItem>, String) {
+    let (ongoing, past): (Vec<_>, Vec<_>) = summary.failures.iter().partition(|it| it.is_ongoing());
+    let mut problems: Vec<&Problem> = summary.problems.iter().collect();
+    problems
+        .retain(|problem| !ongoing.iter().any(|it| it.root_cause().is_some_and(|it| it.contains(&problem.message))));
+    let (errors, warnings): (Vec<_>, Vec<_>) = problems.into_iter().partition(|it| it.severity == Severity::Error);
+    let mut actions: Vec<ActionItem> = ongoing.into_iter().map(FailedIncident::action).collect();
+    actions.extend(errors.into_iter().map(of_problem));
+    actions.extend(past.into_iter().map(FailedIncident::action));
+    actions.extend(warnings.into_iter().map(of_problem));
+    actions.extend(of_missing_input(summary));
+    actions.dedup();
+    let is_failing = summary.status.is_some_and(|status| status.state() != State::Ok);
+    let after = match actions.len() {
+        0 if is_failing => "The details on failover and switchover list the options.".to_owned(),
+        0 => "No action is needed for what was checked.".to_owned(),
+        1..=LISTED_ACTIONS => String::new(),
+        count => format!("The details below list {}.", counted(count - LISTED_ACTIONS, "more problem")),
+    };
+    actions.truncate(LISTED_ACTIONS);
+    (actions, after)
+}
+
+/// The notes stay with the help, because they can state its risk.
+fn of_problem(problem: &Problem) -> ActionItem {
+    let mut steps: Vec<_> = problem.help.iter().flat_map(|help| help.lines()).flat_map(help_steps).collect();
+    steps.extend((!problem.notes.is_empty()).then(|| (problem.notes.join(" "), None)));
+    ActionItem { label: problem.label(), problem: problem.statement(), steps, chapter: "Findings" }
+}
+
+/// Takes the commands out of the sentence, so that they can be copied.
+fn help_steps(mut help: &str) -> Vec<(String, Option<String>)> {
+    let mut steps = Vec::new();
+    while let Some(command) = first_command(help) {
+        steps.push((
+            help[..command.start].trim_end().to_owned(),
+            Some(help[command.clone()].trim_matches('`').to_owned()),
+        ));
+        help = help[command.end..].trim_start_matches([',', ';', '.', ' ']);
+    }
+    steps.extend((!help.is_empty()).then(|| (help.to_owned(), None)));
+    if let Some((first, _)) = steps.first_mut() {
+        *first = sentence(first);
+        first.pop();
+    }
+    steps
+}
+
+fn of_missing_input(summary: &Summary<'_>) -> Option<ActionItem> {
+    let is_unknown = summary.status.is_some_and(|status| status.state() == State::Unknown);
+    let problem = match summary.coverage.gaps.first() {
+        Some(gap) => format!("Not understood: {}", coverage::gap(gap)),
+        None if is_unknown => "The input does not show the full state of the cluster.".to_owned(),
+        None => return None,
+    };
+    let steps = vec![(words::COLLECT.to_owned(), Some(words::COLLECT_COMMAND.to_owned()))];
+    Some(ActionItem { label: Tone::Open.of("Missing input"), problem, steps, chapter: "Findings" })
+}

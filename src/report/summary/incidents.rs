@@ -1,0 +1,147 @@
+//! What the first page of a report says about an incident.
+
+use std::cmp::Reverse;
+
+use crate::diagnosis::Incident;
+use crate::diagnosis::cause::Cause;
+use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
+use crate::report::diagnosis::Report;
+use crate::report::document::front_page::{ActionItem, IncidentCard};
+use crate::report::palette::Tone;
+use crate::report::summary::lanes::{self, ChainStep};
+use crate::report::words::diagnosis as words;
+
+/// An incident other than a planned change of the leader that went well.
+pub(super) struct FailedIncident<'a> {
+    report: &'a Report,
+    incident: &'a Incident,
+    explanation: &'a Explanation,
+}
+
+impl<'a> FailedIncident<'a> {
+    /// What still does harm comes first. Of the incidents that have ended, the latest comes first.
+    pub fn all(report: &'a Report) -> Vec<Self> {
+        let mut failed: Vec<_> = report.failed().collect();
+        failed.dedup_by(|one, other| words::is_same(*one, *other));
+        let mut all: Vec<Self> =
+            failed.into_iter().map(|(incident, explanation)| Self { report, incident, explanation }).collect();
+        all.sort_by_cached_key(|it| {
+            let ended = if it.is_ongoing() { None } else { it.incident.time.map(|time| time.micros()) };
+            Reverse((it.is_harming(), it.is_ongoing(), ended, it.root_cause().is_some()))
+        });
+        all
+    }
+
+    pub fn is_ongoing(&self) -> bool {
+        self.explanation.is_ongoing
+    }
+
+    /// Whether something is broken now. A setting without effect is ongoing too, but has no impact.
+    pub fn is_harming(&self) -> bool {
+        self.is_ongoing() && !self.impact().is_empty()
+    }
+
+    /// Whether no log shows it, but only a rule on the state of the cluster.
+    pub fn repeats_a_finding(&self) -> bool {
+        self.explanation.chain.is_empty()
+            && self.incident.time.is_none()
+            && self.incident.causes.iter().any(|cause| matches!(cause, Cause::Finding { .. }))
+    }
+
+    pub fn title(&self) -> String {
+        words::subject(self.incident, self.explanation)
+    }
+
+    pub fn impact(&self) -> String {
+        words::impact(self.incident, self.explanation).join(" ")
+    }
+
+    pub fn root_cause(&self) -> Option<String> {
+        if self.explanation.has_root_cause() && !words::is_race_first(self.incident) {
+            return self.explanation.chain.first().map(|link| link.message.clone());
+        }
+        words::causes(self.incident, self.explanation).into_iter().next()
+    }
+
+    /// The fix. Without one, it is how to prevent the incident or how to find its cause.
+    pub fn action(&self) -> ActionItem {
+        let (incident, explanation) = (self.incident, self.explanation);
+        let mut advice = self.report.fixes(incident, explanation);
+        if advice.is_empty() {
+            advice.extend(explanation.prevention.iter().cloned().chain(words::precautions(incident)));
+        }
+        if !explanation.commands.is_empty() {
+            let member = explanation.chain.first().and_then(|link| link.member.as_deref()).unwrap_or("each member");
+            let text = format!("To find the cause, run this on {member}, and add the output to the input:");
+            advice.push(Advice { text, run: Some(explanation.commands.join("\n")) });
+        } else if self.root_cause().is_none() {
+            let scope = self.report.diagnosis.scope.as_deref();
+            advice.extend(incident.open.iter().map(|open| words::inquiry(&open.check, scope)));
+        }
+        advice.dedup();
+        let commands: Vec<String> = advice.iter().filter_map(|it| it.run.clone()).collect();
+        advice.extend(words::placeholders(&commands).map(Advice::from));
+        ActionItem {
+            label: self.tone().of(if self.is_ongoing() { "Incident" } else { "Follow-up" }),
+            problem: self.root_cause().unwrap_or_else(|| self.title()),
+            steps: advice.into_iter().map(|it| (it.text, it.run)).collect(),
+            chapter: "Incidents",
+        }
+    }
+
+    pub fn card(&self) -> IncidentCard {
+        let steps = self.steps();
+        let (lanes, axis) =
+            lanes::draw(&self.report.diagnosis.material.timeline, self.incident, &steps).unwrap_or_default();
+        let link = |step: ChainStep<'_>| {
+            let parts =
+                [Some(step.kind.to_owned()), step.time.map(|it| it.to_string()), step.member.map(str::to_owned)];
+            (Vec::from_iter(parts.into_iter().flatten()).join(" · "), step.sentence)
+        };
+        IncidentCard {
+            outcome: self.tone().of(words::outcome(self.incident, self.explanation)),
+            title: self.title(),
+            impact: self.impact(),
+            lanes,
+            axis,
+            chain: steps.into_iter().map(link).collect(),
+        }
+    }
+
+    fn tone(&self) -> Tone {
+        if self.is_ongoing() { Tone::Bad } else { Tone::Open }
+    }
+
+    /// The links of the chain, then the reasons of Patroni's decision, then its result.
+    fn steps(&self) -> Vec<ChainStep<'a>> {
+        let incident = self.incident;
+        let mut steps: Vec<ChainStep<'a>> = self.explanation.chain.iter().map(|link| self.step(link)).collect();
+        let kind = if steps.is_empty() || words::is_race_first(incident) { "Root cause" } else { "Reason" };
+        let causes = words::causes(incident, self.explanation).into_iter();
+        steps.extend(causes.map(|sentence| ChainStep { kind, time: None, member: None, sentence }));
+        if let Some(winner) = incident.winner.as_deref() {
+            let time = incident.time.and_then(|begun| lanes::promotion(&self.report.diagnosis.material, winner, begun));
+            let sentence = format!("{winner} became the leader.");
+            let is_later =
+                |step: &ChainStep<'_>| step.time.zip(time).is_some_and(|(own, it)| own.micros() > it.micros());
+            let position = steps.iter().skip(1).position(is_later).map_or(steps.len(), |index| index + 1);
+            steps.insert(position, ChainStep { kind: "Promotion", time, member: Some(winner), sentence });
+        } else if incident.is_requested() {
+            let member = incident.leader.as_deref();
+            steps.push(ChainStep { kind: "Result", time: incident.time, member, sentence: self.title() });
+        }
+        steps
+    }
+
+    fn step(&self, link: &'a ChainLink) -> ChainStep<'a> {
+        let kind = match link.strength {
+            _ if words::is_race_first(self.incident) => "Before the leader race",
+            LinkStrength::Root if link.is_symptom => "Symptom",
+            LinkStrength::Root => "Root cause",
+            LinkStrength::Proved => "Effect",
+            LinkStrength::Likely => "Likely effect",
+        };
+        let sentence = format!("{} ({})", link.message, link.code);
+        ChainStep { kind, time: link.time, member: link.member.as_deref(), sentence }
+    }
+}

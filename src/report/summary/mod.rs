@@ -1,0 +1,115 @@
+//! The first page of a report: one verdict, four tiles, the most urgent actions, the topology and the incidents.
+//!
+//! It selects from the answers of `status`, `check` and `diagnose`, and predicts nothing of its own.
+
+mod actions;
+mod incidents;
+mod lanes;
+mod verdict;
+
+use crate::evidence::UNNAMED;
+use crate::evidence::coverage::Coverage;
+use crate::model::time::format_time;
+use crate::report::document::front_page::{FrontPage, SummaryTile};
+use crate::report::palette::Tone;
+use crate::report::status::problem::Problem;
+use crate::report::status::{Status, tiles, topology};
+use crate::report::summary::incidents::FailedIncident;
+use crate::report::words::coverage;
+use crate::report::{check, diagnosis};
+use crate::rules::finding::{Finding, Severity};
+
+/// So many incidents get a picture.
+const PICTURED_INCIDENTS: usize = 3;
+
+/// The answers on one input.
+pub struct Summary<'a> {
+    /// `None` if the input does not show the members of exactly one cluster.
+    status: Option<&'a Status>,
+    findings: Option<&'a check::Report<'a>>,
+    diagnosis: Option<&'a diagnosis::Report>,
+    coverage: &'a Coverage,
+    /// The errors and warnings, the most urgent first.
+    problems: Vec<Problem>,
+    /// Those that are still going on come first.
+    failures: Vec<FailedIncident<'a>>,
+}
+
+impl<'a> Summary<'a> {
+    pub fn new(
+        status: Option<&'a Status>,
+        findings: Option<&'a check::Report<'a>>,
+        diagnosis: Option<&'a diagnosis::Report>,
+        coverage: &'a Coverage,
+    ) -> Self {
+        let problems = match (status, findings) {
+            (Some(status), _) => [status.problems.as_slice(), &status.other_problems].concat(),
+            (None, Some(report)) => {
+                let is_serious = |it: &&Finding| it.severity >= Severity::Warning && it.caused_by.is_none();
+                let mut problems = Problem::all(report.findings.iter().filter(is_serious), report.snapshot);
+                problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
+                problems
+            }
+            (None, None) => Vec::new(),
+        };
+        let mut failures = diagnosis.map(FailedIncident::all).unwrap_or_default();
+        failures.retain(|failure| problems.is_empty() || !failure.repeats_a_finding());
+        Self { status, findings, diagnosis, coverage, problems, failures }
+    }
+
+    pub fn front_page(&self) -> FrontPage {
+        let (headline, verdict, reason) = verdict::verdict(self);
+        let (actions, after_actions) = actions::most_urgent(self);
+        FrontPage {
+            title: self.scope().map_or_else(|| "Patroni report".to_owned(), |scope| format!("Cluster {scope}")),
+            time: self.time(),
+            headline,
+            verdict,
+            reason,
+            coverage: coverage::layers(self.coverage),
+            tiles: self.tiles(),
+            actions,
+            after_actions,
+            members: self.status.map(topology::member_cards).unwrap_or_default(),
+            incidents: self.failures.iter().take(PICTURED_INCIDENTS).map(FailedIncident::card).collect(),
+        }
+    }
+
+    fn scope(&self) -> Option<&str> {
+        let scope = match self.findings.map(|it| it.snapshot.clusters.as_slice()) {
+            Some([cluster]) => Some(cluster.name()),
+            Some([_, ..]) => None,
+            _ => self.diagnosis?.diagnosis.scope.as_deref(),
+        };
+        scope.filter(|scope| *scope != UNNAMED)
+    }
+
+    /// The time is that of the input, so that the same input gives the same report.
+    fn time(&self) -> String {
+        let clusters = self.findings.iter().flat_map(|it| &it.snapshot.clusters);
+        let taken_at = clusters.filter_map(|cluster| cluster.taken_at).reduce(f64::min);
+        let state =
+            taken_at.map(|at| format!("State as of {}.", format_time(at).replace('T', " ").replace('Z', " UTC")));
+        let extent = self.diagnosis.and_then(|it| lanes::extent(&it.diagnosis.material.timeline));
+        let logs = extent.map(|(first, last)| format!("Logs from {first} to {last}."));
+        let known = state.into_iter().chain(logs).reduce(|state, logs| format!("{state} {logs}"));
+        known.unwrap_or_else(|| "The input does not say when it was collected.".to_owned())
+    }
+
+    /// The predictions know nothing of incidents or of unread input, so either one takes the green off a tile.
+    fn tiles(&self) -> Vec<SummaryTile> {
+        let mut tiles = tiles::tiles(self.status);
+        let doubt = if self.failures.iter().any(FailedIncident::is_harming) {
+            "The ongoing incident can change this."
+        } else if !self.coverage.is_complete() {
+            "Part of the input was not understood, and can change this."
+        } else {
+            return tiles;
+        };
+        for tile in tiles.iter_mut().filter(|tile| tile.value.tone() == Tone::Good) {
+            tile.detail = format!("Predicted: {}. {doubt}", tile.value.text().to_lowercase());
+            tile.value = Tone::Open.of("Not assured");
+        }
+        tiles
+    }
+}
