@@ -3,6 +3,7 @@
 use crate::analysis::{Analysis, AnalysisError, File, Options};
 use crate::decision::api::{Kind, Request};
 use crate::decision::prediction::{Question, Via};
+use crate::evidence::coverage::GapKind;
 use crate::report::covered::CoveredReport;
 use crate::report::format::{Chapter, Report};
 use crate::report::summary::Summary;
@@ -38,9 +39,10 @@ impl Survey {
     }
 
     pub(crate) fn new<E>(analysis: Result<Analysis, E>, mut diagnosis: Option<diagnosis::Report>) -> Result<Self, E> {
-        diagnosis.take_if(|it| it.diagnosis.incidents.is_empty());
+        diagnosis.take_if(|it| it.diagnosis.incidents.is_empty() && !it.coverage.has(GapKind::Unexplained));
         diagnosis.iter_mut().for_each(|it| it.has_timeline = true);
-        let analysis = if diagnosis.is_some() { analysis.ok() } else { Some(analysis?) };
+        let has_incidents = diagnosis.as_ref().is_some_and(|it| !it.diagnosis.incidents.is_empty());
+        let analysis = if has_incidents { analysis.ok() } else { Some(analysis?) };
         Ok(Self { analysis, diagnosis })
     }
 

@@ -35,10 +35,10 @@ fn fault(name: &str) -> String {
 #[test]
 fn the_verdict_and_the_tiles_follow_the_cluster() {
     for (input, code, verdict, tiles) in [
-        ("status/healthy", 0, "OK", ["Ready", "Ready", "None", "17 to 23 s"]),
+        ("status/healthy", 0, "OK", ["Ready", "Ready", "None", "18 to 22 s"]),
         ("captured/async-415-3n", 0, "OK", ["Ready", "Ready", "Possible", "17 to 23 s"]),
         ("captured/quorum-405-3n-nc1", 0, "WARNING", ["Ready", "Limited", "None", "17 to 23 s"]),
-        ("status/hazards", 0, "WARNING", ["Unsafe", "Unsafe", "None", "Until repaired"]),
+        ("status/hazards", 0, "WARNING", ["Unsafe", "Unsafe", "None", "Unlimited"]),
         ("captured/strict-no-standby-415", 1, "CRITICAL", ["Not possible", "Not possible", "Not assured", "Ongoing"]),
         ("captured/failsafe-415-etcd-down", 1, "CRITICAL", ["Unknown"; 4]),
         ("config/nodes-drift", 0, "OK", ["Unknown"; 4]),
@@ -99,6 +99,19 @@ fn nothing_is_green_beside_an_ongoing_incident_or_an_unexplained_error() {
         let html = page(&format!("fixtures/status/healthy {log}"), code);
         assert_eq!(texts("word", &html), [verdict], "{log}");
         assert!(!html.contains("tile good") && !html.contains("No action is needed"), "{log}");
+    }
+}
+
+#[test]
+fn the_verdict_weighs_an_incident() {
+    for (name, code, verdict, switchover) in [
+        ("healthy-switchovers", 0, "OK", "Ready"),
+        ("restart-is-pending", 0, "WARNING", "Ready"),
+        ("switchover-with-wrong-api-address", 0, "WARNING", "Not assured"),
+        ("backend-killed-and-replication-password-wrong", 1, "CRITICAL", "Not assured"),
+    ] {
+        let html = page(&fault(name), code);
+        assert_eq!((texts("word", &html)[0], texts("value", &html)[1]), (verdict, switchover), "{name}");
     }
 }
 

@@ -57,6 +57,16 @@ impl<'a> CoveredReport<'a> {
         if let Report::Chapters(chapters) = &report {
             let own = chapters.iter().filter_map(|chapter| own_coverage(chapter.report.as_ref().ok()?));
             coverage.add_gaps(own.flat_map(|own| own.gaps));
+            for chapter in chapters {
+                // The other chapters explain no error in a log, so the diagnosis decides which ones remain.
+                if let Ok(Report::Diagnosis(diagnosis)) = &chapter.report
+                    && diagnosis.has_cause()
+                {
+                    coverage
+                        .gaps
+                        .retain(|gap| gap.kind != GapKind::Unexplained || diagnosis.coverage.gaps.contains(gap));
+                }
+            }
         }
         if matches!(&report, Report::Quorum(report) if report.margins.is_none() && report.failsafe.is_none()) {
             let reason = format!("its fault tolerance was not calculated, because it has {}", not_tried(None));

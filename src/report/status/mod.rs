@@ -12,10 +12,11 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use crate::decision::prediction::{Prediction, Verdict};
-use crate::evidence::ClusterSnapshot;
 use crate::evidence::coverage::{Coverage, GapKind};
 use crate::evidence::overview::{Known, Overview, Topic};
+use crate::evidence::{ClusterSnapshot, ReadFrom};
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
+use crate::parse::forms::content::ViewKind;
 use crate::parse::probe::Probe;
 use crate::report::check;
 use crate::report::document::{html, markdown};
@@ -41,6 +42,8 @@ pub struct Status {
     versions: BTreeMap<String, String>,
     /// Whether the input shows who leads and which members there are.
     has_state: bool,
+    /// Whether the state is taken from logs, which `diagnose` reads better.
+    is_from_logs: bool,
     crash: Prediction,
     switchover: Prediction,
     voided: Vec<VoidedGuarantee>,
@@ -129,6 +132,8 @@ impl Status {
             versions: cluster.probes.sql.iter().filter_map(version).collect(),
             hosts: overview.members.keys().filter_map(host).collect(),
             has_state: cluster.dcs.as_ref().is_some_and(|dcs| dcs.settles_state() && !dcs.lacks_leader_object()),
+            is_from_logs: !report.snapshot.material.entries.is_empty()
+                || cluster.dcs.as_ref().is_some_and(|dcs| dcs.read_from.contains(&ReadFrom::View(ViewKind::Log))),
             overview,
             group: cluster.group,
             crash,
@@ -187,6 +192,12 @@ impl Status {
             _ => return Err(FormatError::Unsupported { report: "the status", format }),
         }
         Ok(())
+    }
+
+    /// The problem that the verdict's sentence speaks of.
+    pub(super) fn deciding_problem(&self) -> Option<&Problem> {
+        let voided = self.broken().or(self.crash.objection()).or(self.switchover.objection())?;
+        self.problems.iter().find(|problem| problem.code == voided.code)
     }
 
     /// A missing row can be the member that would take over.

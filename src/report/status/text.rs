@@ -1,5 +1,6 @@
 //! The status for people.
 
+use crate::evidence::UNNAMED;
 use crate::evidence::overview::{Known, Topic};
 use crate::input::source_map::one_line;
 use crate::report::check::help::add_help;
@@ -7,9 +8,11 @@ use crate::report::coverage::add_to_document;
 use crate::report::document::{Cell, Document};
 use crate::report::monitoring::State;
 use crate::report::palette::Tone;
-use crate::report::status::{Status, fact, words};
+use crate::report::status::{Outlook, Status, fact, words};
 use crate::report::terminal::{Detail, counted, size};
+use crate::report::words::phrase::sentence;
 use crate::report::words::prediction::lookup;
+use crate::report::words::reason::refusal;
 
 /// So many findings are printed without `--verbose`.
 const LISTED_FINDINGS: usize = 5;
@@ -34,6 +37,9 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         out.gap();
         add_predictions(status, &mut out);
         add_problems(status, detail, &mut out);
+        if status.is_from_logs {
+            out.field("Logs", "To find the incidents in these logs, run patrolint diagnose on the same input.");
+        }
         if state == State::Unknown {
             add_lookup(status, &mut out);
         }
@@ -75,7 +81,13 @@ fn add_predictions(status: &Status, out: &mut Document<'_>) {
     };
     let title = Some(format!("If {} crashes", one_line(leader))).filter(|title| title.len() < TITLE_WIDTH);
     out.field(title.as_deref().unwrap_or("If leader fails"), &*one_line(&words::crash(status)));
-    out.field("Switchover", &*one_line(&words::switchover(status)));
+    let reasons = refusal(&status.switchover);
+    let is_refused = [&status.crash, &status.switchover].map(Outlook::of) == [Outlook::Refused; 2];
+    if is_refused && reasons == refusal(&status.crash) {
+        out.field("Switchover", "Would be refused for the same reason.");
+    } else {
+        out.field("Switchover", &*one_line(&words::switchover(status)));
+    }
 }
 
 fn add_problems(status: &Status, detail: Detail, out: &mut Document<'_>) {
@@ -106,8 +118,11 @@ fn add_problems(status: &Status, detail: Detail, out: &mut Document<'_>) {
 /// How to get the facts that are missing.
 fn add_lookup(status: &Status, out: &mut Document<'_>) {
     let (text, commands) = match status.crash.depends_on.iter().chain(&status.switchover.depends_on).next() {
-        Some(dependency) => lookup(&dependency.missing),
-        None => (words::COLLECT.to_owned(), vec![words::COLLECT_COMMAND.to_owned()]),
+        Some(dependency) if status.overview.scope != UNNAMED => {
+            let (text, commands) = lookup(&dependency.missing);
+            (sentence(&text), commands)
+        }
+        _ => (words::COLLECT.to_owned(), vec![words::COLLECT_COMMAND.to_owned()]),
     };
     out.field("What to do", text);
     commands.iter().for_each(|command| out.command("", command));

@@ -10,8 +10,12 @@ use crate::report::status::{Outlook, Status, words};
 use crate::report::words::{consequence, coverage, losses};
 
 /// The title of each tile, and of the chapter with its evidence.
-const TITLES: [(&str, &str); 4] =
-    [("Failover", "Failover"), ("Switchover", "Switchover"), ("Data loss", "Failover"), ("Downtime", "Failover")];
+const TITLES: [(&str, &str); 4] = [
+    ("Failover", "Failover"),
+    ("Switchover", "Switchover"),
+    ("Data loss risk", "Failover"),
+    ("Downtime risk", "Failover"),
+];
 
 type Answer = (Cell, String);
 
@@ -48,7 +52,7 @@ fn switchover(status: &Status) -> Answer {
         Outlook::Refused => Tone::Bad.of("Not possible"),
         Outlook::Unknown => return unknown("It depends on facts that the input lacks."),
     };
-    (value, words::switchover_detail(status))
+    (value, capitalized(&words::switchover_detail(status)))
 }
 
 fn data_loss(status: &Status) -> Answer {
@@ -74,7 +78,7 @@ fn downtime(status: &Status) -> Answer {
     if status.overview.leader.is_none() || status.voided.iter().any(|it| it.guarantee == Guarantee::Writes) {
         return (Tone::Bad.of("Ongoing"), "The cluster cannot safely accept writes.".to_owned());
     }
-    let open_ended = |detail: &str| (Tone::Bad.of("Until repaired"), detail.to_owned());
+    let open_ended = |detail: &str| (Tone::Bad.of("Unlimited"), detail.to_owned());
     match (Outlook::of(&status.crash), status.crash.losses.as_ref().map(|it| &it.writes)) {
         (_, Some(gap @ Gap::Elsewhere)) => (Tone::Faint.of("Not applicable"), losses::writes(gap)),
         (Outlook::Refused, _) => open_ended("If the leader crashes, writes stop until someone intervenes."),

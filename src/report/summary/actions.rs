@@ -56,7 +56,9 @@ fn help_steps(mut help: &str) -> Vec<(String, Option<String>)> {
         ));
         help = help[command.end..].trim_start_matches([',', ';', '.', ' ']);
     }
-    steps.extend((!help.is_empty()).then(|| (help.to_owned(), None)));
+    // A help can end with a value to copy, which a full stop would spoil.
+    let stop = if help.ends_with(char::is_alphabetic) && !help.contains(": ") { "." } else { "" };
+    steps.extend((!help.is_empty()).then(|| (format!("{help}{stop}"), None)));
     if let Some((first, _)) = steps.first_mut() {
         *first = sentence(first);
         first.pop();

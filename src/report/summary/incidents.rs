@@ -2,14 +2,30 @@
 
 use std::cmp::Reverse;
 
-use crate::diagnosis::Incident;
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
+use crate::diagnosis::{Incident, Outcome};
 use crate::report::diagnosis::Report;
 use crate::report::document::front_page::{ActionItem, IncidentCard};
 use crate::report::palette::Tone;
 use crate::report::summary::lanes::{self, ChainStep};
 use crate::report::words::diagnosis as words;
+
+/// The causes about a setting that has no effect. They last, but the cluster keeps working.
+const SETTING_CAUSES: [&str; 12] = [
+    "alter-system-overrides",
+    "config-not-reloaded",
+    "lowered-limit-pending-on-replica",
+    "mistake-in-ticket",
+    "parameter-in-question",
+    "parameter-in-wrong-section",
+    "parameter-overridden",
+    "permanent-slot-in-question",
+    "recovery-setting-warning",
+    "restart-not-done",
+    "setting-dropped-by-patroni",
+    "setting-without-effect",
+];
 
 /// An incident other than a planned change of the leader that went well.
 pub(super) struct FailedIncident<'a> {
@@ -36,9 +52,17 @@ impl<'a> FailedIncident<'a> {
         self.explanation.is_ongoing
     }
 
-    /// Whether something is broken now. A setting without effect is ongoing too, but has no impact.
+    /// Whether something is broken now.
     pub fn is_harming(&self) -> bool {
-        self.is_ongoing() && !self.impact().is_empty()
+        let chain = &self.explanation.chain;
+        let is_of_setting = !chain.is_empty() && chain.iter().all(|it| SETTING_CAUSES.contains(&it.slug.as_str()));
+        self.is_ongoing() && !is_of_setting
+    }
+
+    /// Whether it is a request that did not succeed, and no later one did. Its cause may then still exist.
+    pub fn is_unresolved_request(&self) -> bool {
+        let last = self.report.diagnosis.incidents.iter().rfind(|it| it.is_requested());
+        self.incident.is_requested() && last.is_some_and(|it| it.outcome != Outcome::Accepted)
     }
 
     /// Whether no log shows it, but only a rule on the state of the cluster.

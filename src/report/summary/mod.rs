@@ -101,6 +101,8 @@ impl<'a> Summary<'a> {
         let mut tiles = tiles::tiles(self.status);
         let doubt = if self.failures.iter().any(FailedIncident::is_harming) {
             "The ongoing incident can change this."
+        } else if self.failures.iter().any(FailedIncident::is_unresolved_request) {
+            "However, the last request to change the leader did not succeed."
         } else if !self.coverage.is_complete() {
             "Part of the input was not understood, and can change this."
         } else {

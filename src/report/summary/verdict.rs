@@ -26,7 +26,7 @@ fn of_state(summary: &Summary<'_>) -> Verdict {
         let headline = words::headline(status.state());
         let reason = match summary.problems.len() {
             count @ 1.. if headline == Headline::Ok => format!("Its configuration has {}.", counted(count, "warning")),
-            _ => reason,
+            _ => status.deciding_problem().map_or(reason, Problem::statement),
         };
         return (headline, words::summary(status), reason);
     }
@@ -54,7 +54,9 @@ fn of_incidents(summary: &Summary<'_>) -> Option<Verdict> {
     let (first, cluster) = (summary.failures.first()?, words::subject(summary.scope().unwrap_or(UNNAMED)));
     let headline = if first.is_harming() { Headline::Critical } else { Headline::Warning };
     let what = if first.is_ongoing() { "has an ongoing incident" } else { "had an incident" };
-    let cause = first.root_cause().map(|cause| format!("Root cause: {cause}"));
-    let cause = cause.unwrap_or_else(|| "The input does not show the root cause.".to_owned());
-    Some((headline, format!("{cluster} {what}. {}", first.title()), format!("{cause} {}", first.impact())))
+    let (news, reason) = match first.root_cause() {
+        Some(cause) => (cause, first.title()),
+        None => (first.title(), "The input does not show the root cause.".to_owned()),
+    };
+    Some((headline, format!("{cluster} {what}. {news}"), format!("{reason} {}", first.impact())))
 }
