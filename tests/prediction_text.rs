@@ -4,7 +4,8 @@ use crate::cli::{finish, program};
 
 /// The answer on a recorded cluster, at 80 columns.
 fn predict(question: &str, capture: &str) -> String {
-    finish(program(&format!("predict {question} fixtures/captured/{capture}")).env("COLUMNS", "80")).stdout
+    let line = format!("predict {question} fixtures/captured/{capture}");
+    finish(program(&line.split_whitespace().collect::<Vec<_>>()).env("COLUMNS", "80")).stdout
 }
 
 fn unwrapped(text: &str) -> String {
