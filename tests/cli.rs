@@ -145,9 +145,9 @@ fn wrong_usage_is_an_error() {
     };
     check(&[], "Usage: patrolint");
     check(&["no-such-command"], "no-such-command");
-    check(&["check"], "error: no input: name a file or directory, or - for standard input");
+    check(&["check"], "error: no input was given\nhelp: ");
     check(&["check", "--format", "xml", "x"], "possible values: text, json");
-    check(&["check", "--patroni-version", "new", "x"], "'new' is not a Patroni release");
+    check(&["check", "--patroni-version", "new", "x"], "'new' is not a Patroni version");
     check(&["check", "-q", "-v", "x"], "cannot be used with");
     check(&["check", "no-such-file.yml"], "error: cannot read no-such-file.yml: ");
     check(&["check", "-", "-"], "standard input");
@@ -194,29 +194,30 @@ fn an_argument_at_the_wrong_place_is_shown_its_place() {
             run.stderr
         );
     };
-    hint(&["switchover", HEALTHY], "tip: use 'patrolint predict switchover'\n");
+    hint(&["switchover", HEALTHY], "tip: use 'patrolint predict switchover' or 'patrolint plan switchover'\n");
     hint(
         &["predict", HEALTHY],
         "tip: use one of switchover, failover, crash, shutdown, restart, partition, dcs-outage\n",
     );
-    hint(&["list"], "tip: use one of status, check, predict, ");
+    hint(&["list"], "tip: use 'patrolint status'\n");
+    hint(&["zzz"], "tip: use one of status, check, predict, ");
     hint(
         &["check", "--candidate", "pg2", HEALTHY],
-        "tip: --candidate is an option of 'patrolint predict switchover' and 'patrolint predict failover' and 'patrolint plan'\n",
+        "tip: --candidate is an option of 'patrolint predict switchover', 'patrolint predict failover' and 'patrolint plan switchover'\n",
     );
     hint(
         &["quorum", "--fail-on", "error", HEALTHY],
         "tip: --fail-on is an option of 'patrolint check' and 'patrolint diff'\n",
     );
     let missing = |name: &str| format!("error: cannot read {name}: No such file or directory");
-    hint(&["predict", "switchover", "pg2", HEALTHY], &missing("pg2"));
+    hint(&["quorum", "pg2", HEALTHY], &missing("pg2"));
     hint(
-        &["predict", "switchover", "pg2", HEALTHY],
-        "help: pg2 is a member of cluster demo: name it with an option, such as --candidate pg2\n",
+        &["quorum", "pg2", HEALTHY],
+        "help: pg2 is a member of cluster demo, but a file or directory is expected here\n",
     );
     hint(
         &["predict", "switchover", "demo", "--candidate", "pg2", HEALTHY],
-        "help: demo is a cluster in the input: select it with --scope demo\n",
+        "help: demo is a cluster in the input; select it with --scope demo\n",
     );
     hint(
         &["show", "config", "--node", "pg7", HEALTHY],
@@ -245,7 +246,7 @@ fn the_time_of_the_question_counts_in_every_command() {
     assert_ne!(found("2020-01-01T00:00:00Z"), found("2060-01-01T00:00:00Z"));
     for command in [&["check"][..], &["quorum"], &["predict", "crash"], &["diff", "--set", "ttl=20"]] {
         let run = patrolint(&[command, &["--now", "tomorrow", HEALTHY]].concat()).exits(2);
-        assert!(run.stderr.contains("'tomorrow' for '--now <TIME>': not a time in ISO 8601"), "{}", run.stderr);
+        assert!(run.stderr.contains("'tomorrow' for '--now <TIME>': this is not an ISO 8601 time"), "{}", run.stderr);
     }
 }
 
@@ -522,7 +523,7 @@ fn a_message_of_patroni_is_explained() {
         assert!(codes.contains(code), "{code}");
     }
     let run = patrolint(&["explain", "what a nice day"]).exits(2);
-    assert!(run.stderr.contains("no known message of Patroni"), "{}", run.stderr);
+    assert!(run.stderr.contains("not a known term, or a known message of Patroni"), "{}", run.stderr);
     let run = patrolint(&["explain", "FATAL:  password authentication failed for user \"alice\""]).exits(0);
     assert!(run.stdout.contains("postgres.password_failed"), "{}", run.stdout);
 }
@@ -542,9 +543,13 @@ fn unknown_rule_brings_suggestions() {
     let list = patrolint(&["rules"]).exits(0).stdout;
     let slug = list.split_whitespace().nth(1).expect("a slug");
     let run = patrolint(&["explain", &slug[..slug.len() - 1]]).exits(2);
-    assert!(run.stderr.starts_with("error: there is no rule ") && run.stderr.contains(slug), "{}", run.stderr);
+    assert!(run.stderr.starts_with("error: there is no rule, ") && run.stderr.contains(slug), "{}", run.stderr);
     let run = patrolint(&["explain", "%%%"]).exits(2);
-    assert_eq!(run.output(), "error: there is no rule %%%\nhelp: `patrolint rules` lists all rules\n");
+    assert_eq!(
+        run.output(),
+        "error: there is no rule, configuration key or term %%%\nhelp: `patrolint rules WORD` searches the rules\n      \
+         `patrolint explain glossary` lists the terms\n"
+    );
 }
 
 #[test]
@@ -600,7 +605,7 @@ fn assert_failure(run: &Run, name: &str) {
     assert!(run.stderr.starts_with(&format!("error: {message}\n")), "{name}: {}", run.stderr);
     let help = document["error"]["help"].as_str();
     assert_eq!(
-        help.map(|help| format!("help: {help}\n")).unwrap_or_default(),
+        help.map(|help| format!("help: {}\n", help.replace('\n', "\n      "))).unwrap_or_default(),
         run.stderr.split_once('\n').expect("a line").1
     );
 }

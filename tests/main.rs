@@ -8,6 +8,7 @@ mod causes;
 mod cli;
 mod clients_path;
 mod cluster;
+mod command_line;
 mod compatibility;
 mod configurations;
 mod corpus;

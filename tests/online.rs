@@ -562,8 +562,7 @@ fn what_makes_no_change_of_a_live_cluster_is_refused() {
     let found = found.expect("the program starts");
     assert!(found.status.success() && found.stderr.ends_with(b"(from PATRONICTL_CONFIG_FILE)\n"), "{found:?}");
     // patronictl's configuration leads to the cluster, and is no node's.
-    let unknown =
-        "error: it is undetermined which node's configuration changes\nhelp: name the node's configuration before";
+    let unknown = "error: cannot tell which node's configuration changes\nhelp: name the node's configuration before";
     refused(&["--online", "-c", &control, "-c", &node], unknown);
     refused(&["--online", "-c", &control, "--env-file", &node, "--env-file", &node], unknown);
     let (code, stdout, _) = run(&["diff", "--online", "-c", &control, "-s", "ttl=25"]);

@@ -90,7 +90,7 @@ pub struct Options {
 #[non_exhaustive]
 pub enum AnalysisError {
     /// Nothing in the files is of Patroni.
-    #[error("no Patroni configuration, DCS dump or REST answer found")]
+    #[error("no Patroni configuration, DCS dump or REST response found")]
     Nothing {
         /// What the files are instead, or what is expected.
         #[help]
@@ -110,8 +110,8 @@ pub enum AnalysisError {
         help: String,
     },
     /// The question is about a cluster, and the files hold none.
-    #[error("no DCS dump or REST answer of a cluster found")]
-    #[diagnostic(help("etcdctl get --prefix /service/ -w json > dump.json, then name dump.json"))]
+    #[error("the state of the cluster is needed, but the input has no DCS dump or REST response")]
+    #[diagnostic(help("to use files, pass a capture or the output of:\n  etcdctl get --prefix /service/ -w json"))]
     NoCluster,
     /// The question is about one cluster, and the files hold several.
     #[error("the input contains {} clusters", .scopes.len())]
@@ -125,7 +125,7 @@ pub enum AnalysisError {
         help: String,
     },
     /// The quorum is stored in the DCS, of which there is no key.
-    #[error("cluster {scope}: the quorum is stored in the DCS, and the input contains no keys of it")]
+    #[error("the state of cluster {scope} is needed, but the input has none of its member keys")]
     NoKeys {
         /// The cluster.
         scope: String,
@@ -151,7 +151,7 @@ pub enum AnalysisError {
         raised: String,
     },
     /// The cluster is too large to be simulated.
-    #[error("a simulation takes at most {MAXIMUM_NODES} members, and some thousand settings in /config")]
+    #[error("a simulation is limited to {MAXIMUM_NODES} members and a few thousand settings in /config")]
     TooLarge,
     /// The second input cannot be laid over the first one.
     #[error(transparent)]
@@ -161,13 +161,14 @@ pub enum AnalysisError {
 
 impl AnalysisError {
     fn no_keys(cluster: &ClusterSnapshot) -> Self {
+        const LEAD: &str = "to use files, pass a capture or the output of:\n  ";
         let scope = cluster.name().to_owned();
         if cluster.dcs.as_ref().is_some_and(|dcs| dcs.kind == crate::evidence::DcsKind::Kubernetes) {
-            let help = format!("kubectl -n {} get endpoints,configmaps,pods -o json", quoted(&cluster.namespace));
+            let help = format!("{LEAD}kubectl -n {} get endpoints,configmaps,pods -o json", quoted(&cluster.namespace));
             return Self::NoKeys { help, scope };
         }
         let prefix = quoted(&format!("/{}/{scope}/", cluster.namespace));
-        Self::NoKeys { help: format!("etcdctl get --prefix {prefix} -w json"), scope }
+        Self::NoKeys { help: format!("{LEAD}etcdctl get --prefix {prefix} -w json"), scope }
     }
 
     /// Refuses the name of a member that the cluster does not have.

@@ -107,7 +107,7 @@ pub enum CaptureError {
         member: Option<String>,
     },
     /// No member answers, and only members can read the DCS.
-    #[error("cannot read the cluster, because Patroni does not answer: {reason}")]
+    #[error("cannot read the cluster, because Patroni does not respond: {reason}")]
     #[diagnostic(help(
         "start Patroni there, or name another member with --member-url http://HOST:8008; Raft and Exhibitor are read through a member"
     ))]

@@ -14,13 +14,12 @@ use crate::evidence::log::options::TimeBound;
 use crate::input::offline;
 
 #[derive(Debug, Args)]
-#[command(after_help = AFTER_HELP)]
 pub struct Arguments {
     /// The file to write; - is standard output
     #[arg(short, long, value_name = "FILE", help_heading = "Output")]
     output: String,
 
-    /// The cluster to look at; default: the configuration's
+    /// The cluster (default: the configured one)
     #[arg(long, value_name = "NAME", help_heading = "Live cluster")]
     scope: Option<String>,
 
@@ -30,36 +29,21 @@ pub struct Arguments {
     #[command(flatten)]
     online: OnlineOptions,
 
-    /// Also keep the logs in this directory, with every word masked that is not known to be harmless
+    /// Include the logs in this directory.
+    ///
+    /// Every word that is not known to be harmless is masked.
     #[arg(long, value_name = "DIR", help_heading = "Live cluster")]
     include_logs: Option<String>,
 
-    /// Also keep this host's logs since then, and the earlier values of the keys in etcd: 2h, or '2026-11-23 02:59'
+    /// Include this host's logs since then, such as 2h.
+    ///
+    /// A time such as '2026-11-23 02:59' works too. With etcd, the earlier values of the keys are also included.
     #[arg(long, value_name = "TIME", help_heading = "Live cluster")]
     since: Option<TimeBound>,
 
     #[command(flatten)]
     ticket: TicketOptions,
 }
-
-const AFTER_HELP: &str = "\
-The file is a tar archive, compressed with zstd. For each cluster it contains the keys of the DCS,
-the status of the DCS servers, the members' answers, the configuration of -c, and capture.json:
-what was read, from where and when, the failures, and the checksums of the files.
-
---since adds the logs of Patroni, PostgreSQL, etcd and the kernel, in which every word is masked that
-is not known to be harmless. --ssh adds those of all members, by default for the last 2 hours.
-
-Exit codes:
-  0  everything requested is in the file
-  2  wrong usage, no server answers, or the file cannot be written
-  3  the file is written, but something did not answer, or a log of Patroni or PostgreSQL is missing
-
-Examples:
-  patrolint capture --since 2h --ssh -o ticket.tar.zst
-  patrolint capture -c /etc/patroni.yml -o demo.tar.zst
-  patrolint capture --dcs etcd3://10.0.0.1:2379 --scope demo -o demo.tar.zst
-  patrolint predict switchover --candidate pg2 demo.tar.zst";
 
 /// Takes a picture and writes it.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {

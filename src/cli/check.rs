@@ -30,7 +30,7 @@ use crate::rules::finding::Severity;
 use crate::rules::registry::Registry;
 
 #[derive(Debug, Args)]
-#[command(after_help = AFTER_HELP, mut_arg("format", with_all_but_yaml))]
+#[command(mut_arg("format", with_all_but_yaml))]
 pub struct Arguments {
     #[command(flatten)]
     checked: CheckedOptions,
@@ -57,12 +57,12 @@ pub struct Arguments {
     #[command(flatten)]
     select: SelectOptions,
 
-    /// Do not report the findings in this file, which patrolint baseline writes
-    #[arg(long, value_name = "FILE", help_heading = "Judgement")]
+    /// Hide the findings that patrolint baseline recorded
+    #[arg(long, value_name = "FILE", help_heading = "Rules")]
     baseline: Option<String>,
 
-    /// Report only findings that the files did not have at this git revision, such as origin/main
-    #[arg(long, value_name = "REVISION", help_heading = "Judgement", conflicts_with_all = ["baseline", "fleet", "render", "shard"])]
+    /// Report only findings that are new since this git revision, such as origin/main
+    #[arg(long, value_name = "REVISION", help_heading = "Rules", conflicts_with_all = ["baseline", "fleet", "render", "shard"])]
     changed_since: Option<String>,
 }
 
@@ -72,7 +72,9 @@ pub struct CheckedOptions {
     #[command(flatten)]
     pub input: InputOptions,
 
-    /// Run the installed helm and kustomize on charts and overlays, without network or plugins, and check their output
+    /// Render Helm charts and Kustomize overlays, and check the result.
+    ///
+    /// This runs the installed helm and kustomize, without network access or plugins.
     #[arg(long, help_heading = "Input")]
     render: bool,
 
@@ -105,7 +107,7 @@ impl CheckedOptions {
         let paths = &self.input.paths;
         if self.input.configuration.is_given() || self.input.is_live() || paths.iter().any(|path| path == "-") {
             return Err(Failure::new("--changed-since works only with files of a git repository")
-                .with_help("name them as arguments: patrolint check --changed-since origin/main ."));
+                .with_help("name them as arguments:\n  patrolint check --changed-since origin/main ."));
         }
         let run_in = std::env::current_dir().map_err(|error| Failure::new(error.to_string()))?;
         let first = paths.first().map_or_else(|| run_in.clone(), |path| run_in.join(path));
@@ -138,7 +140,7 @@ impl CheckedOptions {
     }
 
     /// The input without what the settings leave out.
-    fn selected(&self, Judge { found, .. }: &Judge, past: Option<(Past, PathBuf)>) -> InputOptions {
+    pub(super) fn selected(&self, Judge { found, .. }: &Judge, past: Option<(Past, PathBuf)>) -> InputOptions {
         let by = found.file.clone().map(|file| (found.settings.clone(), file));
         let selection = Selection { entries: Entries::OfRepository, by, past, renders: self.render };
         InputOptions { selection, ..self.input.clone() }
@@ -167,34 +169,18 @@ impl Judge {
         Ok(Self { found, given, registry: registry.into() })
     }
 
+    /// Applies `--select` and `--ignore`.
+    pub(super) fn selecting(mut self, options: &SelectOptions) -> Result<Self, Failure> {
+        self.found.settings.selection = options.selection(&self.registry)?;
+        Ok(self)
+    }
+
     /// An input, ready to be judged.
     pub(super) fn analysis(&self, mut snapshot: Snapshot) -> Analysis {
         let settings = self.found.clone().join(&mut snapshot);
         Analysis::on(snapshot, self.given).with_rules(Arc::clone(&self.registry)).with_settings(settings)
     }
 }
-
-const AFTER_HELP: &str = "\
-Exit codes:
-  0  no finding at or above --fail-on
-  1  a finding at or above --fail-on
-  2  wrong usage, or an input that cannot be read or parsed; what could be judged is still reported
-  3  not a single rule could be judged on this input, or a part of it that matters was not understood
-
-Directories:
-  -c reads its argument as Patroni does: all *.yml and *.yaml files of a directory,
-  in the order of their names, make the configuration of one node. A directory among the PATHs
-  contains files of any kind, see \"patrolint show config --help\".
-
-The report names rules that lack a part of the input, such as REST answers; they change no exit code.
-
-Examples:
-  patrolint check patroni.yml
-  patrolint check --format concise --select security,PTL1 --ignore PTL122 .
-  patrolint check --fail-on warning --format json /etc/patroni/
-  patrolint check -c /etc/patroni.d --env-file /etc/default/patroni
-  patrolint check --output sarif=patrolint.sarif --output github=- .
-  etcdctl get --prefix /service/demo/ -w json | patrolint check - patroni.yml";
 
 /// Fixes can reveal more mistakes; after so many rounds the rest is reported.
 const MAX_ROUNDS: usize = 10;
@@ -251,7 +237,7 @@ fn cluster_states(judge: &Judge, snapshot: Snapshot) -> Result<Vec<Metric>, Fail
 
 fn fleet(arguments: &Arguments) -> Result<Exit, Failure> {
     if arguments.fixes.is_showing() || arguments.fixes.is_writing() {
-        return Err(Failure::new("a fleet cannot be fixed").with_help("leave out --fleet"));
+        return Err(Failure::new("--fix and --diff do not work with --fleet").with_help("leave out --fleet"));
     }
     let mut judge = arguments.judge(arguments.baseline.as_deref().map(read_baseline).transpose()?)?;
     // What one cluster does not need of the settings, another one may.
@@ -314,9 +300,7 @@ impl Arguments {
     }
 
     fn judge(&self, baseline: Option<Baseline>) -> Result<Judge, Failure> {
-        let mut judge = self.checked.judge(baseline)?;
-        judge.found.settings.selection = self.select.selection(&judge.registry)?;
-        Ok(judge)
+        self.checked.judge(baseline)?.selecting(&self.select)
     }
 
     /// The series of its metrics.

@@ -8,7 +8,7 @@ use crate::cli::{CommandLine, Exit, Failure};
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The shell
+    /// The shell: bash, zsh, fish, elvish or powershell
     #[arg(value_enum)]
     shell: Shell,
 

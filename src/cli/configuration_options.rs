@@ -23,11 +23,15 @@ use crate::model::version::PatroniVersion;
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Input")]
 pub struct ConfigurationOptions {
-    /// A configuration as Patroni is started with it: a file, or a directory whose *.yml files make one configuration
+    /// Patroni's configuration file or directory.
+    ///
+    /// As in Patroni, all *.yml and *.yaml files of a directory form one node's configuration.
     #[arg(short, long = "config", alias = "config-file", value_name = "PATH")]
     config: Option<String>,
 
-    /// The environment variables that Patroni runs with, as KEY=value lines; those of this shell are never used
+    /// Patroni's environment, as KEY=value lines.
+    ///
+    /// Patroni's variables are never taken from your shell.
     #[arg(long, value_name = "FILE")]
     env_file: Option<String>,
 
@@ -57,6 +61,12 @@ impl ConfigurationOptions {
     /// Whether an option names the configuration, which is then the last one of the snapshot.
     pub fn names_one(&self) -> bool {
         self.config.is_some()
+    }
+
+    /// Whether `--env-file` is given.
+    #[cfg(feature = "online")]
+    pub fn has_env_file(&self) -> bool {
+        self.env_file.is_some()
     }
 
     /// The path of `-c`.
@@ -126,13 +136,15 @@ impl ConfigurationOptions {
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Input")]
 pub struct TwoConfigurations {
-    /// A configuration as Patroni is started with it: a file, or a directory whose *.yml files make one configuration.
-    /// Given twice: the configuration of one node before and after
+    /// Patroni's configuration; twice for old and new.
+    ///
+    /// As in Patroni, all *.yml and *.yaml files of a directory form one node's configuration.
     #[arg(short, long = "config", alias = "config-file", value_name = "PATH")]
     config: Vec<String>,
 
-    /// The environment variables that Patroni runs with, as KEY=value lines; those of this shell are never used. Given
-    /// twice: before and after
+    /// Patroni's environment, as KEY=value lines; twice for old and new.
+    ///
+    /// Patroni's variables are never taken from your shell.
     #[arg(long, value_name = "FILE")]
     env_file: Vec<String>,
 }
@@ -189,7 +201,7 @@ impl TwoConfigurations {
     ) -> Result<(), Failure> {
         let Some(index) = named else {
             return match self.tell_change() {
-                true => Err(Failure::new("it is undetermined which node's configuration changes")
+                true => Err(Failure::new("cannot tell which node's configuration changes")
                     .with_help("name the node's configuration before the change with -c")),
                 false => Ok(()),
             };

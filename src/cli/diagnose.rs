@@ -11,7 +11,8 @@ use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 use crate::analysis::Analysis;
 #[cfg(feature = "online")]
 use crate::cli::diagnose::live::LiveOptions;
-use crate::cli::input_options::ClusterChoice;
+use crate::cli::input_options::{ClusterChoice, PostgresOption, TimeOption};
+use crate::cli::online_hint::OnlineHint;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
 use crate::cli::rule_options::RuleOptions;
 use crate::cli::what_if_options::SetOption;
@@ -19,6 +20,7 @@ use crate::cli::{Exit, Failure};
 use crate::evidence::WholeLogs;
 use crate::evidence::log::file::FileLog;
 use crate::evidence::log::options::{LogOptions, TimeBound};
+use crate::evidence::node::Given;
 use crate::input::offline::Large;
 use crate::input::source_map::one_line;
 use crate::input::{RawFile, Unread, offline};
@@ -27,23 +29,24 @@ use crate::report::covered::CoveredReport;
 use crate::report::format::Report;
 
 #[derive(Debug, Args)]
-#[command(after_help = AFTER_HELP)]
 pub struct Arguments {
-    /// Files or directories: logs of any node, pasted sessions, whole tickets, tables, configurations; - is standard input
+    /// Logs, tickets, captures, or directories.
+    ///
+    /// Pasted terminal sessions, patronictl tables and configuration files work too. The path - is standard input.
     #[arg(value_name = "PATH")]
-    #[cfg_attr(feature = "online", arg(required_unless_present_any = ["online", "dcs", "ssh"]))]
-    #[cfg_attr(not(feature = "online"), arg(required = true))]
     paths: Vec<String>,
 
-    /// Also list the events of all programs and members in order of time, with repetitions folded
+    /// Also list the events of all members in order
     #[arg(long)]
     timeline: bool,
 
-    /// Leave out what happened before this time: '2026-11-23 02:59', or 2h for two hours before the last line; with --online, 2h before now is the default
+    /// Start at this time: '2026-11-23 02:59', or 2h.
+    ///
+    /// A duration counts back from the last log line. With --online, it counts back from now, and the default is 2h.
     #[arg(long, value_name = "TIME")]
     since: Option<TimeBound>,
 
-    /// Leave out what happened after this time
+    /// Ignore events after this time
     #[arg(long, value_name = "TIME")]
     until: Option<TimeBound>,
 
@@ -56,6 +59,12 @@ pub struct Arguments {
 
     #[command(flatten)]
     set: SetOption,
+
+    #[command(flatten)]
+    postgres: PostgresOption,
+
+    #[command(flatten)]
+    time: TimeOption,
 
     #[cfg(feature = "online")]
     #[command(flatten)]
@@ -73,26 +82,11 @@ pub struct Arguments {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum RedactOption {
-    /// What looks like a secret, and the secrets in the configuration
+    /// Anything that looks like a secret, and the secrets in the configuration
     Standard,
-    /// Every word that is not known, as in a capture
+    /// Every unknown word, as in a capture
     Strict,
 }
-
-const AFTER_HELP: &str = "\
-Exit codes:
-  0  nothing failed
-  1  something failed, and its cause is found
-  2  wrong usage, or an input that cannot be read or parsed
-  3  undetermined: something failed, and the input does not show why; a log has errors that nothing
-     explains; or a ticket shows neither a failure nor a cluster that runs
-
-Examples:
-  patrolint diagnose --online --ssh
-  patrolint diagnose ticket.txt
-  patrolint diagnose pg1.log pg2.log pg3.log
-  patrolint diagnose --timeline --since 2h logs/
-  journalctl -u patroni --since '1 hour ago' | patrolint diagnose -";
 
 /// Finds what failed and why, and prints it.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
@@ -100,8 +94,17 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let captured = arguments.live.capture(arguments.choice.scope.as_deref(), arguments.since)?;
     #[cfg(not(feature = "online"))]
     let captured: Option<Vec<RawFile>> = None;
+    if captured.is_none() && arguments.paths.is_empty() {
+        return Err(Failure::new("no logs were given")
+            .with_help("to read files, name logs, a ticket, a capture, a directory, or - for standard input")
+            .suggesting(OnlineHint::default()));
+    }
     // A capture is cut to the period already, by the clock of each host.
     let (logs, mut files) = read(arguments, if captured.is_some() { None } else { arguments.since })?;
+    #[cfg(feature = "online")]
+    if let (None, Some(path)) = (&captured, arguments.live.configuration_path()) {
+        files.extend(offline::read_configuration(path)?);
+    }
     files.extend(captured.into_iter().flatten());
     let refused = |file: &RawFile| match &file.unread {
         Some(Unread::Failed(reason)) => Some(Failure::new(format!("cannot read {}: {reason}", one_line(&file.name)))),
@@ -110,7 +113,8 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let unread: Vec<Failure> = files.iter().filter_map(refused).collect();
     unread.iter().for_each(Failure::print);
     let choice = &arguments.choice;
-    let options = choice.options(choice.given()?);
+    let given = Given { postgres: arguments.postgres.postgres_version, now: arguments.time.now, ..choice.given()? };
+    let options = choice.options(given);
     let mut diagnosis = Analysis::diagnose_with(
         logs,
         &arguments.rules.causes()?,

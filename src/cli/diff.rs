@@ -25,13 +25,14 @@ use crate::report::format::Report;
 use crate::rules::settings::Settings;
 
 #[derive(Debug, Args)]
-#[command(after_help = AFTER_HELP)]
 pub struct Arguments {
-    /// The cluster or node as it is: a file, a directory, or - for standard input; may be left out with -c or --online
+    /// The current configuration, capture or DCS dump.
+    ///
+    /// It is a file, a directory, or - for standard input. You can omit it with -c or --online.
     #[arg(value_name = "BEFORE")]
     before: Option<String>,
 
-    /// The same after the change; what it does not contain is as in BEFORE
+    /// The changed files; the rest is taken from BEFORE
     #[arg(value_name = "AFTER")]
     after: Option<String>,
 
@@ -78,11 +79,15 @@ impl Arguments {
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Change, as for patronictl edit-config")]
 struct EditOptions {
-    /// Set a key of the dynamic configuration, for example ttl=20; null removes it; may be repeated
+    /// Set a dynamic configuration key, such as ttl=20.
+    ///
+    /// The value null removes the key. Can be repeated.
     #[arg(short, long, value_name = "KEY=VALUE", conflicts_with = "after")]
     set: Vec<String>,
 
-    /// Set a parameter of PostgreSQL: -p work_mem=8MB is -s postgresql.parameters.work_mem=8MB
+    /// Set a PostgreSQL parameter, such as work_mem=8MB.
+    ///
+    /// This is short for -s postgresql.parameters.work_mem=8MB.
     #[arg(short = 'p', long = "pg", value_name = "KEY=VALUE", conflicts_with = "after")]
     parameter: Vec<String>,
 
@@ -90,42 +95,13 @@ struct EditOptions {
     #[arg(long, value_name = "FILE", conflicts_with = "after")]
     apply: Option<String>,
 
-    /// Replace the dynamic configuration by a file
+    /// Replace the dynamic configuration with this file
     #[arg(long, value_name = "FILE", conflicts_with = "after")]
     replace: Option<String>,
 
     #[command(flatten)]
     force: ForceOption,
 }
-
-const AFTER_HELP: &str = "\
-Parts:
-  AFTER may be a part of BEFORE: the new patroni.yml of one node, or of several in a directory, a
-  dump of /config, or the dynamic configuration as patronictl show-config prints it. The change can
-  be given in the options of patronictl edit-config; --replace also reads what AFTER does not recognise.
-
-One node:
-  -c and --env-file are those of \"patrolint check\". Given twice, they are one node before and
-  after; given once, they hold for both. An empty file is an empty environment.
-  A reload makes Patroni read its files again, but never its environment.
-
-Live cluster:
-  With --online the running cluster is BEFORE, and a PATH alone is AFTER. Nothing is changed in it.
-
-Exit codes:
-  0  no finding at or above --fail-on appears
-  1  one does, or Patroni does not take the new configuration
-  2  wrong usage, or an input that cannot be read or parsed
-  3  nothing could be compared
-
-Examples:
-  patrolint diff patroni.yml patroni.yml.new
-  patrolint diff capture/ --set synchronous_mode=quorum
-  patrolint diff -c /etc/patroni.d -c new.d --env-file /etc/default/patroni dump.json
-  patrolint diff -c patroni.yml --env-file /etc/default/patroni --env-file patroni.env.new
-  patrolint diff --online -c /etc/patroni.yml --set ttl=20
-  patrolint diff --online -c /etc/patroni.yml patroni.yml.new
-  patrolint diff --fail-on warning dump.json --pg max_connections=500";
 
 /// Compares, and prints the report.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
@@ -144,7 +120,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         return Err(Failure::new(format!(
             "BEFORE is {first}, which contains no cluster, and AFTER is {second}, which does"
         ))
-        .with_help(format!("name the cluster first: patrolint diff -c OLD {second} {first}")));
+        .with_help(format!("name the cluster first:\n  patrolint diff -c OLD {second} {first}")));
     }
     let mut after = before.overlaid(&newer)?;
     arguments.configurations.change(&mut after, &before, named, given)?;
@@ -154,7 +130,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             format!("{} {}", if is_part { "--apply" } else { "--replace" }, quoted(path))
         }),
         None if arguments.edit.is_given() => {
-            arguments.edit.carry_out(&mut after)?;
+            arguments.edit.carry_out(&input, &mut after)?;
             Some(arguments.edit.command())
         }
         None => None,
@@ -205,7 +181,7 @@ impl Arguments {
             }
             (Some(path), None) if tells_before && !tells_change => Ok((None, Some(path))),
             (_, None) if !tells_change => Err(Failure::new("no change is given").with_help(
-                "name AFTER, give -c or --env-file a second time, or give the change with --set, --pg, --apply or --replace",
+                "name the changed file, or describe the change with --set, --pg, --apply or --replace\nfor one node, you can also give -c or --env-file a second time",
             )),
             paths => Ok(paths),
         }
@@ -253,15 +229,19 @@ impl EditOptions {
     }
 
     /// Makes the changes.
-    fn carry_out(&self, after: &mut Overlaid) -> Result<(), Failure> {
+    fn carry_out(&self, input: &InputOptions, after: &mut Overlaid) -> Result<(), Failure> {
         let before = &after.snapshot;
         let with_dynamic: Vec<usize> =
             (0..before.clusters.len()).filter(|index| before.clusters[*index].dynamic().is_some()).collect();
         let [index] = with_dynamic.as_slice() else {
             let scopes: Vec<&str> = with_dynamic.iter().map(|index| before.clusters[*index].scope.as_str()).collect();
             return Err(match scopes.as_slice() {
-                [] => Failure::new("the input contains no dynamic configuration to change")
-                    .with_help("pass a dump of the DCS with the key /config, or the output of patronictl show-config"),
+                [] => {
+                    input
+                        .without_state(Failure::new("the input contains no dynamic configuration to change").with_help(
+                        "to use files, pass a DCS dump with the key /config, or the output of patronictl show-config",
+                    ))
+                }
                 scopes => Failure::new("the input contains several clusters")
                     .with_help(format!("select one with --scope: {}", scopes.join(", "))),
             });

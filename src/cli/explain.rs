@@ -1,28 +1,36 @@
 //! `patrolint explain`
 
 use std::io;
+use std::path::Path;
 
 use clap::Args;
 
 use crate::cli::output_options::{ColorOption, FileOption};
 use crate::cli::rule_options::RuleOptions;
 use crate::cli::{Exit, Failure};
+use crate::model::message::Message;
 use crate::model::message::matcher::KnownMessage;
-use crate::model::message::{Match, Message};
 use crate::parse::log::{self, Program};
+use crate::parse::shell::quoted;
 use crate::report::catalogue::CatalogueEntry;
-use crate::report::terminal::Look;
-use crate::report::{catalogue, message, page};
+use crate::report::terminal::{Detail, Look};
+use crate::report::{catalogue, glossary, key_page, message, page, rule_examples};
 use crate::rules::causes::pages::CausePages;
 use crate::rules::registry::Registry;
 
 #[derive(Debug, Args)]
+#[command(arg_required_else_help = true)]
 pub struct Arguments {
-    /// The code or name of a rule or a cause, for example PTL107 or key-in-wrong-section; causes for a list of all causes; or a message of Patroni, PostgreSQL or a program around them, as
-    /// it stands in a log or on a terminal; or - for a log on standard input, whose messages are explained line
-    /// by line
-    #[arg(value_name = "RULE|MESSAGE")]
-    asked: String,
+    /// A rule code, configuration key, term or log line.
+    ///
+    /// 'glossary' lists all terms, and 'causes' lists all causes that diagnose knows. With -, a log is read from standard
+    /// input and explained line by line.
+    #[arg(value_name = "TOPIC", required = true)]
+    words: Vec<String>,
+
+    /// Show all examples of a rule, or all rules on a key
+    #[arg(short, long, help_heading = "Output")]
+    verbose: bool,
 
     #[command(flatten)]
     rules: RuleOptions,
@@ -34,40 +42,49 @@ pub struct Arguments {
     color: ColorOption,
 }
 
-/// Prints a rule's page, or what a message or a log of Patroni means.
+/// Prints what patrolint knows about the topic.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
-    let asked = arguments.asked.trim();
+    let asked = arguments.words.join(" ");
     let look = arguments.color.look(arguments.file.is_stdout());
-    if asked == "-" {
+    if asked.trim() == "-" {
         return annotate(arguments, look);
     }
-    let mut out = Vec::new();
-    let registry = arguments.rules.registry()?;
-    let causes =
-        (registry.find(asked).is_none() && !asked.contains(' ')).then(|| arguments.rules.causes()).transpose()?;
-    let written = match registry.find(asked) {
-        None if asked == "causes" => {
-            let entries: Vec<CatalogueEntry> =
-                causes.iter().flat_map(CausePages::all).map(CatalogueEntry::of_cause).collect();
-            catalogue::write_text(&entries, look, &mut out)
-        }
-        None if causes.as_ref().is_some_and(|causes| causes.find(asked).is_some()) => causes
-            .iter()
-            .filter_map(|causes| causes.find(asked))
-            .try_for_each(|it| page::write(&CatalogueEntry::of_cause(it), &it.markdown, look, &mut out)),
-        Some(rule) => page::write(&CatalogueEntry::of(rule), rule.markdown(), look, &mut out),
-        None => match log::read_line(asked)
-            .iter()
-            .find_map(KnownMessage::of_line)
-            .filter(|it| it.recorded().all(|it| it.program == Program::Postgres))
-        {
-            Some(known) if Message::within(asked).is_empty() => message::write_known(&known, look, &mut out),
-            _ => message::write(&find_message(&registry, asked)?, look, &mut out),
-        },
-    };
-    written.expect("writing to memory does not fail");
-    arguments.file.deliver(&out)?;
+    arguments.file.deliver(&explanation(arguments, asked.trim(), look)?)?;
     Ok(Exit::Clean)
+}
+
+fn explanation(arguments: &Arguments, asked: &str, look: Look) -> Result<Vec<u8>, Failure> {
+    let registry = arguments.rules.registry()?;
+    let detail = if arguments.verbose { Detail::Full } else { Detail::Usual };
+    let term = glossary::explain(asked, look);
+    if let Some(rule) = registry.find(asked) {
+        let markdown = rule_examples::page_for_readers(&registry, rule, look, detail);
+        return Ok(written(|out| page::write(&CatalogueEntry::of(rule), &markdown, look, out)));
+    }
+    if asked.contains(char::is_whitespace) {
+        return term.map_or_else(|| explain_message(asked, look), |term| Ok(term.into_bytes()));
+    }
+    let causes = arguments.rules.causes()?;
+    if asked == "causes" {
+        let entries: Vec<CatalogueEntry> = causes.all().map(CatalogueEntry::of_cause).collect();
+        return Ok(written(|out| catalogue::write_text(&entries, look, out)));
+    }
+    if asked == "glossary" {
+        return Ok(glossary::index(look).into_bytes());
+    }
+    // One word can be several things, as `watchdog` is a term and a key.
+    let key = key_page::explain(asked, &registry, look, detail);
+    let mut parts: Vec<Vec<u8>> = term.into_iter().chain(key).map(String::into_bytes).collect();
+    if let Some(cause) = causes.find(asked) {
+        parts.push(written(|out| page::write(&CatalogueEntry::of_cause(cause), &cause.markdown, look, out)));
+    }
+    if parts.is_empty() { Err(unknown_word(&registry, &causes, asked)) } else { Ok(parts.join(&b'\n')) }
+}
+
+fn written(write: impl FnOnce(&mut Vec<u8>) -> io::Result<()>) -> Vec<u8> {
+    let mut out = Vec::new();
+    write(&mut out).expect("writing to memory does not fail");
+    out
 }
 
 /// Explains the log on standard input, each line as it arrives; a file is written at the end.
@@ -87,39 +104,58 @@ fn annotate(arguments: &Arguments, look: Look) -> Result<Exit, Failure> {
     }
 }
 
-/// The messages that a text may be. One word is the name of a rule.
-fn find_message(registry: &Registry, asked: &str) -> Result<Vec<Match>, Failure> {
-    let is_sentence = asked.contains(char::is_whitespace);
-    let found = if is_sentence { Message::find(asked) } else { Vec::new() };
-    if !found.is_empty() {
-        return Ok(found);
+fn explain_message(asked: &str, look: Look) -> Result<Vec<u8>, Failure> {
+    if let Some(known) = log::read_line(asked).iter().find_map(KnownMessage::of_line)
+        && known.recorded().all(|entry| entry.program == Program::Postgres)
+        && Message::within(asked).is_empty()
+    {
+        return Ok(written(|out| message::write_known(&known, look, out)));
     }
-    if is_sentence {
-        return Err(Failure::new("this is no known message of Patroni, PostgreSQL or a program around them")
-            .with_help("give one whole line, as it stands in the log"));
+    let found = Message::find(asked);
+    if found.is_empty() {
+        // The text is not repeated, because a log line can contain a password.
+        let suggestion = suggestion(asked, glossary::names().map(str::to_owned));
+        return Err(Failure::new(
+            "this is not a known term, or a known message of Patroni, PostgreSQL or a related program",
+        )
+        .with_help(format!("{suggestion}to explain a message, pass one whole log line in quotes")));
     }
-    let near = nearest(registry, asked);
-    Err(Failure::new(format!("there is no rule {asked}")).with_help(if near.is_empty() {
-        "`patrolint rules` lists all rules".to_owned()
-    } else {
-        format!("did you mean {}? `patrolint rules` lists all rules", near.join(" or "))
-    }))
+    Ok(written(|out| message::write(&found, look, out)))
 }
 
-/// Up to three rules whose code or name is like `asked`, the most alike first.
-fn nearest(registry: &Registry, asked: &str) -> Vec<String> {
-    /// Less alike than this is a guess.
-    const LEAST_LIKENESS: f64 = 0.7;
+fn unknown_word(registry: &Registry, causes: &CausePages, asked: &str) -> Failure {
+    let failure = Failure::new(format!("there is no rule, configuration key or term {asked}"));
+    if Path::new(asked).exists() {
+        return failure
+            .with_help(format!("to explain the incidents in a log, run:\n  patrolint diagnose {}", quoted(asked)));
+    }
+    let rules = registry.rules().iter().flat_map(|rule| [rule.code(), rule.slug()]);
+    let causes = causes.all().flat_map(|cause| [cause.front.code.as_str(), cause.front.slug.as_str()]);
+    let names =
+        key_page::names().chain(glossary::names().map(str::to_owned)).chain(rules.chain(causes).map(str::to_owned));
+    failure.with_help(format!(
+        "{}`patrolint rules WORD` searches the rules\n`patrolint explain glossary` lists the terms",
+        suggestion(asked, names)
+    ))
+}
+
+/// A line with up to three names that resemble `asked`, the closest first. It is empty if there are none.
+fn suggestion(asked: &str, names: impl Iterator<Item = String>) -> String {
+    /// One wrong letter in three.
+    const MIN_SIMILARITY: f64 = 0.66;
+    /// A name that contains the word ranks below a name that differs by a typo.
+    const SIMILARITY_OF_PART: f64 = 0.74;
+    const MAX_DISTANCE_FROM_BEST: f64 = 0.05;
     let asked = asked.to_lowercase();
-    let likeness = |name: &str| {
-        let name = name.to_lowercase();
-        let holds_it = 3 <= asked.len() && name.contains(&asked);
-        if holds_it { 1.0 } else { strsim::normalized_damerau_levenshtein(&asked, &name) }
+    let similarity = |name: &str| {
+        let of_part = if 3 <= asked.len() && name.contains(&asked) { SIMILARITY_OF_PART } else { 0.0 };
+        let spellings = [name, name.rsplit('.').next().unwrap_or(name)];
+        spellings.into_iter().map(|name| strsim::normalized_damerau_levenshtein(&asked, name)).fold(of_part, f64::max)
     };
-    let rules = registry.rules().iter();
-    let mut near: Vec<_> =
-        rules.map(|rule| (likeness(rule.code()).max(likeness(rule.slug())), rule.code(), rule.slug())).collect();
-    near.retain(|(likeness, ..)| LEAST_LIKENESS <= *likeness);
-    near.sort_by(|one, two| two.0.total_cmp(&one.0).then(one.1.cmp(two.1)));
-    near.into_iter().take(3).map(|(_, code, slug)| format!("{code} {slug}")).collect()
+    let mut ranked: Vec<(f64, String)> = names.map(|name| (similarity(&name.to_lowercase()), name)).collect();
+    ranked.sort_by(|one, two| two.0.total_cmp(&one.0).then((one.1.len(), &one.1).cmp(&(two.1.len(), &two.1))));
+    ranked.dedup();
+    let threshold = ranked.first().map_or(0.0, |best| best.0 - MAX_DISTANCE_FROM_BEST).max(MIN_SIMILARITY);
+    let close: Vec<String> = ranked.into_iter().take(3).filter(|it| threshold <= it.0).map(|(_, name)| name).collect();
+    if close.is_empty() { String::new() } else { format!("did you mean {}?\n", close.join(" or ")) }
 }

@@ -21,15 +21,17 @@ const CONTEXT_LINES: usize = 3;
 #[derive(Clone, Copy, Debug, Args)]
 #[command(next_help_heading = "Fixes")]
 pub struct FixOptions {
-    /// Correct the files where the text shows what is meant, then report what remains
+    /// Apply the unambiguous fixes, then report the rest
     #[arg(long)]
     fix: bool,
 
-    /// With --fix or --diff, also make corrections that choose a value or may have an unwanted effect
+    /// With --fix or --diff, include fixes that choose a value or can have side effects
     #[arg(long)]
     unsafe_fixes: bool,
 
-    /// Print what --fix would change, and change nothing; the exit code is 1 if there is anything
+    /// Print what --fix would change.
+    ///
+    /// No file is written. The exit code is 1 if there is something to fix.
     #[arg(long, conflicts_with = "fix")]
     diff: bool,
 }

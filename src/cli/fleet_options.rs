@@ -36,14 +36,15 @@ const MAX_FAILURES: usize = 10;
 #[derive(Clone, Copy, Debug, Args)]
 #[command(next_help_heading = "Fleet")]
 pub struct FleetOptions {
-    /// Judge each cluster by itself, and print a ranked summary; with --format jsonl a line for each
+    /// Check many clusters and print a ranked summary.
     ///
-    /// A PATH is then a dump of any size, a directory or an archive with an entry for each cluster, or JSON Lines.
+    /// Each PATH is a dump of any size, a directory or archive with one entry per cluster, or JSON Lines. --format
+    /// jsonl prints one line per cluster.
     #[arg(long, conflicts_with_all = ["scope", "group"])]
     #[cfg_attr(feature = "online", arg(conflicts_with = "watch"))]
     fleet: bool,
 
-    /// Judge only every Nth entry of the fleet, from number I on, which counts from 0; implies --fleet
+    /// Check only every Nth entry, starting at entry I (counted from 0); implies --fleet
     #[arg(long, value_name = "I/N", value_parser = shard, conflicts_with_all = ["scope", "group"])]
     #[cfg_attr(feature = "online", arg(conflicts_with = "watch"))]
     shard: Option<(u64, u64)>,
@@ -87,7 +88,7 @@ impl FleetOptions {
         }
         output.stream(detail, |lines| {
             rayon::in_place_scope(|scope| {
-                let style = ProgressStyle::with_template("{human_pos} clusters judged in {elapsed}")
+                let style = ProgressStyle::with_template("{human_pos} clusters checked in {elapsed}")
                     .expect("the template is sound");
                 let progress = ProgressBar::no_length().with_style(style);
                 let mut run =

@@ -7,10 +7,11 @@ use std::sync::{Arc, OnceLock};
 
 use clap::Args;
 
-use crate::analysis::{Analysis, AnalysisError, Options, assume};
+use crate::analysis::{AnalysisError, Options, assume};
 #[cfg(feature = "online")]
 use crate::capture::Scale;
 use crate::cli::configuration_options::ConfigurationOptions;
+use crate::cli::online_hint::OnlineHint;
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::output_options::Series;
@@ -18,7 +19,7 @@ use crate::cli::what_if_options::{SetOption, WhatIfOptions, of_member};
 use crate::cli::{Exit, Failure};
 use crate::evidence::assumed::Assumed;
 use crate::evidence::node::Given;
-use crate::evidence::{Skipped, Snapshot, SnapshotError};
+use crate::evidence::{ClusterSnapshot, Skipped, Snapshot, SnapshotError};
 use crate::input::bounds::{Budget, DEFAULT_MEMORY_MIB};
 use crate::input::offline::revision::Past;
 use crate::input::offline::{self, Entries, InputError};
@@ -30,13 +31,17 @@ use crate::model::version::{PatroniVersion, VersionError};
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::report::monitoring::{Labels, group_label};
 use crate::report::terminal::counted;
+use crate::rules::expression::joined;
 use crate::rules::settings::Settings;
 
 /// Options of every command that reads a cluster.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Input")]
 pub struct InputOptions {
-    /// Files or directories: patroni.yml, DCS dumps, answers of the REST API, captures; - is standard input
+    /// Captures, DCS dumps, patroni.yml, or directories.
+    ///
+    /// REST responses and patronictl output work too. Files are recognised by their content. The path - is standard
+    /// input.
     #[arg(value_name = "PATH", help_heading = None::<&str>)]
     pub paths: Vec<String>,
 
@@ -101,20 +106,23 @@ impl Selection {
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Input")]
 pub struct ClusterChoice {
-    /// The cluster to look at, if the input contains several
+    /// Select a cluster, if there are several
     #[arg(long, value_name = "NAME")]
     pub scope: Option<String>,
 
-    /// The Citus group to look at, if the input contains several
+    /// Select a Citus group, if there are several
     #[arg(long, value_name = "NUMBER")]
     pub group: Option<u32>,
 
-    /// Judge as if every node and patronictl were of this Patroni release, for example 4.0.6, or one node: pg2=4.0.6; predict also takes all
+    /// Assume this Patroni version, such as 4.0.6.
+    ///
+    /// It applies to every node and to patronictl. Write pg2=4.0.6 for one node. With predict, 'all' compares all known
+    /// versions.
     #[arg(long, value_name = "VERSION")]
     patroni_version: Vec<Release>,
 
-    /// Leave out, and name, the inputs with which the run would take more memory
-    #[arg(long, value_name = "MIB", default_value_t = DEFAULT_MEMORY_MIB, hide_short_help = true)]
+    /// Memory limit; inputs that would exceed it are skipped and reported
+    #[arg(long, value_name = "MIB", default_value_t = DEFAULT_MEMORY_MIB)]
     max_memory: usize,
 
     #[command(flatten)]
@@ -125,7 +133,9 @@ pub struct ClusterChoice {
 #[derive(Clone, Copy, Debug, Args)]
 #[command(next_help_heading = "Input")]
 pub struct PostgresOption {
-    /// Judge as if every node ran this PostgreSQL, for example 16 or 16.4; default: from REST answers and paths
+    /// Assume this PostgreSQL version, such as 16 or 16.4.
+    ///
+    /// By default, the version is taken from REST responses and paths.
     #[arg(long, value_name = "VERSION")]
     pub postgres_version: Option<PostgresVersion>,
 }
@@ -142,7 +152,9 @@ pub struct ForceOption {
 #[derive(Clone, Copy, Debug, Args)]
 #[command(next_help_heading = "Input")]
 pub struct TimeOption {
-    /// The time of the question, in ISO 8601 with a time zone; default: when the snapshot was taken
+    /// Assume this current time, such as 2026-02-28T17:00:00Z.
+    ///
+    /// The default is the time at which the input was captured.
     #[arg(long, value_name = "TIME", value_parser = seconds_since_1970)]
     pub now: Option<f64>,
 }
@@ -150,9 +162,9 @@ pub struct TimeOption {
 fn seconds_since_1970(text: &str) -> Result<f64, String> {
     match parse_time(text) {
         ParsedTime::Zoned { seconds, .. } => Ok(seconds),
-        ParsedTime::Naive(_) => Err("a time zone is missing, write it like 2026-02-28T17:00:00Z".to_owned()),
+        ParsedTime::Naive(_) => Err("the time zone is missing; write it like 2026-02-28T17:00:00Z".to_owned()),
         ParsedTime::Invalid | ParsedTime::BadOffset => {
-            Err("not a time in ISO 8601, write it like 2026-02-28T17:00:00Z".to_owned())
+            Err("this is not an ISO 8601 time; write it like 2026-02-28T17:00:00Z".to_owned())
         }
     }
 }
@@ -190,15 +202,6 @@ impl InputOptions {
         Ok(self.load_named(None)?.0)
     }
 
-    /// Like [`Self::load`], ready for questions; `given` are the facts in other options.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`Self::load`].
-    pub fn analysis(&self, given: Given) -> Result<Analysis, Failure> {
-        Ok(Analysis::on(self.load()?, given))
-    }
-
     /// `predict crash pg1 dump.json`: what is no file is the name of a node.
     pub fn nodes_and_paths(&self, nodes: &[String]) -> (Vec<String>, Self) {
         let is_path = |text: &String| text == "-" || text.contains(['/', '.']) || std::path::Path::new(text).exists();
@@ -210,15 +213,36 @@ impl InputOptions {
     /// Why there is no answer, in terms of this command line.
     pub fn failure(&self, error: AnalysisError) -> Failure {
         match error {
-            AnalysisError::NoCluster => {
-                let failure = Failure::from(error);
-                Failure { message: format!("{}: {}", self.paths.join(", "), failure.message), ..failure }
+            AnalysisError::NoCluster => self.without_state(error.into()),
+            AnalysisError::NoKeys { .. } => self.without_state(Failure { exit: Exit::Unjudged, ..error.into() }),
+            AnalysisError::SeveralClusters { ref scopes, by, .. } => {
+                Failure::new(error.to_string()).with_help(format!(
+                    "select one with --{}: {}\ncheck, predict and quorum can also cover all of them with --fleet",
+                    by.name(),
+                    joined(scopes, ", ")
+                ))
             }
-            AnalysisError::SeveralClusters { ref help, .. } => Failure::new(error.to_string())
-                .with_help(format!("{help}; predict and quorum answer for all with --fleet")),
-            AnalysisError::NoKeys { .. } => Failure { exit: Exit::Unjudged, ..Failure::from(error) },
             _ => Failure::from(error),
         }
+    }
+
+    /// Suggests `--online` for a failure that the state of the cluster would cure.
+    pub(super) fn without_state(&self, failure: Failure) -> Failure {
+        if self.is_live() { failure } else { failure.suggesting(self.online_hint()) }
+    }
+
+    /// Suggests `--online` if an answer about the cluster rests on configuration files alone.
+    pub(super) fn warn_if_only_configuration(&self, snapshot: &Snapshot) {
+        let has_state = |cluster: &ClusterSnapshot| {
+            cluster.dcs.is_some() || !cluster.rest.is_empty() || !cluster.sightings.is_empty()
+        };
+        if !self.is_live() && !snapshot.configurations.is_empty() && !snapshot.clusters.iter().any(has_state) {
+            self.without_state(Failure::new("the input has a configuration, but not the state of the cluster")).warn();
+        }
+    }
+
+    fn online_hint(&self) -> OnlineHint {
+        if self.configuration.is_given() { OnlineHint::default() } else { OnlineHint::for_paths(&self.paths) }
     }
 
     /// Like [`Self::load`]; `node` is the one that the environment of `--env-file` is of. Also gives back which configuration
@@ -253,7 +277,7 @@ impl InputOptions {
         if self.selection.past.is_none() {
             report_problems(&snapshot)?;
         }
-        assume(&mut snapshot, &self.facts())?;
+        assume(&mut snapshot, &self.facts()).map_err(|error| self.failure(error))?;
         Ok((snapshot, named))
     }
 
@@ -266,9 +290,9 @@ impl InputOptions {
             for cluster in &snapshot.clusters {
                 let scope = &cluster.scope;
                 let help = if cluster.member_names().contains(name) {
-                    format!("{name} is a member of cluster {scope}: name it with an option, such as --candidate {name}")
+                    format!("{name} is a member of cluster {scope}, but a file or directory is expected here")
                 } else if scope == name {
-                    format!("{name} is a cluster in the input: select it with --scope {name}")
+                    format!("{name} is a cluster in the input; select it with --scope {name}")
                 } else {
                     continue;
                 };
@@ -300,11 +324,6 @@ impl InputOptions {
         Ok(&self.configuration)
     }
 
-    /// The same options for other paths.
-    pub fn with_paths(&self, paths: Vec<String>) -> Self {
-        Self { paths, ..self.clone() }
-    }
-
     /// The input without the configuration of `-c`.
     pub(super) fn files(&self) -> Result<Vec<RawFile>, Failure> {
         Ok(self.live_files()?.into_iter().flatten().chain(self.selection.read(&self.paths)?).collect())
@@ -320,7 +339,11 @@ impl InputOptions {
         }
         #[cfg(feature = "online")]
         self.online.sql.live_option().map_or(Ok(()), |option| self.need_online(option))?;
-        if self.paths.is_empty() && !self.configuration.is_given() { Err(no_input()) } else { Ok(None) }
+        if self.paths.is_empty() && !self.configuration.is_given() {
+            Err(no_input().suggesting(OnlineHint::default()))
+        } else {
+            Ok(None)
+        }
     }
 
     /// A piece of a fleet: these files, or those at this path.
@@ -336,7 +359,7 @@ impl InputOptions {
         let snapshot =
             Some(self.choice.assemble(files, &paths, Entries::All, None)?).filter(|snapshot| !snapshot.has_nothing());
         snapshot.ok_or_else(|| {
-            Failure::unjudged(format!("{name}: no Patroni configuration, DCS dump or REST answer found"))
+            Failure::unjudged(format!("{name}: no Patroni configuration, DCS dump or REST response found"))
         })
     }
 
@@ -378,14 +401,15 @@ impl InputOptions {
     pub fn need_online(&self, option: &str) -> Result<(), Failure> {
         match self.is_live() {
             true => Ok(()),
-            false => Err(Failure::new(format!("{option} requires a live cluster")).with_help("add --online or --dcs")),
+            false => Err(Failure::new(format!("{option} requires a live cluster")).suggesting(self.online_hint())),
         }
     }
 }
 
 fn no_input() -> Failure {
-    Failure::new("no input: name a file or directory, or - for standard input")
-        .with_help("patroni.yml, a DCS dump (etcdctl get --prefix /service/ -w json), or a directory with several")
+    Failure::new("no input was given").with_help(
+        "to read files, add a path: patroni.yml, a capture, a DCS dump, a directory, or - for standard input",
+    )
 }
 
 /// So many problems of an input are printed one by one; `--format json` has all.
@@ -481,7 +505,7 @@ impl ClusterChoice {
         let mut snapshot = Snapshot::assemble_deployed(files, self.budget(), self.scope.clone(), walked, renderer)
             .map_err(|SnapshotError::Nothing { help }| {
                 let paths = paths.join(", ");
-                Failure::new(format!("{paths}: no Patroni configuration, DCS dump or REST answer found"))
+                Failure::new(format!("{paths}: no Patroni configuration, DCS dump or REST response found"))
                     .with_help(help)
             })?;
         self.options(Given::default()).select(&mut snapshot).inspect_err(|_| {

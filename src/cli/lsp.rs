@@ -27,7 +27,9 @@ pub struct Arguments {
     #[arg(long, hide = true)]
     stdio: bool,
 
-    /// Judge for this Patroni release; default: as patrolint.yml sets it
+    /// Assume this Patroni version.
+    ///
+    /// The default is the version in patrolint.yml.
     #[arg(long, value_name = "VERSION", help_heading = "Input")]
     patroni_version: Option<PatroniVersion>,
 
@@ -45,7 +47,7 @@ pub struct Arguments {
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let mut server = Server { arguments, files: HashMap::new(), phase: Phase::Uninitialized };
     // The text of such an error quotes the message, and with it the file.
-    server.serve().map_err(|error| Failure::new(format!("the connection to the editor fails: {}", error.kind())))?;
+    server.serve().map_err(|error| Failure::new(format!("the connection to the editor failed: {}", error.kind())))?;
     Ok(if server.phase == Phase::ShutDown { Exit::Clean } else { Exit::Findings })
 }
 

@@ -8,11 +8,13 @@ use clap_mangen::Man;
 
 use crate::cli::files::replace;
 use crate::cli::output_options::print;
-use crate::cli::{CommandLine, Exit, Failure};
+use crate::cli::{CommandLine, Exit, Failure, help};
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Write a page for each command into this directory; default: print the main page
+    /// Write a page for each command to this directory.
+    ///
+    /// Without it, the main page is printed.
     #[arg(value_name = "DIR")]
     folder: Option<PathBuf>,
 }
@@ -41,5 +43,6 @@ fn page(command: &Command) -> (String, Vec<u8>) {
     let (page, mut text) =
         (Man::new(command.clone()).source(concat!("patrolint ", env!("CARGO_PKG_VERSION"))), Vec::new());
     page.render(&mut text).expect("memory can be written");
+    text.extend(help::manual_sections(command).into_bytes());
     (page.get_filename(), text)
 }

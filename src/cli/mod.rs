@@ -1,5 +1,6 @@
 //! The command line: arguments in, exit code out, one file per subcommand. No analysis here.
 
+mod analysis_options;
 mod baseline;
 #[cfg(feature = "online")]
 mod capture;
@@ -7,17 +8,20 @@ mod check;
 mod completions;
 mod configuration_options;
 mod debug_log;
+mod destination;
 mod diagnose;
 mod diff;
 mod explain;
 mod files;
 mod fix_options;
 mod fleet_options;
+mod help;
 mod hints;
 mod input_options;
 mod lsp;
 mod lsp_transport;
 mod man;
+mod online_hint;
 #[cfg(feature = "online")]
 mod online_options;
 mod output_options;
@@ -52,7 +56,8 @@ use std::sync::LazyLock;
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use crate::cli::output_options::{OutputOptions, Series};
+use crate::cli::online_hint::OnlineHint;
+use crate::cli::output_options::{OutputOptions, Series, stderr_look};
 use crate::evidence::Snapshot;
 use crate::model::postgresql::parameter::KNOWN_MAJORS;
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
@@ -64,31 +69,35 @@ use crate::rules::finding::Severity;
 
 /// Runs the command line and returns how it went. Errors are printed to standard error.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
-    let given: Vec<OsString> = arguments.into_iter().collect();
+    let given = plan::word_order::with_task_first(arguments.into_iter().collect());
     let arguments = match CommandLine::try_parse_from(&given) {
         Ok(arguments) => arguments,
         Err(error) => {
-            let is_answer = !error.use_stderr();
-            let error = if is_answer { error } else { hints::with_hint(error, CommandLine::command(), &given) };
+            let error = match error.kind() {
+                ErrorKind::DisplayVersion => error,
+                ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+                    help::requested_by(&given).unwrap_or(error)
+                }
+                _ => hints::with_hint(error, CommandLine::command(), &given),
+            };
             // There is no place to report that help or a usage error cannot be printed.
             let _ = error.print();
-            return if is_answer { Exit::Clean } else { output_options::fail_usage(&given, &error) };
+            return if error.use_stderr() { output_options::fail_usage(&given, &error) } else { Exit::Clean };
         }
     };
     debug_log::start();
+    if let Some(output) = arguments.command.output() {
+        output.warn_about_file_names();
+    }
     arguments.command.run().unwrap_or_else(|failure| {
         failure.print();
         arguments.command.output().map_or(failure.exit, |output| output.fail(&failure, &arguments.command.series()))
     })
 }
 
-/// See what Patroni would do, before Patroni does it.
-///
-/// patrolint reads Patroni's configuration and the DCS data of a cluster, from files or, with --online, from the live
-/// cluster, and reports what is wrong. It changes nothing, opens no connection without an option for it, and shows no password.
+/// Check Patroni clusters, predict failovers and explain incidents
 #[derive(Debug, Parser)]
 #[command(name = "patrolint", version, long_version = long_version(), arg_required_else_help = true)]
-#[command(after_help = EXIT_CODES)]
 pub struct CommandLine {
     #[command(subcommand)]
     command: Command,
@@ -153,7 +162,7 @@ macro_rules! commands {
                     let command = clap::Command::new($name).about($about.trim_start());
                     // The doc comments of groups of options are not what the command is about.
                     parent.subcommand(command.defer(|command| {
-                        in_any_case($module::Arguments::augment_args(command).about($about.trim_start()))
+                        in_any_case($module::Arguments::augment_args(command).about($about.trim_start()).long_about(None))
                     }))
                 };)*
                 parent
@@ -180,37 +189,37 @@ fn in_any_case(command: clap::Command) -> clap::Command {
 }
 
 commands! {
-    /// Show on one screen whether a cluster is healthy, and whether a failover and a switchover would work
+    /// Show whether a cluster is healthy and could fail over
     "status" Status(status),
-    /// Report what is wrong with configuration and cluster state, and where
+    /// Find problems in configuration files and in the cluster state
     "check" Check(check),
-    /// Predict what Patroni would do: refuse or not, at which gate, why, and which member would win
+    /// Predict what Patroni would do on a switchover or a failure
     "predict" Predict(predict),
-    /// Plan a maintenance: go or no-go, and the steps in order, each tried in a simulation
+    /// Plan maintenance, with a go or no-go and the steps in order
     "plan" Plan(plan),
-    /// Wait until a live cluster is in a state
+    /// Wait until a live cluster reaches a given state
     #[cfg(feature = "online")]
     "wait" Wait(wait),
-    /// Explain why a switchover, failover or leader failed, from logs, pasted sessions and tables
+    /// Find the root cause of an incident in logs or a support ticket
     "diagnose" Diagnose(diagnose),
-    /// Show the effect of a configuration change: live, with a reload, with a restart, or none, and on which nodes
+    /// Show what a configuration change would do
     "diff" Diff(diff),
-    /// Show which members count for commits and for elections, and what losses the cluster survives
+    /// Show how many members can fail without downtime or data loss
     "quorum" Quorum(quorum),
-    /// Write all answers on a cluster as one report to hand on: a page, Markdown or text
+    /// Write a full cluster report (HTML, Markdown or text)
     "report" Report(report),
-    /// Show how patrolint reads the input
+    /// Show the cluster or a node's effective configuration
     "show" Show(show),
-    /// Save the state of a live cluster in one file, without secrets, for every other command to read
+    /// Save the state of a live cluster in one file, without secrets
     #[cfg(feature = "online")]
     "capture" Capture(capture),
-    /// Print a read-only script for psql, whose output shows patrolint the running PostgreSQL
+    /// Print a read-only psql script that collects facts about PostgreSQL
     "sql" Sql(sql),
-    /// Show a rule's page: what it finds, why it matters, how to fix it
+    /// Explain a rule, a configuration key, a term or a log message
     "explain" Explain(explain),
-    /// List all rules: code, name, severity, what each finds
+    /// List or search the rules
     "rules" Rules(rules),
-    /// Write the present findings to a file, so that check reports only new ones
+    /// Record the current findings, so that check reports only new ones
     "baseline" Baseline(baseline),
     /// Print a JSON Schema of Patroni's configuration, for editors
     "schema" Schema(schema),
@@ -218,7 +227,7 @@ commands! {
     "completions" Completions(completions),
     /// Write the manual pages
     "man" Man(man),
-    /// Serve an editor: findings while typing, explanations, completion and fixes
+    /// Run the language server, which shows findings in your editor
     "lsp" Lsp(lsp),
 }
 
@@ -259,9 +268,6 @@ impl Command {
         }
     }
 }
-
-const EXIT_CODES: &str = "\
-Exit codes: 0 nothing wrong, 1 something is wrong, 2 the command failed, 3 undetermined: the input lacks a required fact, or a part of it was not understood.";
 
 /// How a run went; the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -339,6 +345,15 @@ impl Failure {
         Self { help: Some(help.into()), ..self }
     }
 
+    /// Suggests the user's command with `--online`, before any other help.
+    fn suggesting(self, hint: OnlineHint) -> Self {
+        if !cfg!(feature = "online") {
+            return self;
+        }
+        let lines: Vec<String> = [hint.text()].into_iter().chain(self.help).collect();
+        Self { help: Some(lines.join("\n")), ..self }
+    }
+
     /// Prints `error: …` and, if there is one, `help: …` to standard error.
     pub fn print(&self) {
         self.print_as("error");
@@ -350,9 +365,19 @@ impl Failure {
     }
 
     fn print_as(&self, kind: &str) {
-        let mut text = format!("{kind}: {}\n", printable(&self.message));
-        if let Some(help) = &self.help {
-            text.push_str(&format!("help: {}\n", printable(help)));
+        let look = stderr_look();
+        let mut text = String::new();
+        for line in format!("{kind}: {}", printable(&self.message)).lines() {
+            text.push_str(&look.wrap("", &" ".repeat(kind.len() + 2), line));
+        }
+        for (index, line) in printable(self.help.as_deref().unwrap_or_default()).lines().enumerate() {
+            let lead = if index == 0 { "help: " } else { "      " };
+            // An indented line is a command, which must stay in one piece.
+            if line.starts_with(' ') {
+                text.push_str(&format!("{lead}{line}\n"));
+            } else {
+                text.push_str(&look.wrap(lead, "      ", line));
+            }
         }
         // There is no place to report that standard error cannot be written.
         let _ = io::stderr().write_all(text.as_bytes());

@@ -19,19 +19,26 @@ use crate::model::config::{connection, consul_variables};
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Live cluster")]
 pub struct OnlineOptions {
-    /// Read the live cluster of the configuration of -c, its DCS and its REST APIs; nothing is changed
+    /// Read the live cluster; nothing is changed.
+    ///
+    /// The addresses and credentials come from -c. Without -c or --dcs, patrolint looks for Patroni's configuration on
+    /// this host.
     #[arg(long)]
     pub online: bool,
 
-    /// The DCS instead of the configured one, as for patronictl: etcd3://HOST:PORT/NAMESPACE; implies --online
-    #[arg(long, visible_alias = "dcs-url", value_name = "URL")]
+    /// Read this DCS, such as etcd3://10.0.0.1:2379.
+    ///
+    /// The URL can end with /NAMESPACE, as for patronictl. It replaces the configured DCS and implies --online.
+    #[arg(short, long, visible_alias = "dcs-url", value_name = "URL")]
     pub dcs: Option<String>,
 
-    /// A member's REST API in place of this node's own: for Raft and Exhibitor, or if the DCS does not answer
+    /// Query this member's REST API instead of the local one.
+    ///
+    /// Use it with Raft or Exhibitor, or when the DCS is down.
     #[arg(long, value_name = "URL")]
     pub member_url: Option<String>,
 
-    /// Read every cluster below the namespace
+    /// Read every cluster in the namespace
     #[arg(long, conflicts_with = "scope")]
     pub all_scopes: bool,
 
@@ -43,11 +50,11 @@ pub struct OnlineOptions {
     #[arg(long)]
     pub grpc: bool,
 
-    /// Wait for the DCS at most this long
+    /// Timeout for the DCS
     #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
     pub dcs_timeout: Duration,
 
-    /// Wait for a member's answer at most this long; Patroni itself waits 2 seconds
+    /// Timeout for a member's REST API; Patroni itself waits 2 seconds
     #[arg(long, value_name = "SECONDS", default_value = "2", value_parser = seconds)]
     pub rest_timeout: Duration,
 
@@ -133,7 +140,7 @@ impl OnlineOptions {
             (false, Some(scope)) => Some(scope),
             (false, None) => {
                 return Err(Failure::new("no cluster is selected")
-                    .with_help("select one with --scope, or all below the namespace with --all-scopes"));
+                    .with_help("select one with --scope, or all in the namespace with --all-scopes"));
             }
         };
         let member_url = self.member_url.as_deref().map(member_address).transpose()?;

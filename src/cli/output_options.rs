@@ -1,6 +1,5 @@
 //! Where the report goes and how it looks.
 
-use std::convert::Infallible;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
 use std::str::FromStr;
@@ -10,6 +9,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args, ValueEnum};
 use serde_json::Value;
 
+use crate::cli::destination::{Destination, DestinationParser};
 use crate::cli::files::{replace, replace_with};
 use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
@@ -25,16 +25,28 @@ use crate::report::terminal::{Detail, Look};
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Output")]
 pub struct OutputOptions {
-    /// Format of the report
-    #[arg(long, value_name = "FORMAT", default_value = "text", value_parser = one_of(&[Format::Text, Format::Json, Format::Markdown, Format::Html]))]
-    format: OutputFormat,
+    /// Output format.
+    ///
+    /// The default is the format that the extension of -o implies, or else text.
+    #[arg(short, long, value_name = "FORMAT", value_parser = one_of(&[Format::Text, Format::Json, Format::Markdown, Format::Html]))]
+    format: Option<OutputFormat>,
 
-    /// Write the report to this file instead of standard output; with FORMAT= a further report in that format, - is standard output
-    #[arg(short, long = "output", value_name = "[FORMAT=]FILE", value_parser = Destination::parse)]
+    /// Print JSON; short for --format json
+    #[arg(long, conflicts_with = "format")]
+    json: bool,
+
+    /// Write to a file; its extension sets the format.
+    ///
+    /// The extensions are .html, .md, .json, .jsonl, .yaml, .yml, .sarif, .svg, .mmd, .prom and .sh, if the command has
+    /// that format. --format overrides the extension. FORMAT=FILE writes an additional report, and can be repeated. The
+    /// file - is standard output.
+    #[arg(short, long = "output", value_name = "[FORMAT=]FILE", value_parser = DestinationParser)]
     outputs: Vec<Destination>,
 
-    /// Write JSON in this schema version, or fail; check, diff and rules have 1 and 2, the other commands 1
-    #[arg(long, value_name = "NUMBER", hide_short_help = true)]
+    /// Write this version of the JSON schema, or fail.
+    ///
+    /// The commands check, diff and rules have versions 1 and 2. The others have version 1.
+    #[arg(long, value_name = "NUMBER")]
     schema_version: Option<u64>,
 
     #[command(flatten)]
@@ -43,7 +55,7 @@ pub struct OutputOptions {
 
 /// A format that the command line offers. The library's [`Format`] is closed, so later formats are added here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum OutputFormat {
+pub(super) enum OutputFormat {
     Library(Format),
     Concise,
 }
@@ -72,37 +84,13 @@ impl FromStr for OutputFormat {
 #[derive(Clone, Copy, Debug, Args)]
 #[command(next_help_heading = "Output")]
 pub struct DetailOptions {
-    /// Print the answer alone, no summary and no explanation
+    /// Print only the result
     #[arg(short, long, conflicts_with = "verbose")]
     quiet: bool,
 
-    /// Print every detail, for example what was read, and what was not used and why
+    /// Also print the evidence and the details
     #[arg(short, long)]
     verbose: bool,
-}
-
-/// Where a report goes, and in which format.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Destination {
-    /// `None`: that of --format.
-    format: Option<OutputFormat>,
-    file: String,
-}
-
-impl Destination {
-    const STDOUT: &str = "-";
-
-    fn parse(text: &str) -> Result<Self, Infallible> {
-        let named = text.split_once('=').and_then(|(format, file)| Some((format.parse().ok()?, file)));
-        Ok(match named {
-            Some((format, file)) => Self { format: Some(format), file: file.to_owned() },
-            None => Self { format: None, file: text.to_owned() },
-        })
-    }
-
-    fn is_stdout(&self) -> bool {
-        self.file == Self::STDOUT
-    }
 }
 
 /// Where output goes.
@@ -118,7 +106,7 @@ pub struct FileOption {
 #[derive(Clone, Copy, Debug, Args)]
 #[command(next_help_heading = "Output")]
 pub struct ColorOption {
-    /// Use colours: auto does on a terminal, unless NO_COLOR is set
+    /// When to use colours
     #[arg(long = "color", value_enum, value_name = "WHEN", default_value_t = Color::Auto)]
     when: Color,
 }
@@ -126,11 +114,11 @@ pub struct ColorOption {
 /// When colours are used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Color {
-    /// On a terminal
+    /// On a terminal, unless NO_COLOR is set
     Auto,
     /// Also in files and pipes
     Always,
-    /// Nowhere
+    /// Never
     Never,
 }
 
@@ -213,18 +201,18 @@ fn parser_of(values: Vec<PossibleValue>) -> impl TypedValueParser<Value = Output
 
 fn possible_value(format: &Format) -> PossibleValue {
     PossibleValue::new(format.name()).help(match format {
-        Format::Text => "For people",
-        Format::Json => "For programs; a versioned contract",
-        Format::JsonLines => "A line of JSON for each finding; with --fleet for each cluster",
-        Format::Yaml => "For YAML readers: the same without colours, a document for each node",
-        Format::Markdown => "For a ticket, a comment, or the summary of a job",
-        Format::Html => "One page that works offline and on paper",
-        Format::Svg => "The pictures alone",
-        Format::Mermaid => "The pictures for Mermaid",
+        Format::Text => "Plain text",
+        Format::Json => "JSON with a versioned schema",
+        Format::JsonLines => "One line of JSON per finding, or per cluster with --fleet",
+        Format::Yaml => "One YAML document per node",
+        Format::Markdown => "For a ticket, a comment, or a CI job summary",
+        Format::Html => "One self-contained page",
+        Format::Svg => "Only the diagrams",
+        Format::Mermaid => "The diagrams as Mermaid source",
         Format::Sarif => "SARIF 2.1.0, for code scanning services and editors",
         Format::Github => "Annotations of a GitHub workflow",
         Format::Gitlab => "GitLab's code quality report",
-        Format::Junit => "JUnit's XML, for the lists of tests in CI",
+        Format::Junit => "JUnit XML, for CI test reports",
         Format::Checkstyle => "Checkstyle's XML",
         Format::Shell => "A script that checks before each step; it changes nothing without --execute",
         Format::Nagios => "The output and the exit code of a Nagios plugin",
@@ -271,7 +259,21 @@ impl Answer {
 impl OutputOptions {
     /// The format that decides about exit codes and headings.
     pub fn format(&self) -> Format {
-        self.format.base()
+        let implied = || self.outputs.iter().find_map(|output| output.implied_format);
+        self.explicit_format().or_else(implied).map_or(Format::Text, OutputFormat::base)
+    }
+
+    fn explicit_format(&self) -> Option<OutputFormat> {
+        self.format.or(self.json.then_some(OutputFormat::Library(Format::Json)))
+    }
+
+    /// Warns about each file of `-o` that will probably not contain what the user expects.
+    pub fn warn_about_file_names(&self) {
+        for output in &self.outputs {
+            if let Some(warning) = output.warning(self.explicit_format()) {
+                warning.warn();
+            }
+        }
     }
 
     /// Whether any output has one of these formats.
@@ -354,7 +356,7 @@ impl OutputOptions {
             [] => run(None),
             [Destination::STDOUT] => run(Some(&mut io::stdout().lock())),
             [file] => replace_with(file, |file| run(Some(file))),
-            _ => return Err(Failure::new("the lines of a fleet can go to one place only")),
+            _ => return Err(Failure::new("with --fleet, jsonl can be written to only one destination")),
         };
         match ran {
             Ok((report, exit)) => {
@@ -409,8 +411,11 @@ impl OutputOptions {
     /// Each format with its file.
     fn destinations(&self) -> impl Iterator<Item = (OutputFormat, &str)> {
         let is_elsewhere = self.outputs.iter().any(|output| output.format.is_none() || output.is_stdout());
-        let named = self.outputs.iter().map(|output| (output.format.unwrap_or(self.format), output.file.as_str()));
-        named.chain((!is_elsewhere).then_some((self.format, Destination::STDOUT)))
+        let (explicit, text) = (self.explicit_format(), OutputFormat::Library(Format::Text));
+        let named = self.outputs.iter().map(move |output| {
+            (output.format.or(explicit).or(output.implied_format).unwrap_or(text), output.file.as_str())
+        });
+        named.chain((!is_elsewhere).then_some((explicit.unwrap_or(text), Destination::STDOUT)))
     }
 
     /// Lets every output be written, and gathers what goes where.
@@ -516,7 +521,12 @@ impl FileOption {
     pub fn deliver(&self, output: &[u8]) -> Result<(), Failure> {
         match self.output.as_deref() {
             None | Some(Destination::STDOUT) => print(output),
-            Some(name) => write_file(name, output),
+            Some(name) => {
+                if name.parse::<Format>().is_ok() {
+                    Failure::new(format!("-o takes a file name, so the output goes to the file ./{name}")).warn();
+                }
+                write_file(name, output)
+            }
         }
     }
 
@@ -532,8 +542,9 @@ impl FileOption {
 pub fn fail_usage(arguments: &[OsString], error: &clap::Error) -> Exit {
     let options = arguments.iter().map(|it| it.to_string_lossy().to_ascii_lowercase()).take_while(|it| it != "--");
     let options: Vec<String> = options.collect();
-    let is_nagios = options.iter().any(|option| option == "--format=nagios")
-        || options.windows(2).any(|pair| pair == ["--format", "nagios"]);
+    let is_nagios =
+        options.iter().any(|option| matches!(option.as_str(), "--format=nagios" | "-fnagios" | "-f=nagios"))
+            || options.windows(2).any(|pair| pair == ["--format", "nagios"] || pair == ["-f", "nagios"]);
     if !is_nagios {
         return Exit::Failed;
     }
@@ -580,9 +591,18 @@ impl ColorOption {
             Color::Never => false,
         };
         let width = is_terminal.then(terminal_size::terminal_size).flatten().map(|(width, _)| usize::from(width.0));
-        let columns = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
-        Look::new(color, width.or(columns.filter(|columns| *columns > 0)))
+        Look::new(color, width.or_else(columns_variable))
     }
+}
+
+/// How errors and warnings are laid out.
+pub(super) fn stderr_look() -> Look {
+    let width = terminal_size::terminal_size_of(io::stderr()).map(|(width, _)| usize::from(width.0));
+    Look::new(false, width.or_else(columns_variable))
+}
+
+fn columns_variable() -> Option<usize> {
+    std::env::var("COLUMNS").ok()?.parse().ok().filter(|columns| *columns > 0)
 }
 
 /// Writes to standard output. A reader that went away, as `head` does, has read what it wanted.

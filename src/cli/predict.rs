@@ -6,8 +6,9 @@ use std::cell::Cell;
 use clap::{Args, Subcommand, ValueEnum};
 
 use crate::analysis::{Analysis, AnalysisError};
+use crate::cli::analysis_options::AnalysisOptions;
 use crate::cli::fleet_options::{FleetOptions, Job};
-use crate::cli::input_options::{ForceOption, InputOptions, TimeOption};
+use crate::cli::input_options::{ForceOption, InputOptions};
 use crate::cli::output_options::Series;
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, with_monitoring};
 #[cfg(feature = "online")]
@@ -26,28 +27,10 @@ use crate::report::prediction;
 use crate::report::words::ways;
 
 #[derive(Debug, Args)]
-#[command(after_help = AFTER_HELP)]
 pub struct Arguments {
     #[command(subcommand)]
     action: Action,
 }
-
-const AFTER_HELP: &str = "\
-Exit codes:
-  0  accepted: every gate passes; after an event a member leads
-  1  refused; after an event no member leads, or the leader steps down
-  2  wrong usage, or an input that cannot be read or parsed
-  3  undetermined: the input lacks a required fact; the report names it
-With --patroni-version all: 0 if every release accepts, 1 if one does not.
-
-Examples:
-  patrolint predict switchover --candidate pg2 dump.json
-  patrolint predict failover --candidate pg3 --via api capture/
-  patrolint predict crash dump.json
-  patrolint predict crash --what postgres pg1 capture/
-  patrolint predict shutdown pg1 capture/
-  patrolint predict dcs-outage --for 9s capture/
-  patrolint predict switchover --candidate pg2 --patroni-version all dump.json";
 
 #[derive(Debug, Subcommand)]
 enum Action {
@@ -60,18 +43,20 @@ enum Action {
     DcsOutage(DcsOutageArguments),
 }
 
-/// A planned change of leader, as by patronictl switchover
+/// Predict whether patronictl switchover would work
 #[derive(Debug, Args)]
 struct SwitchoverArguments {
-    /// The leader named in the request; default: the current leader, none with --via api
+    /// The leader to name in the request.
+    ///
+    /// The default is the current leader, or none with --via api.
     #[arg(long, aliases = ["primary", "master"], value_name = "NODE", help_heading = "Request")]
     leader: Option<String>,
 
-    /// The member to become leader; default: any
+    /// The member to promote (default: any)
     #[arg(long, aliases = ["to", "target"], value_name = "NODE", help_heading = "Request")]
     candidate: Option<String>,
 
-    /// The time of the switchover, in ISO 8601 with a time zone; default: now
+    /// Schedule it, such as 2026-02-28T17:00:00Z
     #[arg(long = "at", alias = "scheduled", value_name = "TIME", help_heading = "Request")]
     scheduled_at: Option<String>,
 
@@ -85,14 +70,14 @@ struct SwitchoverArguments {
     common: CommonOptions,
 }
 
-/// A forced change of leader, as by patronictl failover
+/// Predict whether patronictl failover would work
 #[derive(Debug, Args)]
 struct FailoverArguments {
-    /// The leader to be named in the request, which makes it a switchover (before 4.0)
+    /// The leader to name in the request, which makes it a switchover (before Patroni 4.0)
     #[arg(long, aliases = ["primary", "master"], value_name = "NODE", help_heading = "Request")]
     leader: Option<String>,
 
-    /// The member that is to become the leader
+    /// The member to promote
     #[arg(long, aliases = ["to", "target"], value_name = "NODE", help_heading = "Request")]
     candidate: Option<String>,
 
@@ -106,14 +91,18 @@ struct FailoverArguments {
     common: CommonOptions,
 }
 
-/// The race for the leader lock after nodes died
+/// Predict what happens if members crash
 #[derive(Debug, Args)]
 struct CrashArguments {
-    /// A node that died; may be repeated. Default: the leader
-    #[arg(long = "node", value_name = "NODE", help_heading = "Request")]
+    /// The member that crashes (default: the leader).
+    ///
+    /// Can be repeated. You can also name members before the paths.
+    #[arg(long = "node", alias = "member", value_name = "NODE", help_heading = "Request")]
     nodes: Vec<String>,
 
-    /// What fails on it; default: Patroni and PostgreSQL, with the host or without it
+    /// What fails: host, patroni, postgres or freeze.
+    ///
+    /// By default, Patroni and PostgreSQL both crash, with or without the host.
     #[arg(long, value_enum, value_name = "PART", help_heading = "Request")]
     what: Option<Part>,
 
@@ -126,29 +115,29 @@ struct CrashArguments {
 enum Part {
     /// The host, with everything that runs there
     Host,
-    /// Patroni alone: PostgreSQL keeps running
+    /// Only Patroni; PostgreSQL keeps running
     Patroni,
-    /// PostgreSQL alone: Patroni keeps running
+    /// Only PostgreSQL; Patroni keeps running
     Postgres,
-    /// Nothing ends, but every process hangs
+    /// Every process hangs
     Freeze,
 }
 
-/// A planned stop of Patroni, which stops PostgreSQL, as by systemctl stop or a reboot
+/// Predict what happens if Patroni is stopped, as in a reboot
 #[derive(Debug, Args)]
 struct ShutdownArguments {
     #[command(flatten)]
     on: NodeOptions,
 }
 
-/// A restart of PostgreSQL by Patroni, as by patronictl restart
+/// Predict what happens during patronictl restart
 #[derive(Debug, Args)]
 struct RestartArguments {
     #[command(flatten)]
     on: NodeOptions,
 }
 
-/// Nodes that reach neither the DCS nor the other members
+/// Predict what happens if members are cut off from the network
 #[derive(Debug, Args)]
 struct PartitionArguments {
     #[command(flatten)]
@@ -157,18 +146,22 @@ struct PartitionArguments {
 
 #[derive(Debug, Args)]
 struct NodeOptions {
-    /// The node, among the paths or with this option; may be repeated. Default: the leader
-    #[arg(long = "node", value_name = "NODE", help_heading = "Request")]
+    /// The affected member (default: the leader).
+    ///
+    /// Can be repeated. You can also name members before the paths.
+    #[arg(long = "node", alias = "member", value_name = "NODE", help_heading = "Request")]
     nodes: Vec<String>,
 
     #[command(flatten)]
     common: CommonOptions,
 }
 
-/// A DCS that no node reaches
+/// Predict what happens if no member can reach the DCS
 #[derive(Debug, Args)]
 struct DcsOutageArguments {
-    /// How long it lasts, for example 9s or 2m; default: longer than any timeout
+    /// How long the outage lasts, such as 9s or 2m.
+    ///
+    /// By default, it lasts longer than every timeout.
     #[arg(long = "for", value_name = "TIME", value_parser = duration_seconds, help_heading = "Request")]
     seconds: Option<i128>,
 
@@ -199,9 +192,9 @@ struct ViaOption {
 /// How a change of leader is requested.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Way {
-    /// By patronictl
+    /// With patronictl
     Ctl,
-    /// By a request to the REST API of the leader
+    /// With a request to the leader's REST API
     Api,
     /// By writing the key /failover
     Dcs,
@@ -210,7 +203,9 @@ enum Way {
 #[derive(Debug, Args)]
 #[command(mut_arg("format", with_monitoring))]
 struct CommonOptions {
-    /// Also simulate it: what each node does when, with its log lines. Each seed is another possible course
+    /// Also simulate what each member does and logs.
+    ///
+    /// Each seed gives another possible order of events.
     #[arg(long, value_name = "SEED", num_args = 0..=1, require_equals = true, default_missing_value = "0", help_heading = "Output")]
     trace: Option<u64>,
 
@@ -218,7 +213,7 @@ struct CommonOptions {
     input: InputOptions,
 
     #[command(flatten)]
-    time: TimeOption,
+    analysis: AnalysisOptions,
 
     #[command(flatten)]
     output: OutputOptions,
@@ -233,7 +228,9 @@ struct CommonOptions {
     #[command(flatten)]
     watch: WatchOption,
 
-    /// Repeat until the verdict is this one, at most for --timeout: then the exit code is 0, otherwise 1
+    /// Repeat the prediction until it has this verdict.
+    ///
+    /// The exit code is 0 if that happens within --timeout, and 1 otherwise.
     #[cfg(feature = "online")]
     #[arg(long, value_enum, value_name = "VERDICT", conflicts_with_all = ["watch", "fleet", "shard", "all_scopes"], help_heading = "Live cluster")]
     wait_for: Option<Awaited>,
@@ -264,9 +261,9 @@ fn change(kind: Kind, request: Request, way: Way) -> Question {
 #[cfg(feature = "online")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Awaited {
-    /// Every gate passes
+    /// Patroni would accept the request, or there would be a leader after the event
     Accepted,
-    /// A gate refuses
+    /// Patroni would refuse the request, or the event would cause an outage
     Refused,
 }
 
@@ -286,24 +283,18 @@ impl Arguments {
     fn question(&self) -> (Question, &CommonOptions, InputOptions) {
         match &self.action {
             Action::Switchover(switchover) => {
+                let (candidate, input) = switchover.common.candidate_and_input(switchover.candidate.as_ref());
                 let request = Request {
                     leader: switchover.leader.clone(),
-                    candidate: switchover.candidate.clone(),
+                    candidate,
                     scheduled_at: switchover.scheduled_at.clone(),
                 };
-                (
-                    change(Kind::Switchover, request, switchover.via.via),
-                    &switchover.common,
-                    switchover.common.input.clone(),
-                )
+                (change(Kind::Switchover, request, switchover.via.via), &switchover.common, input)
             }
             Action::Failover(failover) => {
-                let request = Request {
-                    leader: failover.leader.clone(),
-                    candidate: failover.candidate.clone(),
-                    scheduled_at: None,
-                };
-                (change(Kind::Failover, request, failover.via.via), &failover.common, failover.common.input.clone())
+                let (candidate, input) = failover.common.candidate_and_input(failover.candidate.as_ref());
+                let request = Request { leader: failover.leader.clone(), candidate, scheduled_at: None };
+                (change(Kind::Failover, request, failover.via.via), &failover.common, input)
             }
             Action::Crash(crash) => {
                 let (nodes, input) = crash.common.input.nodes_and_paths(&crash.nodes);
@@ -330,6 +321,20 @@ impl Arguments {
     }
 }
 
+impl CommonOptions {
+    /// The candidate of `--candidate`, or else the one word among the paths that is not a path.
+    fn candidate_and_input(&self, option: Option<&String>) -> (Option<String>, InputOptions) {
+        let (mut names, rest) = self.input.nodes_and_paths(&[]);
+        let has_input = !rest.paths.is_empty() || rest.is_live() || rest.configuration.is_given();
+        let is_fleet = self.fleet.is_given() || rest.is_of_all_scopes();
+        if option.is_none() && names.len() == 1 && has_input && !is_fleet {
+            (names.pop(), rest)
+        } else {
+            (option.cloned(), self.input.clone())
+        }
+    }
+}
+
 impl NodeOptions {
     fn question(&self, event: Event) -> (Question, &CommonOptions, InputOptions) {
         let (nodes, input) = self.common.input.nodes_and_paths(&self.nodes);
@@ -347,10 +352,10 @@ fn answer(question: Question, common: &CommonOptions, input: &InputOptions) -> R
     if input.choice.is_for_all_releases() {
         return Err(Failure::new("--patroni-version all works on one cluster, not on a fleet"));
     }
-    let given = Given { now: common.time.now, ..input.choice.given()? };
+    let judge = common.analysis.judge(input, input.choice.given()?)?;
     let job = Job {
         input,
-        analysis: &|snapshot| Analysis::on(snapshot, given),
+        analysis: &|snapshot| judge.analysis(snapshot),
         answers: &|all| all.iter().map(|it| Ok(Report::Prediction(predicted(&question, common, it)?))).collect(),
         fail_on: None,
     };
@@ -405,7 +410,7 @@ fn warn_of_endless_wait(prediction: &Prediction) {
     match prediction.ways.first() {
         Some(way) => {
             let command = ways::command(&way.measure, &prediction.scope, prediction.group);
-            let command = command.map(|it| format!(": {it}")).unwrap_or_default();
+            let command = command.map(|it| format!("\n  {it}")).unwrap_or_default();
             failure.with_help(format!("{}{command}", ways::what(way))).warn();
         }
         None => failure.warn(),
@@ -420,12 +425,23 @@ fn answer_once(
 ) -> Result<Answer, Failure> {
     let is_for_all = input.choice.is_for_all_releases();
     let given = if is_for_all { Given::default() } else { input.choice.given()? };
-    let analysis = input.analysis(Given { now: common.time.now, ..given })?;
+    let analysis = common.analysis.judge(input, given)?.analysis(input.load()?);
     common.output.need_whole(analysis.snapshot())?;
     let failure = |error| input.failure(error);
     if let Question::Change { request, .. } = question {
         // Patroni refuses an unknown name by itself; why it is unknown is a matter of spelling.
         let cluster = analysis.cluster().map_err(failure)?;
+        // A bare word may be a mistyped path or the cluster's name, and must not turn into a refusal.
+        if let Some(word) = common.input.paths.iter().find(|word| !input.paths.contains(word)) {
+            AnalysisError::need_member(cluster, word).map_err(|error| {
+                if *word == cluster.scope {
+                    Failure::from(error)
+                        .with_help(format!("{word} is a cluster in the input; select it with --scope {word}"))
+                } else {
+                    error.into()
+                }
+            })?;
+        }
         let names = request.leader.iter().chain(&request.candidate).filter(|name| !name.is_empty());
         let unknown = names.filter_map(|name| AnalysisError::need_member(cluster, name).err());
         unknown.for_each(|error| Failure::from(error).warn());
@@ -438,6 +454,7 @@ fn answer_once(
             Report::Prediction(report)
         }
     };
+    input.warn_if_only_configuration(analysis.snapshot());
     let report = analysis.covered(report);
     let exit = Exit::of(&report, None).of_input(analysis.snapshot());
     common.output.answer(&report, common.detail.detail(), exit)

@@ -3,25 +3,30 @@
 use clap::Args;
 
 use crate::analysis::{Analysis, AnalysisError};
+use crate::cli::analysis_options::AnalysisOptions;
+use crate::cli::check::Judge;
 use crate::cli::fleet_options::{FleetOptions, Job};
-use crate::cli::input_options::{InputOptions, TimeOption};
+use crate::cli::input_options::InputOptions;
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, Series, with_monitoring};
 #[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;
 use crate::cli::{Exit, Failure};
 use crate::decision::quorum::Site;
-use crate::evidence::node::Given;
 use crate::report::format::Report;
 use crate::report::monitoring::command_label;
 
 #[derive(Debug, Args)]
-#[command(after_help = AFTER_HELP, mut_arg("format", with_monitoring))]
+#[command(mut_arg("format", with_monitoring))]
 pub struct Arguments {
-    /// Exit with 1 unless automatic failover and writes survive the loss of any so many members
+    /// Exit with 1 unless this many members can fail.
+    ///
+    /// Automatic failover and writes must both keep working, whichever members fail.
     #[arg(long, value_name = "NUMBER", help_heading = "Requirement")]
     require: Option<usize>,
 
-    /// Members that are lost together, as NAME=NODE,NODE; may be repeated. With --require their loss has to be survived, too
+    /// Members that fail together, such as dc1=pg1,pg2.
+    ///
+    /// Can be repeated. With --require, the cluster must also tolerate the failure of each site.
     #[arg(long = "site", value_name = "SITE", value_parser = site, help_heading = "Requirement")]
     sites: Vec<Site>,
 
@@ -29,7 +34,7 @@ pub struct Arguments {
     input: InputOptions,
 
     #[command(flatten)]
-    time: TimeOption,
+    analysis: AnalysisOptions,
 
     #[command(flatten)]
     output: OutputOptions,
@@ -57,13 +62,6 @@ impl Arguments {
     }
 }
 
-const AFTER_HELP: &str = "\
-Exit codes:
-  0  printed, and the input contains every required fact
-  1  something is broken now, a finding denies the failover, or fewer losses are survived than --require demands
-  2  wrong usage, or an input that cannot be read or parsed
-  3  undetermined: the input lacks a required fact, or was not understood; the report names it";
-
 /// `dc1=pg1,pg2`
 pub(super) fn site(text: &str) -> Result<Site, String> {
     let (name, members) = text.split_once('=').ok_or("write it like dc1=pg1,pg2")?;
@@ -76,14 +74,15 @@ pub(super) fn site(text: &str) -> Result<Site, String> {
 
 /// Makes the table and prints it.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
-    let (input, given) = (&arguments.input, Given { now: arguments.time.now, ..arguments.input.choice.given()? });
+    let input = &arguments.input;
+    let judge = arguments.analysis.judge(input, input.choice.given()?)?;
     let is_fleet = arguments.fleet.is_given() || input.is_of_all_scopes();
     #[cfg(feature = "online")]
     let is_fleet = is_fleet && arguments.watch.watch.is_none();
     if is_fleet {
         let job = Job {
             input,
-            analysis: &|snapshot| Analysis::on(snapshot, given),
+            analysis: &|snapshot| judge.analysis(snapshot),
             answers: &|all| all.iter().map(|it| report(arguments, it)).collect(),
             fail_on: None,
         };
@@ -92,13 +91,13 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     #[cfg(feature = "online")]
     return arguments
         .watch
-        .run(&arguments.input, &arguments.output, command_label("quorum"), || answer(arguments, given));
+        .run(&arguments.input, &arguments.output, command_label("quorum"), || answer(arguments, &judge));
     #[cfg(not(feature = "online"))]
-    return arguments.output.deliver(&answer(arguments, given)?);
+    return arguments.output.deliver(&answer(arguments, &judge)?);
 }
 
-fn answer(arguments: &Arguments, given: Given) -> Result<Answer, Failure> {
-    let analysis = arguments.input.analysis(given)?;
+fn answer(arguments: &Arguments, judge: &Judge) -> Result<Answer, Failure> {
+    let analysis = judge.analysis(arguments.input.load()?);
     arguments.output.need_whole(analysis.snapshot())?;
     let report = analysis.covered(report(arguments, &analysis)?);
     let exit = Exit::of(&report, None).of_input(analysis.snapshot());

@@ -11,7 +11,6 @@ use crate::rules::causes::pages::CausePages;
 use crate::survey::Survey;
 
 #[derive(Debug, Args)]
-#[command(after_help = AFTER_HELP)]
 pub struct Arguments {
     #[command(flatten)]
     checked: CheckedOptions,
@@ -22,17 +21,6 @@ pub struct Arguments {
     #[command(flatten)]
     detail: DetailOptions,
 }
-
-const AFTER_HELP: &str = "\
-Exit codes:
-  0  the report is written
-  1  it is written, and something is broken now
-  2  wrong usage, or an input that cannot be read or parsed
-  3  it is written, and a part of the input was not understood
-
-Examples:
-  patrolint report --format html -o report.html capture.tar.gz
-  patrolint report --format markdown ticket.txt";
 
 /// Answers every question that needs no argument.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {

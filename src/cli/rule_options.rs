@@ -14,9 +14,11 @@ use crate::rules::settings::{Settings, hint};
 
 /// Options of every command that uses rules.
 #[derive(Clone, Debug, Args)]
-#[command(next_help_heading = "Judgement")]
+#[command(next_help_heading = "Rules")]
 pub struct RuleOptions {
-    /// Also use the rule and cause pages (*.md) of this folder; one with the code of a built-in page replaces it
+    /// Load additional rule and cause pages (*.md) from this directory.
+    ///
+    /// A page with the code of a built-in page replaces it.
     #[arg(long = "rules", value_name = "DIR")]
     folder: Option<String>,
 }
@@ -93,13 +95,17 @@ pub fn read_pages(paths: &[String]) -> Result<Vec<(String, String)>, Failure> {
 
 /// Options that choose among the rules.
 #[derive(Clone, Debug, Args)]
-#[command(next_help_heading = "Judgement")]
+#[command(next_help_heading = "Rules")]
 pub struct SelectOptions {
-    /// Report only these rules: codes, beginnings of codes, names or groups, separated by commas
+    /// Report only these rules, such as security,PTL1.
+    ///
+    /// Give codes, code prefixes, names or groups, separated by commas.
     #[arg(long, value_name = "RULES", value_delimiter = ',')]
     select: Vec<String>,
 
-    /// Do not report these rules; if --select names a rule too, the more specific one decides
+    /// Do not report these rules.
+    ///
+    /// If --select also matches a rule, the more specific selector wins.
     #[arg(long, value_name = "RULES", value_delimiter = ',')]
     ignore: Vec<String>,
 }
@@ -127,9 +133,11 @@ impl SelectOptions {
 
 /// Option of the commands that report findings.
 #[derive(Clone, Copy, Debug, Args)]
-#[command(next_help_heading = "Judgement")]
+#[command(next_help_heading = "Rules")]
 pub struct FailOnOption {
-    /// Exit with 1 when a finding is at least this severe; with diff, one that appears; default: error, or as patrolint.yml sets it
+    /// Lowest severity that gives exit code 1.
+    ///
+    /// The default is error, unless patrolint.yml sets another one for check. With diff, only new findings count.
     #[arg(long, value_enum, value_name = "SEVERITY")]
     fail_on: Option<FailOn>,
 }
@@ -152,7 +160,7 @@ impl FailOnOption {
 enum FailOn {
     /// Patroni does not start, ignores a setting, loses a guarantee, or cannot fail over
     Error,
-    /// Works now, fails or surprises later
+    /// It works now, but can cause trouble later
     Warning,
     /// Information; no action required
     #[value(alias = "info")]

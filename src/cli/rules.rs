@@ -2,13 +2,14 @@
 
 use clap::{Args, Subcommand};
 
-use crate::cli::output_options::{OutputOptions, print};
-use crate::cli::rule_options::{RuleOptions, read_pages};
+use crate::cli::output_options::{FileOption, OutputOptions, print};
+use crate::cli::rule_options::{RuleOptions, SelectOptions, read_pages};
 use crate::cli::{Exit, Failure};
 use crate::model::version::PatroniVersion;
 use crate::report::catalogue::CatalogueEntry;
 use crate::report::covered::CoveredReport;
 use crate::report::format::Report;
+use crate::report::rule_search;
 use crate::report::terminal::Detail;
 use crate::rules::proof::{self, Standard};
 use crate::rules::registry::{Registry, Rule};
@@ -20,7 +21,14 @@ pub struct Arguments {
     #[command(subcommand)]
     command: Option<Command>,
 
-    /// List only the known bugs of this Patroni release
+    /// List only the rules that match all of these words.
+    ///
+    /// A word can match a rule's code, name, group, severity or title, or a configuration key that its page names. If no
+    /// rule matches that way, the text of the pages is searched.
+    #[arg(value_name = "WORD")]
+    words: Vec<String>,
+
+    /// List only the known bugs of this Patroni version
     #[arg(long, value_name = "VERSION")]
     bugs: Option<PatroniVersion>,
 
@@ -28,28 +36,35 @@ pub struct Arguments {
     rules: RuleOptions,
 
     #[command(flatten)]
+    select: SelectOptions,
+
+    #[command(flatten)]
     output: OutputOptions,
 }
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Check rule pages of your own: each has to fire on its bad examples, at the marked places, and to stay silent on the good ones
+    /// Test your own rule pages against their examples
     Test {
-        /// Rule pages (*.md), tables of known bugs (*.yaml), and folders of them
+        /// Rule pages (*.md), bug tables (*.yaml), directories
         #[arg(value_name = "PATH", required = true)]
         paths: Vec<String>,
-        /// Hold the pages to the standard of the built-in ones: no other rule fires, and following the help removes each finding
+        /// Test as strictly as the built-in rules are tested.
+        ///
+        /// No other rule may fire on an example, and following the help must remove each finding.
         #[arg(long)]
         strict: bool,
         /// Also print the finding for each bad example
         #[arg(long)]
         show: bool,
     },
-    /// Print a page to start a rule of your own from
+    /// Print a template for a rule of your own
     New {
         /// Code and name, for example ACME001-ttl-too-short
         #[arg(value_name = "CODE-NAME")]
         name: String,
+        #[command(flatten)]
+        file: FileOption,
     },
 }
 
@@ -66,7 +81,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         Some(Command::Test { paths, strict, show }) => {
             return test(paths, if *strict { Standard::Strict } else { Standard::Basic }, *show);
         }
-        Some(Command::New { name }) => return new(name),
+        Some(Command::New { name, file }) => return new(name, file),
         None => {}
     }
     let registry = arguments.rules.registry()?;
@@ -75,7 +90,19 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         (Some(_), None) => false,
         (None, _) => true,
     };
-    let entries: Vec<_> = registry.rules().iter().filter(has_it).map(CatalogueEntry::of).collect();
+    let selection = arguments.select.selection(&registry)?;
+    let rules: Vec<&Rule> = registry.rules().iter().filter(has_it).filter(|rule| selection.includes(rule)).collect();
+    // People type `rules list` and `rules search WORD` out of habit.
+    let words = match arguments.words.as_slice() {
+        [verb, rest @ ..] if verb == "list" || verb == "search" => rest,
+        words => words,
+    };
+    let entries: Vec<_> = rule_search::matching(&rules, words).into_iter().map(CatalogueEntry::of).collect();
+    if entries.is_empty() && !words.is_empty() {
+        Failure::new(format!("no rule matches '{}'", words.join(" ")))
+            .with_help("try fewer or shorter words, or run patrolint rules to list all rules")
+            .warn();
+    }
     let report = CoveredReport::without_snapshot(Report::Rules(entries));
     arguments.output.deliver(&arguments.output.answer(&report, Detail::Usual, Exit::of(&report, None))?)
 }
@@ -110,12 +137,12 @@ fn test(paths: &[String], standard: Standard, shows_findings: bool) -> Result<Ex
 }
 
 /// Prints a page that works as it stands.
-fn new(name: &str) -> Result<Exit, Failure> {
+fn new(name: &str, output: &FileOption) -> Result<Exit, Failure> {
     let (code, slug) = name.split_once('-').unwrap_or((name, ""));
     let page = include_str!("rules/new.md").replace("CODE", code).replace("SLUG", slug);
     let file = format!("{name}.md");
     RuleOptions::with(Registry::builtin(), &[(file, page.clone())])
         .map_err(|error| error.with_help("give a code and a name, for example ACME001-ttl-too-short"))?;
-    print(page.as_bytes())?;
+    output.deliver(page.as_bytes())?;
     Ok(Exit::Clean)
 }

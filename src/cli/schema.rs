@@ -11,13 +11,17 @@ use crate::report::key_table::key_table;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Which configuration to describe
+    /// What to describe: local, dynamic, settings, table
     #[arg(value_enum, default_value = "local")]
     what: What,
 
-    /// The Patroni release that reads it [default: the newest that patrolint supports]
+    /// The Patroni version (default: the newest known)
     #[arg(long, value_name = "VERSION")]
     patroni_version: Option<PatroniVersion>,
+
+    /// Print JSON, which is the default
+    #[arg(long, help_heading = "Output")]
+    json: bool,
 
     #[command(flatten)]
     file: FileOption,
@@ -25,13 +29,13 @@ pub struct Arguments {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum What {
-    /// The node's own: patroni.yml
+    /// The local configuration (patroni.yml)
     Local,
-    /// The cluster's: /config in the DCS, patronictl edit-config
+    /// The dynamic configuration (patronictl edit-config)
     Dynamic,
-    /// patrolint's own: patrolint.yml
+    /// The settings of patrolint (patrolint.yml)
     Settings,
-    /// Every key of every release, as a table in Markdown
+    /// Every key of every version, as a Markdown table
     Table,
 }
 
@@ -44,6 +48,11 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         What::Local => format!("{:#}\n", json_schema(Document::Local, version)),
         What::Dynamic => format!("{:#}\n", json_schema(Document::Dynamic, version)),
         What::Settings => SETTINGS.to_owned(),
+        What::Table if arguments.json => {
+            return Err(
+                Failure::new("the table is available only as Markdown").with_help("for JSON, run patrolint schema")
+            );
+        }
         What::Table => key_table(),
     };
     arguments.file.deliver(text.as_bytes())?;

@@ -17,9 +17,12 @@ const MAX_BYTES: u64 = 16 << 20;
 
 /// Options of the commands that follow `patrolint.yml`.
 #[derive(Clone, Debug, Args)]
-#[command(next_help_heading = "Judgement")]
+#[command(next_help_heading = "Rules")]
 pub struct SettingsOptions {
-    /// Configuration of patrolint; default: patrolint.yml or .patrolint.yml in the folder of the inputs, or the nearest above it
+    /// Read patrolint's own settings from this file.
+    ///
+    /// By default, check, status, report, baseline and lsp use the nearest patrolint.yml or .patrolint.yml in or above
+    /// the directory of the inputs. The other commands read settings only with --settings or --profile.
     #[arg(long, value_name = "FILE")]
     settings: Option<String>,
 
@@ -27,7 +30,7 @@ pub struct SettingsOptions {
     #[arg(long, conflicts_with = "settings")]
     isolated: bool,
 
-    /// Judge for a purpose: ci, maintenance, support, audit, or a profile that patrolint.yml defines
+    /// Use a profile: ci, maintenance, support, audit, or one that patrolint.yml defines
     #[arg(long, value_name = "NAME")]
     profile: Option<String>,
 }
@@ -43,6 +46,11 @@ pub struct Found {
 }
 
 impl SettingsOptions {
+    /// Whether the user asked for a settings file or a profile.
+    pub fn is_given(&self) -> bool {
+        self.settings.is_some() || self.profile.is_some()
+    }
+
     /// Finds and reads the settings for these inputs; `now` is the time of the question, if it is given.
     ///
     /// # Errors

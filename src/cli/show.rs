@@ -3,7 +3,8 @@
 use clap::{Args, Subcommand};
 
 use crate::analysis::AnalysisError;
-use crate::cli::input_options::InputOptions;
+use crate::cli::analysis_options::AnalysisOptions;
+use crate::cli::input_options::{InputOptions, PostgresOption};
 use crate::cli::output_options::{DetailOptions, OutputOptions, with_pictures, with_yaml};
 use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
@@ -27,12 +28,15 @@ enum What {
     Config(ConfigArguments),
 }
 
-/// Show the cluster on one screen, as patrolint reads it from all inputs together
+/// Show the members and the state of the cluster
 #[derive(Debug, Args)]
-#[command(after_help = CLUSTER_HELP, mut_arg("format", with_pictures))]
+#[command(mut_arg("format", with_pictures))]
 struct ClusterArguments {
     #[command(flatten)]
     input: InputOptions,
+
+    #[command(flatten)]
+    analysis: AnalysisOptions,
 
     #[command(flatten)]
     output: OutputOptions,
@@ -41,62 +45,27 @@ struct ClusterArguments {
     detail: DetailOptions,
 }
 
-const CLUSTER_HELP: &str = "\
-What no input contains is marked with ?, and the command that shows it is printed below.
---verbose lists every statement with its place: the one that counts, then those that do not.
-
-Exit codes:
-  0  the cluster is printed
-  2  wrong usage, or an input that cannot be read or parsed
-
-Examples:
-  patrolint show cluster ticket.txt
-  patrolint show cluster --verbose patronictl-list.txt logs/ rest/";
-
-/// Show the configuration that a node's Patroni uses, and where each value comes from
+/// Show a node's effective configuration, with each value's source
 #[derive(Debug, Args)]
-#[command(after_help = AFTER_HELP, mut_arg("format", with_yaml))]
+#[command(mut_arg("format", with_yaml))]
 struct ConfigArguments {
     #[command(flatten)]
     input: InputOptions,
 
+    #[command(flatten)]
+    postgres: PostgresOption,
+
     /// The node to show, if the input contains several
-    #[arg(long, value_name = "NAME", help_heading = "Input")]
+    #[arg(long, alias = "member", value_name = "NAME", help_heading = "Input")]
     node: Option<String>,
 
-    /// Show this setting alone, and all that is written for it, for example postgresql.parameters.max_connections
+    /// Show only this key, and every place that sets it
     #[arg(long, value_name = "KEY", help_heading = "Output")]
     key: Option<String>,
 
     #[command(flatten)]
     output: OutputOptions,
 }
-
-const AFTER_HELP: &str = "\
-Directories:
-  What -c names is read as Patroni reads its argument: all *.yml and *.yaml files of a directory,
-  in the order of their names, make the configuration of one node.
-  A directory among the PATHs holds files of any kind: each patroni.yml in it is a node of its own.
-  But several *.yml files beside each other are parts of one configuration, as with -c, when they
-  hold settings of Patroni alone, at most one of them a name, and at most one a scope.
-
-Dynamic configuration:
-  It is taken from a dump of the DCS or an answer of GET /config among the PATHs. Without one,
-  bootstrap.dcs stands in for it.
-
-Environment files:
-  Lines of KEY=value; export is allowed; quotes and backslashes as in EnvironmentFile= of systemd.
-
-Exit codes:
-  0  the configuration is printed
-  1  Patroni does not start with it, or rejects the dynamic configuration
-  2  wrong usage, or an input that cannot be read or parsed
-  3  the input contains no configuration file
-
-Examples:
-  patrolint show config /etc/patroni.yml
-  patrolint show config -c /etc/patroni.d --env-file /etc/default/patroni dump.json
-  patrolint show config --node pg2 --key postgresql.parameters.max_connections capture/";
 
 impl Arguments {
     /// Where and how it is printed.
@@ -117,22 +86,26 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
 }
 
 fn show_cluster(arguments: &ClusterArguments) -> Result<Exit, Failure> {
-    let analysis = arguments.input.analysis(arguments.input.choice.given()?)?;
+    let input = &arguments.input;
+    let analysis = arguments.analysis.judge(input, input.choice.given()?)?.analysis(input.load()?);
     let clusters = analysis.overview();
     if clusters.is_empty() {
         return Err(arguments.input.failure(AnalysisError::NoCluster));
     }
+    input.warn_if_only_configuration(analysis.snapshot());
     let report = analysis.covered(Report::Overview(overview::Report(clusters)));
     let exit = Exit::of(&report, None).of_input(analysis.snapshot());
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }
 
 fn show_config(arguments: &ConfigArguments) -> Result<Exit, Failure> {
-    let given = arguments.input.choice.given()?;
+    let given = Given { postgres: arguments.postgres.postgres_version, ..arguments.input.choice.given()? };
     let (snapshot, _) = arguments.input.load_named(arguments.node.as_deref())?;
     let nodes = arguments.nodes(&snapshot, given)?;
     if nodes.is_empty() {
-        return Err(Failure::unjudged("the input contains no configuration file of Patroni"));
+        return Err(
+            Failure::unjudged("the input contains no Patroni configuration file").with_help("name patroni.yml with -c")
+        );
     }
     let (key, sources) = (arguments.key.as_deref(), &snapshot.sources);
     let report = configuration::shown(nodes, key, sources);

@@ -34,19 +34,23 @@ pub struct SqlOptions {
     #[arg(long, overrides_with = "sql")]
     no_sql: bool,
 
-    /// Send the passwords to this host, too, or to all that the DCS names; default: PATROLINT_SQL_TRUST
+    /// Allow sending PostgreSQL passwords to this host.
+    ///
+    /// 'all' trusts every host that the DCS names. The default is the value of PATROLINT_SQL_TRUST.
     #[arg(long, value_name = "HOST|all", value_delimiter = ',')]
     sql_trust: Vec<String>,
 
-    /// Check that this connection string of the clients leads to a writable leader; nothing is written
+    /// Check that this client connection string reaches a writable leader; nothing is written
     #[arg(long, value_name = "DSN")]
     client_dsn: Option<ConnectionString>,
 
-    /// Wait for a login or a query at most this long
+    /// Timeout for a login or a query
     #[arg(long, value_name = "SECONDS", default_value = "3", value_parser = seconds)]
     sql_timeout: Duration,
 
-    /// Measure the rates of WAL over this time; default: 1, but status and wait measure none
+    /// Measure WAL rates over this time.
+    ///
+    /// The default is 1 second. The commands status and wait measure them only with this option.
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     sql_sample: Option<Duration>,
 

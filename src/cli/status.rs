@@ -12,12 +12,12 @@ use crate::cli::{Exit, Failure};
 use crate::report::monitoring::{State, command_label};
 
 #[derive(Debug, Args)]
-#[command(after_help = AFTER_HELP, mut_arg("format", with_status))]
+#[command(mut_arg("format", with_status))]
 pub struct Arguments {
     #[command(flatten)]
     checked: CheckedOptions,
 
-    /// Give no OK unless PostgreSQL was checked on every member, with all checks
+    /// Report OK only if every PostgreSQL check ran on every member
     #[arg(long, help_heading = "Input")]
     strict: bool,
 
@@ -31,22 +31,6 @@ pub struct Arguments {
     #[command(flatten)]
     detail: DetailOptions,
 }
-
-const AFTER_HELP: &str = "\
-Without a PATH it reads the live cluster: the DCS, the REST APIs, PostgreSQL and this host. Without -c it
-looks for the configuration in PATRONICTL_CONFIG_FILE, the running Patroni, its unit and the usual paths.
-
-Exit codes:
-  0  OK
-  1  WARNING, or CRITICAL if something is broken now
-  2  wrong usage, or the cluster cannot be read
-  3  UNDETERMINED: a fact is missing, or a part of the input was not understood
-
-Examples:
-  patrolint status
-  patrolint status -c patroni.yml --sql-trust all --watch
-  patrolint status --online haproxy.cfg --client-dsn 'host=db port=5000 user=app'
-  patrolint status capture.tar.zst";
 
 /// Prints the status once, or with --watch whenever it changes.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
@@ -81,6 +65,7 @@ impl Arguments {
         let analysis = checked.analysis(None)?;
         self.output.need_whole(analysis.snapshot())?;
         let mut status = analysis.status().map_err(|error| checked.input.failure(error))?;
+        checked.input.warn_if_only_configuration(analysis.snapshot());
         if self.strict {
             status.coverage.add_gaps(status.readiness.strict_gaps(analysis.cluster()?));
         }

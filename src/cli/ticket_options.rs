@@ -33,11 +33,13 @@ const MAX_MEMBERS_LOG_BYTES: usize = 48 << 20;
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Other members")]
 pub struct TicketOptions {
-    /// Also collect the logs, the configuration and the host's facts on every member, with ssh; patrolint has to be installed there
+    /// Also collect logs from every member, over ssh.
+    ///
+    /// This includes the configuration and facts about the host. patrolint must be installed on each member.
     #[arg(long, conflicts_with = "all_scopes")]
     pub ssh: bool,
 
-    /// The command to use instead of ssh, such as 'ssh -l admin -p 2222'; it has to take ssh's options
+    /// Use this command instead of ssh, such as 'ssh -l admin -p 2222'; it must accept ssh's options
     #[arg(long, value_name = "COMMAND", requires = "ssh")]
     ssh_command: Option<String>,
 
@@ -49,7 +51,7 @@ pub struct TicketOptions {
     #[arg(long, value_name = "MEMBER=HOST", requires = "ssh", value_parser = member_and_host)]
     ssh_host: Vec<(String, String)>,
 
-    /// Wait for a member's capture at most this long
+    /// Timeout for each member's capture
     #[arg(long, value_name = "SECONDS", requires = "ssh", default_value = "120", value_parser = seconds)]
     ssh_timeout: Duration,
 }
@@ -118,7 +120,7 @@ impl TicketOptions {
         let share = MAX_MEMBERS_LOG_BYTES / members.len().max(1);
         let is_local = |member: &RemoteMember| local.sources.member.as_ref() == Some(&member.name);
         if members.iter().all(is_local) && picture.remote_members().is_empty() {
-            let failure = Failure::new("no other member is known, so ssh has no host to go to");
+            let failure = Failure::new("no other member is known, so there is no host for ssh to connect to");
             fail(picture, failure.with_help("name each member with --ssh-host MEMBER=HOST"));
         }
         members.retain(|member| !is_local(member) || !local.sources.missing.is_empty());
@@ -205,7 +207,7 @@ fn remote_failure(member: &RemoteMember, error: &RemoteError) -> Failure {
     let failure = Failure::new(format!("{name}{former} was not collected{place}: {error}{detail}"));
     failure.with_help(match error {
         RemoteError::Failed { code: 255, .. } => {
-            "check that ssh logs in there without a question; --ssh-command sets the user, the port or the key"
+            "check that ssh logs in there without a prompt; --ssh-command sets the user, the port or the key"
         }
         RemoteError::Failed { code: 126 | 127, .. } => "install patrolint there, or give its path with --remote-command",
         RemoteError::Failed { .. } | RemoteError::OtherMember | RemoteError::NoCapture => {

@@ -7,6 +7,7 @@ use clap::Args;
 use crate::analysis::{Analysis, File, Options};
 use crate::capture::Scale;
 use crate::cli::configuration_options::ConfigurationOptions;
+use crate::cli::online_hint::OnlineHint;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::seconds::seconds;
 use crate::cli::sql_options::SqlDefault;
@@ -15,21 +16,22 @@ use crate::decision::plan::condition::{Aspect, Condition};
 use crate::report::words::plan::{conditions, difference};
 
 #[derive(Debug, Args)]
-#[command(after_help = format!("Conditions:\n  {}\n\n{AFTER_HELP}", conditions().replace(", ", "\n  ")))]
 pub struct Arguments {
-    /// What has to hold at one time, such as leader=pg2 pg1.state=up; values separated by commas are alternatives
+    /// What to wait for, such as leader=pg2 pg1.state=up.
+    ///
+    /// All conditions must be true at the same time. Separate alternative values with commas.
     #[arg(value_name = "CONDITION", required = true, value_parser = condition)]
     conditions: Vec<Condition>,
 
-    /// Wait at most this long
+    /// Give up after this time, such as 90 or 5m
     #[arg(long, value_name = "SECONDS", default_value = "600", value_parser = seconds)]
     timeout: Duration,
 
-    /// The cluster; default: that of the configuration
+    /// The cluster (default: the configured one)
     #[arg(long, value_name = "NAME")]
     scope: Option<String>,
 
-    /// Its Citus group
+    /// The Citus group
     #[arg(long, value_name = "NUMBER")]
     group: Option<u32>,
 
@@ -40,23 +42,14 @@ pub struct Arguments {
     online: OnlineOptions,
 }
 
-const AFTER_HELP: &str = "\
-A member is up when it leads, or streams within maximum_lag_on_failover. /sync is steady when the leader has nothing to change in it.
-For writes=yes, PostgreSQL on the leader must accept writes, too, if patrolint can log in there.
-
-Exit codes:
-  0  all conditions hold
-  1  one does not hold at the end of the time
-  2  wrong usage, or the cluster cannot be read at the end of the time";
-
 fn condition(text: &str) -> Result<Condition, String> {
-    text.parse().map_err(|_| format!("expected one of {}", conditions()))
+    text.parse().map_err(|_| format!("expected one of\n  {}", conditions().replace(", ", "\n  ")))
 }
 
 /// Reads the cluster every second until the conditions hold.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     if !arguments.online.is_asked() {
-        return Err(Failure::new("wait requires a live cluster").with_help("add --online or --dcs"));
+        return Err(Failure::new("wait requires a live cluster").suggesting(OnlineHint::default()));
     }
     let mut online = arguments.online.clone();
     if arguments.conditions.iter().any(|condition| condition.aspect == Aspect::Writes) {

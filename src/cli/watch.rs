@@ -1,6 +1,7 @@
 //! Repeated readings.
 
 use std::io::{self, Write};
+use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
@@ -16,7 +17,9 @@ use crate::report::monitoring::Labels;
 #[derive(Clone, Copy, Debug, Default, Args)]
 #[command(next_help_heading = "Live cluster")]
 pub struct WatchOption {
-    /// Repeat every so many seconds, 5 by default, and print when the verdict changes; ends with Ctrl-C
+    /// Keep checking, and print when the verdict changes.
+    ///
+    /// The default interval is 5 seconds. Stop with Ctrl-C.
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, require_equals = true, default_missing_value = "5",
           value_parser = crate::cli::seconds::seconds)]
     pub watch: Option<Duration>,
@@ -38,6 +41,10 @@ impl WatchOption {
         let Some(interval) = self.watch else {
             return output.deliver(&answer()?);
         };
+        if let Some(number) = input.paths.iter().find(|path| path.parse::<f64>().is_ok() && !Path::new(path).exists()) {
+            return Err(Failure::new(format!("there is no file {number}"))
+                .with_help(format!("to set the interval, write --watch={number}")));
+        }
         input.need_online("--watch")?;
         let (series, mut before) = (input.series(labels), None);
         loop {

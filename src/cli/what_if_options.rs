@@ -8,34 +8,37 @@ use crate::evidence::assumed::Assumed;
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "What if")]
 pub struct WhatIfOptions {
-    /// Nothing runs on this member
+    /// Assume that this member is down
     #[arg(long, value_name = "NODE", value_parser = |node: &str| format!("{node}.state=down").parse::<Assumed>())]
     down: Vec<Assumed>,
 
-    /// A member has this tag, for example pg2.nofailover=true
+    /// Assume that a member has a tag, such as pg2.nofailover=true
     #[arg(long, value_name = "NODE.TAG=VALUE")]
     tag: Vec<Assumed>,
 
-    /// A member lags so far, for example pg2=16MB
+    /// Assume that a member lags, such as pg2=16MB
     #[arg(long, value_name = "NODE=SIZE", value_parser = |text: &str| of_member(text, "lag"))]
     lag: Vec<Assumed>,
 
-    /// A switchover to this member is over
+    /// Assume that a switchover to this member has finished
     #[arg(long, value_name = "NODE", value_parser = |node: &str| format!("promoted={node}").parse::<Assumed>())]
     promote: Option<Assumed>,
 
-    /// No member reaches the DCS
+    /// Assume that no member can reach the DCS
     #[arg(long)]
     without_dcs: bool,
 
-    /// The first member does not reach the REST API of the second; also written A→B
+    /// Assume that member A cannot reach the REST API of member B; also written A→B
     #[arg(long, value_name = "A:B", value_parser = |pair: &str| format!("unreachable={pair}").parse::<Assumed>())]
     unreachable: Vec<Assumed>,
 
-    /// State a fact that the input lacks, or try another value; like the other options it may be repeated
+    /// Supply a missing fact, or try another value; can be repeated.
     ///
-    /// config=defaults, config.KEY=VALUE, keys=complete, leader=NODE, sync=NODE,NODE, quorum=NUMBER, NODE.lag=SIZE, NODE.reachable=no,
-    /// NODE.release=VERSION, NODE.state=streaming|running|starting|stopped|down, NODE.nofailover=yes (also Patroni's other tags)
+    /// Facts about the cluster: config=defaults, config.KEY=VALUE, keys=complete, leader=NODE, sync=NODE,NODE,
+    /// quorum=NUMBER.
+    ///
+    /// Facts about a member: NODE.lag=SIZE, NODE.reachable=no, NODE.release=VERSION,
+    /// NODE.state=streaming|running|starting|stopped|down, NODE.nofailover=yes (and Patroni's other tags).
     #[arg(long, value_name = "FACT=VALUE")]
     assume: Vec<Assumed>,
 }
@@ -43,7 +46,9 @@ pub struct WhatIfOptions {
 /// Option of every command that reads a cluster, but for `diff`, where it is the change.
 #[derive(Clone, Debug, Default, Args)]
 pub struct SetOption {
-    /// The dynamic configuration has this value, for example synchronous_mode=quorum
+    /// Assume this value in the dynamic configuration.
+    ///
+    /// For example, synchronous_mode=quorum. Can be repeated.
     #[arg(id = "set", long, value_name = "KEY=VALUE", help_heading = "What if", value_parser = |text: &str| format!("config.{text}").parse::<Assumed>())]
     pub facts: Vec<Assumed>,
 }

@@ -122,7 +122,7 @@ impl FromStr for Assumed {
                 let fact = match fact {
                     "lag" => OfMember::LagBytes(bytes().ok_or("expected bytes, or a size such as 16MB")?),
                     "reachable" => OfMember::Reachable(truth()?),
-                    "release" => OfMember::Release(value.parse().map_err(|_| "expected a release such as 4.0.6")?),
+                    "release" => OfMember::Release(value.parse().map_err(|_| "expected a version such as 4.0.6")?),
                     "failover_priority" => OfMember::Priority("failover_priority", number()?),
                     "sync_priority" => OfMember::Priority("sync_priority", number()?),
                     "replicatefrom" => OfMember::Upstream(value.to_owned()),

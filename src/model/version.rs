@@ -65,7 +65,7 @@ impl PatroniVersion {
 
 /// Why a text is no release number.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{0}' is not a Patroni release; write it like 4.0.6")]
+#[error("'{0}' is not a Patroni version; write it like 4.0.6")]
 pub struct VersionError(String);
 
 impl FromStr for PatroniVersion {

@@ -51,7 +51,7 @@ impl CatalogueEntry {
     }
 }
 
-/// Writes one line per rule in aligned columns.
+/// Writes one line per rule in aligned columns. If the terminal is too narrow for that, the name goes below the title.
 ///
 /// # Errors
 ///
@@ -62,6 +62,10 @@ pub fn write_text(entries: &[CatalogueEntry], look: Look, out: &mut impl Write) 
     let code_width = width_of(|entry| &entry.code);
     let slug_width = width_of(|entry| &entry.slug);
     let severity_width = width_of(|entry| &entry.severity);
+    let table_width = code_width + slug_width + severity_width + width_of(|entry| &entry.title) + 6;
+    if look.width.is_some_and(|width| width < table_width) {
+        return write_narrow(entries, code_width, look, out);
+    }
     for entry in entries {
         let padded = format!("{:severity_width$}", entry.severity);
         let severity = match Severity::named(&entry.severity) {
@@ -72,6 +76,19 @@ pub fn write_text(entries: &[CatalogueEntry], look: Look, out: &mut impl Write) 
         writeln!(out, "{code}  {:slug_width$}  {severity}  {}", entry.slug, entry.title)?;
     }
     Ok(())
+}
+
+fn write_narrow(entries: &[CatalogueEntry], code_width: usize, look: Look, out: &mut impl Write) -> io::Result<()> {
+    let indent = " ".repeat(code_width + 2);
+    for entry in entries {
+        let code = look.palette.bold(&format!("{:code_width$}  ", entry.code));
+        let name = look.palette.faint(&format!("{} ({})", entry.slug, entry.severity));
+        write!(out, "{}{}", look.wrap(&code, &indent, &entry.title), look.wrap(&indent, &indent, &name))?;
+    }
+    match entries.first() {
+        Some(first) => writeln!(out, "\nFor details, run for example: patrolint explain {}", first.code),
+        None => Ok(()),
+    }
 }
 
 /// Writes the list as one JSON object and a line break.

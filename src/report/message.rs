@@ -25,13 +25,17 @@ pub fn write(found: &[Match], look: Look, out: &mut impl Write) -> io::Result<()
             writeln!(out)?;
         }
         if index == 0 && !is_whole {
-            writeln!(out, "{}", look.palette.faint("Most alike:"))?;
+            writeln!(out, "{}", look.palette.faint("Closest known message:"))?;
         }
         write!(out, "{}", look.wrap("", "  ", &look.palette.bold(&filled(message.text))))?;
         write!(out, "{}", look.wrap("  ", "  ", &look.palette.faint(&origin(message))))?;
         match message.explanation() {
             Some(explanation) => write_explanation(explanation, look, "  ", out)?,
-            None => writeln!(out, "  There is no explanation of it yet; the function above shows when it is written.")?,
+            None => write!(
+                out,
+                "{}",
+                look.wrap("  ", "  ", "patrolint has no explanation for it. The function above writes it.")
+            )?,
         }
     }
     Ok(())
@@ -49,13 +53,11 @@ pub fn write_known(message: &KnownMessage, look: Look, out: &mut impl Write) -> 
         EntryOrigin::Recorded { file, releases, .. } => Some(format!(" {} ({file})", releases.replace('-', " to "))),
         _ => None,
     });
-    let event = message
-        .definition()
-        .map(|it| format!("; the event {}, of the class {}", it.id, it.class.name()))
-        .unwrap_or_default();
+    let event =
+        message.definition().map(|it| format!("; event {}, class {}", it.id, it.class.name())).unwrap_or_default();
     let origin = format!("{}{}{event}", message.entry.program.name(), source.unwrap_or_default());
     write!(out, "{}", look.wrap("  ", "  ", &look.palette.faint(&origin)))?;
-    let meaning = message.definition().and_then(|it| it.meaning).unwrap_or("There is no explanation of it yet.");
+    let meaning = message.definition().and_then(|it| it.meaning).unwrap_or("patrolint has no explanation for it.");
     write!(out, "{}", look.wrap("  ", "  ", meaning))
 }
 
@@ -98,7 +100,7 @@ fn origin(message: &Message) -> String {
     let speaker = match message.speaker {
         Speaker::Log(level) => format!("{} in the log", level.to_uppercase()),
         Speaker::Loop => "the outcome of an HA loop, in the log".to_owned(),
-        Speaker::Rest => "an answer of the REST API".to_owned(),
+        Speaker::Rest => "a REST API response".to_owned(),
         Speaker::Patronictl => "patronictl".to_owned(),
     };
     let (file, function) = message.function.split_once(' ').unwrap_or((message.function, ""));

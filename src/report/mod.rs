@@ -16,8 +16,12 @@ pub mod document;
 pub mod failure;
 pub mod fleet;
 pub mod format;
+#[cfg(feature = "cli")]
+pub(crate) mod glossary;
 pub mod headline;
 pub mod json_schema;
+#[cfg(feature = "cli")]
+pub(crate) mod key_page;
 pub mod key_table;
 pub mod message;
 pub mod monitoring;
@@ -28,6 +32,10 @@ pub mod plan;
 pub mod prediction;
 pub mod quorum;
 pub(crate) mod readiness;
+#[cfg(feature = "cli")]
+pub(crate) mod rule_examples;
+#[cfg(feature = "cli")]
+pub(crate) mod rule_search;
 pub mod schema_v1;
 #[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "the library uses only what the summary of a report needs"))]
 pub(crate) mod status;

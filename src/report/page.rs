@@ -16,7 +16,7 @@ const MAX_WIDTH: usize = 100;
 /// The writer fails.
 pub fn write(rule: &CatalogueEntry, markdown: &str, look: Look, out: &mut impl Write) -> io::Result<()> {
     let name = printable(&format!("{} {}", rule.code, rule.slug)).into_owned();
-    writeln!(out, "{} ({})\n", look.palette.bold(&name), rule.severity)?;
+    writeln!(out, "{}", look.wrap("", "  ", &format!("{} ({})", look.palette.bold(&name), rule.severity)))?;
     let body = printable(markdown.trim());
     if look.width.is_none() && !look.palette.is_colored() {
         return writeln!(out, "{body}");
@@ -36,7 +36,7 @@ pub fn write(rule: &CatalogueEntry, markdown: &str, look: Look, out: &mut impl W
             writeln!(out, "{}", format!("    {line}").trim_end())?;
         } else if let Some(heading) = heading(line) {
             paragraph.flush(look, out)?;
-            writeln!(out, "{}", look.palette.bold(heading))?;
+            write!(out, "{}", look.wrap("", "", &look.palette.bold(heading)))?;
         } else if line.trim().is_empty() {
             paragraph.flush(look, out)?;
             writeln!(out)?;

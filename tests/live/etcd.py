@@ -165,7 +165,7 @@ class EtcdTest(unittest.TestCase):
         way = '--online', '-c', self.servers.configuration(etcd.section), '--dcs-timeout', '3', '--rest-timeout', '1'
         for number in range(3):
             etcd.stop(number)
-        self.assert_fails('none of 3 servers answers.*connection refused', *way)
+        self.assert_fails('none of 3 servers responds.*connection refused', *way)
 
     def test_api_2(self):
         if not has_api_2():

@@ -171,7 +171,7 @@ class ZooKeeperTest(unittest.TestCase):
         wait_for(lambda: 'not currently serving' in zookeeper.ask(2, 'srvr'), 'a server alone')
         self.assert_fails(f'{zookeeper.hosts[2]}: no session can be opened: it accepts no client', *way, '--rest-timeout', '1')
         zookeeper.stop(2)
-        self.assert_fails('none of 3 servers answers.*connection refused', *way, '--rest-timeout', '1')
+        self.assert_fails('none of 3 servers responds.*connection refused', *way, '--rest-timeout', '1')
 
     def test_an_observer_and_read_only_mode(self):
         # Without local sessions, a server in read-only mode opens no session for any client.

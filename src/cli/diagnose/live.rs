@@ -3,6 +3,7 @@
 use clap::Args;
 
 use crate::cli::configuration_options::ConfigurationOptions;
+use crate::cli::online_hint::OnlineHint;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::ticket_options::{Access, DEFAULT_SINCE, TicketOptions};
 use crate::cli::{Failure, capture};
@@ -18,7 +19,7 @@ pub(super) struct LiveOptions {
     #[command(flatten)]
     online: OnlineOptions,
 
-    /// Also write what --online collects to this file; the report names its files and lines
+    /// Save what --online collects to this file; the report refers to its files and lines
     #[arg(long, value_name = "FILE", help_heading = "Live cluster")]
     save_capture: Option<String>,
 
@@ -27,6 +28,11 @@ pub(super) struct LiveOptions {
 }
 
 impl LiveOptions {
+    /// The path of `-c`.
+    pub(super) fn configuration_path(&self) -> Option<&str> {
+        self.configuration.path()
+    }
+
     /// The files of `patrolint capture --since`, in the order in which its archive is read; `None`: no live cluster is wanted.
     pub(super) fn capture(
         &self,
@@ -34,14 +40,15 @@ impl LiveOptions {
         since: Option<TimeBound>,
     ) -> Result<Option<Vec<RawFile>>, Failure> {
         if !self.online.is_asked() && !self.ticket.ssh {
-            if self.configuration.is_given() || self.save_capture.is_some() {
-                return Err(Failure::new("-c, --env-file and --save-capture require a live cluster")
-                    .with_help("add --online, or pass the configuration as a PATH"));
+            if self.configuration.has_env_file() || self.save_capture.is_some() {
+                return Err(Failure::new("--env-file and --save-capture require a live cluster")
+                    .suggesting(OnlineHint::default()));
             }
             return Ok(None);
         }
         if self.save_capture.as_deref() == Some("-") {
-            return Err(Failure::new("standard output is for the report").with_help("name a file with --save-capture"));
+            return Err(Failure::new("the capture cannot go to standard output, because the report does")
+                .with_help("name a file with --save-capture"));
         }
         let access = Access { online: &self.online, configuration: &self.configuration, scope };
         let mut picture = self.ticket.collect(&access, since.or(Some(DEFAULT_SINCE)))?;

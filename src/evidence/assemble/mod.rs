@@ -288,7 +288,7 @@ impl Assembly {
         }
         let seen: Vec<String> =
             snapshot.skipped.iter().take(5).map(|skipped| format!("{}: {}", skipped.name, skipped.reason)).collect();
-        let help = "pass patroni.yml, a dump of the DCS or the members' answers to GET /patroni";
+        let help = "pass patroni.yml, a capture, a DCS dump, or the members' responses to GET /patroni";
         let help = if seen.is_empty() { help.to_owned() } else { format!("{help}\n{}", seen.join("\n")) };
         Err(SnapshotError::Nothing { help })
     }

@@ -30,7 +30,7 @@ pub enum TimeBound {
 
 /// A text is no [`TimeBound`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("expected a time such as '2026-11-23 02:59', or a span before the last line such as 30m, 2h or 1d")]
+#[error("expected a time such as '2026-11-23 02:59', or a duration such as 30m, 2h or 1d")]
 #[non_exhaustive]
 pub struct TimeBoundError;
 

@@ -148,7 +148,7 @@ pub enum OnlineError {
         reason: String,
     },
     /// None of several servers does.
-    #[error("none of {} servers answers: {}", .0.len(), .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
+    #[error("none of {} servers responds: {}", .0.len(), .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
     NoServer(Vec<OnlineError>),
     /// The server wants other credentials, or more rights.
     #[error("{endpoint}: {reason}")]

@@ -51,8 +51,10 @@ impl Connection {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, miette::Diagnostic)]
 pub enum ConnectionError {
     /// No section of a DCS.
-    #[error("it contains no DCS section")]
-    #[diagnostic(help("patronictl requires a section etcd3, etcd, consul, zookeeper or kubernetes as well, or --dcs"))]
+    #[error("the configuration contains no DCS section")]
+    #[diagnostic(help(
+        "use a file with an etcd3, etcd, consul, zookeeper or kubernetes section, or name the DCS with --dcs"
+    ))]
     NoDcs,
     /// A file that is no YAML to PyYAML.
     #[error("cannot understand {name}: {message}")]
@@ -66,7 +68,7 @@ pub enum ConnectionError {
     #[error("Patroni does not start with this configuration: {0}")]
     Rejected(String),
     /// The section names no server.
-    #[error("its section {0} contains no server")]
+    #[error("the section {0} of the configuration contains no server")]
     NoServer(&'static str),
     /// A setting that is of no use.
     #[error("{setting} is not a valid {expected}")]

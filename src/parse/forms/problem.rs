@@ -36,9 +36,8 @@ impl DocumentError {
 
 impl miette::Diagnostic for DocumentError {
     fn help<'a>(&'a self) -> Option<Box<dyn std::fmt::Display + 'a>> {
-        const EXPECTED: &str = "expected patroni.yml, a dump of the DCS (etcdctl get --prefix -w json, etcd v2, ZooKeeper, consul \
-            kv export, kubectl get endpoints,configmaps,pods -o json, or a JSON object of paths and values), the answer of \
-            GET /patroni, or pg_hba.conf";
+        const EXPECTED: &str = "expected patroni.yml, a capture, a response to GET /patroni, pg_hba.conf, or a DCS dump \
+            (from etcd, Consul, ZooKeeper or Kubernetes, or a JSON object of paths and values)";
         const ONE_MOMENT: &str = "give the files of one cluster at one moment, such as one capture";
         match self.problem {
             Problem::TooManyValues => Some(Box::new("for a dump of many clusters, add --fleet")),

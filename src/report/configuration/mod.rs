@@ -143,13 +143,15 @@ pub(in crate::report) fn because(because: &Because, sources: &SourceMap, folder:
         Because::Initialized => {
             "not used: the cluster is initialized, and only its dynamic configuration counts".to_owned()
         }
-        Because::NoConnectionParameter => "not used: this release does not use it as a connection parameter".to_owned(),
+        Because::NoConnectionParameter => {
+            "not used: this Patroni version does not use it as a connection parameter".to_owned()
+        }
         Because::OldAuthentication => {
             "not used: without postgresql.authentication Patroni decides by postgresql.pg_rewind".to_owned()
         }
         Because::FileGiven => "not used: there is a configuration file".to_owned(),
         Because::VariableGiven => "not used: PATRONI_CONFIGURATION is the whole configuration".to_owned(),
-        Because::UnknownVariable => "not used: this release reads no variable of this name".to_owned(),
+        Because::UnknownVariable => "not used: this Patroni version reads no variable of this name".to_owned(),
         Because::RenamedVariable(name) => format!("not used: {name} is set as well"),
         Because::Unparsable => "not used: Patroni cannot parse this text".to_owned(),
     }

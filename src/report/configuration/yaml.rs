@@ -195,7 +195,7 @@ impl Page<'_> {
         let hidden: Vec<&Unused> = effective.unused.iter().filter(|unused| !is_shown(unused)).collect();
         if !hidden.is_empty() {
             self.lines.push((String::new(), String::new()));
-            self.comment("Written, but not used:");
+            self.comment("Set, but not used:");
         }
         for unused in hidden {
             self.unused(unused);

@@ -1,0 +1,40 @@
+//! The rules and settings for the commands whose verdict a finding can change, such as `predict`.
+
+use clap::Args;
+
+use crate::cli::Failure;
+use crate::cli::check::Judge;
+use crate::cli::input_options::{InputOptions, PostgresOption, TimeOption};
+use crate::cli::rule_options::RuleOptions;
+use crate::cli::settings_options::{Found, SettingsOptions};
+use crate::evidence::node::Given;
+
+/// The options that `predict`, `plan`, `quorum` and `show cluster` share with `check`.
+#[derive(Debug, Args)]
+pub struct AnalysisOptions {
+    #[command(flatten)]
+    postgres: PostgresOption,
+
+    #[command(flatten)]
+    time: TimeOption,
+
+    #[command(flatten)]
+    settings: SettingsOptions,
+
+    #[command(flatten)]
+    rules: RuleOptions,
+}
+
+impl AnalysisOptions {
+    /// Loads the rules and settings for this input.
+    ///
+    /// # Errors
+    ///
+    /// A rule page or the settings cannot be read, or are invalid.
+    pub fn judge(&self, input: &InputOptions, given: Given) -> Result<Judge, Failure> {
+        // A patrolint.yml that happens to lie above the input must not change a prediction or a GO.
+        let found =
+            if self.settings.is_given() { self.settings.find(&input.paths, self.time.now)? } else { Found::default() };
+        Judge::new(found, &self.rules, Given { postgres: self.postgres.postgres_version, now: self.time.now, ..given })
+    }
+}

@@ -1,0 +1,280 @@
+//! The subcommands of `plan`, and the goal that each one stands for.
+
+use clap::error::ErrorKind;
+use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches, Subcommand};
+
+use crate::cli::input_options::InputOptions;
+use crate::cli::plan::PlanOptions;
+use crate::cli::quorum::site;
+use crate::cli::{Failure, in_any_case};
+use crate::decision::plan::goal::Goal;
+use crate::decision::quorum::Site;
+use crate::decision::quorum::situation::Mode;
+use crate::model::postgresql::version::PostgresVersion;
+use crate::rules::settings::hint;
+
+/// A subcommand of `plan`.
+#[derive(Debug)]
+pub(super) struct Task {
+    pub name: &'static str,
+    about: &'static str,
+    operands: Operands,
+    /// The long name of its own option among [`TaskOptions`].
+    option: Option<&'static str>,
+    goal: GoalBuilder,
+}
+
+/// Makes a goal of the operands. clap has checked that the required ones are there.
+type GoalBuilder = fn(&[String], &TaskOptions) -> Result<Goal, Failure>;
+
+/// What stands between the task and the paths.
+#[derive(Debug)]
+enum Operands {
+    /// These words, each with its name and its help.
+    Required(&'static [(&'static str, &'static str)]),
+    /// Optional members, written like this in the usage. clap cannot tell them from paths.
+    Members(&'static str),
+}
+
+static TASKS: [Task; 16] = [
+    Task::new("switchover", "Plan a switchover to a given member, or to the best one", switchover)
+        .members("[NODE]")
+        .option("candidate"),
+    Task::new("reinit", "Plan rebuilding a replica from a new base backup", |words, _| Ok(Goal::reinit(&words[0])))
+        .requires(&[("NODE", "The replica to rebuild")]),
+    Task::new("reboot", "Plan rebooting hosts (default: all)", |nodes, _| Ok(Goal::Reboot(nodes.to_vec())))
+        .members("[NODE]...")
+        .option("node"),
+    Task::new("restart", "Plan restarting PostgreSQL (default: where a restart is pending)", |nodes, _| {
+        Ok(Goal::Restart(nodes.to_vec()))
+    })
+    .members("[NODE]...")
+    .option("node"),
+    Task::new("upgrade", "Plan a Patroni upgrade or a minor PostgreSQL upgrade", upgrade).option("to"),
+    Task::new("rename", "Plan renaming a member", |words, _| Ok(Goal::Rename(words[0].clone(), words[1].clone())))
+        .requires(&[("NODE", "The member to rename"), ("NAME", "Its new name")]),
+    Task::new("remove", "Plan removing a member permanently", |words, _| Ok(Goal::Remove(words[0].clone())))
+        .requires(&[("NODE", "The member to remove")]),
+    Task::new("add", "Plan adding a member", |words, _| Ok(Goal::Add(words[0].clone())))
+        .requires(&[("NODE", "The name of the new member")]),
+    Task::new("dcs", "Plan restarting every DCS server", |_, _| Ok(Goal::Dcs)),
+    Task::new("switch-site", "Plan moving the leader to another site", switch_site)
+        .requires(&[("SITE", "The target: NAME=NODE,NODE, or a name from --site")])
+        .option("site"),
+    Task::new("promote-standby-cluster", "Plan promoting a standby cluster, so that it accepts writes", |_, _| {
+        Ok(Goal::PromoteStandbyCluster)
+    }),
+    Task::new("demote-to-standby-cluster", "Plan turning the cluster into a standby cluster", demote)
+        .requires(&[("SOURCE", "The server to replicate from, as HOST or HOST:PORT")]),
+    Task::new("change-mode", "Plan changing synchronous_mode", change_mode)
+        .requires(&[("MODE", "The new mode: off, on or quorum")]),
+    Task::new("pause", "Plan pausing the cluster, which turns automatic failover off", |_, _| Ok(Goal::Pause)),
+    Task::new("resume", "Plan resuming the cluster, which turns automatic failover on", |_, _| Ok(Goal::Resume)),
+    Task::new("recover", "Plan the recovery of a broken cluster", |_, options| Ok(Goal::Recover(options.lost.clone())))
+        .option("lost"),
+];
+
+impl Task {
+    const fn new(name: &'static str, about: &'static str, goal: GoalBuilder) -> Self {
+        Self { name, about, operands: Operands::Required(&[]), option: None, goal }
+    }
+
+    const fn requires(self, operands: &'static [(&'static str, &'static str)]) -> Self {
+        Self { operands: Operands::Required(operands), ..self }
+    }
+
+    const fn members(self, usage: &'static str) -> Self {
+        Self { operands: Operands::Members(usage), ..self }
+    }
+
+    const fn option(self, name: &'static str) -> Self {
+        Self { option: Some(name), ..self }
+    }
+
+    /// The task of this name, in any case.
+    pub fn named(name: &str) -> Option<&'static Self> {
+        TASKS.iter().find(|task| task.name.eq_ignore_ascii_case(name))
+    }
+
+    fn add_arguments(&self, command: Command) -> Command {
+        let command = match self.operands {
+            Operands::Required(operands) => command.args(
+                operands.iter().map(|(name, help)| Arg::new(*name).help(*help).required(true).value_parser(operand)),
+            ),
+            Operands::Members(usage) => {
+                command.override_usage(format!("patrolint plan {} [OPTIONS] {usage} [PATH]...", self.name))
+            }
+        };
+        let options = TaskOptions::all().filter_map(|option| {
+            match (option.get_id().as_str(), option.get_long() == self.option) {
+                ("candidate", true) => Some(option.alias("to")),
+                ("to", true) => Some(option.required(true)),
+                (_, true) => Some(option),
+                // Scripts can pass the same sites to every task.
+                ("site", false) => Some(option.hide(true)),
+                (_, false) => None,
+            }
+        });
+        in_any_case(PlanOptions::augment_args(command.args(options)).about(self.about).long_about(None))
+    }
+}
+
+/// The options that belong to one or two tasks.
+#[derive(Debug)]
+pub(super) struct TaskOptions {
+    /// The members of `--candidate` or `--node`.
+    members: Vec<String>,
+    upgrade: Option<Goal>,
+    sites: Vec<Site>,
+    lost: Vec<String>,
+}
+
+impl TaskOptions {
+    pub fn all() -> impl Iterator<Item = Arg> {
+        let option =
+            |name: &'static str, value: &'static str| Arg::new(name).long(name).value_name(value).help_heading("Task");
+        let repeated = |name, value| option(name, value).action(ArgAction::Append);
+        [
+            option("candidate", "NODE").alias("target").help("The member to promote (default: the best one)"),
+            repeated("node", "NODE").alias("member").help("A member, even if its name looks like a path"),
+            option("to", "VERSION").value_parser(version).help("Such as 4.1.5 for Patroni, or 16.4 for PostgreSQL"),
+            repeated("site", "SITE").value_parser(site).help("Define a site as NAME=NODE,NODE; can be repeated"),
+            repeated("lost", "NODE").help("A member that will not come back; can be repeated"),
+        ]
+        .into_iter()
+    }
+}
+
+/// A task with its operands and options.
+#[derive(Debug)]
+pub(super) struct TaskArguments {
+    task: &'static Task,
+    operands: Vec<String>,
+    own_options: TaskOptions,
+    pub options: PlanOptions,
+}
+
+impl TaskArguments {
+    /// The goal, and the input without the names of members.
+    pub fn goal(&self) -> Result<(Goal, InputOptions), Failure> {
+        let (operands, input) = match self.task.operands {
+            Operands::Required(_) => (self.operands.clone(), self.options.input.clone()),
+            Operands::Members(_) => self.options.input.nodes_and_paths(&self.own_options.members),
+        };
+        Ok(((self.task.goal)(&operands, &self.own_options)?, input))
+    }
+}
+
+impl Subcommand for TaskArguments {
+    fn augment_subcommands(plan: Command) -> Command {
+        // Only the selected task gets its options, which keeps the start fast.
+        plan.subcommands(TASKS.iter().map(|task| {
+            Command::new(task.name).about(task.about).defer(|command| {
+                Task::named(command.get_name()).expect("the command is named after its task").add_arguments(command)
+            })
+        }))
+    }
+
+    fn augment_subcommands_for_update(plan: Command) -> Command {
+        Self::augment_subcommands(plan)
+    }
+
+    fn has_subcommand(name: &str) -> bool {
+        Task::named(name).is_some()
+    }
+}
+
+impl FromArgMatches for TaskArguments {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let found = matches.subcommand().and_then(|(name, matches)| Some((Task::named(name)?, matches)));
+        let (task, matches) = found.ok_or_else(|| clap::Error::new(ErrorKind::MissingSubcommand))?;
+        let operands = match task.operands {
+            Operands::Required(operands) => {
+                operands.iter().flat_map(|(name, _)| values::<String>(matches, name)).collect()
+            }
+            Operands::Members(_) => Vec::new(),
+        };
+        let own_options = TaskOptions {
+            members: [values::<String>(matches, "candidate"), values(matches, "node")].concat(),
+            upgrade: values(matches, "to").pop(),
+            sites: values(matches, "site"),
+            lost: values(matches, "lost"),
+        };
+        Ok(Self { task, operands, own_options, options: PlanOptions::from_arg_matches(matches)? })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|task| *self = task)
+    }
+}
+
+/// The error for a command line that has this word, or nothing, in place of a task.
+pub(super) fn unknown(word: Option<&String>) -> Failure {
+    let failure = match word {
+        Some(word) => Failure::new(format!("plan needs a task first, and {word} is not one")),
+        None => Failure::new("plan needs a task"),
+    };
+    if word.is_some_and(|word| word == "failover") {
+        return failure.with_help("use plan switchover if the leader is running, or plan recover if it is down");
+    }
+    Failure { help: hint(word.map_or("", String::as_str), TASKS.iter().map(|task| task.name)), ..failure }
+}
+
+/// The values of an argument. There are none if the task does not have it.
+fn values<T: Clone + Send + Sync + 'static>(matches: &ArgMatches, name: &str) -> Vec<T> {
+    matches.try_get_many::<T>(name).ok().flatten().into_iter().flatten().cloned().collect()
+}
+
+fn operand(text: &str) -> Result<String, &'static str> {
+    if text.contains('/') { Err("this is a path, and paths come last") } else { Ok(text.to_owned()) }
+}
+
+/// Patroni's version numbers end far below those of PostgreSQL.
+fn version(text: &str) -> Result<Goal, &'static str> {
+    match (text.parse::<PostgresVersion>(), text.parse()) {
+        (Ok(version), _) if version.to_string() != text => Ok(Goal::UpgradePostgres(text.to_owned())),
+        (Err(_), Ok(version)) => Ok(Goal::UpgradePatroni(version)),
+        _ => Err("expected a Patroni version such as 4.1.5, or a minor PostgreSQL version such as 16.4"),
+    }
+}
+
+fn switchover(members: &[String], _: &TaskOptions) -> Result<Goal, Failure> {
+    if 1 < members.len() {
+        return Err(Failure::new(format!("a switchover has one candidate, but you named {}", members.join(" and ")))
+            .with_help("name only the member to promote"));
+    }
+    Ok(Goal::switchover(members.first().map(String::as_str)))
+}
+
+fn upgrade(_: &[String], options: &TaskOptions) -> Result<Goal, Failure> {
+    options.upgrade.clone().ok_or_else(|| Failure::new("plan upgrade needs --to VERSION"))
+}
+
+fn switch_site(operands: &[String], options: &TaskOptions) -> Result<Goal, Failure> {
+    let name = &operands[0];
+    let found = options.sites.iter().find(|site| site.name == *name).cloned().or_else(|| site(name).ok());
+    found.map(Goal::SwitchSite).ok_or_else(|| {
+        Failure::new(format!("the members of site {name} are not known"))
+            .with_help(format!("name its members: {name}=pg3,pg4"))
+    })
+}
+
+fn demote(operands: &[String], _: &TaskOptions) -> Result<Goal, Failure> {
+    let source = operands[0].as_str();
+    let (host, port) = source
+        .rsplit_once(':')
+        .filter(|(host, _)| !host.contains(':') || host.ends_with(']'))
+        .unwrap_or((source, "5432"));
+    let port = port
+        .parse()
+        .map_err(|_| Failure::new("the port of the source is not valid").with_help("write it like 10.0.1.1:5432"))?;
+    Ok(Goal::DemoteToStandbyCluster(host.trim_matches(['[', ']']).to_owned(), port))
+}
+
+fn change_mode(operands: &[String], _: &TaskOptions) -> Result<Goal, Failure> {
+    let (name, modes) = (&operands[0], [Mode::Asynchronous, Mode::Synchronous, Mode::Quorum]);
+    let found = modes.into_iter().find(|mode| mode.name().eq_ignore_ascii_case(name));
+    found.map(Goal::ChangeMode).ok_or_else(|| {
+        Failure::new(format!("{name} is not a value of synchronous_mode")).with_help("use off, on or quorum")
+    })
+}
