@@ -315,11 +315,11 @@ fn findings_are_ordered_by_harm_and_cause_and_bugs_that_merely_apply_are_one_sum
     let codes: Vec<&str> = latent.iter().filter_map(|finding| finding["code"].as_str()).collect();
     let codes: std::collections::BTreeSet<&str> = codes.into_iter().collect();
     assert!(1 < codes.len());
-    let summary = "note: known bugs of Patroni 2.1.1 apply here\n  Can cause data loss or split-brain:\n";
+    let summary = " known bugs of Patroni 2.1.1 could affect this cluster\n  Can cause data loss or split-brain:\n";
     assert!(text.contains(summary) && text.contains("  Can prevent a failover:\n"), "{text}");
     assert!(text.contains("PTB110  /sync may name a standby that is asynchronous\n"), "{text}");
     assert!(text.contains("PTL810") && !text.contains("PTB021"), "{text}");
-    assert_eq!(text.matches("the nearest release that has all the fixes").count(), 1, "{text}");
+    assert_eq!(text.matches("the nearest version that has all the fixes").count(), 1, "{text}");
     let bug = latent.iter().find(|finding| finding["code"] == "PTB021").expect("a bug with fixes on two branches");
     assert_eq!(bug["help"], "upgrade Patroni to 3.3.7");
     let text = patrolint(&["check", "--color", "never", "-v", &dump]).exits(1).stdout;
@@ -462,9 +462,9 @@ fn quiet_and_verbose_frame_the_findings() {
     let quiet = patrolint(&["check", "-q", &file]).exits(1).stdout;
     let verbose = patrolint(&["check", "-v", &file]).exits(1).stdout;
     let (quiet, _) = quiet.split_once("Not checked: ").expect("the coverage follows the findings");
-    assert!(usual.starts_with(quiet) && quiet.len() < usual.len());
-    assert!(verbose.starts_with(quiet) && usual.len() < verbose.len());
-    assert!(!quiet.contains("checked") && usual.contains("checked") && verbose.contains("Read:"));
+    assert!(quiet.starts_with("error[") && usual.contains(quiet) && quiet.len() < usual.len());
+    assert!(verbose.contains(quiet) && usual.len() < verbose.len());
+    assert!(!quiet.contains("Ran ") && usual.contains("Ran ") && verbose.contains("Read:"));
 }
 
 #[test]
@@ -695,7 +695,7 @@ fn folder_of_other_files_is_no_error_and_said_to_be_unchecked() {
     file(&other, "README.txt", "nothing here\n");
     let path = other.to_str().expect("UTF-8");
     let run = patrolint(&["check", path]).exits(0);
-    assert!(run.stdout.starts_with("Nothing was checked: 1 file, "), "{}", run.stdout);
+    assert!(run.stdout.starts_with("UNDETERMINED  Nothing was checked. The input (1 file) "), "{}", run.stdout);
     patrolint(&["check", &format!("{path}/README.txt")]).exits(2);
     patrolint(&["quorum", path]).exits(2);
 }

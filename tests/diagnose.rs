@@ -193,7 +193,7 @@ fn the_cause_of_lag_is_in_the_answer_of_the_member() {
     let found = incidents(&[("ticket.txt", &format!("{table}\n{}", with(replica)))]);
     let causes: Vec<&str> = found.iter().filter_map(|incident| incident["cause"].as_str()).collect();
     assert!(
-        causes[0].contains("n2 is on timeline 3, the cluster on timeline 5") && causes[1].contains("PTL413"),
+        causes[0].contains("n2 was on timeline 3 and the cluster on timeline 5") && causes[1].contains("PTL413"),
         "{causes:?}"
     );
 }
@@ -350,7 +350,7 @@ fn an_excerpt_without_the_answer_leaves_open_what_it_does_not_show() {
     assert_eq!((&found[0]["outcome"], &found[0]["cause"]), (&json!("refused"), &Value::Null));
     // Whom the request takes for the leader is not the one that answers.
     let other = REQUEST.replace("leader=n1", "leader=n3");
-    check(&(other + &leads("")), &["refused api 412", "names n3 as the leader, but n1 is"]);
+    check(&(other + &leads("")), &["refused api 412", "named n3 as the leader, but the leader was n1"]);
 }
 
 #[test]
@@ -385,7 +385,7 @@ fn equal_incidents_are_told_once_and_the_timeline_has_all_nodes() {
     report.write(Format::Text, Look::new(false, Some(80)), Detail::Usual, &mut out).expect("memory takes it");
     let out = String::from_utf8(out).expect("UTF-8");
     assert_eq!(out.matches("REFUSED").count(), 1, "{out}");
-    assert!(out.contains("(2 times until 2026-01-05 08:05:00)"), "{out}");
+    assert!(out.contains(" to 08:05:00, 2 times"), "{out}");
     assert!(out.contains("\n08:01:00  n2  patroni  Lock owner: n1; I am n2\n"), "{out}");
     assert!(out.lines().all(|line| line.chars().count() <= 80), "{out}");
 }
@@ -465,7 +465,7 @@ fn a_table_alone_shows_what_has_failed() {
     check(&table(&format!("{leader}| pg2 | 10.0.0.2 | Replica | running | 2 | 900 |\n")), &["failed", "timeline 2"]);
     check(&table("| pg2 | 10.0.0.2 | Replica | running | 4 | 320 |\n"), &["failed race", "no leader"]);
     let strict = "$ patronictl show-config\nsynchronous_mode: true\nsynchronous_mode_strict: true\nttl: 30\n";
-    check(&(table(leader) + strict), &["all writes wait"]);
+    check(&(table(leader) + strict), &["all commits block"]);
     let healthy = table(&format!("{leader}| pg2 | 10.0.0.2 | Sync Standby | streaming | 4 | 0 |\n")) + strict;
     assert_eq!(incidents(&[("ticket.txt", &healthy)]), [] as [Value; 0]);
 }
@@ -476,7 +476,7 @@ fn a_state_is_an_incident_once_it_lasts() {
         (["INFO: Lock owner: pg1; I am pg2", "INFO: restarting after failure in progress"], "still starting"),
         (
             ["INFO: Lock owner: None; I am pg2", "INFO: not healthy enough for leader race"],
-            "does not take part in the race",
+            "could not join the leader race",
         ),
     ] {
         check(&logged(&lines.repeat(30)), &["failed", cause]);

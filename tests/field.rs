@@ -124,7 +124,7 @@ fn a_repository_is_one_configuration_and_files_that_are_not_used() {
     for (folder, path) in runs {
         let run = patrolint(&folder, &["check", path]);
         assert_eq!((run.code, run.serious().len()), (0, 0), "{}", run.text);
-        assert!(run.text.contains("in 1 configuration file and 1 deployment file;"), "{}", run.text);
+        assert!(run.text.contains("in 1 configuration file and 1 deployment file."), "{}", run.text);
     }
     let folder = format!("{top}/deploy/patroni");
     for file in ["Chart.yaml", "kustomization.yaml", "dashboard.json", "server.json"] {
@@ -294,7 +294,7 @@ fn a_member_that_was_not_reached_from_here_is_not_dead() {
         "{}",
         run.text
     );
-    let run = patrolint("live", &["check", "unreached.tar.zst"]);
+    let run = patrolint("live", &["check", "-v", "unreached.tar.zst"]);
     assert!(!run.finds(&["PTL405"]) && !run.finds(&["PTL310"]), "{:#?}", run.findings);
     assert!(run.text.contains("whether the other members can reach the REST API of pg2 and pg3"), "{}", run.text);
     let run = patrolint("live", &["diff", "unreached.tar.zst", "--set", "synchronous_node_count=2"]);

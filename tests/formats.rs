@@ -132,14 +132,16 @@ fn in_checkstyle(output: &str) -> Found {
 fn in_markdown(output: &str) -> Found {
     let items = output.lines().filter_map(|line| line.strip_prefix("- **"));
     items
-        .map(|item| {
+        .flat_map(|item| {
             let (kind, rest) = item.split_once("** ").expect("a severity");
-            let line = rest.strip_suffix(")").and_then(|rest| rest.rsplit(':').next()?.parse().ok()).unwrap_or(1);
-            (
-                rest.split(':').next().expect("a code").to_owned(),
-                line,
-                severity(&kind.into(), ["error", "warning", "note"]),
-            )
+            let places = rest.strip_suffix(")").and_then(|rest| rest.rsplit(" (").next()).unwrap_or_default();
+            places.split(", ").map(move |place| {
+                (
+                    rest.split(':').next().expect("a code").to_owned(),
+                    place.rsplit_once(':').and_then(|(_, line)| line.parse().ok()).unwrap_or(1),
+                    severity(&kind.into(), ["error", "warning", "note"]),
+                )
+            })
         })
         .collect()
 }
@@ -191,6 +193,12 @@ fn every_format_has_the_same_findings() {
             let mut found = read(&written(&report, format));
             found.retain(|(code, ..)| code != "input");
             found.sort();
+            let mut expected = expected.clone();
+            // Markdown names a place once, even if a cause has several findings there.
+            if format == Format::Markdown {
+                found.dedup();
+                expected.dedup();
+            }
             assert_eq!(found, expected, "{name} as {format}");
         }
     }

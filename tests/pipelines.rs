@@ -184,5 +184,5 @@ fn the_settings_on_the_page_are_valid() {
     file(&top, "patrolint.yml", recipe("patrolint.yml"));
     file(&top, "legacy/patroni.yml", PATRONI.replace("thread_stack_size: [1]\n", "") + HBA);
     let run = finish(program(&["check", "--now", "2027-01-01T00:00:00Z", "legacy"]).current_dir(&top)).exits(0);
-    assert!(run.stdout.contains("(1 more allowed)"), "{}", run.stdout);
+    assert!(run.stdout.contains("1 finding is suppressed."), "{}", run.stdout);
 }

@@ -246,6 +246,13 @@ fn a_baseline_does_not_hide_the_same_key_in_another_section() {
     assert_eq!(found(&top, &check), [""; 0]);
     file(&top, "patroni.yml", "scope: demo\nname: pg1\nrestapi: {}\nzzqq: 1\n");
     assert_eq!(found(&top, &check), ["PTL101 warning"]);
+
+    // An earlier version had other words.
+    let entry = r#"{"file": "patroni.yml", "code": "PTL101", "message": "Patroni has no key zzqq in restapi", "fingerprint": "0"}"#;
+    file(&top, "known.json", format!(r#"{{"schema_version": 1, "findings": [{entry}]}}"#));
+    assert_eq!(found(&top, &check), ["PTL101 warning"]);
+    file(&top, "patroni.yml", "scope: demo\nname: pg1\nrestapi: {zzqq: 1}\n");
+    assert_eq!(found(&top, &check), [""; 0]);
 }
 
 #[test]

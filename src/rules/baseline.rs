@@ -16,6 +16,9 @@ const SCHEMA_VERSION: u32 = 1;
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Baseline {
     schema_version: u32,
+    /// The version that wrote it. Early versions did not record this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    patrolint_version: Option<String>,
     findings: Vec<Known>,
     /// The file, where it was read from one: then findings that no longer exist are reported.
     #[serde(skip)]
@@ -37,7 +40,12 @@ pub struct Known {
 
 impl Default for Baseline {
     fn default() -> Self {
-        Self { schema_version: SCHEMA_VERSION, findings: Vec::new(), name: None }
+        Self {
+            schema_version: SCHEMA_VERSION,
+            patrolint_version: Some(env!("CARGO_PKG_VERSION").to_owned()),
+            findings: Vec::new(),
+            name: None,
+        }
     }
 }
 
@@ -68,6 +76,11 @@ impl Baseline {
             SCHEMA_VERSION => Ok(Self { name: Some(name.to_owned()), ..read }),
             version => Err(format!("{name} has version {version}; this patrolint reads version {SCHEMA_VERSION}")),
         }
+    }
+
+    /// Whether this version wrote it. Then a message that fits its template has not been reworded.
+    pub(super) fn is_of_this_version(&self) -> bool {
+        self.patrolint_version.as_deref() == Some(env!("CARGO_PKG_VERSION"))
     }
 
     /// The known findings.

@@ -22,14 +22,15 @@ const ANY_VALUE: &str = "(.*?)";
 const MAX_PATTERN_BYTES: usize = 50_000;
 
 static TAG: LazyLock<Regex> = LazyLock::new(|| fixed(r"(?s)(?:\s*\{([{%#])-|\{([{%#]))(.*?)(?:-[}%#]\}\s*|[}%#]\})"));
+static LOOP: LazyLock<Regex> = LazyLock::new(|| fixed(r"(?s)\{%-?\s*for\s.*endfor\s*-?%\}"));
 static STRING: LazyLock<Regex> = LazyLock::new(|| fixed(r#"'[^']*'|"[^"]*""#));
 
 /// All messages that a template can write.
 pub(super) struct MessagePattern {
     /// It has a group for each value that is filled in, and an empty one for each branch.
     pattern: Regex,
-    /// The words of the strings in its expressions, which are wording although they are filled in.
-    quoted_words: HashSet<String>,
+    /// The words in its loops and in the strings of its expressions. The pattern takes them for values.
+    own_words: HashSet<String>,
 }
 
 impl MessagePattern {
@@ -39,8 +40,15 @@ impl MessagePattern {
         let expressions = TAG.find_iter(template).map(|tag| tag.as_str());
         let strings = expressions.flat_map(|tag| STRING.find_iter(tag)).map(|string| string.as_str());
         // A single word may be a value that a condition compares with.
-        let quoted_words = strings.filter(|string| string.contains(' ')).flat_map(words).map(str::to_owned).collect();
-        Some(Self { pattern, quoted_words })
+        let phrases = strings.filter(|string| string.contains(' '));
+        let in_loops = LOOP.find_iter(template).flat_map(|body| TAG.split(body.as_str()));
+        let own_words = phrases.chain(in_loops).flat_map(words).map(str::to_owned).collect();
+        Some(Self { pattern, own_words })
+    }
+
+    /// Whether the template can write this message.
+    pub(super) fn fits(&self, message: &str) -> bool {
+        self.pattern.is_match(message)
     }
 
     /// Whether `stored` is what an earlier version wrote for the finding that has `message` today.
@@ -48,29 +56,46 @@ impl MessagePattern {
         let stored = FORMER_PHRASES.iter().fold(stored.to_owned(), |text, (former, today)| text.replace(former, today));
         let Some(today) = self.pattern.captures(message) else { return stored == message };
         if let Some(former) = self.pattern.captures(&stored) {
-            return has_only_lost_words(&former, &today);
+            return has_same_values(&former, &today, message);
         }
         let mut values = today.iter().skip(1).flatten().flat_map(|value| words(value.as_str()));
-        values.all(|word| self.quoted_words.contains(word) || has_value(&stored, word))
+        values.all(|word| self.own_words.contains(word) || has_value(&stored, word))
+            && !self.had_further_value(&stored, message, &today)
+    }
+
+    /// Whether the stored message goes on with an optional part of the template, such as the section of a key, that today's lacks.
+    fn had_further_value(&self, stored: &str, message: &str, today: &Captures<'_>) -> bool {
+        let Some(last) = today.iter().skip(1).flatten().filter(|value| !value.is_empty()).last() else { return false };
+        let Some((_, rest)) = stored.rsplit_once(last.as_str()) else { return false };
+        let continued = [&message[..last.end()], rest].concat();
+        self.pattern.captures(&continued).is_some_and(|former| {
+            let pairs = || former.iter().zip(today.iter()).skip(1).map(|(one, two)| (one.map(|it| it.range()), two));
+            pairs().all(|(former, today)| today.is_none_or(|today| former == Some(today.range())))
+                && pairs().any(|(former, today)| today.is_none() && former.is_some_and(|range| !range.is_empty()))
+        })
     }
 }
 
 /// A stored message that fits today's template is another finding, unless it fits only because the words that the template has
-/// lost were taken for part of a value.
-fn has_only_lost_words(former: &Captures<'_>, today: &Captures<'_>) -> bool {
+/// lost were taken for part of a value, or because a clause that the template has gained is optional.
+fn has_same_values(former: &Captures<'_>, today: &Captures<'_>, message: &str) -> bool {
     former.iter().zip(today.iter()).skip(1).all(|pair| match pair {
         (Some(former), Some(today)) => {
             let mut former = words(former.as_str());
             words(today.as_str()).all(|word| former.any(|it| it == word || it.strip_suffix("'s") == Some(word)))
         }
-        (former, today) => former.is_none() && today.is_none(),
+        (None, Some(branch)) => {
+            branch.is_empty() && [", ", "; ", " and "].iter().any(|start| message[branch.end()..].starts_with(start))
+        }
+        (former, None) => former.is_none(),
     })
 }
 
 /// Whether a text has this value, perhaps joined to other text (`pg1's`, `ttl=30s`), but not as part of a longer name or number.
 fn has_value(text: &str, value: &str) -> bool {
     let is_digit = |it: char| it.is_ascii_digit();
-    let is_of_name = |it: char| it.is_alphanumeric() || it == '_';
+    // A template can build the name of a variable, such as PATRONI_ETCD3_HOST.
+    let is_of_name = |it: char| it.is_alphanumeric() || it == '_' && !value.starts_with(char::is_uppercase);
     let is_number = value.chars().all(|it| is_digit(it) || it == '.');
     text.match_indices(value).any(|(start, _)| {
         let (before, after) = (&text[..start], &text[start + value.len()..]);
@@ -168,6 +193,13 @@ mod tests {
             ("{{ name }}'s ttl={{ ttl }}s", "ttl of pg1 is 30 s", "pg1's ttl=30s"),
             ("ttl of {{ name }} is {{ ttl }} s", "pg1's ttl=30s", "ttl of pg1 is 30 s"),
             ("ttl is {{ ttl }}", "ttl is 20, which is too low", "ttl is 20"),
+            ("{{ name }} is down{% if bad %}, so writes fail{% endif %}", "pg1 is down", "pg1 is down, so writes fail"),
+            (
+                "{% for it in all %}{{ it }} has failed{% endfor %}, so writes fail",
+                "pg1 fails",
+                "pg1 has failed, so writes fail",
+            ),
+            ("set PATRONI_{{ section }}_HOST", "no PATRONI_ETCD3_HOST", "set PATRONI_ETCD3_HOST"),
             ("{{ name }} is down", "the member pg1 is down", "pg1 is down"),
             ("{{ name }} is {{ 'down' if gone else 'slow' }}", "pg1 is lost", "pg1 is down"),
             ("{{ name }}: {{ why }}", "jit: it exists since 11", "jit: it was added in version 11"),
@@ -183,6 +215,7 @@ mod tests {
             (UNKNOWN_KEY, "Patroni has no key prot in restapi", "prot is an unknown key of ctl"),
             (UNKNOWN_KEY, "Patroni has no key prot in restapi", "unknown is an unknown key"),
             (UNKNOWN_KEY, "prot is an unknown key of restapi", "prot is an unknown key"),
+            ("unknown key {{ key }}{% if section %} in {{ section }}{% endif %}", "no key a in ctl", "unknown key a"),
             ("{{ a }} follows {{ b }}", "pg1 follows pg2", "pg2 follows pg1"),
             ("{{ name }} is {{ 'down' if gone else 'slow' }}", "pg1 is slow", "pg1 is down"),
             ("{{ name }} is down", "pg10 is lost", "pg1 is down"),

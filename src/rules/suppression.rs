@@ -216,7 +216,10 @@ fn by_baseline(
         let entries = left.get_mut(&(rule.code(), file_name(place(finding, &snapshot.sources))))?;
         let pattern =
             patterns.entry(rule.code()).or_insert_with(|| MessagePattern::of(&rule.page().message)).as_ref()?;
-        let is_same = |entry: &&Known| pattern.is_reworded_as(&entry.message, &finding.message);
+        let is_same = |entry: &&Known| {
+            let is_current = baseline.is_of_this_version() && pattern.fits(&entry.message);
+            !is_current && pattern.is_reworded_as(&entry.message, &finding.message)
+        };
         let entry = entries.remove(entries.iter().take(MAX_REWORDED).position(is_same)?);
         known.remove(entry.fingerprint.as_str());
         Some(("it is in the baseline".to_owned(), By::Baseline))

@@ -71,7 +71,7 @@ fn what_is_not_printed_is_not_checked() {
         "configmaps/describe-all.txt",
     ] {
         let report = words(&run(RECORDED, &["check", name]));
-        assert!(report.contains("could not be judged") && report.contains(DUMP), "{name}: {report}");
+        assert!(report.contains("\nSkipped ") && report.contains(DUMP), "{name}: {report}");
         for command in [&["predict", "crash", name][..], &["status", name]] {
             assert_eq!(run(RECORDED, command).code, 3, "{command:?}");
         }

@@ -69,7 +69,7 @@ fn common_message(messages: &[MemberText<'_>]) -> (String, Vec<String>) {
     let Some(members) = differing_members(messages) else {
         return (format!("{first} (and {} more like it)", others.len()), others);
     };
-    let message = with_all(first, &members, &["on", "of", "for"]);
+    let message = with_all(first, &members, &["on", "for"]);
     (message.unwrap_or_else(|| format!("{first}; the same applies to {}", listed(&members[1..]))), Vec::new())
 }
 
@@ -187,4 +187,32 @@ pub(super) fn grouped_by<T, K: Clone + Eq + Hash, V>(
         }
     }
     groups
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn merged<T>(template: &str, merge: impl Fn(&[MemberText<'_>]) -> T) -> T {
+        let [one, two] = ["pg1", "pg10"].map(|member| template.replace('@', member));
+        merge(&[(&one, Some("pg1")), (&two, Some("pg10"))])
+    }
+
+    #[test]
+    fn a_message_names_all_members() {
+        assert_eq!(merged("fsync is off on @", common_message).0, "fsync is off on pg1 and pg10");
+        assert_eq!(merged("@ is down", common_message).0, "pg1 is down; the same applies to pg10");
+    }
+
+    #[test]
+    fn a_command_keeps_one_member() {
+        for (template, expected) in [
+            ("on @, run: sysctl -p", Some("on pg1 and pg10, run: sysctl -p")),
+            ("run patronictl reload demo @", Some("run patronictl reload demo pg1\ndo the same for pg10")),
+            ("restart Patroni on @", Some("restart Patroni on pg1\ndo the same for pg10, one member at a time")),
+            ("run patronictl failover --candidate @", None),
+        ] {
+            assert_eq!(merged(template, common_help).as_deref(), expected);
+        }
+    }
 }

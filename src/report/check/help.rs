@@ -4,9 +4,6 @@ use std::ops::Range;
 
 use crate::report::document::Document;
 
-/// A help of this length fits behind its title in 80 columns.
-const ONE_ROW: usize = 72;
-
 const PROGRAMS: [&str; 22] = [
     "chmod",
     "chown",
@@ -40,21 +37,37 @@ const PROSE: [&str; 29] = [
     "with",
 ];
 
-/// Adds one line of a help. If it needs several rows, each command gets a row of its own.
-pub(crate) fn add_help(out: &mut Document<'_>, mut title: &str, mut help: &str) {
-    if ONE_ROW < help.len() {
+/// A piece of a help that begins on a new row.
+pub(super) enum HelpPart<'a> {
+    Text(&'a str),
+    Command(&'a str),
+}
+
+/// Adds one line of a help. If it needs several rows of 80 columns, each command gets a row of its own.
+pub(crate) fn add_help(out: &mut Document<'_>, mut title: &str, help: &str) {
+    for part in parts(help, 80_usize.saturating_sub(out.titles.0 + out.titles.1)) {
+        match part {
+            HelpPart::Text(text) => out.field(std::mem::take(&mut title), text),
+            HelpPart::Command(command) => out.command(std::mem::take(&mut title), command),
+        }
+    }
+}
+
+/// A help that is wider than `columns`, split around its commands.
+pub(super) fn parts(mut help: &str, columns: usize) -> Vec<HelpPart<'_>> {
+    let mut parts = Vec::new();
+    if columns < help.len() {
         while let Some(command) = first_command(help) {
             let before = help[..command.start].trim_end();
             if !matches!(before, "" | "run" | "run:") {
-                out.field(std::mem::take(&mut title), before);
+                parts.push(HelpPart::Text(before));
             }
-            out.command(std::mem::take(&mut title), help[command.clone()].trim_matches('`'));
+            parts.push(HelpPart::Command(help[command.clone()].trim_matches('`')));
             help = help[command.end..].trim_start_matches([',', ';', '.', ' ']);
         }
     }
-    if !help.is_empty() {
-        out.field(title, help);
-    }
+    parts.extend((!help.is_empty()).then_some(HelpPart::Text(help)));
+    parts
 }
 
 /// The first command that is meant to be run. One of two words, or in parentheses, stays in its sentence.
@@ -96,7 +109,10 @@ fn command_end(words: &[(usize, &str)]) -> Option<usize> {
     let (start, word) = words[last];
     let word = word.trim_end_matches(|it| it == ',' || it == ';' && !is_sql);
     let word = word.strip_suffix('.').filter(|rest| rest.ends_with(char::is_alphanumeric)).unwrap_or(word);
-    (2 <= last || is_sql && 1 <= last).then_some(start + word.len())
+    // Keywords alone, as in "set it with ALTER ROLE", only mention a statement.
+    let is_whole =
+        if is_sql { words[..=last].iter().any(|(_, word)| word.contains(char::is_lowercase)) } else { 2 <= last };
+    is_whole.then_some(start + word.len())
 }
 
 /// The words with their offsets. A quoted text is part of one word; an apostrophe behind a letter is no quote.

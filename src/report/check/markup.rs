@@ -14,7 +14,7 @@ use crate::report::check::grouping::{FindingGroup, distinct, grouped, grouped_by
 use crate::report::check::list::{Entry, entries, file_name, is_file, keep_most_severe, place};
 use crate::report::check::summary::counts;
 use crate::report::document::markdown;
-use crate::report::terminal::{listed, printable};
+use crate::report::terminal::printable;
 use crate::rules::finding::Severity;
 
 /// A file with a test case for each finding, or one that passes; notes are no failures.
@@ -107,7 +107,7 @@ fn markdown_item(report: &Report<'_>, group: &FindingGroup<'_>) -> Value {
     let first = group.first();
     let places = group.findings.iter().filter_map(|finding| {
         let (file, begin, _) = place(report, finding.span()?);
-        Some(if is_file(&file) { format!("{file}:{}", begin.line) } else { file.into_owned() })
+        Some(if is_file(&file) || 1 < begin.line { format!("{file}:{}", begin.line) } else { file.into_owned() })
     });
     let mut details: Vec<String> = group.similar.iter().map(|message| format!("Also: {message}")).collect();
     details.extend(group.notes.iter().cloned());
@@ -118,7 +118,7 @@ fn markdown_item(report: &Report<'_>, group: &FindingGroup<'_>) -> Value {
         severity => first.severity.name(),
         code => first.code.clone(),
         message => printable(&group.message).into_owned(),
-        places => listed(&distinct(places)),
+        places => distinct(places).join(", "),
         details => printable(&details.join("\n")).into_owned(),
     }
 }

@@ -1,7 +1,7 @@
 //! Notes in a few rows, so that they do not bury the answer.
 
 use crate::report::check::grouping::{FindingGroup, distinct};
-use crate::report::check::help::first_command;
+use crate::report::check::help::{HelpPart, add_help, parts};
 use crate::report::check::known_bugs::KnownBugs;
 use crate::report::document::{Block, Cell, Document, Role};
 use crate::report::palette::Tone;
@@ -10,6 +10,7 @@ use crate::rules::finding::Severity;
 
 /// The column at which the text behind a code begins.
 const TEXT_COLUMN: usize = 10;
+const HELP_COLUMN: usize = TEXT_COLUMN + "help: ".len();
 /// So many codes fit into the row that counts the remaining notes.
 const MAX_CODES: usize = 7;
 
@@ -31,16 +32,23 @@ pub(super) fn add(notes: &[&FindingGroup<'_>], bugs: &[KnownBugs<'_>], room: usi
     }
     let (shown, others) = notes.split_at(shown);
     let mut list = Document::of_lines();
+    list.titles = (TEXT_COLUMN, HELP_COLUMN - TEXT_COLUMN);
     list.heading(0, "Optional (-v shows these notes in full)");
     for note in shown {
         add_row(&note.first().code, &note.message, &mut list);
-        let help = note.help.as_ref().map(|help| format!("help: {help}")).filter(|_| others.is_empty());
-        // A command must not be broken across rows.
-        if let Some(help) =
-            help.filter(|help| height(help) <= room && (height(help) == 1 || first_command(help).is_none()))
-        {
-            room -= height(&help);
-            add_row("", &help, &mut list);
+        // A help is never shown without the remarks that state its risks.
+        let help = note.help.iter().flat_map(|help| help.lines());
+        let remarks = note.similar.iter().chain(&note.notes);
+        let parts = help.clone().flat_map(|line| parts(line, 80 - HELP_COLUMN));
+        let help_rows = parts.map(|part| match part {
+            HelpPart::Text(text) => rows(HELP_COLUMN, HELP_COLUMN, text),
+            HelpPart::Command(command) => (HELP_COLUMN + command.len()).div_ceil(80),
+        });
+        let needed: usize = remarks.clone().map(height).chain(help_rows).sum();
+        if others.is_empty() && needed <= room {
+            room -= needed;
+            remarks.for_each(|remark| add_row("", remark, &mut list));
+            help.enumerate().for_each(|(index, line)| add_help(&mut list, if index == 0 { "help:" } else { "" }, line));
         }
     }
     if !others.is_empty() {

@@ -43,7 +43,8 @@ pub(super) fn add_headline(report: &Report<'_>, groups: &[FindingGroup<'_>], out
         (Headline::Undetermined, "Nothing was checked, because no rule could run on this input.".to_owned())
     } else {
         let new = if report.suppressed.iter().any(|it| it.by == By::Baseline) { "new " } else { "" };
-        (Headline::Ok, format!("No {new}problems found in {subject}."))
+        let caveat = if report.checked < report.unknown.len() { ", but most rules need more input" } else { "" };
+        (Headline::Ok, format!("No {new}problems found in {subject}{caveat}."))
     };
     let word = if report.coverage().is_complete() { word } else { Headline::Undetermined };
     out.verdict(word.cell(), &text);
@@ -87,8 +88,10 @@ pub(super) fn closing_lines(report: &Report<'_>, groups: &[FindingGroup<'_>], de
 }
 
 fn cluster_names(report: &Report<'_>) -> Option<String> {
-    match report.snapshot.clusters.as_slice() {
-        [] => None,
+    let clusters = report.snapshot.clusters.as_slice();
+    match clusters {
+        // Files say nothing about the state of their cluster.
+        _ if clusters.iter().all(|it| it.dcs.is_none() && it.rest.is_empty() && it.probes.is_empty()) => None,
         [only] if only.scope.is_empty() => Some("the cluster".to_owned()),
         [only] => Some(format!("cluster {}", only.scope)),
         several => Some(counted(several.len(), "cluster")),
@@ -189,7 +192,7 @@ fn inputs(report: &Report<'_>) -> String {
     let counts = [
         (files.len(), "configuration file"),
         (environments.count(), "environment file"),
-        (snapshot.access_files.len(), "client authentication file"),
+        (snapshot.access_files.len(), "pg_hba/pg_ident file"),
         (snapshot.containers.len(), "deployment file"),
         (read_from(ReadFrom::Dump), "DCS snapshot"),
         (read_from(ReadFrom::View(ViewKind::Config)) + snapshot.drafts.len(), "dynamic configuration"),

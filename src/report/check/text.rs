@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use crate::evidence::{ClusterSnapshot, DcsKind, RestAnswer};
-use crate::input::source_map::{Source, SourceId};
+use crate::input::source_map::SourceId;
 use crate::parse::tree::Span;
 use crate::report::check::grouping::{FindingGroup, distinct, grouped, grouped_by};
 use crate::report::check::help::add_help;
@@ -87,7 +87,7 @@ fn finding<'a>(report: &'a Report<'_>, detail: Detail, group: &FindingGroup<'a>)
 /// The excerpts of the first finding, and where the others are.
 fn add_locations<'a>(report: &'a Report<'_>, detail: Detail, group: &FindingGroup<'a>, out: &mut Document<'a>) {
     let sources = &report.snapshot.sources;
-    let raw_name = |id: SourceId| if detail == Detail::Full { None } else { name_of_raw_data(sources.get(id)) };
+    let raw_name = |id: SourceId| if detail == Detail::Full { None } else { name_of_raw_data(report, id) };
     let most = if detail == Detail::Full { usize::MAX } else { MAX_PLACES };
     let mut files = by_source(&group.first().labels);
     files.retain(|(source, _)| raw_name(*source).is_none());
@@ -110,12 +110,18 @@ fn add_locations<'a>(report: &'a Report<'_>, detail: Detail, group: &FindingGrou
 }
 
 /// What to call a text that Patroni wrote and nobody edits. `None` for a user's file, and for the YAML of `patronictl show-config`.
-fn name_of_raw_data(source: &Source) -> Option<String> {
+fn name_of_raw_data(report: &Report<'_>, id: SourceId) -> Option<String> {
+    let source = report.snapshot.sources.get(id);
     if let Some(request) = source.name.strip_prefix("rest:") {
         return Some(format!("REST response of {}", request.trim_end_matches("/patroni")));
     }
-    let key = source.name.strip_prefix("dcs:")?;
-    (!source.has_lines || source.text.trim_start().starts_with(['{', '['])).then(|| format!("DCS key {key}"))
+    let is_json = source.text.trim_start().starts_with(['{', '[']);
+    if let Some(key) = source.name.strip_prefix("dcs:") {
+        return (is_json || !source.has_lines).then(|| format!("DCS key {key}"));
+    }
+    // A saved GET /cluster or `patronictl list -f json`.
+    (is_json && ["\"members\":", "\"Member\":"].iter().any(|key| source.text.contains(key)))
+        .then(|| source.name.clone())
 }
 
 fn shortened(mut lines: Vec<String>, detail: Detail) -> Vec<String> {
@@ -340,6 +346,8 @@ mod tests {
     #[test]
     fn tells_findings_and_what_was_looked_at() {
         insta::assert_snapshot!(rendered(Look::new(false, Some(80)), Detail::Usual), @r#"
+            Found 1 error, 1 warning and 1 note in 2 configuration files.
+
             error[PTL107] key-in-wrong-section: synchronous_mode has no effect here
                ╭─[pg1/patroni.yml:3:3]
              2 │ postgresql:
@@ -354,24 +362,16 @@ mod tests {
 
             warning[PTL303] sync-names-unknown-member: /sync names pg9, which is not a
                 member
-               ╭─[dcs:/service/demo/sync:1:33]
-             1 │ {"leader":"pg1","sync_standby":"pg2,pg9","quorum":1}
-               ·                                 ───┬───
-               ·                                    ╰── pg9 has no member key
-               ╰────
-              This follows from PTL107.
-              Likely, not certain.
+              from: DCS key /service/demo/sync (pg9 has no member key)
+              This is a consequence of PTL107.
+              Confidence: medium. This may not apply to an unusual setup.
               more: patrolint explain PTL303
 
-            note[PTL410] cluster-paused: automatic failover is off: the cluster is paused
-              This may be intended.
-              more: patrolint explain PTL410
+            Optional (-v shows these notes in full)
+              PTL410  automatic failover is off: the cluster is paused
 
-            2 errors, 1 warning, 1 note in 2 configuration files (1 more allowed); 3 rules
-            checked, 1 not applicable, 3 could not be judged:
-              no REST answers of pg3 (PTL412, PTL413)
-              the PostgreSQL version (PTL414)
-            1 other file was not used; -v lists it.
+            Ran 3 rules. 1 other file was not used; -v lists it. 1 finding is suppressed.
+            Skipped 3 rules because input is missing; -v lists what they need.
             "#);
     }
 
@@ -380,8 +380,8 @@ mod tests {
         let quiet = rendered(Look::new(false, None), Detail::Brief);
         let usual = rendered(Look::new(false, None), Detail::Usual);
         let verbose = rendered(Look::new(false, None), Detail::Full);
-        assert!(usual.starts_with(&quiet) && verbose.starts_with(&quiet));
-        insta::assert_snapshot!(&verbose[quiet.len()..], @r#"
+        assert!(quiet.starts_with("error[") && usual.contains(&quiet));
+        insta::assert_snapshot!(&verbose[verbose.find("Read:").expect("the inputs")..], @r#"
             Read:
               pg1/patroni.yml: configuration of node pg1
               pg2/patroni.yml: configuration of node pg2
@@ -389,10 +389,11 @@ mod tests {
             Not used:
               a log: logs/pg1.log
 
-            Allowed:
+            Suppressed:
               pg1/patroni.yml:1:1: PTL120 scope-is-short: a demonstration (owner: the team, until 2027-03-31)
 
-            2 errors, 1 warning, 1 note in 2 configuration files (1 more allowed); 3 rules checked, 1 not applicable, 3 could not be judged:
+            Ran 3 rules. 1 rule did not apply. 1 finding is suppressed.
+            Skipped 3 rules because input is missing:
               no REST answers of pg3 (PTL412, PTL413)
               the PostgreSQL version (PTL414)
             "#);
@@ -417,6 +418,6 @@ mod tests {
         );
         let mut out = Vec::new();
         text::write(&document(&report, Detail::Usual), Look::new(false, None), &mut out).expect("writing to memory");
-        assert_eq!(String::from_utf8_lossy(&out), "Nothing found in 2 configuration files; 1 rule checked.\n");
+        assert_eq!(String::from_utf8_lossy(&out), "OK  No problems found in 2 configuration files.\n\nRan 1 rule.\n");
     }
 }

@@ -127,7 +127,7 @@ impl Text<'_> {
             let (code, slug, fixed_in, reference) = (&rule.code, &rule.slug, bug.fixed_in, &rule.reference);
             self.section(
                 "Known bug",
-                &[format!("{code} {slug}: {}, fixed in {fixed_in} ({reference})", affected(bug))],
+                &[format!("{code} {slug} affects {} and is fixed in {fixed_in} ({reference}).", affected(bug))],
             );
         }
         self.section("Impact", &words::impact(incident, explanation));
@@ -227,7 +227,11 @@ impl Text<'_> {
         // Of the lines beside the chain, what decides comes last.
         let mut skipped = 0..others.saturating_sub(room);
         let shown = incident.evidence.iter().filter(|line| is_of_chain(line) || skipped.next().is_none());
-        let lines: Vec<String> = shown.map(|line| self.quoted(line, !explanation.chain.is_empty())).collect();
+        let mut lines: Vec<String> = shown.map(|line| self.quoted(line, !explanation.chain.is_empty())).collect();
+        if self.detail != Detail::Full && USUAL_LINES + 1 < lines.len() {
+            let more = lines.split_off(USUAL_LINES).len();
+            lines.push(format!("-v shows {more} more lines."));
+        }
         self.section("Evidence", &lines);
     }
 

@@ -95,9 +95,9 @@ pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {
 
 /// A clause with a full stop, and with a capital unless it may begin with the name of a member or a setting.
 fn sentence(clause: &str) -> String {
-    const OPENINGS: [&str; 16] = [
-        "a", "add", "an", "check", "if", "no", "on", "remove", "run", "set", "start", "switch", "the", "there",
-        "upgrade", "wait",
+    const OPENINGS: [&str; 19] = [
+        "bring", "fail", "resume", "a", "add", "an", "check", "if", "no", "on", "remove", "run", "set", "start",
+        "switch", "the", "there", "upgrade", "wait",
     ];
     let mut text = clause.to_owned();
     if clause.split_once(' ').is_some_and(|(first, _)| OPENINGS.contains(&first)) {
@@ -243,7 +243,11 @@ pub fn remedies(
     let mut found: Vec<Advice> =
         own_causes(incident, explanation).flat_map(|cause| remedies_of(cause, incident, &quoted(scope))).collect();
     for way in incident.prediction.iter().flat_map(|prediction| &prediction.ways) {
-        found.push(Advice { text: sentence(&ways::what(way)), run: ways::command(&way.measure, scope, group) });
+        let sentences = std::iter::once(ways::instruction(way)).chain(ways::risks(way)).map(|text| sentence(&text));
+        found.push(Advice {
+            text: sentences.collect::<Vec<_>>().join(" "),
+            run: ways::command(&way.measure, scope, group),
+        });
     }
     let aimed = |text: String| with_group(&text, scope, group);
     let found = found.into_iter().map(|Advice { text, run }| Advice { text: aimed(text), run: run.map(aimed) });
@@ -523,8 +527,8 @@ pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
     let is_change = incident.winner.is_some() || incident.gate.is_some() || incident.is_requested();
     match seen {
         Some(link) if !is_change && explanation.is_ongoing => state(link),
-        Some(link) if !is_change => format!("This problem has ended: {}", state(link)),
-        Some(link) if link.is_ongoing && !is_race_first(incident) => format!("{} {}", change(incident), state(link)),
+        Some(link) if !is_change => format!("{} This problem has since ended.", state(link)),
+        Some(link) if link.is_ongoing && !is_race_first(incident) => format!("{} {}", state(link), change(incident)),
         _ => change(incident),
     }
 }
