@@ -13,7 +13,7 @@ fn words(command: &str, capture: &str) -> String {
 
 #[test]
 fn the_quorum_of_a_healthy_cluster_fits_15_rows() {
-    for capture in ["async-415-3n", "sync-415-3n", "sync-415-4n-nc2", "quorum-415-3n-nc1", "failsafe-415-healthy"] {
+    for capture in ["async-415-3n", "sync-415-3n", "sync-415-4n-nc2", "quorum-415-3n-nc1", "nofailover-415"] {
         let text = text("quorum", capture);
         assert!(text.starts_with("OK  ") && text.contains("Data loss") && !text.contains("What to do"), "{text}");
         assert!(text.lines().count() <= 15 && text.lines().all(|line| line.chars().count() <= 80), "{text}");
@@ -80,4 +80,15 @@ fn nobody_waits_for_a_leader_that_is_down_to_update_sync() {
 fn a_standby_that_commits_need_has_a_row_of_its_own() {
     let quorum = words("quorum --set postgresql.parameters.synchronous_standby_names=pg3", "async-415-3n");
     assert!(quorum.contains("pg2 writes continue pg3 commits can block"), "{quorum}");
+}
+
+#[test]
+fn tuning_is_no_repair_for_a_leader_that_is_down() {
+    let quorum = words("quorum --down pg1", "sync-415-3n");
+    assert!(quorum.contains("Wait for the promotion") && !quorum.contains("edit-config"), "{quorum}");
+}
+
+#[test]
+fn a_masked_value_in_a_command_is_pointed_out() {
+    assert!(words("diff -p extension.key=1", "sync-415-3n").contains("Replace *** with the real value."));
 }

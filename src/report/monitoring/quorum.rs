@@ -76,7 +76,9 @@ pub fn service(report: &QuorumReport<'_>) -> Service {
 
 fn summary(report: &QuorumReport<'_>) -> String {
     let situation = &report.situation;
-    let is_lossy =
-        situation.mode == Mode::Asynchronous && !situation.config.standby_cluster && report.missing.is_empty();
+    let is_lossy = situation.mode == Mode::Asynchronous
+        && !situation.config.standby_cluster
+        && report.missing.is_empty()
+        && report.tolerance().is_some_and(|it| it.commits < Some(1));
     format!("the cluster {}{}", verdict::predicate(report).1, if is_lossy { "; a failover can lose data" } else { "" })
 }

@@ -5,6 +5,7 @@ use crate::decision::prediction::measure::Measure;
 use crate::decision::quorum::QuorumReport;
 use crate::decision::quorum::advice::Advice;
 use crate::decision::quorum::margins::Property;
+use crate::model::config::global::SupposedSetting;
 use crate::parse::citus_command::with_group;
 use crate::parse::shell::quoted;
 use crate::report::document::Document;
@@ -44,7 +45,10 @@ pub fn add_optional(report: &QuorumReport<'_>, is_healthy: bool, detail: Detail,
     }
     let shown = if detail == Detail::Full { usize::MAX } else { 1 };
     for advice in report.advice().iter().filter(|it| is_healthy || !is_repair(report, it)).take(shown) {
-        add_one("Optional", &worded(report, advice), out);
+        // In a healthy cluster, the tag nofailover is a decision that was already made.
+        if detail == Detail::Full || !matches!(advice, Advice::Widen { measure: Measure::Free(..), .. }) {
+            add_one("Optional", &worded(report, advice), out);
+        }
     }
 }
 
@@ -62,6 +66,11 @@ fn add_one(title: &str, suggestion: &Suggestion, out: &mut Document<'_>) {
 /// Whether the advice addresses what is wrong, as opposed to making a sound part stronger.
 fn is_repair(report: &QuorumReport<'_>, advice: &Advice) -> bool {
     let Advice::Widen { measure, effects } = advice else { return true };
+    // No setting helps while the leader itself is in trouble, except that a paused Patroni repairs nothing.
+    if report.ailment.is_some() && matches!(measure, Measure::Set(setting) if *setting != SupposedSetting::Pause(false))
+    {
+        return false;
+    }
     let mut gains = effects.iter().filter(|it| it.property != Property::Commits && it.before < it.after);
     matches!(measure, Measure::BringBack(_))
         || gains.any(|it| it.before < Some(1) || report.is_too_weak() == Some(true))

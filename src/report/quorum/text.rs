@@ -13,7 +13,7 @@ use crate::report::words::prediction::outcomes;
 use crate::report::words::quorum as words;
 
 /// The rules whose findings say what the reasons and the repairs of this report say.
-const RESTATED_RULES: [&str; 4] = ["PTL306", "PTL405", "PTL409", "PTL453"];
+const RESTATED_RULES: [&str; 5] = ["PTL306", "PTL401", "PTL405", "PTL409", "PTL453"];
 
 /// The report for people.
 pub fn document(report: &QuorumReport<'_>, detail: Detail) -> Document<'static> {

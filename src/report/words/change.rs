@@ -210,7 +210,8 @@ pub fn step(step: &Step, scope: &str, edit: Option<&str>) -> (String, Option<Str
     match step {
         Step::EditDynamic => {
             let command = format!("patronictl edit-config {scope} {}", edit.unwrap_or_default()).trim_end().to_owned();
-            ("Change the dynamic configuration.".to_owned(), Some(command))
+            let masked = if command.contains("***") { " Replace *** with the real value." } else { "" };
+            (format!("Change the dynamic configuration.{masked}"), Some(command))
         }
         Step::Reload(nodes) => (
             format!("Install the new configuration on {}, then reload Patroni.", nodes.join(", ")),

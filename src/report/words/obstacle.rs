@@ -80,13 +80,13 @@ pub fn obstacle(obstacle: &Obstacle) -> Objection {
 
 /// That the cluster has left a saved plan.
 pub fn deviation(Progress { total, done, differences, .. }: &Progress) -> Objection {
-    let place = if *done == 0 { "Before step 1".to_owned() } else { format!("After step {done}") };
+    let place = if *done == 0 { "before step 1".to_owned() } else { format!("after step {done}") };
     let objection = Objection::new(
         "the cluster is not in a state that the plan expects",
         "If a step is still running, wait for it and check again. Otherwise correct the difference, or make a new plan.",
     );
     let differences: Vec<String> = differences.iter().map(|(condition, found)| mismatch(condition, found)).collect();
-    objection.with(format!("\"{place} of {total}\" is the closest match, but {}.", differences.join(", and ")))
+    objection.with(format!("The closest match is the state {place} of {total}, but {}.", differences.join(", and ")))
 }
 
 fn unready(condition: &Condition, found: &str) -> Objection {
