@@ -426,7 +426,8 @@ fn a_key_with_too_many_values_hides_nothing_of_the_others() {
 #[test]
 fn names_are_data() {
     let long = "x".repeat(100_000);
-    for (number, odd) in ["..", "a\nOK", "a\u{1b}[31m", "a\u{202e}b", "a\0b", "a/b", " ", &long].into_iter().enumerate()
+    for (number, odd) in
+        ["..", "a\nFORGED", "a\u{1b}[31m", "a\u{202e}b", "a\0b", "a/b", " ", &long].into_iter().enumerate()
     {
         let path = dump(&format!("names-{number}"), &keys(&["pg1", odd, "pg3"], &json!({})));
         for command in [
@@ -440,7 +441,7 @@ fn names_are_data() {
             let (code, text) = run(command, &path);
             assert!((0..=3).contains(&code), "{command:?} {odd:?}: {text}");
             assert!(!text.contains(['\u{1b}', '\u{202e}', '\0']), "{command:?} {odd:?}: {text}");
-            assert!(!text.lines().any(|line| line.starts_with("OK")), "{command:?} {odd:?}: {text}");
+            assert!(!text.lines().any(|line| line.starts_with("FORGED")), "{command:?} {odd:?}: {text}");
         }
     }
 }

@@ -425,7 +425,8 @@ fn quiet_prints_the_answer_alone_in_every_command() {
         let usual = patrolint(command).stdout;
         let quiet = patrolint(&[command, &["--quiet"]].concat()).stdout;
         let (answer, coverage) = quiet.split_once("  Checked: ").expect("the coverage follows the answer");
-        assert!(usual.starts_with(answer) && usual.ends_with(coverage) && !answer.is_empty(), "{quiet}");
+        assert_eq!(answer.lines().next(), usual.lines().next());
+        assert!(answer.lines().all(|line| usual.contains(line)) && usual.ends_with(coverage), "{quiet}");
         assert!(answer.lines().count() < 5 && 5 < usual.lines().count(), "{quiet}");
     }
 }

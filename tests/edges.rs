@@ -347,8 +347,8 @@ fn an_overlap_names_up_to_eight() {
             other => panic!("{other:?}"),
         }
     };
-    let eight = "1 of pg02, pg03, pg04, pg05, pg06, pg07, pg08, pg09 acknowledge a commit, 8 of them elect; 1 + 8 > 8: \
-                 at least one is in both";
+    let eight = "A commit reaches 1 of pg02, pg03, pg04, pg05, pg06, pg07, pg08, pg09, and a promotion involves 8 of them. \
+                 Because 1 + 8 > 8, at least one member is in both groups.";
     assert_eq!(overlap(8), eight);
     let nine = "A commit reaches 1 of the 9 standbys in /sync, and a promotion involves 9 of them. Because 1 + 9 > 9, at least one member is in both groups.";
     assert_eq!(overlap(9), nine);

@@ -529,11 +529,11 @@ fn a_change_of_a_live_cluster_is_told_as_of_its_capture() {
         assert_ne!(online["changes"], json!([]));
     }
     // The DCS by itself will do, and no node's configuration is needed.
-    let (code, stdout, stderr) = run(&["diff", "--dcs", &url, "--scope", "demo", "-s", "ttl=25"]);
+    let (code, stdout, stderr) = run(&["diff", "-v", "--dcs", &url, "--scope", "demo", "-s", "ttl=25"]);
     assert_eq!((code, stderr.as_str()), (0, ""), "{stdout}");
     assert!(
         stdout.starts_with("1 CHANGE  ")
-            && stdout.contains("; 1 live\n")
+            && stdout.contains("Takes effect in the next HA loop")
             && stdout.contains("the live cluster → edit-config -s ttl=25"),
         "{stdout}"
     );

@@ -158,7 +158,7 @@ fn a_failed_watchdog_and_a_silent_api_take_the_vote() {
     };
     let text = r#"{"state":"running","role":"replica","xlog":{"received_location":1000,"replayed_location":1000},"timeline":1,"watchdog_failed":true}"#;
     let failed = RestAnswer::Answered { source: NOWHERE, json: json::parse(NOWHERE, text).ok() };
-    check(failed, "is a voter, but cannot vote: its watchdog is required and failed");
+    check(failed, "is a voter, but cannot vote: its watchdog is required but has failed");
     let silent = RestAnswer::Unreachable { reason: "timed out".to_owned() };
     check(silent, "is a voter, but cannot vote: its REST API does not respond (timed out)");
 }

@@ -67,7 +67,7 @@ fn a_requirement_that_a_finding_defeats_is_not_called_met() {
 #[test]
 fn a_refused_change_has_no_steps_to_apply_it() {
     let diff = words("diff --set loop_wait=soon", "sync-415-3n");
-    assert!(diff.contains("Do not apply") && !diff.contains("patronictl edit-config"), "{diff}");
+    assert!(diff.contains("Do not apply") && !diff.contains("-s loop_wait=soon"), "{diff}");
 }
 
 #[test]

@@ -300,7 +300,8 @@ fn a_cluster_is_one_screen() {
         ["pg3", "replica", "nofailover"],
         ["pg3", "replica", "~28000 MiB"],
         ["Paused", "yes", ""],
-        ["run", "patronictl version demo", ""],
+        ["Missing", "Patroni version", ""],
+        ["patronictl version demo", "", ""],
     ] {
         assert!(text.lines().any(|line| row.iter().all(|part| line.contains(part))), "{row:?}: {text}");
     }

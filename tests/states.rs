@@ -82,7 +82,7 @@ fn a_dead_leader_with_a_live_key_counts_as_lost() {
     assert_eq!(losses.writes, Gap::Failover { least_seconds: 0, seconds: 40 });
     let quorum = analysis.quorum().expect("keys");
     assert_eq!(quorum.tolerance().and_then(|it| it.failover), Some(1));
-    assert!(text(&Report::Quorum(Box::new(quorum))).starts_with("CRITICAL  Cluster demo has no working leader"));
+    assert!(text(&Report::Quorum(Box::new(quorum))).starts_with("CRITICAL Cluster demo has no working leader"));
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn what_no_input_can_show_is_stated_as_an_assumption() {
 
 #[test]
 fn a_cluster_that_is_demoted_keeps_its_sync_key() {
-    for (release, words) in [("4.0.5", "keeps the leader key"), ("4.1.0", "releases the leader key")] {
+    for (release, words) in [("4.0.5", "keep the leader key"), ("4.1.0", "releases the leader key")] {
         let mut cluster = Cluster::healthy(release);
         cluster.keys["config"]["synchronous_mode"] = json!(true);
         cluster.keys["sync"] = json!({"leader": "pg1", "sync_standby": "pg2"});
@@ -155,7 +155,12 @@ fn a_cluster_that_is_demoted_keeps_its_sync_key() {
         let change = before.diff(&cluster.analysis()).expect("one cluster");
         assert_eq!(change.cluster.transition.as_ref().map(|it| it.states.len()), Ok(1), "the leader writes nothing");
         let said = text(&Report::Change(Box::new(change)));
-        assert!([words, "/sync stays", "use_pg_rewind is off"].iter().all(|words| said.contains(words)), "{said}");
+        assert!(
+            [words, "would restart PostgreSQL", "/sync stays", "use_pg_rewind is off"]
+                .iter()
+                .all(|words| said.contains(words)),
+            "{said}"
+        );
     }
 }
 

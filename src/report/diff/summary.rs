@@ -1,7 +1,7 @@
 //! The headline of a configuration change, and its consequences.
 
 use crate::decision::change::cluster::Standing;
-use crate::decision::change::consequences::Consequence;
+use crate::decision::change::consequences::{Consequence, Turned};
 use crate::decision::change::{Effect, Remark};
 use crate::decision::quorum::margins::Property;
 use crate::report::diff::{Report, Row, grouped};
@@ -83,10 +83,14 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
     if rows_with(|it| matches!(it, Effect::Standbys(_))) > 0 {
         sentences.push("Patroni would reload or restart the standbys.".to_owned());
     }
+    if report.cluster.consequences().contains(&Consequence::StandbyCluster(Turned::On)) {
+        sentences.push("Patroni would restart PostgreSQL on the leader.".to_owned());
+    }
+    if rows.iter().any(|row| matches!(row.change.remark, Some(Remark::ContextUnknown | Remark::RestartIn(_)))) {
+        sentences.push("Some values may take effect only after a PostgreSQL restart.".to_owned());
+    }
     if sentences.is_empty() && rows_with(|it| *it == Effect::Live) > 0 {
-        let is_unsure =
-            rows.iter().any(|row| matches!(row.change.remark, Some(Remark::ContextUnknown | Remark::RestartIn(_))));
-        sentences.push(if is_unsure { "A restart may be needed." } else { "No restart is needed." }.to_owned());
+        sentences.push("No restart is needed.".to_owned());
     }
     match rows_with(|it| matches!(it, Effect::Bootstrap | Effect::Nothing(_))) {
         _ if rows.is_empty() => sentences.push("The compared settings are the same.".to_owned()),

@@ -99,9 +99,9 @@ pub fn data_loss(report: &QuorumReport<'_>) -> Option<String> {
     let situation = &report.situation;
     let config = situation.config;
     let margins = report.margins.as_ref().filter(|_| !config.standby_cluster)?;
-    let exposed = margins.names_of(margins.outcomes().fold(0, |all, (_, it)| all | it.may_lack_commit));
+    let lacking = margins.names_of(margins.outcomes().fold(0, |all, (_, it)| all | it.may_lack_commit));
     let furthest =
-        Behind::of(situation, exposed.clone()).into_iter().filter(|it| it.bytes > 0).max_by_key(|it| it.bytes);
+        Behind::of(situation, lacking.clone()).into_iter().filter(|it| it.bytes > 0).max_by_key(|it| it.bytes);
     let lag = furthest.map(|it| format!(" {} is {} behind.", it.name, wal_size(it.bytes))).unwrap_or_default();
     Some(if let Some(finding) = report.warnings().find(|it| it.guarantee == Guarantee::NoDataLoss) {
         format!("Possible, because of {}.{lag}", finding.code)
@@ -113,8 +113,8 @@ pub fn data_loss(report: &QuorumReport<'_>) -> Option<String> {
             limit.loop_wait_seconds,
             config.ttl_seconds
         )
-    } else if !exposed.is_empty() {
-        format!("Possible, because {} could be promoted without the latest commits.{lag}", any_of(&exposed))
+    } else if !lacking.is_empty() {
+        format!("Possible, because {} could be promoted without the latest commits.{lag}", any_of(&lacking))
     } else if !report.commits.behind().is_empty() {
         format!("None, unless the quorum has shrunk since {} fell behind (PTL335).", listed(report.commits.behind()))
     } else if margins.outcome(margins.leader()).winners == 0 {
