@@ -31,10 +31,10 @@ const PROGRAMS: [&str; 22] = [
 const STATEMENTS: [&str; 7] = ["ALTER", "CREATE", "DROP", "GRANT", "REINDEX", "SELECT", "VACUUM"];
 
 /// With these words, the sentence goes on behind a command.
-const PROSE: [&str; 29] = [
+const PROSE: [&str; 30] = [
     "after", "again", "against", "and", "as", "at", "because", "before", "but", "first", "for", "from", "if", "in",
-    "now", "on", "once", "or", "shows", "so", "that", "then", "there", "to", "unless", "until", "when", "which",
-    "with",
+    "now", "on", "once", "only", "or", "shows", "so", "that", "then", "there", "to", "unless", "until", "when",
+    "which", "with",
 ];
 
 /// A piece of a help that begins on a new row.
@@ -118,8 +118,12 @@ fn command_end(words: &[(usize, &str)]) -> Option<usize> {
 /// The words with their offsets. A quoted text is part of one word; an apostrophe behind a letter is no quote.
 fn shell_words(text: &str) -> Vec<(usize, &str)> {
     let (mut words, mut start, mut quote, mut previous) = (Vec::new(), 0, None, ' ');
+    let mut substitutions = 0;
     for (at, character) in text.char_indices() {
         match (quote, character) {
+            // Quotes start anew within $(…).
+            (_, '(') if previous == '$' && quote != Some('\'') || 0 < substitutions => substitutions += 1,
+            _ if 0 < substitutions => substitutions -= usize::from(character == ')'),
             (Some(open), _) if open == character => quote = None,
             (None, '\'' | '"' | '`') if !previous.is_alphanumeric() && previous != '\\' => quote = Some(character),
             (None, ' ') => {
@@ -145,6 +149,7 @@ mod tests {
             ("as Patroni's user, run ", "patronictl reload 'a, and b' pg1", " on the leader"),
             ("on pg1, run: ", "ALTER SYSTEM SET fsync = on; SELECT pg_reload_conf();", " it takes effect at once"),
             ("run ", "SELECT a, b FROM c", " on pg1"),
+            ("run ", r#"etcdctl compact "$(awk '/"Revision"/ {print $3; exit}')""#, ", then wait"),
             ("run ", "patrolint check .", ""),
         ] {
             let help = [before, command, after].concat();
