@@ -407,7 +407,7 @@ fn a_format_is_written_or_refused() {
     let all = ["predict", "crash", "--patroni-version", "all", HEALTHY, "--format"];
     let refused = |format: &str| {
         let run = patrolint(&[&all[..], &[format]].concat());
-        let message = format!("error: a prediction for every release cannot be written as {format}\n");
+        let message = format!("error: a prediction for every version cannot be written as {format}\n");
         assert!(run.stderr.starts_with(&message) && run.stderr.contains("\nhelp: "), "{}", run.stderr);
         (run.code, run.stdout.is_empty())
     };

@@ -255,7 +255,7 @@ fn bounds(taken: &Taken) -> impl Iterator<Item = String> {
     let of_all = taken.asked.len();
     missing.into_iter().map(move |(bound, count)| {
         format!(
-            "{count} answers of {of_all} members were not read, because the bound is {bound}; \
+            "{count} answers of {of_all} members were not read, because the limit is {bound}; \
              without an answer a member is judged by the DCS alone"
         )
     })

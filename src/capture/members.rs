@@ -224,9 +224,9 @@ mod tests {
         check(Limits::default(), &[keyless, keyless]);
         check(
             Limits { members: 1, ..Limits::default() },
-            &[keyless, "it was not read, because the bound is 1 members"],
+            &[keyless, "it was not read, because the limit is 1 members"],
         );
-        let late = "it was not read, because the bound is 0 s for all";
+        let late = "it was not read, because the limit is 0 s for all";
         check(Limits { rest_api: Duration::ZERO, ..Limits::default() }, &[late, late]);
     }
 }

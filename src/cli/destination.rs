@@ -2,13 +2,13 @@
 
 use std::ffi::OsStr;
 use std::path::Path;
+use std::str::FromStr;
 
 use clap::builder::{StringValueParser, TypedValueParser};
 use clap::{Arg, Command};
 
 use crate::cli::Failure;
-use crate::cli::output_options::OutputFormat;
-use crate::report::format::Format;
+use crate::report::format::{Format, UnknownFormat};
 
 /// `.xml` is missing because it could be JUnit or Checkstyle.
 const EXTENSIONS: [(&[&str], Format); 10] = [
@@ -26,6 +26,33 @@ const EXTENSIONS: [(&[&str], Format); 10] = [
 
 /// Other extensions under which nobody expects plain text.
 const MISLEADING_EXTENSIONS: [&str; 4] = ["xml", "pdf", "csv", "png"];
+
+/// A format that the command line offers. The library's [`Format`] is closed, so later formats are added here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OutputFormat {
+    Library(Format),
+    Concise,
+}
+
+impl OutputFormat {
+    pub const CONCISE: &str = "concise";
+
+    /// The format whose exit codes and failures it has.
+    pub fn base(self) -> Format {
+        match self {
+            Self::Library(format) => format,
+            Self::Concise => Format::Text,
+        }
+    }
+}
+
+impl FromStr for OutputFormat {
+    type Err = UnknownFormat;
+
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
+        if name.eq_ignore_ascii_case(Self::CONCISE) { Ok(Self::Concise) } else { name.parse().map(Self::Library) }
+    }
+}
 
 /// Where a report goes, and in which format.
 #[derive(Clone, Debug)]

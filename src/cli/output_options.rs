@@ -2,20 +2,19 @@
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
-use std::str::FromStr;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args, ValueEnum};
 use serde_json::Value;
 
-use crate::cli::destination::{Destination, DestinationParser};
+use crate::cli::destination::{Destination, DestinationParser, OutputFormat};
 use crate::cli::files::{replace, replace_with};
 use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
 use crate::report::check::concise;
 use crate::report::covered::CoveredReport;
-use crate::report::format::{Format, Report, UnknownFormat, write_failure};
+use crate::report::format::{Format, Report, write_failure};
 use crate::report::monitoring::{self, Labels, Service, State};
 use crate::report::schema_v1;
 use crate::report::status::Status;
@@ -51,33 +50,6 @@ pub struct OutputOptions {
 
     #[command(flatten)]
     color: ColorOption,
-}
-
-/// A format that the command line offers. The library's [`Format`] is closed, so later formats are added here.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum OutputFormat {
-    Library(Format),
-    Concise,
-}
-
-impl OutputFormat {
-    const CONCISE: &str = "concise";
-
-    /// The format whose exit codes and failures it has.
-    fn base(self) -> Format {
-        match self {
-            Self::Library(format) => format,
-            Self::Concise => Format::Text,
-        }
-    }
-}
-
-impl FromStr for OutputFormat {
-    type Err = UnknownFormat;
-
-    fn from_str(name: &str) -> Result<Self, Self::Err> {
-        if name.eq_ignore_ascii_case(Self::CONCISE) { Ok(Self::Concise) } else { name.parse().map(Self::Library) }
-    }
 }
 
 /// How much of a report people want to read.

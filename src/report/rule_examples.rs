@@ -86,7 +86,8 @@ fn printed_finding(registry: &Registry, rule: &Rule, example: &Example, look: Lo
     let settings = example.settings(&mut snapshot).ok()?;
     let mut report = check::judged(&snapshot, registry, example.given, &settings);
     let mut finding = report.findings.drain(..).find(|finding| finding.code == rule.code())?;
-    // Otherwise a known bug would only be counted.
+    // Otherwise a known bug or a note would get only one line.
+    report.shows_notes = true;
     finding.latent_in = None;
     report.findings.push(finding);
     let look = Look::new(false, look.width.map(|width| width.saturating_sub(CODE_INDENT)));

@@ -137,7 +137,7 @@ pub enum OnlineError {
     #[error("{0}")]
     Settings(String),
     /// An answer was not read, because all answers together have reached a bound.
-    #[error("it was not read, because the bound is {0}")]
+    #[error("it was not read, because the limit is {0}")]
     Bound(String),
     /// A server does not answer, or not as it should.
     #[error("{endpoint}: {reason}")]
