@@ -377,6 +377,7 @@ fn a_cluster_without_a_leader_has_ways_out() {
     let ways =
         ["Bring pg1 back", "Bring pg3 back", "patronictl failover demo --candidate pg4", "-s synchronous_mode=false"];
     ways.iter().for_each(|way| assert!(run.text.contains(way), "{way}: {}", run.text));
+    assert!(!run.text.contains("patrolint predict crash"), "{}", run.text);
     let quorum = patrolint("no-leader", &["quorum", "--require", "0", "dump.txt", "pg4.json", "pg5.json"]);
     assert_eq!((quorum.code, &quorum.document["requirement"]["met"]), (1, &Value::from(false)), "{}", quorum.text);
     ways.iter().for_each(|way| assert!(quorum.text.contains(way), "{way}: {}", quorum.text));

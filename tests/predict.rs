@@ -616,5 +616,6 @@ fn an_address_that_leads_to_another_member_is_named() {
     let request = ["predict", "switchover", "--leader", "pg2", "--candidate", "pg1"];
     let (code, stdout, _) = patrolint(&[&request[..], &["fixtures/field/answer-of-another-member"]].concat());
     assert_eq!(code, 1);
-    assert!(stdout.contains("http://10.20.0.99:8008/patroni, the api_url of pg1, is answered by pg2"), "{stdout}");
+    assert!(stdout.contains("The api_url of pg1 (http://10.20.0.99:8008/patroni) points to pg2"), "{stdout}");
+    assert!(stdout.contains("pg2 queries the wrong server") && !stdout.contains("behind the leader"), "{stdout}");
 }

@@ -3,7 +3,7 @@
 use crate::decision::api::Kind;
 use crate::decision::prediction::{Prediction, Question, Verdict};
 use crate::report::monitoring::{Labels, Metric, Service, State, command_label};
-use crate::report::words::{consequence, coverage, event, losses, prediction as words, reason};
+use crate::report::words::{consequence, coverage, event, losses, prediction as words};
 
 /// The labels of the series of one question.
 pub fn labels(question: &Question) -> Labels {
@@ -40,7 +40,7 @@ pub fn service(prediction: &Prediction) -> Service {
         Verdict::Depends => State::Unknown,
     };
     let winners = &prediction.evaluation.winners;
-    let reasons = if prediction.verdict == Verdict::Refused { reason::refusal(prediction) } else { Vec::new() };
+    let reasons = if prediction.verdict == Verdict::Refused { consequence::reasons(prediction) } else { Vec::new() };
     let metric = |name, help, value| Metric {
         name,
         help,

@@ -6,6 +6,7 @@ use crate::decision::prediction::open::{Assumption, Dependency};
 use crate::decision::prediction::remarks::Remark;
 use crate::decision::prediction::{GateVerdict, LogLine, Prediction, Question, Verdict};
 use crate::input::source_map::one_line;
+use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::citus_command::with_group;
 use crate::report::document::Document;
 use crate::report::headline::Headline;
@@ -75,13 +76,23 @@ impl Text<'_> {
             self.remarks(&reasons);
         }
         self.assumptions();
-        add_warnings(warnings, &mut self.out);
+        let warnings: Vec<_> = warnings.into_iter().map(|it| self.without_circular_help(it)).collect();
+        add_warnings(&warnings, &mut self.out);
         options::add(prediction, &mut self.out);
         if self.verbose {
             stages::add(prediction, &mut self.out);
             self.out.gap();
             self.out.fields("Evidence", &words::seen(&prediction.seen));
         }
+    }
+
+    /// Some findings only send the reader to the answer that they are part of.
+    fn without_circular_help(&self, finding: &VoidedGuarantee) -> VoidedGuarantee {
+        let mut finding = finding.clone();
+        if matches!(self.prediction.question, Question::Crash { .. }) {
+            finding.help.take_if(|help| help.trim_end().ends_with("patrolint predict crash"));
+        }
+        finding
     }
 
     fn dependencies(&mut self) {
@@ -110,7 +121,7 @@ impl Text<'_> {
 
     fn reasons(&self) -> Vec<String> {
         let prediction = self.prediction;
-        let mut reasons = reason::refusal(prediction);
+        let mut reasons = consequence::reasons(prediction);
         if prediction.verdict == Verdict::Accepted && consequence::blocks_commits(prediction) {
             let strict = ", and synchronous_mode_strict forbids commits without them";
             let strict = if prediction.config.synchronous_mode_strict { strict } else { "" };

@@ -9,10 +9,12 @@ use crate::decision::prediction::event::Event;
 use crate::decision::prediction::remarks::Remark;
 use crate::decision::prediction::shutdown::{LockIsFree, ShutdownReport};
 use crate::decision::prediction::{Gate, Prediction, Question, Verdict, Via, Why};
+use crate::decision::step::Step;
 use crate::report::headline::Headline;
 use crate::report::terminal::{any_of, listed};
 use crate::report::words::phrase::agreeing;
-use crate::report::words::reason::refusing_stage;
+use crate::report::words::reason::{refusal, refusing_stage};
+use crate::report::words::step::explain;
 use crate::report::words::{event, gate, losses, prediction as words};
 
 /// The verdict word.
@@ -117,6 +119,22 @@ fn running_leader(prediction: &Prediction) -> Option<&str> {
         return None;
     }
     prediction.leader.as_deref()
+}
+
+/// Why it is refused, in sentences. A lag that was read from the wrong server is blamed on the address.
+pub fn reasons(prediction: &Prediction) -> Vec<String> {
+    let mut reasons = refusal(prediction);
+    let Some(Why::Leader(leader)) = refusing_stage(prediction).map(|stage| &stage.why) else { return reasons };
+    for step in &leader.lead().steps {
+        let Step::Lagging { member: lagging, .. } = step else { continue };
+        let is_misled = |remark: &&Remark| matches!(remark, Remark::Misled { member, .. } if member == lagging);
+        if let Some(remark) = prediction.remarks.iter().find(is_misled) {
+            reasons.retain(|reason| !reason.starts_with(&explain(step)));
+            reasons.push(format!("{} queries the wrong server, so {lagging} appears to be lagging.", leader.node));
+            reasons.push(words::remark(remark));
+        }
+    }
+    reasons
 }
 
 /// How long clients cannot write, behind the title "Downtime".
