@@ -7,7 +7,7 @@ use crate::evidence::coverage::GapKind;
 use crate::report::covered::CoveredReport;
 use crate::report::format::{Chapter, Report};
 use crate::report::summary::Summary;
-use crate::report::{diagnosis, overview, prediction};
+use crate::report::{check, diagnosis, overview, prediction};
 
 /// What `patrolint report` shows: the cluster, its incidents, its findings, a switchover, a crash of the leader, and its margins.
 ///
@@ -76,7 +76,11 @@ impl Survey {
         let incidents =
             self.diagnosis.clone().map(|it| chapter("diagnose", "Incidents", Ok(Report::Diagnosis(Box::new(it)))));
         let Some(analysis) = &self.analysis else { return Report::Chapters(incidents.into_iter().collect()) };
-        let mut chapters = vec![chapter("check", "Findings", Ok(Report::Findings(analysis.check())))];
+        let mut chapters = vec![chapter(
+            "check",
+            "Findings",
+            Ok(Report::Findings(check::Report { shows_notes: true, ..analysis.check() })),
+        )];
         let clusters: Vec<_> = analysis.overview().into_iter().filter(|cluster| !cluster.members.is_empty()).collect();
         if !clusters.is_empty() {
             let predicted =

@@ -88,3 +88,17 @@ fn what_the_verdict_hangs_on_is_shown_by_default() {
         assert!(unwrapped(&text).contains(part), "{text}");
     }
 }
+
+#[test]
+fn blocked_commits_fail_a_script_and_a_monitor() {
+    let line = "predict crash pg2 pg3 --set synchronous_mode_strict=true fixtures/captured/sync-415-3n";
+    for (format, code) in [("text", 1), ("nagios", 2)] {
+        finish(program(&line.split(' ').collect::<Vec<_>>()).args(["--format", format])).exits(code);
+    }
+}
+
+#[test]
+fn nobody_is_told_to_wait_for_a_dead_leader() {
+    let text = unwrapped(&predict("crash --down pg1 --down pg2", "sync-415-3n"));
+    assert!(text.contains("1 Bring pg2 back") && !text.contains("Wait until /sync"), "{text}");
+}

@@ -362,3 +362,16 @@ fn keys_alone_do_not_show_that_a_cluster_is_running() {
     assert_eq!(headline("paused-415"), "Cluster demo is running, but it has no automatic failover.");
     assert_eq!(headline("paused-415/dcs"), "Cluster demo has no automatic failover.");
 }
+
+#[test]
+fn a_fix_comes_with_its_risk_in_every_command() {
+    for command in ["status", "check", "plan reboot pg1", "predict restart", "report -q"] {
+        let text = run(&format!("{command} {HAZARDS}")).stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(text.contains("RESET shared_preload_libraries;") && text.contains("removes the whole list"), "{text}");
+    }
+}
+
+#[test]
+fn logs_lead_to_diagnose() {
+    assert!(run("status fixtures/faults/etcd-stopped/pg1-patroni.log").stdout.contains("patrolint diagnose"));
+}

@@ -7,6 +7,7 @@ use crate::cli::check::CheckedOptions;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
 use crate::cli::{Exit, Failure};
 use crate::evidence::WholeLogs;
+use crate::input::offline::Entries;
 use crate::rules::causes::pages::CausePages;
 use crate::survey::Survey;
 
@@ -24,7 +25,10 @@ pub struct Arguments {
 
 /// Answers every question that needs no argument.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
-    let (input, judge) = (&arguments.checked.input, arguments.checked.judge(None)?);
+    let judge = arguments.checked.judge(None)?;
+    let mut input = arguments.checked.selected(&judge, None);
+    // A `.gitignore` usually excludes logs, which the diagnosis needs.
+    input.selection.entries = Entries::All;
     let files = input.files()?;
     let diagnosis = Analysis::diagnose_with(
         WholeLogs::default(),

@@ -69,6 +69,8 @@ pub struct VoidedGuarantee {
     pub message: String,
     /// The help of the finding.
     pub help: Option<String>,
+    /// The notes of the finding, which can state the risk of its help.
+    pub(crate) notes: Vec<String>,
     /// Whether the finding is an error. A warning on a restart means that the member may not start, and an error that it does not.
     pub is_error: bool,
     /// Whether the finding is about the present state of a process, which a restart can change.

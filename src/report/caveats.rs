@@ -1,4 +1,4 @@
-//! What `quorum` and `plan` lack or take for granted.
+//! What `predict`, `quorum` and `plan` lack or take for granted.
 
 use crate::decision::prediction::open::{Assumption, Missing};
 use crate::decision::prediction::seen::Seen;

@@ -21,6 +21,7 @@ use crate::report::status::problem::capitalized;
 use crate::report::summary::Summary;
 use crate::report::terminal::{Detail, Look, counted};
 use crate::report::voided;
+use crate::report::words::consequence::is_unsafe;
 use crate::report::words::coverage as words;
 use crate::report::words::phrase::sentence;
 use crate::report::words::quorum::not_tried;
@@ -99,7 +100,7 @@ impl<'a> CoveredReport<'a> {
         match &self.report {
             Report::Findings(report) => reaches(&|severity| report.reaches(severity)),
             Report::Prediction(report) => {
-                is_firm && (report.prediction.verdict == Verdict::Refused || report.prediction.objection().is_some())
+                is_firm && (report.prediction.verdict == Verdict::Refused || is_unsafe(&report.prediction))
             }
             Report::Plan(report) => is_firm && report.verdict() == Verdict::Refused,
             Report::Releases(report) => is_firm && !report.is_accepted(),

@@ -26,6 +26,7 @@ pub(super) fn of_finding(
         code: finding.code.clone(),
         message: finding.message.clone(),
         help: finding.help.clone(),
+        notes: finding.notes.clone(),
         is_error,
         is_transient: page.incident.is_some(),
     };

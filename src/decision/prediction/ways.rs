@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use crate::decision::ailment::Ailment;
 use crate::decision::api::Kind;
 use crate::decision::losses::{Commits, Gap, Losses};
 use crate::decision::motion;
@@ -132,8 +133,10 @@ impl Search<'_> {
         let one = |measure: Option<Measure>| measure.into_iter().collect::<Vec<_>>();
         // Whether the leader outlasts an outage depends on neither `/sync` nor positions.
         let is_outage = self.is_outage();
+        // Only a working leader updates `/sync`.
+        let can_update_sync = self.world.leader().is_some() && Ailment::of(self.world).is_none();
         vec![
-            one(self.world.leader().filter(|_| !is_outage).map(|_| Measure::AwaitSync)),
+            one((can_update_sync && !is_outage).then_some(Measure::AwaitSync)),
             if is_outage { Vec::new() } else { self.await_wal() },
             self.absent().into_iter().map(Measure::BringBack).collect(),
             lost(self.world, self.question).into_iter().map(Measure::BringBack).collect(),

@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::hash::Hash;
 
 use crate::evidence::Snapshot;
+use crate::input::source_map::SourceMap;
 use crate::report::terminal::listed;
 use crate::rules::finding::Finding;
 
@@ -29,15 +30,23 @@ pub(crate) fn grouped<'a>(
     findings: impl IntoIterator<Item = &'a Finding>,
     snapshot: &Snapshot,
 ) -> Vec<FindingGroup<'a>> {
-    let members = member_names(snapshot);
+    grouped_among(findings, &member_names(snapshot), Some(&snapshot.sources))
+}
+
+/// The same for these members. Without `sources`, a help does not name its file.
+pub(crate) fn grouped_among<'a>(
+    findings: impl IntoIterator<Item = &'a Finding>,
+    members: &HashSet<&str>,
+    sources: Option<&SourceMap>,
+) -> Vec<FindingGroup<'a>> {
     let groups = grouped_by(findings, |finding| {
         let labels = finding.labels.first().map(|label| label.text.as_str());
         let is_of_member = tokens(&finding.message).any(|token| members.contains(token));
-        let shapes: Vec<String> = texts(finding).chain(labels).map(|it| shape(it, &members, is_of_member)).collect();
+        let shapes: Vec<String> = texts(finding).chain(labels).map(|it| shape(it, members, is_of_member)).collect();
         let cause = finding.caused_by.as_ref().map(|cause| &cause.code);
         ((&finding.code, finding.severity, finding.confidence, cause, finding.help.is_some(), shapes), finding)
     });
-    groups.into_iter().map(|(_, findings)| FindingGroup::of(findings, &members, snapshot)).collect()
+    groups.into_iter().map(|(_, findings)| FindingGroup::of(findings, members, sources)).collect()
 }
 
 impl<'a> FindingGroup<'a> {
@@ -46,7 +55,7 @@ impl<'a> FindingGroup<'a> {
         self.findings[0]
     }
 
-    fn of(findings: Vec<&'a Finding>, members: &HashSet<&str>, snapshot: &Snapshot) -> Self {
+    fn of(findings: Vec<&'a Finding>, members: &HashSet<&str>, sources: Option<&SourceMap>) -> Self {
         let subject = |finding: &&'a Finding| texts(finding).flat_map(tokens).find(|token| members.contains(token));
         let subjects: Vec<Option<&str>> = findings.iter().map(subject).collect();
         let column = |text: &dyn Fn(&'a Finding) -> Option<&'a String>| -> Vec<MemberText<'a>> {
@@ -56,7 +65,7 @@ impl<'a> FindingGroup<'a> {
         let notes = (0..findings[0].notes.len()).flat_map(|index| common_notes(&column(&|it| it.notes.get(index))));
         let notes = notes.collect();
         let helps = column(&|it| it.help.as_ref());
-        let help = (!helps.is_empty()).then(|| common_help(&helps).unwrap_or_else(|| each_help(&findings, snapshot)));
+        let help = (!helps.is_empty()).then(|| common_help(&helps).unwrap_or_else(|| each_help(&findings, sources)));
         Self { findings, message, similar, notes, help }
     }
 }
@@ -95,11 +104,11 @@ fn common_help(helps: &[MemberText<'_>]) -> Option<String> {
 }
 
 /// Each help, behind its location if that is all that the finding points at.
-fn each_help(findings: &[&Finding], snapshot: &Snapshot) -> String {
+fn each_help(findings: &[&Finding], sources: Option<&SourceMap>) -> String {
     let lines = findings.iter().filter_map(|finding| {
         let help = finding.help.as_ref()?;
-        let [label] = finding.labels.as_slice() else { return Some(help.clone()) };
-        let source = snapshot.sources.get(label.span.source);
+        let ([label], Some(sources)) = (finding.labels.as_slice(), sources) else { return Some(help.clone()) };
+        let source = sources.get(label.span.source);
         let line = source.line_of(label.span.start);
         Some(if source.has_lines { format!("{}:{line}: {help}", source.name) } else { help.clone() })
     });
@@ -167,7 +176,7 @@ fn member_names(snapshot: &Snapshot) -> HashSet<&str> {
 }
 
 /// Each text once, in order of first appearance.
-pub(super) fn distinct(texts: impl IntoIterator<Item = impl Into<String>>) -> Vec<String> {
+pub(crate) fn distinct(texts: impl IntoIterator<Item = impl Into<String>>) -> Vec<String> {
     let mut known = HashSet::new();
     texts.into_iter().map(Into::into).filter(|text: &String| known.insert(text.clone())).collect()
 }

@@ -31,14 +31,14 @@ const PROGRAMS: [&str; 22] = [
 const STATEMENTS: [&str; 7] = ["ALTER", "CREATE", "DROP", "GRANT", "REINDEX", "SELECT", "VACUUM"];
 
 /// With these words, the sentence goes on behind a command.
-const PROSE: [&str; 30] = [
+const PROSE: [&str; 31] = [
     "after", "again", "against", "and", "as", "at", "because", "before", "but", "first", "for", "from", "if", "in",
     "now", "on", "once", "only", "or", "shows", "so", "that", "then", "there", "to", "unless", "until", "when",
-    "which", "with",
+    "which", "with", "without",
 ];
 
 /// A piece of a help that begins on a new row.
-pub(super) enum HelpPart<'a> {
+pub(crate) enum HelpPart<'a> {
     Text(&'a str),
     Command(&'a str),
 }
@@ -54,7 +54,7 @@ pub(crate) fn add_help(out: &mut Document<'_>, mut title: &str, help: &str) {
 }
 
 /// A help that is wider than `columns`, split around its commands.
-pub(super) fn parts(mut help: &str, columns: usize) -> Vec<HelpPart<'_>> {
+pub(crate) fn parts(mut help: &str, columns: usize) -> Vec<HelpPart<'_>> {
     let mut parts = Vec::new();
     if columns < help.len() {
         while let Some(command) = first_command(help) {
@@ -71,7 +71,7 @@ pub(super) fn parts(mut help: &str, columns: usize) -> Vec<HelpPart<'_>> {
 }
 
 /// The first command that is meant to be run. One of two words, or in parentheses, stays in its sentence.
-pub(crate) fn first_command(text: &str) -> Option<Range<usize>> {
+pub(super) fn first_command(text: &str) -> Option<Range<usize>> {
     let words = shell_words(text);
     let mut depth = 0_usize;
     for (index, (start, word)) in words.iter().enumerate() {

@@ -211,7 +211,7 @@ impl Page<'_> {
         };
         let all: Vec<Unused> = effective.unused.iter().filter(is_below).cloned().collect();
         if !all.is_empty() {
-            self.comment("Also written, the innermost first:");
+            self.comment("Other values of this key, which are not in effect:");
         }
         for unused in &all {
             self.unused(unused);

@@ -8,6 +8,7 @@ use crate::decision::change::{Change, Effect};
 use crate::decision::quorum::margins::Property;
 use crate::parse::python;
 use crate::parse::tree::Value;
+use crate::report::check::help::add_help;
 use crate::report::configuration::scalar::scalar;
 use crate::report::diff::{Report, Row, grouped, places, summary};
 use crate::report::document::{Cell, Document, Role};
@@ -213,7 +214,8 @@ impl Text<'_, '_> {
         for (finding, places) in grouped(&findings.appeared, after) {
             self.finding(&format!("New {}", finding.severity.name()), finding, &places);
             if let Some(help) = finding.help.as_ref().filter(|_| finding.severity >= Severity::Warning) {
-                self.out.field("", format!("Fix: {help}"));
+                self.out.fields("", &finding.notes);
+                add_help(&mut self.out, "Fix", help);
             }
         }
         for (finding, places) in grouped(&findings.vanished, before) {

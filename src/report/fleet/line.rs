@@ -15,6 +15,7 @@ use crate::report::coverage::coverage_json;
 use crate::report::monitoring::{self, State};
 use crate::report::palette::Tone;
 use crate::report::terminal::counted;
+use crate::report::words::consequence::is_unsafe;
 use crate::report::words::coverage as words;
 use crate::report::{check, prediction, quorum};
 use crate::rules::finding::Severity;
@@ -128,6 +129,7 @@ impl Subject<'_> {
             (Verdict::Refused, _, Some(gate)) if prediction.question.is_request() => Harm::Error.on("", refusal(gate)),
             (Verdict::Refused, ..) => Harm::Error.on("", "the cluster would have no leader"),
             _ if prediction.objection().is_some() => Harm::Error.on("", &format!("{good}, but {UNSAFE}")),
+            _ if is_unsafe(prediction) => Harm::Error.on("", &format!("{good}, but all commits would block")),
             _ if prediction.losses.as_ref().is_some_and(|losses| losses.commits.are_exposed()) => {
                 Harm::Warning.on("", &format!("{good}, but data loss is possible"))
             }

@@ -35,7 +35,7 @@ fn action_and_candidate(question: &Question) -> (String, String) {
 pub fn service(prediction: &Prediction) -> Service {
     let (action, candidate) = action_and_candidate(&prediction.question);
     let state = match prediction.verdict {
-        Verdict::Accepted if prediction.objection().is_none() => State::Ok,
+        Verdict::Accepted if !consequence::is_unsafe(prediction) => State::Ok,
         Verdict::Accepted | Verdict::Refused => State::Critical,
         Verdict::Depends => State::Unknown,
     };

@@ -3,6 +3,8 @@
 use crate::decision::plan::action::Verb;
 use crate::input::source_map::one_line;
 use crate::report::caveats;
+use crate::report::check::grouping::grouped_among;
+use crate::report::check::help::add_help;
 use crate::report::document::{Document, Role};
 use crate::report::headline::Headline;
 use crate::report::palette::Tone;
@@ -19,6 +21,8 @@ use crate::rules::finding::Severity;
 const PLAN_TITLES: (usize, usize) = (2, 12);
 const STEP_TITLES: (usize, usize) = (5, 12);
 
+const FIX: &str = "Fix";
+
 type Field = (&'static str, String);
 
 /// The verdict, and each step with its commands.
@@ -31,7 +35,7 @@ pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness,
         return out;
     }
     out.verdict(headline.cell(), &one_line(&answer));
-    let mut preface = [notes(report), findings(report), readiness.rows(detail)].concat();
+    let mut preface = [notes(report), findings(report, deployment), readiness.rows(detail)].concat();
     preface.retain(|(title, _)| *title != PASSED || headline != Headline::Go || detail == Detail::Full);
     if detail != Detail::Full {
         preface.extend(caveats::doubts(&report.seen).map(|text| ("Risk", text)));
@@ -68,8 +72,13 @@ fn add_fields(fields: Vec<Field>, out: &mut Document<'_>) {
     let mut last = "";
     for (title, text) in fields {
         let is_continued =
-            std::mem::replace(&mut last, title) == title && [PASSED, "Skipped", "Assumes"].contains(&title);
-        out.field(if is_continued { "" } else { title }, &*one_line(&text));
+            std::mem::replace(&mut last, title) == title && [PASSED, FIX, "Skipped", "Assumes"].contains(&title);
+        let shown = if is_continued { "" } else { title };
+        if title == FIX {
+            add_help(out, shown, &one_line(&text));
+        } else {
+            out.field(shown, &*one_line(&text));
+        }
     }
 }
 
@@ -101,7 +110,7 @@ fn notes(report: &Report) -> Vec<Field> {
 }
 
 /// The blockers, and then the warnings.
-fn findings(report: &Report) -> Vec<Field> {
+fn findings(report: &Report, deployment: &Deployment) -> Vec<Field> {
     let findings = report.findings();
     let mut fields = Vec::new();
     if let Some(objection) = report.objection() {
@@ -111,15 +120,22 @@ fn findings(report: &Report) -> Vec<Field> {
         let is_new = |text: &String| !findings.iter().any(|(_, finding)| text.contains(&finding.message));
         fields.extend(objection.details.into_iter().filter(is_new).map(|text| ("Blocker", text)));
     }
-    for (blocks, finding) in findings {
+    let members = deployment.ports.keys().map(String::as_str).collect();
+    let groups = [true, false].into_iter().flat_map(|blocks| {
+        let own = findings.iter().filter(|it| it.0 == blocks).map(|it| it.1);
+        grouped_among(own, &members, None).into_iter().map(move |group| (blocks, group))
+    });
+    for (blocks, group) in groups {
+        let finding = group.first();
         let title = match finding.severity {
             _ if blocks => "Blocker",
             Severity::Error => "Error",
             _ => "Warning",
         };
         let note = if title == "Error" && report.depends_on.is_empty() { " This does not block the plan." } else { "" };
-        fields.push((title, format!("{} ({}).{note}", finding.message, finding.code)));
-        fields.extend(finding.help.iter().map(|help| ("", format!("Fix: {help}"))));
+        fields.push((title, format!("{} ({}).{note}", group.message, finding.code)));
+        fields.extend(group.similar.into_iter().chain(group.notes).map(|text| ("", text)));
+        fields.extend(group.help.iter().flat_map(|help| help.lines()).map(|help| (FIX, help.to_owned())));
     }
     fields
 }

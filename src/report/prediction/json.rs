@@ -15,6 +15,7 @@ use crate::decision::prediction::trace::Trace;
 use crate::decision::prediction::{GateReport, GateVerdict, KnownBug, LogLine, Question, Verdict, Via};
 use crate::report::prediction::{BugRule, Report};
 use crate::report::voided;
+use crate::report::words::consequence;
 use crate::report::words::gate::{self as gate_words, Count};
 use crate::report::words::{
     event as event_words, losses as losses_words, prediction as words, simulation, ways as ways_words,
@@ -197,7 +198,7 @@ fn document(report: &Report) -> Document<'_> {
         question: asked(&prediction.question),
         cluster: &prediction.scope,
         leader: prediction.leader.as_deref(),
-        is_unsafe: prediction.objection().is_some(),
+        is_unsafe: consequence::is_unsafe(prediction),
         voided: voided::json(&prediction.voided),
         verdict: match prediction.verdict {
             Verdict::Accepted => "accepted",

@@ -2,18 +2,19 @@
 
 use crate::decision::losses::Losses;
 use crate::decision::prediction::evaluation::Outcome;
-use crate::decision::prediction::open::{Assumption, Dependency};
+use crate::decision::prediction::open::Dependency;
 use crate::decision::prediction::remarks::Remark;
 use crate::decision::prediction::{GateVerdict, LogLine, Prediction, Question, Verdict};
 use crate::input::source_map::one_line;
 use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::citus_command::with_group;
+use crate::report::caveats;
 use crate::report::document::Document;
 use crate::report::headline::Headline;
 use crate::report::prediction::{BugRule, Report, options, stages, trace};
-use crate::report::terminal::{Detail, listed};
+use crate::report::terminal::Detail;
 use crate::report::voided::{add_findings, add_warnings};
-use crate::report::words::phrase::{agreeing, sentence};
+use crate::report::words::phrase::sentence;
 use crate::report::words::{cluster, consequence, coverage, event, losses, prediction as words, reason};
 
 /// The columns for the title of a field.
@@ -219,38 +220,10 @@ impl Text<'_> {
     }
 
     fn assumptions(&mut self) {
-        let (mut lines, mut unseen) = (Vec::new(), Vec::new());
-        for assumption in &self.prediction.assumptions {
-            match assumption {
-                Assumption::Answers(nodes, _) if !self.verbose => unseen.extend(nodes.iter().cloned()),
-                _ if !self.verbose && is_routine(assumption) => {}
-                _ => {
-                    let otherwise = words::otherwise(assumption).map(|text| format!(" {}", sentence(&text)));
-                    lines.push(format!("{}.{}", words::assumption(assumption), otherwise.unwrap_or_default()));
-                }
-            }
-        }
-        if !unseen.is_empty() {
-            unseen.sort_unstable();
-            let (are, them) = (agreeing(&unseen, "is", "are"), agreeing(&unseen, "it", "them"));
-            lines.push(format!("{} {are} reachable. The input has no REST response from {them}.", listed(&unseen)));
-        }
-        self.out.fields("Assumes", &lines);
-        for doubt in self.prediction.seen.dump.iter().flat_map(|dump| &dump.doubts) {
-            self.out.field("Risk", sentence(&words::doubt(doubt)));
+        let detail = if self.verbose { Detail::Full } else { Detail::Usual };
+        self.out.fields("Assumes", &caveats::assumptions(&self.prediction.assumptions, detail));
+        for doubt in caveats::doubts(&self.prediction.seen) {
+            self.out.field("Risk", doubt);
         }
     }
-}
-
-/// Whether it is made of every healthy cluster, or changes nothing.
-fn is_routine(assumption: &Assumption) -> bool {
-    matches!(
-        assumption,
-        Assumption::Indifferent(_)
-            | Assumption::KeepsUp { .. }
-            | Assumption::Watchdogs
-            | Assumption::Acknowledge(_)
-            | Assumption::CatchUp { .. }
-            | Assumption::Patronictl(_)
-    )
 }

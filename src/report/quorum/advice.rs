@@ -15,10 +15,8 @@ use crate::report::words::quorum_advice::{Suggestion, suggestion};
 /// What to do about a verdict other than OK, the most urgent first.
 pub fn repairs(report: &QuorumReport<'_>) -> Vec<Suggestion> {
     let is_useful = |advice: &&Advice| match advice {
-        // There are ways only while no leader runs, and only a leader writes `/sync`.
-        Advice::Way(way) => way.measure != Measure::AwaitSync,
         Advice::Widen { measure, .. } => report.ways.iter().all(|way| way.measure != *measure),
-        Advice::NoSwitchover { .. } => true,
+        Advice::Way(_) | Advice::NoSwitchover { .. } => true,
     };
     let advice = report.advice();
     let needed = advice.iter().filter(|it| is_repair(report, it)).filter(is_useful);

@@ -12,11 +12,10 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use crate::decision::prediction::{Prediction, Verdict};
+use crate::evidence::ClusterSnapshot;
 use crate::evidence::coverage::{Coverage, GapKind};
 use crate::evidence::overview::{Known, Overview, Topic};
-use crate::evidence::{ClusterSnapshot, ReadFrom};
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
-use crate::parse::forms::content::ViewKind;
 use crate::parse::probe::Probe;
 use crate::report::check;
 use crate::report::document::{html, markdown};
@@ -25,7 +24,7 @@ use crate::report::monitoring::{State, write_nagios, write_prometheus};
 use crate::report::readiness::Readiness;
 use crate::report::status::problem::Problem;
 use crate::report::terminal::{Detail, Look};
-use crate::report::words::consequence::blocks_commits;
+use crate::report::words::consequence::is_unsafe;
 use crate::rules::finding::{Finding, Severity};
 
 const TITLE: &str = "Cluster status";
@@ -42,8 +41,8 @@ pub struct Status {
     versions: BTreeMap<String, String>,
     /// Whether the input shows who leads and which members there are.
     has_state: bool,
-    /// Whether the state is taken from logs, which `diagnose` reads better.
-    is_from_logs: bool,
+    /// Whether the input has logs, which `diagnose` reads better.
+    has_logs: bool,
     crash: Prediction,
     switchover: Prediction,
     voided: Vec<VoidedGuarantee>,
@@ -76,7 +75,7 @@ impl Outlook {
         match prediction.verdict {
             Verdict::Depends => Self::Unknown,
             Verdict::Refused => Self::Refused,
-            Verdict::Accepted if prediction.objection().is_some() || blocks_commits(prediction) => Self::Unsafe,
+            Verdict::Accepted if is_unsafe(prediction) => Self::Unsafe,
             Verdict::Accepted => Self::Works,
         }
     }
@@ -132,8 +131,7 @@ impl Status {
             versions: cluster.probes.sql.iter().filter_map(version).collect(),
             hosts: overview.members.keys().filter_map(host).collect(),
             has_state: cluster.dcs.as_ref().is_some_and(|dcs| dcs.settles_state() && !dcs.lacks_leader_object()),
-            is_from_logs: !report.snapshot.material.entries.is_empty()
-                || cluster.dcs.as_ref().is_some_and(|dcs| dcs.read_from.contains(&ReadFrom::View(ViewKind::Log))),
+            has_logs: report.snapshot.read.iter().any(|file| file.form.starts_with("a log")),
             overview,
             group: cluster.group,
             crash,

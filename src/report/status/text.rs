@@ -37,7 +37,7 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         out.gap();
         add_predictions(status, &mut out);
         add_problems(status, detail, &mut out);
-        if status.is_from_logs {
+        if status.has_logs {
             out.field("Logs", "To find the incidents in these logs, run patrolint diagnose on the same input.");
         }
         if state == State::Unknown {

@@ -1,6 +1,6 @@
 //! The few things to do first.
 
-use crate::report::check::help::first_command;
+use crate::report::check::help::{HelpPart, parts};
 use crate::report::document::front_page::ActionItem;
 use crate::report::monitoring::State;
 use crate::report::palette::Tone;
@@ -47,18 +47,22 @@ fn of_problem(problem: &Problem) -> ActionItem {
 }
 
 /// Takes the commands out of the sentence, so that they can be copied.
-fn help_steps(mut help: &str) -> Vec<(String, Option<String>)> {
-    let mut steps = Vec::new();
-    while let Some(command) = first_command(help) {
-        steps.push((
-            help[..command.start].trim_end().to_owned(),
-            Some(help[command.clone()].trim_matches('`').to_owned()),
-        ));
-        help = help[command.end..].trim_start_matches([',', ';', '.', ' ']);
+fn help_steps(help: &str) -> Vec<(String, Option<String>)> {
+    let mut steps: Vec<(String, Option<String>)> = Vec::new();
+    for part in parts(help, 0) {
+        match (part, steps.last_mut()) {
+            (HelpPart::Text(text), _) => steps.push((text.to_owned(), None)),
+            (HelpPart::Command(command), Some((_, own @ None))) => *own = Some(command.to_owned()),
+            (HelpPart::Command(command), _) => steps.push(("run:".to_owned(), Some(command.to_owned()))),
+        }
     }
     // A help can end with a value to copy, which a full stop would spoil.
-    let stop = if help.ends_with(char::is_alphabetic) && !help.contains(": ") { "." } else { "" };
-    steps.extend((!help.is_empty()).then(|| (format!("{help}{stop}"), None)));
+    if let Some((last, None)) = steps.last_mut()
+        && last.ends_with(char::is_alphabetic)
+        && !last.contains(": ")
+    {
+        last.push('.');
+    }
     if let Some((first, _)) = steps.first_mut() {
         *first = sentence(first);
         first.pop();

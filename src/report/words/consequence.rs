@@ -37,6 +37,15 @@ pub fn blocks_commits(prediction: &Prediction) -> bool {
     prediction.losses.as_ref().is_some_and(|losses| losses.writes == Gap::Stop)
 }
 
+/// Whether Patroni would go ahead, but the cluster would not work afterwards.
+///
+/// A manual failover is the first step of a recovery, so blocked commits do not count against it.
+pub fn is_unsafe(prediction: &Prediction) -> bool {
+    let is_rescue = matches!(prediction.question, Question::Change { kind: Kind::Failover, .. });
+    prediction.objection().is_some()
+        || prediction.verdict == Verdict::Accepted && blocks_commits(prediction) && !is_rescue
+}
+
 fn keeps_leader(prediction: &Prediction) -> bool {
     matches!(prediction.evaluation.outcome(), Outcome::LeaderStays(_))
 }
@@ -60,7 +69,7 @@ pub fn summary(prediction: &Prediction) -> String {
 fn of_request(prediction: &Prediction, kind: Kind, request: &Request) -> String {
     let part = |word: &str, value: Option<&str>| value.map(|value| format!(" {word} {value}")).unwrap_or_default();
     let from = part("from", request.leader().or(prediction.leader.as_deref()));
-    let (to, at) = (part("to", request.candidate()), part("at", request.scheduled_at()));
+    let (to, at) = (part("to", request.candidate()), part("at", request.scheduled_at().filter(|time| *time != "now")));
     let change = format!("a {}{from}{to}{at}", kind.name());
     match (prediction.verdict, prediction.evaluation.outcome()) {
         (Verdict::Depends, _) => format!("It is not certain whether Patroni would accept {change}"),
