@@ -241,7 +241,7 @@ fn a_former_leader_needs_no_votes_if_it_has_too_few() {
         let crash = Question::Crash { nodes: vec!["pg03".to_owned()] };
         let evaluation = asked(&replicas(&[json!({}), json!({})], keys, rest), &crash).evaluation;
         let pg01 = &evaluation.gates[0].racers()[0];
-        (pg01.takes_lock, gate::racer(pg01).iter().any(|reason| reason == "the former leader needs no votes"))
+        (pg01.takes_lock, gate::racer(pg01, true).iter().any(|reason| reason == "the former leader needs no votes"))
     };
     assert_eq!([needs_none(true), needs_none(false)], [(true, false), (true, true)]);
 }
@@ -372,7 +372,7 @@ fn predictions_of_small_clusters() {
             );
             let _ = gate::reasons(report).iter().try_for_each(|reason| writeln!(out, "  reason: {reason}"));
             for racer in report.racers() {
-                let _ = writeln!(out, "  {} {}: {}", racer.node, racer.takes_lock, gate::racer(racer).join("; "));
+                let _ = writeln!(out, "  {} {}: {}", racer.node, racer.takes_lock, gate::racer(racer, true).join("; "));
             }
         }
         for dependency in &prediction.depends_on {

@@ -1,6 +1,7 @@
 //! One runner for all promises, a file for each: `cargo test --test promises NAME::` runs those of one file.
 
 mod access;
+mod advice;
 mod agreement;
 mod architecture;
 mod bounds;

@@ -402,7 +402,9 @@ impl Analysis {
         let world = self.world.get_or_init(|| World::collect(cluster, self.given));
         let mut report = quorum::report(cluster, world)
             .map_err(|raised| AnalysisError::Unloadable { scope: scope.to_owned(), raised: raised.to_string() })?;
-        if report.missing.is_empty() && 2 < world.nodes.len() {
+        // In a simulation Patroni succeeds in starting PostgreSQL, so a broken member would count as healthy.
+        let has_broken_member = world.nodes.values().any(|node| node.serves_api && !node.local.running);
+        if report.missing.is_empty() && 2 < world.nodes.len() && !has_broken_member {
             report.succession = self.simulation(0, &[]).ok().and_then(Simulation::succession);
         }
         Ok(report)

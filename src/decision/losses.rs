@@ -235,8 +235,10 @@ pub fn of_change(world: &World, winners: &[String]) -> Option<Losses> {
         Some(_) => Commits::AtRisk { members: lacking.into_iter().filter(is_cut_off).collect(), limit: None },
         None => Commits::AtRisk { members: lacking, limit: None },
     };
+    let is_strict = situation.config.synchronous_mode && situation.config.synchronous_mode_strict;
     let writes = match leader {
         Some(leader) => Gap::Shutdown { leader, loop_wait_seconds },
+        None if is_strict && world.nodes.values().filter(|node| node.local.running).count() == 1 => Gap::Stop,
         None if is_dead => {
             Gap::Failover { least_seconds: 0, seconds: situation.config.ttl_seconds + loop_wait_seconds }
         }

@@ -298,6 +298,11 @@ impl World {
         self.leader().and_then(|leader| self.nodes.get(leader)).map_or(self.patronictl.0, |node| node.version.0)
     }
 
+    /// The nodes whose version neither an input nor the user states.
+    pub fn with_assumed_version(&self) -> impl Iterator<Item = &str> {
+        self.nodes.iter().filter(|(_, node)| node.version.1 == Origin::Assumed).map(|(name, _)| name.as_str())
+    }
+
     /// The name in `/leader`.
     pub fn leader(&self) -> Option<&str> {
         self.leader.as_deref()

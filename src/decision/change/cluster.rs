@@ -10,6 +10,7 @@ use crate::evidence::{ClusterSnapshot, LocalConfiguration, Overlaid, Snapshot, S
 use crate::model::behaviour::Behaviours;
 use crate::model::cluster::Raised;
 use crate::model::config::effective::{DynamicUse, Effective, Section, dynamic_alone};
+use crate::model::config::schema::DCS_SECTIONS;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
 use crate::parse::tree::Value;
@@ -60,6 +61,8 @@ pub struct NodeChanges {
     /// What follows from its settings alone.
     consequences: Vec<Consequence>,
     tags: Option<Value>,
+    /// The section that configures its DCS, before and after.
+    pub(crate) dcs_sections: [Option<&'static str>; 2],
 }
 
 /// What of a node could be compared.
@@ -163,6 +166,7 @@ fn node_changes(
         starts,
         consequences: Vec::new(),
         tags: None,
+        dcs_sections: [None; 2],
     };
     let Some(old) = old else {
         node.standing = Standing::New;
@@ -173,6 +177,8 @@ fn node_changes(
         (_, Err(raised)) => node.standing = Standing::Refused(raised),
         (Ok(effective), Ok(wanted)) => {
             node.compare(&effective, &wanted);
+            node.dcs_sections =
+                [&effective, &wanted].map(|it| DCS_SECTIONS.into_iter().find(|name| it.settings.get(name).is_some()));
             let reloaded = reloaded(old, new, starts).effective().unwrap_or(effective);
             leave_to_restart(&mut node.changes, &reloaded);
         }
@@ -202,6 +208,7 @@ fn member_changes(old: &ClusterSnapshot, new: &ClusterSnapshot, name: &str, give
         starts: [Start::File; 2],
         consequences: Vec::new(),
         tags: None,
+        dcs_sections: [None; 2],
     };
     let effective =
         |side: &NodeConfiguration<'_>| dynamic_alone(side.dynamic, node.version, Behaviours::of(node.version));

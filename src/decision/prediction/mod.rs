@@ -68,6 +68,10 @@ pub struct Prediction {
     pub leader: Option<String>,
     /// The dynamic configuration, as the leader reads it.
     pub(crate) config: Arc<GlobalConfig>,
+    /// The nodes whose version is assumed.
+    pub(crate) with_assumed_version: Vec<String>,
+    /// Whether the input shows WAL positions, and not just lags.
+    pub(crate) has_positions: bool,
     /// The answer.
     pub verdict: Verdict,
     /// What happens in the most likely world: the input as it is, with the assumptions.
@@ -179,6 +183,8 @@ pub fn predict(snapshot: &ClusterSnapshot, question: &Question, given: Given) ->
         group: world.group,
         leader: world.leader().map(str::to_owned),
         config: world.read_by_leader().shared_config(),
+        with_assumed_version: world.with_assumed_version().map(str::to_owned).collect(),
+        has_positions: snapshot.dcs.as_ref().is_none_or(|dcs| !dcs.positions_are_relative),
         verdict,
         depends_on,
         assumptions,

@@ -259,7 +259,9 @@ impl Search<'_> {
             return Vec::new();
         }
         let left = self.world.nodes.iter().filter(|(name, node)| node.local.running && !lost.contains(name));
-        let mut left: Vec<_> = left.collect();
+        // Naming a member that can win the race anyway gains nothing.
+        let wins = |name: &String| self.evaluation.accepted && self.evaluation.winners.contains(name);
+        let mut left: Vec<_> = left.filter(|(name, _)| !wins(name)).collect();
         left.sort_by_key(|(_, node)| std::cmp::Reverse(node.local.lsn));
         left.into_iter().take(MAXIMUM_TRIED).map(|(name, _)| Measure::FailoverAfterLoss(name.clone())).collect()
     }

@@ -164,11 +164,16 @@ fn document(report: &Report<'_>) -> Json {
         scope: report.cluster.scope.as_deref().filter(|scope| !scope.is_empty()),
         leader: report.cluster.leader.as_deref(),
         nodes: report.cluster.nodes.iter().map(node).collect(),
-        consequences: report
-            .cluster
-            .consequences()
-            .iter()
-            .map(|it| ConsequenceDocument { text: consequence(it), is_loss: it.is_loss() })
+        consequences: super::identity::hazards(&report.cluster)
+            .into_iter()
+            .map(|it| ConsequenceDocument { text: format!("{} {}", it.headline, it.risk), is_loss: true })
+            .chain(
+                report
+                    .cluster
+                    .consequences()
+                    .iter()
+                    .map(|it| ConsequenceDocument { text: consequence(it), is_loss: it.is_loss() }),
+            )
             .collect(),
         changes: rows.iter().map(|row| change(row, &report.before.sources, sources)).collect(),
         replication: replication(&report.cluster.transition),

@@ -1,5 +1,6 @@
 //! What a configuration change does, for people and for programs.
 
+mod identity;
 pub mod json;
 mod summary;
 pub mod text;
@@ -80,6 +81,12 @@ pub fn compared<'a>(
 impl<'a> Report<'a> {
     /// The steps in words, each with its command if there is one.
     pub fn worded_steps(&self) -> Vec<(String, Option<String>)> {
+        let hazards = identity::hazards(&self.cluster);
+        if !hazards.is_empty() {
+            let first = "Do not apply this with a plain restart. Undo the risky change, then run diff again for the steps of any other changes.";
+            let texts = [first.to_owned()].into_iter().chain(hazards.into_iter().map(|it| it.advice));
+            return texts.map(|text| (text, None)).collect();
+        }
         let scope = self.cluster.scope.as_deref().filter(|scope| !scope.is_empty()).unwrap_or(UNNAMED);
         let steps = self.steps.iter().map(|step| words::change::step(step, scope, self.edit.as_deref()));
         steps

@@ -4,7 +4,7 @@ use crate::decision::change::cluster::Standing;
 use crate::decision::change::consequences::{Consequence, Turned};
 use crate::decision::change::{Effect, Remark};
 use crate::decision::quorum::margins::Property;
-use crate::report::diff::{Report, Row, grouped};
+use crate::report::diff::{Report, Row, grouped, identity};
 use crate::report::document::{Cell, Document};
 use crate::report::headline::Headline;
 use crate::report::palette::Tone;
@@ -27,16 +27,25 @@ pub fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &mut Docu
     // A restart matters more than a different failover delay.
     let is_major = |(it, _): &(Consequence, String)| !(restarts && matches!(it, Consequence::FailoverDelay { .. }));
     let first = consequences.first().is_some_and(is_major).then(|| consequences.remove(0));
+    let hazards = identity::hazards(&report.cluster);
     let tone = match &first {
+        _ if !hazards.is_empty() => Tone::Bad,
         Some((it, _)) if it.is_loss() => Tone::Bad,
         _ if report.reaches(Severity::Error) => Tone::Bad,
         _ if restarts => Tone::Open,
         _ => Tone::Good,
     };
-    let sentences = first.map(|(_, text)| text).into_iter().chain([needs(report, rows)]).chain(new_findings(report));
+    let needs = hazards.is_empty().then(|| needs(report, rows));
+    let sentences = hazards
+        .iter()
+        .map(|it| it.headline.clone())
+        .chain(first.map(|(_, text)| text))
+        .chain(needs)
+        .chain(new_findings(report));
     out.verdict(count(rows.len(), tone), &sentences.collect::<Vec<_>>().join(" "));
-    if !consequences.is_empty() && detail != Detail::Brief {
+    if !(consequences.is_empty() && hazards.is_empty()) && detail != Detail::Brief {
         out.gap();
+        hazards.iter().for_each(|it| out.field("Risk", it.risk));
     }
     for (title, is_loss) in [("Risk", true), ("Result", false)] {
         let texts = consequences.iter().filter(|(it, _)| it.is_loss() == is_loss).map(|(_, text)| text.clone());

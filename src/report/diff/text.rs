@@ -10,7 +10,7 @@ use crate::parse::python;
 use crate::parse::tree::Value;
 use crate::report::check::help::add_help;
 use crate::report::configuration::scalar::scalar;
-use crate::report::diff::{Report, Row, grouped, places, summary};
+use crate::report::diff::{Report, Row, grouped, identity, places, summary};
 use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::{Detail, counted, printable};
@@ -245,16 +245,23 @@ impl Text<'_, '_> {
             Some(
                 "Pass the old and the new configuration of the same node. Run patrolint check on each to see whether it loads.",
             )
+        } else if report.reaches(Severity::Error) {
+            Some("Fix the new errors before you apply this change. Then run diff again.")
         } else {
-            report.reaches(Severity::Error).then_some("Fix the new errors before you apply this change.")
+            report
+                .reaches(Severity::Warning)
+                .then_some("Fix the new warnings before you apply this change. Then run diff again.")
         };
-        if let Some(first) = first {
+        let mut advice = Vec::from_iter(first.map(str::to_owned));
+        let mut steps = if report.is_refused() { Vec::new() } else { report.worded_steps() };
+        if !identity::hazards(&report.cluster).is_empty() {
+            advice.extend(steps.drain(..).map(|(text, _)| text));
+        }
+        if !advice.is_empty() {
             self.out.gap();
-            self.out.field("What to do", first);
+            self.out.fields("What to do", &advice);
         }
-        if !report.is_refused() {
-            self.out.steps("How to apply it", report.worded_steps());
-        }
+        self.out.steps(if first.is_some() { "How to apply it anyway" } else { "How to apply it" }, steps);
     }
 
     fn remarks(&mut self) {

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::decision::plan::estimates::replay_seconds;
+use crate::evidence::node::Given;
 use crate::evidence::probes::Endpoint;
+use crate::evidence::world::World;
 use crate::evidence::{ClusterSnapshot, Snapshot, namespace};
 
 /// Where a cluster runs, and what depends on it. The default is a cluster on hosts, of which nothing else is known.
@@ -19,6 +21,8 @@ pub(crate) struct Deployment {
     pub ports: BTreeMap<String, u16>,
     /// The REST API of each member.
     pub apis: BTreeMap<String, Endpoint>,
+    /// The members whose PostgreSQL is down while no primary runs. They may have the newest commits.
+    pub stopped: Vec<String>,
     /// Whether any PostgreSQL server was read.
     pub has_sql: bool,
     /// Whether PgBouncer stands before it.
@@ -41,7 +45,11 @@ impl Deployment {
         let leader = cluster.leader().and_then(|leader| probes.sql.get(leader));
         let is_logical = |slot: &&Value| slot["type"] == "logical" && slot["active"] == true;
         let slots = leader.and_then(|probe| probe.sections.get("slots")?.as_array());
+        let nodes = World::collect(cluster, Given::default()).nodes;
+        let has_primary = nodes.values().any(|node| node.local.running && node.local.primary);
+        let stopped = nodes.iter().filter(|(_, node)| !has_primary && !node.local.running);
         Self {
+            stopped: stopped.map(|(name, _)| name.clone()).collect(),
             kubernetes: namespace::of_pods(snapshot, cluster).map(str::to_owned),
             kubernetes_context: None,
             ports: names

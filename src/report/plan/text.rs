@@ -1,6 +1,7 @@
 //! A plan for people.
 
 use crate::decision::plan::action::Verb;
+use crate::decision::plan::goal::Goal;
 use crate::input::source_map::one_line;
 use crate::report::caveats;
 use crate::report::check::grouping::grouped_among;
@@ -11,7 +12,7 @@ use crate::report::palette::Tone;
 use crate::report::plan::deployment::Deployment;
 use crate::report::plan::{Report, rows};
 use crate::report::readiness::{PASSED, Readiness};
-use crate::report::terminal::Detail;
+use crate::report::terminal::{Detail, listed};
 use crate::report::words::plan as words;
 use crate::report::words::prediction::seen;
 use crate::report::words::runbook;
@@ -35,7 +36,9 @@ pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness,
         return out;
     }
     out.verdict(headline.cell(), &one_line(&answer));
-    let mut preface = [notes(report), findings(report, deployment), readiness.rows(detail)].concat();
+    let mut preface =
+        [safer_option(report, deployment), notes(report), findings(report, deployment), readiness.rows(detail)]
+            .concat();
     preface.retain(|(title, _)| *title != PASSED || headline != Headline::Go || detail == Detail::Full);
     if detail != Detail::Full {
         preface.extend(caveats::doubts(&report.seen).map(|text| ("Risk", text)));
@@ -99,6 +102,34 @@ fn add_step(report: &Report, index: usize, deployment: &Deployment, detail: Deta
         }
     }
     out.titles = PLAN_TITLES;
+}
+
+/// What to try before a recovery that can lose data.
+fn safer_option(report: &Report, deployment: &Deployment) -> Vec<Field> {
+    let steps = &report.plan.steps;
+    let lossy = steps.iter().position(|step| step.loses.is_some());
+    let (Goal::Recover(lost), Some(lossy), Headline::Go) = (&report.plan.goal, lossy, report.headline().0) else {
+        return Vec::new();
+    };
+    let started = steps[..=lossy].iter().filter(|step| step.action.verb == Verb::Start);
+    let handled: Vec<&String> = started.map(|step| &step.action.subject).chain(lost).collect();
+    let stopped: Vec<String> = deployment.stopped.iter().filter(|name| !handled.contains(name)).cloned().collect();
+    let action = match steps[lossy].action.verb {
+        Verb::Resume | Verb::Failover if !stopped.is_empty() => {
+            format!("First try to start PostgreSQL on {}, which may have the newest commits.", listed(&stopped))
+        }
+        Verb::Resume | Verb::Failover
+            if handled.is_empty() && report.plan.before.iter().any(|it| it.to_string() == "leader=none") =>
+        {
+            "If the former primary is down, first try to start it, because it may have the newest commits.".to_owned()
+        }
+        _ => return Vec::new(),
+    };
+    vec![
+        ("What to do", format!("{action} Then plan again. This can avoid the data loss.")),
+        ("", "A former primary may start as a primary, so check that no other primary is running.".to_owned()),
+        ("", "Follow the steps below only if that is not possible or you cannot wait.".to_owned()),
+    ]
 }
 
 fn notes(report: &Report) -> Vec<Field> {

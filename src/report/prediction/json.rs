@@ -209,7 +209,7 @@ fn document(report: &Report) -> Document<'_> {
         http_status: evaluation.http_status.filter(|_| is_decided),
         http_body: evaluation.http_body.as_deref().filter(|_| is_decided),
         winners: if is_decided { &evaluation.winners } else { &[] },
-        gates: evaluation.gates.iter().map(|report| gate(report, &prediction.seen)).collect(),
+        gates: evaluation.gates.iter().map(|report| gate(report, &prediction.seen, prediction.has_positions)).collect(),
         shutdown: evaluation.shutdown.as_ref().map(|shutdown| ShutdownDocument {
             node: &shutdown.leader.node,
             patroni_version: shutdown.leader.version.to_string(),
@@ -316,7 +316,7 @@ fn asked(question: &Question) -> Asked<'_> {
     }
 }
 
-fn gate<'a>(report: &'a GateReport, seen: &Seen) -> GateDocument<'a> {
+fn gate<'a>(report: &'a GateReport, seen: &Seen, has_positions: bool) -> GateDocument<'a> {
     let is_judged = report.verdict != GateVerdict::NotApplicable && report.racers().is_empty();
     let counting = gate_words::counting(report, seen.lag_rounding_bytes()).into_iter();
     GateDocument {
@@ -342,7 +342,7 @@ fn gate<'a>(report: &'a GateReport, seen: &Seen) -> GateDocument<'a> {
                 node: &racer.node,
                 patroni_version: racer.version.to_string(),
                 takes_lock: racer.takes_lock,
-                reasons: gate_words::racer(racer),
+                reasons: gate_words::racer(racer, has_positions),
             })
             .collect(),
     }

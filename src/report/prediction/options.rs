@@ -5,6 +5,7 @@ use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::measure::Measure;
 use crate::decision::prediction::ways::Way;
 use crate::decision::prediction::{Prediction, Verdict};
+use crate::model::config::global::SupposedSetting;
 use crate::report::document::{Document, Role};
 use crate::report::palette::Tone;
 use crate::report::words::phrase::sentence;
@@ -53,6 +54,11 @@ fn action(prediction: &Prediction, way: &Way) -> String {
     let action = ways::instruction(way);
     match consequence::condition(prediction) {
         Some(_) if is_recovery(prediction, &way.measure) => format!("If it happens, {action}."),
+        Some(_)
+            if way.measure == Measure::Set(SupposedSetting::NotStrict) && consequence::blocks_commits(prediction) =>
+        {
+            format!("Beforehand or once commits block, {action}.")
+        }
         Some(_) => format!("Beforehand, {action}."),
         _ if prediction.question.is_request() && way.measure.request().is_none() => {
             format!("{} Then try again.", sentence(&action))

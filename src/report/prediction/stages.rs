@@ -2,7 +2,6 @@
 
 use unicode_width::UnicodeWidthStr;
 
-use crate::decision::prediction::seen::Seen;
 use crate::decision::prediction::{Gate, GateReport, GateVerdict, Prediction, Racer, Verdict};
 use crate::report::document::{Block, Cell, Document, Term};
 use crate::report::palette::Tone;
@@ -30,7 +29,7 @@ fn add_table(prediction: &Prediction, out: &mut Document<'_>) {
     if prediction.verdict == Verdict::Depends {
         out.paragraph(2, 2, "Based only on the facts in the input:");
     }
-    let rows = prediction.evaluation.gates.iter().map(|gate| row(gate, &prediction.seen));
+    let rows = prediction.evaluation.gates.iter().map(|gate| row(gate, prediction));
     out.table(["stage", "runs on", "result", "reason"], rows);
 }
 
@@ -51,7 +50,8 @@ fn add_race(prediction: &Prediction, out: &mut Document<'_>) {
     }
     let line = |racer: &Racer| {
         let verdict = if racer.takes_lock { "can be promoted" } else { "is not promoted" };
-        format!("{} (Patroni {}) {verdict}: {}.", racer.node, racer.version, gate_words::racer(racer).join("; "))
+        let reasons = gate_words::racer(racer, prediction.has_positions).join("; ");
+        format!("{} (Patroni {}{}) {verdict}: {reasons}.", racer.node, racer.version, assumed(prediction, &racer.node))
     };
     let mut lines = Vec::from_iter((!race.reached).then(|| "If the request got this far:".to_owned()));
     lines.extend(race.racers().iter().take(MAX_RACERS).map(line));
@@ -62,10 +62,14 @@ fn add_race(prediction: &Prediction, out: &mut Document<'_>) {
     out.fields("Leader race", &lines);
 }
 
-fn row(report: &GateReport, seen: &Seen) -> [Cell; 4] {
+fn assumed(prediction: &Prediction, node: &str) -> &'static str {
+    if prediction.with_assumed_version.iter().any(|it| it == node) { ", assumed" } else { "" }
+}
+
+fn row(report: &GateReport, prediction: &Prediction) -> [Cell; 4] {
     let runs_on = match (&report.node, report.gate) {
         (_, Gate::Ctl) => format!("client ({})", report.version),
-        (Some(node), _) => format!("{node} ({})", report.version),
+        (Some(node), _) => format!("{node} ({}{})", report.version, assumed(prediction, node)),
         (None, Gate::Race) => {
             let racers = report.racers();
             let names = racers.iter().map(|racer| racer.node.as_str()).collect::<Vec<_>>().join(", ");
@@ -84,7 +88,7 @@ fn row(report: &GateReport, seen: &Seen) -> [Cell; 4] {
         (GateVerdict::Passes, _) => "passes",
         (GateVerdict::Refuses, _) => "refuses",
     };
-    let why = gate_words::because(report, seen);
+    let why = gate_words::because(report, &prediction.seen);
     let because = match (report.reached, report.verdict) {
         (false, GateVerdict::Refuses) => format!("would refuse: {why}"),
         (false, GateVerdict::Passes) => format!("would pass: {why}"),

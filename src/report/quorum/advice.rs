@@ -9,6 +9,7 @@ use crate::model::config::global::SupposedSetting;
 use crate::parse::citus_command::with_group;
 use crate::parse::shell::quoted;
 use crate::report::document::Document;
+use crate::report::quorum::verdict::vital_sites;
 use crate::report::terminal::Detail;
 use crate::report::words::quorum_advice::{Suggestion, suggestion};
 
@@ -109,7 +110,7 @@ fn next_step(report: &QuorumReport<'_>) -> Suggestion {
         Suggestion::plain("Run at least three DCS servers, each on a different host.")
     } else if members > 1 && margins.outcome(margins.leader()).winners == 0 {
         Suggestion::plain("Run patrolint predict crash on the same input to see how a replica can become eligible.")
-    } else if report.is_too_weak() == Some(true) && !report.sites.is_empty() {
+    } else if !vital_sites(report, margins).is_empty() {
         Suggestion::plain("Add or move members and DCS servers, so that enough of them remain when a site fails.")
     } else {
         Suggestion::plain("Start any replica that is down, or add one. patrolint plan add lists the steps.")

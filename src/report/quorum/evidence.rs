@@ -24,7 +24,9 @@ pub fn add(report: &QuorumReport<'_>, out: &mut Document<'_>) {
     out.gap();
     out.field("Settings", settings(situation));
     out.fields("Worst failure", &worst_failures(report));
-    if let Some(succession) = &report.succession {
+    // The simulation lets the cluster settle first, so it can survive a failure that would be an outage at present.
+    let is_fragile = report.tolerance().is_some_and(|it| it.writes < Some(1));
+    if let Some(succession) = report.succession.as_ref().filter(|it| it.survived == 0 || !is_fragile) {
         out.field("One by one", format!("In the simulation, {}.", simulation::succession(succession)));
     }
     let intersection = match &report.overlap {
@@ -61,7 +63,9 @@ fn settings(situation: &Situation<'_>) -> String {
             format!("synchronous_mode {}{strict}, synchronous_node_count {count}", mode.name())
         }
     };
-    format!("{leader}, {mode}, Patroni {}.", situation.version)
+    let assumed: Vec<&str> = situation.world.with_assumed_version().collect();
+    let is_assumed = situation.leader.map_or(assumed.len() == situation.world.nodes.len(), |it| assumed.contains(&it));
+    format!("{leader}, {mode}, Patroni {}{}.", situation.version, if is_assumed { " (assumed)" } else { "" })
 }
 
 fn worst_failures(report: &QuorumReport<'_>) -> Vec<String> {
@@ -69,7 +73,7 @@ fn worst_failures(report: &QuorumReport<'_>) -> Vec<String> {
     let groups = margins.worst_alone();
     // The leader is the obvious one; among the others, too, one may matter more than the rest.
     let is_obvious = groups[0].iter().all(|index| margins.leader() & (1 << index) != 0) && groups.len() > 2;
-    let sentence = |group: &Vec<usize>| {
+    let sentence = |group: &[usize]| {
         let names: Vec<String> = group.iter().map(|index| margins.names()[*index].to_owned()).collect();
         let reserve = match margins.smallest_breaking_with(Property::Failover, group[0]) {
             None | Some(0 | 1) => String::new(),
@@ -79,7 +83,10 @@ fn worst_failures(report: &QuorumReport<'_>) -> Vec<String> {
         let result = failures::result(report, margins, 1 << group[0], group.len());
         format!("{} ({}).{reserve}", named(&names, " or "), result.text())
     };
-    groups.iter().take(1 + usize::from(is_obvious)).map(sentence).collect()
+    // Failures can be equally bad and still have different results.
+    let result = |index: &usize| failures::result(report, margins, 1 << *index, 2).text().to_owned();
+    let worst = groups.iter().take(1 + usize::from(is_obvious));
+    worst.flat_map(|group| group.chunk_by(|one, other| result(one) == result(other))).map(sentence).collect()
 }
 
 /// What commits wait for, and where that is written.

@@ -36,10 +36,23 @@ pub fn predicate(report: &QuorumReport<'_>) -> (Headline, String) {
         return (Headline::Warning, text);
     }
     let tolerates = format!("tolerates the failure of any {}", counted(tolerated, "member"));
-    match reservation(report, margins) {
-        Some(text) => (Headline::Warning, format!("{tolerates}, but {text}")),
-        None => (Headline::Ok, tolerates),
+    match (reservation(report, margins), site_outage(report, margins)) {
+        (Some(text), Some(site)) => (Headline::Warning, format!("{tolerates}, but {site}, and {text}")),
+        (Some(text), None) | (None, Some(text)) => (Headline::Warning, format!("{tolerates}, but {text}")),
+        (None, None) => (Headline::Ok, tolerates),
     }
+}
+
+fn site_outage(report: &QuorumReport<'_>, margins: &Margins<'_>) -> Option<String> {
+    let sites = vital_sites(report, margins);
+    (!sites.is_empty()).then(|| format!("there is an outage if site {} fails", named(&sites, " or ")))
+}
+
+/// The sites whose failure is an outage.
+pub fn vital_sites(report: &QuorumReport<'_>, margins: &Margins<'_>) -> Vec<String> {
+    let survives =
+        |failed| [Property::Failover, Property::Writes].into_iter().all(|it| margins.outcome(failed).holds(it));
+    report.sites.iter().filter(|site| !survives(site.lost(margins))).map(|site| site.name.clone()).collect()
 }
 
 fn failure(report: &QuorumReport<'_>) -> Option<String> {

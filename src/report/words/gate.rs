@@ -110,8 +110,8 @@ pub fn counting(report: &GateReport, rounding_bytes: i128) -> Vec<Count> {
     lines
 }
 
-/// Why a node takes the lock or not.
-pub fn racer(racer: &Racer) -> Vec<String> {
+/// Why a node takes the lock or not. Its WAL position is printed only if the input has positions.
+pub fn racer(racer: &Racer, has_positions: bool) -> Vec<String> {
     let standpoint = match &racer.standpoint {
         Ok(standpoint) => standpoint,
         Err(raised) => return vec![fails(raised)],
@@ -122,6 +122,8 @@ pub fn racer(racer: &Racer) -> Vec<String> {
     if reasons.is_empty() {
         let position = wal_position(racer.reported_lsn.unwrap_or(standpoint.view().local.lsn));
         reasons.push(match racer.reported_lsn {
+            Some(_) if !has_positions => "it is still receiving WAL and may be the most advanced replica".to_owned(),
+            None if !has_positions => "no reachable member is ahead of it".to_owned(),
             Some(_) => format!("it is still receiving WAL (now at {position}) and may be the most advanced replica"),
             None => format!("no reachable member is ahead of its WAL position {position}"),
         });

@@ -92,7 +92,7 @@ fn has_twin(effect: &Effect, effects: &[Effect]) -> bool {
 
 fn action(measure: &Measure) -> String {
     match measure {
-        Measure::BringBack(name) => format!("Bring {name} back (start its host, then Patroni)"),
+        Measure::BringBack(name) => format!("Bring {name} back ({})", ways::HOW_TO_BRING_BACK),
         Measure::Free(name, _) => {
             format!(
                 "If {name} may become the leader, remove nofailover (or failover_priority 0) from its tags in patroni.yml and reload"

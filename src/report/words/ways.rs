@@ -12,6 +12,9 @@ use crate::report::words::losses;
 use crate::report::words::phrase::{exact_wal_size, sentence};
 use crate::report::words::prediction::{outcome, setting, verb};
 
+/// A member is also absent while its Patroni runs and its PostgreSQL fails.
+pub(super) const HOW_TO_BRING_BACK: &str = "start Patroni if it is down; otherwise fix what stops PostgreSQL";
+
 /// What can be done or waited for, with its side effect.
 pub fn what(way: &Way) -> String {
     with_wait(measure(&way.measure), way)
@@ -39,7 +42,7 @@ fn action(measure: &Measure) -> String {
     match measure {
         Measure::AwaitSync => String::new(),
         Measure::AwaitWal(standby) => format!("wait until {standby} has caught up and shows a lag of 0"),
-        Measure::BringBack(node) => format!("bring {node} back (start its host, then Patroni)"),
+        Measure::BringBack(node) => format!("bring {node} back ({HOW_TO_BRING_BACK})"),
         Measure::Set(SupposedSetting::Pause(false)) => "resume the cluster".to_owned(),
         Measure::Set(SupposedSetting::MaximumLag(bytes)) => {
             format!("set maximum_lag_on_failover to {}", exact_wal_size(*bytes))

@@ -167,7 +167,7 @@ fn without_quorum(mut world: World) -> World {
 
 fn reasons(evaluation: &Evaluation) -> Vec<String> {
     let racers = evaluation.gates.iter().flat_map(GateReport::racers);
-    racers.filter_map(|racer| Some(format!("{}: {}", racer.node, reasons_of(racer).last()?))).collect()
+    racers.filter_map(|racer| Some(format!("{}: {}", racer.node, reasons_of(racer, false).last()?))).collect()
 }
 
 /// More than one member reports that it is a primary.
