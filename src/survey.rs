@@ -1,9 +1,12 @@
 //! All answers on one input in one report.
 
+use std::collections::HashSet;
+
 use crate::analysis::{Analysis, AnalysisError, File, Options};
 use crate::decision::api::{Kind, Request};
 use crate::decision::prediction::{Question, Via};
 use crate::evidence::coverage::GapKind;
+use crate::input::RawFile;
 use crate::report::covered::CoveredReport;
 use crate::report::format::{Chapter, Report};
 use crate::report::summary::Summary;
@@ -34,8 +37,18 @@ impl Survey {
     /// Those of [`Analysis::of`], unless the files show an incident.
     pub fn of(files: Vec<File>, options: Options) -> Result<Self, AnalysisError> {
         let diagnosis = Analysis::diagnose(files.clone(), options.clone());
-        let files = files.into_iter().flat_map(|File(file)| crate::input::offline::unpacked(file)).map(File);
-        Self::new(Analysis::of(files, options), diagnosis.ok())
+        let mut files: Vec<_> =
+            files.into_iter().flat_map(|File(file)| crate::input::offline::unpacked(file)).collect();
+        diagnosis.iter().for_each(|it| Self::excuse_logs(&mut files, it));
+        Self::new(Analysis::of(files.into_iter().map(File), options), diagnosis.ok())
+    }
+
+    /// Only the diagnosis reads the logs of PostgreSQL and other programs, so it is no error that the other chapters skip them.
+    pub(crate) fn excuse_logs(files: &mut [RawFile], report: &diagnosis::Report) {
+        let material = &report.diagnosis.material;
+        let known = material.timeline.events.iter().filter(|event| event.is_known);
+        let logs: HashSet<&String> = known.filter_map(|event| material.files.get(event.place.file)).collect();
+        files.iter_mut().filter(|file| logs.contains(&file.name)).for_each(|file| file.named = false);
     }
 
     pub(crate) fn new<E>(analysis: Result<Analysis, E>, mut diagnosis: Option<diagnosis::Report>) -> Result<Self, E> {

@@ -76,7 +76,7 @@ fn clusters_beyond_the_memory_are_named_and_can_be_reached() {
     let renamed =
         |index| one.iter().map(move |(path, value)| (path.replace("demo", &format!("c{index}")), value.clone()));
     let path = dump("memory", &(100..200).flat_map(renamed).collect());
-    let (code, text) = run(&["check", "--fail-on", "never", "--max-memory", "39"], &path);
+    let (code, text) = run(&["check", "--fail-on", "never", "--max-memory", "39", "-v"], &path);
     assert!(code == 3 && words(&text).contains("of its clusters are not used") && text.contains("c100"), "{text}");
     for way in [&["--max-memory", "60"][..], &["--max-memory", "39", "--scope", "c199"]] {
         let (code, text) = run(&[&["check", "--fail-on", "never"], way].concat(), &path);
@@ -91,7 +91,7 @@ fn a_file_beyond_the_memory_hides_nothing_of_the_next() {
     let large = node("pg1") + &(0..2000).map(|index| format!("    mine.p{index}: 1\n")).collect::<String>();
     let path = folder("bounds", "files", &[("a.yml", &large), ("b.yml", &node("pg2"))]);
     let (code, text) = run(&["check", "--max-memory", "39"], &path);
-    assert!(code == 1 && words(&text).contains("a.yml exceeds a bound") && text.contains("b.yml:"), "{text}");
+    assert!(code == 1 && words(&text).contains("a.yml exceeds a limit") && text.contains("b.yml:"), "{text}");
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn what_many_nodes_share_is_counted_for_each() {
     let services = "services:\n".to_owned() + &lines(300, "  pg§: {image: patroni, env_file: a.env}\n");
     let path = folder("bounds", "variables", &[("compose.yml", &services), ("a.env", &lines(300, "PATRONI_K§=1\n"))]);
     let (code, text) = run(&["check"], &path);
-    assert!(2 <= code && words(&text).contains("compose.yml exceeds a bound: its daemons"), "{text}");
+    assert!(2 <= code && words(&text).contains("compose.yml exceeds a limit: its daemons"), "{text}");
 
     let parameters: Map<String, Value> = (0..1000).map(|index| (format!("mine.p{index}"), json!(1))).collect();
     let path = dump("merged", &keys(&["pg1", "pg2"], &json!({ "postgresql": { "parameters": parameters } })));
@@ -251,7 +251,7 @@ fn a_large_manifest_of_other_software_is_no_bound() {
     let role = "apiVersion: v1\nkind: Role\nrules: [{verbs: [get]}]\ndescription: |\n  text\n---\n".repeat(1500);
     let path = folder("bounds", "foreign", &[("roles.yml", &role), ("patroni.yml", "scope: demo\nname: pg1\n")]);
     let (code, text) = run(&["check", "--fail-on", "never"], &path);
-    assert!(code == 0 && !text.contains("exceeds a bound"), "{text}");
+    assert!(code == 0 && !text.contains("exceeds a limit"), "{text}");
 }
 
 #[test]
@@ -290,7 +290,7 @@ fn manifests_in_other_folders_hide_no_neighbour_of_a_pod() {
     let others = names.iter().map(|name| (name.as_str(), role));
     let files: Vec<(&str, &str)> = others.chain([("pod.yml", pod), ("service.yml", service)]).collect();
     let (code, text) = run(&["check", "--fail-on", "never"], &folder("bounds", "neighbours", &files));
-    assert!(code == 0 && text.contains("PTL567") && !text.contains("exceeds a bound"), "{text}");
+    assert!(code == 0 && text.contains("PTL567") && !text.contains("exceeds a limit"), "{text}");
 }
 
 #[test]
@@ -416,7 +416,7 @@ fn a_key_with_too_many_values_hides_nothing_of_the_others() {
     let path = dump("values", &keys(&["pg1", "pg2", "pg3"], &config));
     let reason = "/service/demo/config is not used: the keys of this cluster contain too many values";
     for command in ["check", "quorum"] {
-        let (code, text) = run(&[command], &path);
+        let (code, text) = run(&[command, "-v"], &path);
         let words: Vec<&str> = text.split_whitespace().collect();
         assert!((0..=3).contains(&code) && words.join(" ").contains(reason), "{command}: {text}");
         assert!(text.contains("pg2"), "{command}: {text}");

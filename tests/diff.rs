@@ -589,7 +589,7 @@ fn what_makes_no_sense_is_refused_with_what_to_do() {
     refused(&[], "error: no input: name what to compare, BEFORE and AFTER\nhelp: BEFORE is a file");
     refused(&["--env-file", "old.env"], "error: no input: name what to compare");
     for alone in [&["whole.yml"][..], &["-c", "old.d"], &["dump.json", "--env-file", "old.env"]] {
-        refused(alone, "error: no change is given\nhelp: name AFTER, give -c or --env-file a second time, or");
+        refused(alone, "error: no change is given\nhelp: name the changed file, or");
     }
     refused(
         &["-c", "old.d", "-c", "new.d", "-c", "x"],

@@ -201,7 +201,7 @@ fn shows_who_counts() {
     assert_eq!(losses[0]["winners"], json!(["pg2", "pg3"]));
     let (code, _, stderr) = patrolint(&["quorum", "fixtures/captured/failsafe-415-etcd-down"]);
     assert_eq!(code, 3);
-    assert!(stderr.contains("the input contains no keys"), "{stderr}");
+    assert!(stderr.contains("the input has none of its member keys"), "{stderr}");
 }
 
 /// The table of who counts after some changes to the keys, in JSON, and the exit code.

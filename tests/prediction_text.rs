@@ -78,7 +78,7 @@ fn the_evidence_is_behind_verbose() {
 #[test]
 fn what_the_verdict_hangs_on_is_shown_by_default() {
     for (question, capture, part) in [
-        ("crash", "sync-415-3n/dcs/etcdctl-get.json", "The input has no REST response"),
+        ("crash", "sync-415-3n/dcs/etcdctl-get.json", "no REST response in the input"),
         ("crash", "nofailover-415", "pg2 cannot be promoted: it is tagged nofailover"),
         ("crash --what patroni -q", "async-415-3n", "split-brain"),
         // Resuming after the shutdown would cause split-brain.

@@ -375,3 +375,9 @@ fn a_fix_comes_with_its_risk_in_every_command() {
 fn logs_lead_to_diagnose() {
     assert!(run("status fixtures/faults/etcd-stopped/pg1-patroni.log").stdout.contains("patrolint diagnose"));
 }
+
+#[test]
+fn a_task_without_its_operand_gives_a_failure_document() {
+    let printed = run(&format!("plan upgrade --format json {HEALTHY}")).exits(2).stdout;
+    assert_valid("failure.schema.json", &serde_json::from_str(&printed).expect("JSON"));
+}

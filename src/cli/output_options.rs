@@ -514,19 +514,25 @@ impl FileOption {
 pub fn fail_usage(arguments: &[OsString], error: &clap::Error) -> Exit {
     let options = arguments.iter().map(|it| it.to_string_lossy().to_ascii_lowercase()).take_while(|it| it != "--");
     let options: Vec<String> = options.collect();
-    let is_nagios =
-        options.iter().any(|option| matches!(option.as_str(), "--format=nagios" | "-fnagios" | "-f=nagios"))
-            || options.windows(2).any(|pair| pair == ["--format", "nagios"] || pair == ["-f", "nagios"]);
-    if !is_nagios {
+    let asks_for = |name: &str| {
+        options.iter().any(|option| matches!(option.strip_suffix(name), Some("--format=" | "-f" | "-f=")))
+            || options.windows(2).any(|pair| pair == ["--format", name] || pair == ["-f", name])
+    };
+    let (format, exit) = if asks_for("nagios") {
+        (Format::Nagios, Exit::of_state(State::Unknown))
+    } else if asks_for("json") && options.get(1).is_some_and(|command| command == "plan") {
+        // Programs rely on a failure document if a task lacks its operand.
+        (Format::Json, Exit::Failed)
+    } else {
         return Exit::Failed;
-    }
+    };
     // Nagios shows only standard output. The details stay out of it, because they quote arguments, which may hold a password.
     let reason = format!("wrong command line: {}", error.kind().as_str().unwrap_or("run it in a shell to see why"));
     let mut line = Vec::new();
-    write_failure(&reason, None, Format::Nagios, &mut line).expect("writing to memory does not fail");
+    write_failure(&reason, None, format, &mut line).expect("writing to memory does not fail");
     // Standard error has the reason already.
     let _ = print(&line);
-    Exit::of_state(State::Unknown)
+    exit
 }
 
 fn not_concise() -> Failure {

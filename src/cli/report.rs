@@ -29,7 +29,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let mut input = arguments.checked.selected(&judge, None);
     // A `.gitignore` usually excludes logs, which the diagnosis needs.
     input.selection.entries = Entries::All;
-    let files = input.files()?;
+    let mut files = input.files()?;
     let diagnosis = Analysis::diagnose_with(
         WholeLogs::default(),
         &CausePages::builtin(),
@@ -38,6 +38,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         &input.facts(),
         input.choice.budget(),
     );
+    diagnosis.iter().for_each(|it| Survey::excuse_logs(&mut files, it));
     let analysis = input.snapshot_of(files, None).map(|(snapshot, _)| judge.analysis(snapshot));
     let survey = Survey::new(analysis, diagnosis.ok())?;
     let report = survey.covered_report();

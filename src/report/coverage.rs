@@ -31,7 +31,11 @@ pub fn coverage_json(coverage: &Coverage) -> Value {
 }
 
 fn title(gap: &CoverageGap) -> &'static str {
-    if gap.kind == GapKind::NotChecked { "Required by --strict: " } else { "Not understood: " }
+    match gap.kind {
+        GapKind::NotChecked => "Required by --strict: ",
+        GapKind::NoAnswer => "Not reached: ",
+        _ => "Not understood: ",
+    }
 }
 
 /// The gaps and the layers, a line each.

@@ -145,6 +145,9 @@ impl<'a> CoveredReport<'a> {
     fn doubt(&self) -> &'static str {
         match self.coverage.gaps.iter().all(|gap| gap.kind == GapKind::NotChecked) {
             true => "not everything was checked",
+            false if self.coverage.gaps.iter().all(|gap| gap.kind == GapKind::NoAnswer) => {
+                "part of the cluster did not respond"
+            }
             false => "part of the input was not understood",
         }
     }

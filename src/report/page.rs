@@ -135,7 +135,8 @@ mod tests {
     #[test]
     fn lays_out_a_page() {
         insta::assert_snapshot!(rendered(Look::new(false, Some(40))), @r#"
-            PTL107 key-in-wrong-section (error or warning)
+            PTL107 key-in-wrong-section (error or
+              warning)
 
             A key has no effect where it stands
 

@@ -158,7 +158,7 @@ fn blocked_commits_fail_every_command_also_beside_an_old_promotion() {
         "pg1.log",
         "2026-01-02 03:21:21,635 INFO: promoted self to leader by acquiring session lock\n",
     );
-    cluster.run("diagnose").exits(1).says("all writes wait");
+    cluster.run("diagnose").exits(1).says("all commits block");
 }
 
 #[test]

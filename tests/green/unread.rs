@@ -186,7 +186,7 @@ fn a_limit_that_hides_something_is_named() {
         let member = cluster.member("pg2").to_string().replace("10.0.0.2", &format!("10.0.0.{number}"));
         *cluster.member(&format!("pg{number}")) = member.into();
     }
-    cluster.run("quorum").exits(3).says("losses were not tried");
+    cluster.run("quorum").exits(3).says("fault tolerance was not calculated");
 }
 
 #[test]

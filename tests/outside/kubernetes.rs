@@ -29,7 +29,7 @@ fn words(outcome: &Outcome) -> String {
 fn a_configuration_is_joined_with_its_cluster() {
     let dump = recorded("endpoints/all.json");
     let is_joined = |configuration: &str| {
-        let outcome = on("joined", &["check"], &[("all.json", &dump), ("patroni.yml", configuration)]);
+        let outcome = on("joined", &["check", "-v"], &[("all.json", &dump), ("patroni.yml", configuration)]);
         assert!(outcome.stdout.contains("1 DCS snapshot"), "{}", words(&outcome));
         !outcome.stdout.contains("no configuration file of demo")
     };
@@ -71,7 +71,7 @@ fn what_is_not_printed_is_not_checked() {
         "configmaps/describe-all.txt",
     ] {
         let report = words(&run(RECORDED, &["check", name]));
-        assert!(report.contains("\nSkipped ") && report.contains(DUMP), "{name}: {report}");
+        assert!(report.contains(" Skipped ") && report.contains(DUMP), "{name}: {report}");
         for command in [&["predict", "crash", name][..], &["status", name]] {
             assert_eq!(run(RECORDED, command).code, 3, "{command:?}");
         }

@@ -145,7 +145,7 @@ impl Problem {
             Self::NotRendered(reason) => format!("cannot render {name}: {reason}"),
             Self::NewerFormat(newer) => format!("cannot read {name}: {newer}"),
             Self::Contradiction { other, what } => format!("{other} and {name} contradict each other: {what}"),
-            Self::Exceeds(reason) => format!("{name} exceeds a bound: {reason}"),
+            Self::Exceeds(reason) => format!("{name} exceeds a limit: {reason}"),
             problem => format!("cannot understand {name}: {problem}"),
         }
     }

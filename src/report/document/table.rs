@@ -28,7 +28,13 @@ pub fn write(
     let rows = || std::iter::once(heading).chain(rows.iter().map(Vec::as_slice));
     let natural = (0..heading.len())
         .map(|column| rows().map(|row| row[column].text.width()).max().unwrap_or(0).min(width.max(NARROWEST)));
-    let widths = fitted(natural.collect(), width.saturating_sub(2 + GAP * (heading.len() - 1)));
+    let longest_word = |column: usize| rows().flat_map(|row| row[column].text.split(' ')).map(str::width).max();
+    let least: Vec<usize> = (0..heading.len()).map(|column| longest_word(column).unwrap_or(0).max(NARROWEST)).collect();
+    let (natural, room): (Vec<usize>, _) =
+        (natural.collect(), |gap| width.saturating_sub(2 + gap * (heading.len() - 1)));
+    // With many columns, narrower gaps often save breaking a cell.
+    let gap = if heading.len() > 3 && natural.iter().sum::<usize>() > room(GAP) { GAP - 1 } else { GAP };
+    let widths = fitted(natural, &least, room(gap));
     for row in rows() {
         let cells: Vec<Vec<String>> = row.iter().zip(&widths).map(|(cell, width)| broken(&cell.text, *width)).collect();
         let height = cells.iter().map(Vec::len).max().unwrap_or(0);
@@ -42,7 +48,7 @@ pub fn write(
                     text.push_str(&palette.tone(row[column].tone, piece));
                     pending = 0;
                 }
-                pending += widths[column] - piece.width().min(widths[column]) + GAP;
+                pending += widths[column] - piece.width().min(widths[column]) + gap;
             }
             writeln!(out, "{text}")?;
         }
@@ -50,10 +56,12 @@ pub fn write(
     Ok(())
 }
 
-/// Takes from the widest column until all fit.
-fn fitted(mut widths: Vec<usize>, room: usize) -> Vec<usize> {
+/// Takes from the widest column until all fit, but leaves each one its `least` width.
+fn fitted(mut widths: Vec<usize>, least: &[usize], room: usize) -> Vec<usize> {
     while room < widths.iter().sum() {
-        let Some(widest) = widths.iter_mut().filter(|width| NARROWEST < **width).max() else { break };
+        let Some((widest, _)) = widths.iter_mut().zip(least).filter(|(width, least)| **width > **least).max() else {
+            break;
+        };
         *widest -= 1;
     }
     widths

@@ -5,7 +5,7 @@ use crate::evidence::overview::{Known, Topic};
 use crate::input::source_map::one_line;
 use crate::report::check::help::add_help;
 use crate::report::coverage::add_to_document;
-use crate::report::document::{Cell, Document};
+use crate::report::document::{Block, Cell, Document};
 use crate::report::monitoring::State;
 use crate::report::palette::Tone;
 use crate::report::status::{Outlook, Status, fact, words};
@@ -31,8 +31,7 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
     if detail != Detail::Brief {
         if !status.overview.members.is_empty() {
             out.gap();
-            let rows = status.overview.members.iter().map(|(name, facts)| row(status, name, facts));
-            out.table(["member", "host", "role", "state", "lag", "Patroni", "PostgreSQL"], rows);
+            out.push(member_table(status));
         }
         out.gap();
         add_predictions(status, &mut out);
@@ -53,6 +52,16 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
     }
     add_to_document(&status.coverage, 2, detail, &mut out);
     out
+}
+
+/// A column is left out if the input does not show it for any member.
+fn member_table(status: &Status) -> Block<'static> {
+    let heading = ["member", "host", "role", "state", "lag", "Patroni", "PostgreSQL"].map(|it| Tone::Faint.of(it));
+    let rows: Vec<_> = status.overview.members.iter().map(|(name, facts)| row(status, name, facts)).collect();
+    let is_known = |column: &usize| *column == 0 || rows.iter().any(|row| row[*column].text() != "?");
+    let columns: Vec<usize> = (0..heading.len()).filter(is_known).collect();
+    let shown = |row: &[Cell; 7]| columns.iter().map(|column| row[*column].clone()).collect();
+    Block::Table(shown(&heading), rows.iter().map(shown).collect())
 }
 
 fn row(status: &Status, name: &str, facts: &[Known]) -> [Cell; 7] {
@@ -79,8 +88,8 @@ fn add_predictions(status: &Status, out: &mut Document<'_>) {
     let Some(leader) = &status.overview.leader else {
         return out.field("Failover", &*one_line(&words::crash(status)));
     };
-    let title = Some(format!("If {} crashes", one_line(leader))).filter(|title| title.len() < TITLE_WIDTH);
-    out.field(title.as_deref().unwrap_or("If leader fails"), &*one_line(&words::crash(status)));
+    let title = Some(format!("If {} crashes", one_line(leader))).filter(|title| title.len() + 2 <= TITLE_WIDTH);
+    out.field(title.as_deref().unwrap_or("Leader crash"), &*one_line(&words::crash(status)));
     let reasons = refusal(&status.switchover);
     let is_refused = [&status.crash, &status.switchover].map(Outlook::of) == [Outlook::Refused; 2];
     if is_refused && reasons == refusal(&status.crash) {

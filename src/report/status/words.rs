@@ -38,6 +38,9 @@ pub fn summary(status: &Status) -> String {
         State::Ok => health(status),
         State::Warning => risk(status),
         State::Critical => failure(status),
+        State::Unknown if status.is_firm() && status.coverage.is_complete() => {
+            "shows no problem, but a fact is missing to confirm that".to_owned()
+        }
         State::Unknown => "cannot be fully checked, because facts are missing".to_owned(),
     };
     format!("{} {predicate}.", subject(&status.overview.scope))
@@ -64,6 +67,7 @@ fn risk(status: &Status) -> String {
         (_, Outlook::Refused) => "would refuse a switchover",
         (_, Outlook::Unsafe) => "is not ready for a switchover",
         _ if status.refuses_named_candidates => "would refuse a switchover to a named candidate",
+        (Outlook::Unknown, _) => return format!("{problems}, and a failover is not certain to work"),
         _ => &problems,
     };
     // Keys can be stale, so only the members themselves show that the cluster is running.

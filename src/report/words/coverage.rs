@@ -4,7 +4,7 @@ use crate::evidence::coverage::{Coverage, CoverageGap, Layer, LayerCoverage};
 use crate::input::source_map::one_line;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 
-/// `Checked: the DCS, the REST API (2 of 3 members). Not checked: PostgreSQL, the hosts, the client path.`
+/// `Checked: the cluster state, the REST API (2 of 3 members). Not checked: PostgreSQL, the hosts, the client path.`
 pub fn layers(coverage: &Coverage) -> String {
     let (checked, unchecked): (Vec<&LayerCoverage>, Vec<_>) = coverage.layers.iter().partition(|it| it.checked > 0);
     let checked: Vec<String> = checked.into_iter().map(layer).collect();
@@ -19,8 +19,8 @@ pub fn layers(coverage: &Coverage) -> String {
 
 fn layer(LayerCoverage { layer, checked, known }: &LayerCoverage) -> String {
     let (name, unit) = match layer {
-        Layer::Configuration => ("the configuration", "nodes"),
-        Layer::Dcs => ("the DCS", "clusters"),
+        Layer::Configuration => ("the configuration files", "nodes"),
+        Layer::Dcs => ("the cluster state", "clusters"),
         Layer::RestApi => ("the REST API", "members"),
         Layer::Postgresql => ("PostgreSQL", "members"),
         Layer::Hosts => ("the hosts", "members"),

@@ -473,7 +473,7 @@ pub fn possible(open: &Open) -> String {
             "There may be a reason that Patroni does not log. With synchronous_mode, the node may be missing from the DCS key \
              /sync, or lack votes. With failsafe_mode, it may be missing from /failsafe."
         }
-        Possible::Origin => "The input does not show what caused this.",
+        Possible::Origin => "The input does not show which events led to this state.",
         Possible::Unknown => "The input does not show the result.",
     }
     .to_owned()
