@@ -8,6 +8,9 @@ use crate::parse::log::stamp::SECOND;
 /// A member that logs nothing for longer may have lost the leader key, because `ttl` is at least 20 s.
 const MAX_SILENCE_MICROS: i64 = 15 * SECOND;
 
+/// The last line before a silence counts for this long, so that the role in a single line can be seen.
+const LINE_MICROS: i64 = 2 * SECOND;
+
 /// What a member is at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LoggedRole {
@@ -101,7 +104,7 @@ fn changes(mut sightings: Vec<Sighting>) -> RoleChanges {
     for sighting in sightings {
         let is_down = matches!(changes.last(), Some((_, LoggedRole::Down)));
         if sighting.from.saturating_sub(seen_until) > MAX_SILENCE_MICROS && !is_down {
-            changes.push((seen_until, LoggedRole::Unknown));
+            changes.push((seen_until + LINE_MICROS, LoggedRole::Unknown));
         }
         changes.extend(sighting.role.map(|role| (sighting.from, role)));
         seen_until = seen_until.max(sighting.until);

@@ -12,7 +12,7 @@ use crate::report::summary::lanes::{self, ChainStep};
 use crate::report::words::diagnosis as words;
 
 /// The causes about a setting that has no effect. They last, but the cluster keeps working.
-const SETTING_CAUSES: [&str; 12] = [
+const SETTING_CAUSES: [&str; 13] = [
     "alter-system-overrides",
     "config-not-reloaded",
     "lowered-limit-pending-on-replica",
@@ -23,6 +23,7 @@ const SETTING_CAUSES: [&str; 12] = [
     "permanent-slot-in-question",
     "recovery-setting-warning",
     "restart-not-done",
+    "restart-pending",
     "setting-dropped-by-patroni",
     "setting-without-effect",
 ];
