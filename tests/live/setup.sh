@@ -12,7 +12,7 @@ if [ "${1:-}" = stores ]; then
   shift
   [ -e /usr/share/java/zookeeper.jar ] || missing="$missing zookeeperd"
   [ -e /usr/share/java/netty-all.jar ] || missing="$missing libnetty-java"
-  command -v protoc >/dev/null || missing="$missing protobuf-compiler"
+  command -v protoc >/dev/null || missing="$missing protobuf-compiler libprotobuf-dev"
 fi
 
 install_packages() {
