@@ -129,7 +129,7 @@ macro_rules! commands {
     ($(#[doc = $about:literal] $(#[cfg($condition:meta)])? $name:literal $variant:ident($module:ident),)*) => {
         #[derive(Debug)]
         enum Command {
-            $(#[doc = $about] $(#[cfg($condition)])? $variant($module::Arguments),)*
+            $(#[doc = $about] $(#[cfg($condition)])? $variant(Box<$module::Arguments>),)*
         }
 
         impl Command {
@@ -144,7 +144,7 @@ macro_rules! commands {
             fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
                 match matches.subcommand() {
                     $($(#[cfg($condition)])? Some(($name, matches)) => {
-                        $module::Arguments::from_arg_matches(matches).map(Self::$variant)
+                        $module::Arguments::from_arg_matches(matches).map(Box::new).map(Self::$variant)
                     })*
                     _ => Err(clap::Error::new(ErrorKind::MissingSubcommand)),
                 }

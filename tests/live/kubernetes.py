@@ -126,7 +126,8 @@ class ConfigMapsTest(WithCluster, Case):
         plan = patrolint("plan", "reboot", node.name, *self.online)
         self.assertEqual(0, plan.code, plan.text)
         self.assertNotRegex(plan.stdout, "ssh |systemctl")
-        commands = re.findall(r"^ +(?:(?:Before|Check|Prepare|Run|Wait) +)?((?:kubectl|patrolint wait|patrolint predict) .*)", plan.stdout, re.MULTILINE)
+        title = r"^ +(?:(?:Before|Check|Prepare|Run|Wait) +)?"
+        commands = re.findall(title + r"((?:kubectl|patrolint wait|patrolint predict) .*)", plan.stdout, re.MULTILINE)
         verbs, is_deleted = [], False
         for name, *arguments in map(shlex.split, commands):
             if name == "patrolint":

@@ -12,7 +12,7 @@ use crate::report::summary::lanes::{self, ChainStep};
 use crate::report::words::diagnosis as words;
 
 /// The causes about a setting that has no effect. They last, but the cluster keeps working.
-const SETTING_CAUSES: [&str; 13] = [
+const SETTING_CAUSES: [&str; 14] = [
     "alter-system-overrides",
     "config-not-reloaded",
     "lowered-limit-pending-on-replica",
@@ -25,6 +25,7 @@ const SETTING_CAUSES: [&str; 13] = [
     "restart-not-done",
     "restart-pending",
     "setting-dropped-by-patroni",
+    "setting-rejected-at-reload",
     "setting-without-effect",
 ];
 
