@@ -83,6 +83,8 @@ fn an_incident_shows_the_roles_and_the_chain() {
     assert!(roles("pg2", &html).ends_with(&["replica", "primary"]));
     assert_eq!(texts("fact", &html).last(), Some(&"pg2 became the leader."));
     assert!(!all(r#"class="marker"[^>]*>([^<]*)"#, &html).is_empty());
+    let crashed = page(&fault("crash-with-start-timeout-zero"), 0);
+    assert_eq!(roles("pg1", &crashed).iter().filter(|role| **role == "primary").count(), 1);
 }
 
 #[test]

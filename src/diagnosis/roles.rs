@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::evidence::log::timeline::{LogEvent, Timeline};
+use crate::model::message::catalogue::EventClass;
 use crate::parse::log::stamp::SECOND;
 
 /// A member that logs nothing for longer may have lost the leader key, because `ttl` is at least 20 s.
@@ -33,6 +34,8 @@ struct Sighting {
     from: i64,
     until: i64,
     role: Option<LoggedRole>,
+    /// Whether Patroni writes it at the end of an HA loop.
+    is_heartbeat: bool,
 }
 
 /// The changes of role for each member.
@@ -90,20 +93,25 @@ fn sightings(event: &LogEvent, role: Option<LoggedRole>) -> Vec<Sighting> {
     let Some(first) = event.time.map(|time| time.micros()) else { return Vec::new() };
     let last = event.until.map_or(first, |time| time.micros()).max(first);
     let is_frequent = (last - first) / (event.count as i64 - 1).max(1) <= MAX_SILENCE_MICROS;
+    let is_heartbeat = event.class == EventClass::State;
     vec![
-        Sighting { from: first, until: if is_frequent { last } else { first }, role },
-        Sighting { from: last, until: last, role },
+        Sighting { from: first, until: if is_frequent { last } else { first }, role, is_heartbeat },
+        Sighting { from: last, until: last, role, is_heartbeat },
     ]
 }
 
 /// A member that is down has no reason to write, so only the other roles end when its log falls silent.
 fn changes(mut sightings: Vec<Sighting>) -> RoleChanges {
     sightings.sort_by_key(|sighting| sighting.from);
-    sightings.push(Sighting { from: i64::MAX, until: i64::MAX, role: None });
+    sightings.push(Sighting { from: i64::MAX, until: i64::MAX, role: None, is_heartbeat: false });
     let (mut changes, mut seen_until) = (vec![(i64::MIN, LoggedRole::Unknown)], i64::MIN);
     for sighting in sightings {
-        let is_down = matches!(changes.last(), Some((_, LoggedRole::Down)));
-        if sighting.from.saturating_sub(seen_until) > MAX_SILENCE_MICROS && !is_down {
+        let down_since = changes.last().filter(|(_, role)| *role == LoggedRole::Down).map(|(time, _)| *time);
+        // A loop that began just before PostgreSQL died still reports the old role.
+        if sighting.is_heartbeat && down_since.is_some_and(|time| sighting.until < time + SECOND) {
+            continue;
+        }
+        if sighting.from.saturating_sub(seen_until) > MAX_SILENCE_MICROS && down_since.is_none() {
             changes.push((seen_until + LINE_MICROS, LoggedRole::Unknown));
         }
         changes.extend(sighting.role.map(|role| (sighting.from, role)));
