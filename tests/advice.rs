@@ -106,3 +106,27 @@ fn a_new_warning_is_fixed_before_the_change_is_applied() {
     let text = answer("diff in.txt --set retry_timeout=20", &[("in.txt", &healthy())]);
     assert_says(text.split_once("How to apply it").expect(&text).0, &["What to do Fix the new warnings"], &[]);
 }
+
+#[test]
+fn a_replica_that_only_runs_is_no_spare_standby() {
+    let settings = "synchronous_mode: true\nsynchronous_mode_strict: true";
+    let table = pasted([LEADER, SYNC, "Replica | running | 5 | 48211"], settings);
+    let text = answer("quorum stale.txt --require 1", &[("stale.txt", &table)]);
+    assert_says(&text, &["has no fault tolerance", "is not met", "it is not streaming"], &[]);
+}
+
+#[test]
+fn nothing_depends_on_the_lag_of_a_stopped_member() {
+    let table = pasted([LEADER, "Replica | streaming | 7 | 340", "Replica | stopped | | unknown"], "");
+    assert_says(
+        &answer("status lag.txt", &[("lag.txt", &table)]),
+        &["whether db2 will have caught up"],
+        &["exact lag"],
+    );
+}
+
+#[test]
+fn rounding_is_not_reported_as_lag() {
+    let text = answer("predict crash pause.txt", &[("pause.txt", &(healthy() + "pause: true\n"))]);
+    assert_says(&text, &["db3 may be missing recent commits"], &["512 KiB"]);
+}

@@ -38,6 +38,7 @@ fn the_verdict_and_the_tiles_follow_the_cluster() {
         ("status/healthy", 0, "OK", ["Ready", "Ready", "None", "18 to 22 s"]),
         ("captured/async-415-3n", 0, "OK", ["Ready", "Ready", "Possible", "17 to 23 s"]),
         ("captured/quorum-405-3n-nc1", 0, "WARNING", ["Ready", "Limited", "None", "17 to 23 s"]),
+        ("captured/paused-415", 0, "WARNING", ["Not possible", "Limited", "Not assured", "Unlimited"]),
         ("status/hazards", 0, "WARNING", ["Unsafe", "Unsafe", "None", "Unlimited"]),
         ("captured/strict-no-standby-415", 1, "CRITICAL", ["Not possible", "Not possible", "Not assured", "Ongoing"]),
         ("captured/failsafe-415-etcd-down", 1, "CRITICAL", ["Unknown"; 4]),

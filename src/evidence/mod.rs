@@ -30,7 +30,7 @@ mod probe_validation;
 pub mod probes;
 pub mod tools;
 pub mod upkeep;
-mod views;
+pub(crate) mod views;
 pub mod wal_retention;
 pub mod world;
 

@@ -22,7 +22,7 @@ use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Value};
 
 /// The position that the leader is given where a view shows none, beyond the largest lag, in bytes.
-pub(super) const RELATIVE_ORIGIN: i128 = 1 << 40;
+pub(crate) const RELATIVE_ORIGIN: i128 = 1 << 40;
 
 /// What a view shows.
 pub(super) struct Shown {

@@ -194,7 +194,7 @@ impl World {
         let timing = LazyCell::new(|| GlobalConfig::read(stored.as_deref(), newest));
         let streaming = leading.as_ref().and_then(streaming_from);
         let streams = |name: &str| Some(streaming.as_ref()?.contains(&name.to_ascii_lowercase()));
-        let nodes: BTreeMap<String, WorldNode> = snapshot
+        let mut nodes: BTreeMap<String, WorldNode> = snapshot
             .member_names()
             .into_iter()
             .map(|name| {
@@ -237,6 +237,15 @@ impl World {
                 (name.to_owned(), node)
             })
             .collect();
+        // Since 3.0.4, patronictl shows a replica as "running" only if it is not streaming.
+        let is_table = snapshot.dcs.as_ref().is_some_and(|dcs| dcs.is_list_of_members());
+        if is_table && nodes.values().any(|node| node.streaming == Some(true)) {
+            let replicas =
+                nodes.iter_mut().filter(|(name, node)| snapshot.leader() != Some(name) && node.local.running);
+            for (_, node) in replicas.filter(|(_, node)| node.version.0 >= PatroniVersion::new(3, 0, 4)) {
+                node.streaming.get_or_insert(false);
+            }
+        }
         let patronictl = match (given.patroni, &snapshot.patronictl_version) {
             (Some(version), _) => (version, Origin::CommandLine),
             (None, Some(text)) if text.parse::<PatroniVersion>().is_ok() => {

@@ -579,6 +579,7 @@ fn rounded_lag(snapshot: &ClusterSnapshot, world: &World) -> Option<Open> {
         Some(name.as_str()) != world.leader()
             && limit < lag(name)
             && is_near
+            && world.nodes[*name].local.running
             && !is_stated(snapshot, &format!("members/{name}"))
     };
     let members: Vec<String> = world.nodes.keys().filter(is_between).cloned().collect();

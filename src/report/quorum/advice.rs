@@ -5,6 +5,7 @@ use crate::decision::prediction::measure::Measure;
 use crate::decision::quorum::QuorumReport;
 use crate::decision::quorum::advice::Advice;
 use crate::decision::quorum::margins::Property;
+use crate::decision::quorum::situation::Mode;
 use crate::model::config::global::SupposedSetting;
 use crate::parse::citus_command::with_group;
 use crate::parse::shell::quoted;
@@ -99,6 +100,11 @@ fn next_step(report: &QuorumReport<'_>) -> Suggestion {
         return Suggestion::plain("Run patrolint predict crash on the same input to check one failure at a time.");
     };
     let members = margins.names().len();
+    let mut site_failures = report.sites.iter().map(|site| site.lost(margins));
+    let lacks_standby_elsewhere = |failed| {
+        let outcome = margins.outcome(failed);
+        outcome.has_dcs && outcome.is_race && outcome.winners == 0
+    };
     if let Some(finding) = report.objection().or_else(|| report.warnings().next()) {
         let command = Some(format!("patrolint explain {}", finding.code));
         Suggestion { command, ..Suggestion::plain(format!("Fix {} first. For details, run:", finding.code)) }
@@ -110,6 +116,11 @@ fn next_step(report: &QuorumReport<'_>) -> Suggestion {
         Suggestion::plain("Run at least three DCS servers, each on a different host.")
     } else if members > 1 && margins.outcome(margins.leader()).winners == 0 {
         Suggestion::plain("Run patrolint predict crash on the same input to see how a replica can become eligible.")
+    } else if report.situation.mode != Mode::Asynchronous && site_failures.any(lacks_standby_elsewhere) {
+        Suggestion::plain(
+            "Keep a synchronous standby outside the leader's site, because only a member with every commit is promoted. Raise \
+             synchronous_node_count, or tag the replicas in the leader's site nosync. Commits then wait for the other site.",
+        )
     } else if !vital_sites(report, margins).is_empty() {
         Suggestion::plain("Add or move members and DCS servers, so that enough of them remain when a site fails.")
     } else {

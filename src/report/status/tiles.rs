@@ -49,6 +49,7 @@ fn switchover(status: &Status) -> Answer {
         Outlook::Works if status.refuses_named_candidates => Tone::Open.of("Limited"),
         Outlook::Works => Tone::Good.of("Ready"),
         Outlook::Unsafe => Tone::Bad.of("Unsafe"),
+        Outlook::Refused if status.switchover.config.paused => Tone::Open.of("Limited"),
         Outlook::Refused => Tone::Bad.of("Not possible"),
         Outlook::Unknown => return unknown("It depends on facts that the input lacks."),
     };

@@ -99,7 +99,7 @@ pub fn missing(missing: &Missing) -> String {
             format!("whether {} down too (the DCS has no majority without {})", hosts_are(nodes), servers.join(", "))
         }
         Fact::Received { standbys, leader } => {
-            format!("how much WAL {} will have received when {leader} stops", listed(standbys))
+            format!("whether {} will have caught up enough to be promoted when {leader} stops", listed(standbys))
         }
         Fact::OutageBegins { leader, .. } => {
             format!("how soon {leader} notices the DCS outage")
@@ -265,7 +265,9 @@ fn value(value: &Value) -> String {
         Value::HostsAreLost(false) => "only PostgreSQL and Patroni stop".to_owned(),
         Value::RetriesSuffice(true) => "late, so it is still retrying when the DCS is back".to_owned(),
         Value::RetriesSuffice(false) => "early, so it gives up before the DCS is back".to_owned(),
-        Value::Received(_, None) => "behind the other replicas, or beyond maximum_lag_on_failover".to_owned(),
+        Value::Received(_, None) => {
+            "still lagging beyond maximum_lag_on_failover, or behind another replica".to_owned()
+        }
         Value::Received(_, Some(_)) => "caught up".to_owned(),
         Value::Started(names) if names.is_empty() => "still starting, or too far behind".to_owned(),
         Value::SyncUpdated(None) => "/sync is unchanged".to_owned(),
