@@ -33,6 +33,8 @@ class Engines(unittest.TestCase):
         shell('patrolint predict crash --fleet -o jsonl=crash.jsonl captures/')
         duckdb.execute((ROOT / 'deploy/duckdb/fleet.sql').read_text())
         ranked = [(it['harm'], it['code'], it['text'], it['clusters']) for it in self.summary['topics'] if it['code']]
+        # The view leaves out latent bugs, which the summary lists by title instead of by slug.
+        ranked = [row for row in ranked if ' ' not in row[2]]
         self.assertEqual(duckdb.sql('FROM reach').fetchall(), ranked)
         self.assertIn('PTL405', dict(duckdb.sql('SELECT input, codes FROM without_failover').fetchall())['captures/all-replicas-nofailover-415'])
         self.assertIn(('captures/async-415-3n', 'demo', 23), duckdb.sql('FROM exposed').fetchall())
