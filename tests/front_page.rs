@@ -125,3 +125,10 @@ fn a_name_is_never_markup() {
     assert_eq!((all("<h1>(.*)</h1>", &html)[0], texts("name", &html)[0]), ("Cluster &lt;hr&gt;", "&lt;img&gt;"));
     assert!(!html.contains("<img") && !html.contains("<hr"));
 }
+
+#[test]
+fn the_actions_repeat_no_request_to_a_former_leader() {
+    let html = page("fixtures/captured/sync-415-standby-crashed-expired", 0);
+    assert!(texts("step", &html)[0].starts_with("Start Patroni on pg1"));
+    assert!(texts("command", &html).iter().all(|command| !command.contains("--leader pg1")));
+}

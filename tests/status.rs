@@ -381,3 +381,11 @@ fn a_task_without_its_operand_gives_a_failure_document() {
     let printed = run(&format!("plan upgrade --format json {HEALTHY}")).exits(2).stdout;
     assert_valid("failure.schema.json", &serde_json::from_str(&printed).expect("JSON"));
 }
+
+#[test]
+fn a_plan_gives_one_order_of_restarts() {
+    let keys = fs::read_to_string(format!("{HEALTHY}/dcs/keys.json")).expect("the recording");
+    let pending = keys.replace(r#"\"state\":"#, r#"\"pending_restart\":true,\"state\":"#);
+    let text = run(&format!("plan restart {}", file(&folder("status-order"), "keys.json", pending))).stdout;
+    assert!(text.contains("PTL423") && !text.contains("patronictl restart"), "{text}");
+}

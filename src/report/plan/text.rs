@@ -166,7 +166,14 @@ fn findings(report: &Report, deployment: &Deployment) -> Vec<Field> {
         let note = if title == "Error" && report.depends_on.is_empty() { " This does not block the plan." } else { "" };
         fields.push((title, format!("{} ({}).{note}", group.message, finding.code)));
         fields.extend(group.similar.into_iter().chain(group.notes).map(|text| ("", text)));
-        fields.extend(group.help.iter().flat_map(|help| help.lines()).map(|help| (FIX, help.to_owned())));
+        // The order of restarts matters, and only the steps of a plan have it right.
+        let is_restart = group.help.as_ref().is_some_and(|help| help.starts_with("patronictl restart"));
+        let help = if is_restart {
+            Some("follow the steps of patrolint plan restart, in their order".to_owned())
+        } else {
+            group.help
+        };
+        fields.extend(help.iter().flat_map(|help| help.lines()).map(|help| (FIX, help.to_owned())));
     }
     fields
 }

@@ -24,8 +24,8 @@ pub(super) fn most_urgent(summary: &Summary<'_>) -> (Vec<ActionItem>, String) {
     let (errors, warnings): (Vec<_>, Vec<_>) = problems.into_iter().partition(|it| it.severity == Severity::Error);
     let mut actions: Vec<ActionItem> = ongoing.into_iter().map(FailedIncident::action).collect();
     actions.extend(errors.into_iter().map(of_problem));
-    actions.extend(past.into_iter().map(FailedIncident::action));
     actions.extend(warnings.into_iter().map(of_problem));
+    actions.extend(past.into_iter().map(FailedIncident::action));
     actions.extend(of_missing_input(summary));
     actions.dedup();
     let is_failing = summary.status.is_some_and(|status| status.state() != State::Ok);

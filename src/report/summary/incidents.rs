@@ -67,6 +67,17 @@ impl<'a> FailedIncident<'a> {
         self.incident.is_requested() && last.is_some_and(|it| it.outcome != Outcome::Accepted)
     }
 
+    /// Whether it is a refused request after which the leader has changed. Its advice would name the wrong members.
+    pub fn is_superseded(&self) -> bool {
+        let (incident, diagnosis) = (self.incident, &self.report.diagnosis);
+        let has_other_leader =
+            incident.leader.as_ref().zip(diagnosis.leader.as_ref()).is_some_and(|(then, now)| then != now);
+        let mut later = diagnosis.incidents.iter().skip_while(|it| !std::ptr::eq(*it, incident));
+        incident.outcome == Outcome::Refused
+            && !self.is_ongoing()
+            && (has_other_leader || later.any(|it| it.winner.is_some()))
+    }
+
     /// Whether no log shows it, but only a rule on the state of the cluster.
     pub fn repeats_a_finding(&self) -> bool {
         self.explanation.chain.is_empty()

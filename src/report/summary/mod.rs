@@ -54,6 +54,7 @@ impl<'a> Summary<'a> {
         };
         let mut failures = diagnosis.map(FailedIncident::all).unwrap_or_default();
         failures.retain(|failure| problems.is_empty() || !failure.repeats_a_finding());
+        failures.retain(|failure| status.is_none() || !failure.is_superseded());
         Self { status, findings, diagnosis, coverage, problems, failures }
     }
 

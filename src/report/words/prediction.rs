@@ -99,7 +99,7 @@ pub fn missing(missing: &Missing) -> String {
             format!("whether {} down too (the DCS has no majority without {})", hosts_are(nodes), servers.join(", "))
         }
         Fact::Received { standbys, leader } => {
-            format!("whether {} will have caught up enough to be promoted when {leader} stops", listed(standbys))
+            format!("how far behind {} will be when {leader} stops", listed(standbys))
         }
         Fact::OutageBegins { leader, .. } => {
             format!("how soon {leader} notices the DCS outage")
