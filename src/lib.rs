@@ -29,6 +29,8 @@
 )]
 
 // The feature `internals` opens the folders to this package's own tests, benches and examples.
+#[cfg(feature = "internals")]
+pub mod assessment;
 #[cfg(all(feature = "internals", feature = "online"))]
 pub mod capture;
 #[cfg(all(feature = "internals", feature = "cli"))]
@@ -51,7 +53,11 @@ pub mod parse;
 pub mod report;
 #[cfg(feature = "internals")]
 pub mod rules;
+#[cfg(feature = "internals")]
+pub mod words;
 
+#[cfg(not(feature = "internals"))]
+mod assessment;
 #[cfg(all(not(feature = "internals"), feature = "online"))]
 mod capture;
 #[cfg(all(not(feature = "internals"), feature = "cli"))]
@@ -74,6 +80,8 @@ mod parse;
 mod report;
 #[cfg(not(feature = "internals"))]
 mod rules;
+#[cfg(not(feature = "internals"))]
+mod words;
 
 mod analysis;
 mod survey;

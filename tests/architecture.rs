@@ -10,8 +10,21 @@ use std::path::Path;
 use std::process::Command;
 
 /// The data's way. A folder may name those before it, never one after it.
-const FOLDERS: [&str; 11] =
-    ["input", "parse", "model", "evidence", "capture", "decision", "diagnosis", "rules", "report", "editor", "cli"];
+const FOLDERS: [&str; 13] = [
+    "input",
+    "parse",
+    "model",
+    "evidence",
+    "capture",
+    "decision",
+    "diagnosis",
+    "words",
+    "rules",
+    "assessment",
+    "report",
+    "editor",
+    "cli",
+];
 
 /// Files of `decision` that write what Patroni writes: its log lines, answers and errors.
 const MIRRORS: [&str; 9] = [
@@ -27,7 +40,8 @@ const MIRRORS: [&str; 9] = [
 ];
 
 /// Folders whose `mod.rs` denies the methods listed in clippy.toml.
-const DENYING: [&str; 8] = ["parse", "model", "evidence", "decision", "diagnosis", "rules", "report", "editor"];
+const DENYING: [&str; 10] =
+    ["words", "assessment", "parse", "model", "evidence", "decision", "diagnosis", "rules", "report", "editor"];
 
 /// Folders that are functions of their arguments.
 const PURE: [&str; 3] = ["decision", "diagnosis", "rules"];
@@ -36,7 +50,8 @@ const PURE: [&str; 3] = ["decision", "diagnosis", "rules"];
 const IMPURE: [&str; 5] = ["fs", "net", "env", "process", "thread"];
 
 /// Folders that handle only what people may see.
-const BLIND: [&str; 8] = ["evidence", "capture", "decision", "diagnosis", "rules", "report", "editor", "cli"];
+const BLIND: [&str; 10] =
+    ["words", "assessment", "evidence", "capture", "decision", "diagnosis", "rules", "report", "editor", "cli"];
 
 /// Files in them that judge a value as it is, and give back only what is wrong with it.
 const JUDGING: [&str; 8] = [
@@ -93,8 +108,8 @@ fn arrows_go_down_the_list() {
     check(upward_mentions, "src/parse/yaml/scan.rs", "use super::model;\nuse super::super::super::model;", &[2]);
     check(upward_mentions, "src/decision/a.rs", "/// See [`crate::report`].\nconst A: &str = \"crate::report\";", &[]);
     check(upward_mentions, "src/lib.rs", "use crate::cli;", &[]);
-    check(upward_mentions, "src/rules/a.rs", "use crate::report::words::step;\nuse crate::report::page;", &[2]);
-    check(upward_mentions, "src/report/words/a.rs", "use crate::rules;\nuse crate::report::page;", &[1]);
+    check(upward_mentions, "src/rules/a.rs", "use crate::words::step;\nuse crate::report::page;", &[2]);
+    check(upward_mentions, "src/words/a.rs", "use crate::rules;\nuse crate::report::page;", &[1, 2]);
 }
 
 #[test]
@@ -289,14 +304,8 @@ struct SourceFile {
 
 fn upward_mentions(file: &SourceFile) -> Vec<String> {
     let Some(own) = FOLDERS.iter().position(|folder| file.is_in(folder)) else { return Vec::new() };
-    // The words for decisions are those of findings, too: rules use them, and they use no rule.
-    let (is_rule, is_word) = (file.is_in("rules"), file.is_in("report/words"));
     let code = production_code(&file.text);
-    let is_upward = |(offset, name): &(usize, &str)| match *name {
-        "rules" if is_word => true,
-        "report" if is_rule && code[*offset..].starts_with("report::words::") => false,
-        name => FOLDERS[own + 1..].contains(&name),
-    };
+    let is_upward = |(_, name): &(usize, &str)| FOLDERS[own + 1..].contains(name);
     let modules = file.path.trim_end_matches("/mod.rs").matches('/').count();
     let to_the_root = "super::".repeat(modules);
     ["crate::", to_the_root.as_str()]

@@ -696,7 +696,7 @@ fn folder_of_other_files_is_no_error_and_said_to_be_unchecked() {
     file(&other, "README.txt", "nothing here\n");
     let path = other.to_str().expect("UTF-8");
     let run = patrolint(&["check", path]).exits(0);
-    assert!(run.stdout.starts_with("UNDETERMINED  Nothing was checked. The input (1 file) "), "{}", run.stdout);
+    assert!(run.stdout.starts_with("SKIPPED  Nothing was checked. The input (1 file) "), "{}", run.stdout);
     patrolint(&["check", &format!("{path}/README.txt")]).exits(2);
     patrolint(&["quorum", path]).exits(2);
 }
@@ -736,7 +736,7 @@ fn a_file_that_cannot_be_used_hides_nothing_of_the_others() {
             // The verdict is qualified, and the coverage names the file.
             let details =
                 whole.lines().skip(2).filter(|line| !line.contains("\"verdict\"") && !line.contains("\"is_complete\""));
-            let details = details.filter(|line| !line.contains("\"gaps\""));
+            let details = details.filter(|line| !line.contains("\"gaps\"") && !line.starts_with("    \"state\""));
             details.for_each(|line| assert!(run.stdout.contains(line), "{command:?}: {line}\n{}", run.stdout));
             assert!(
                 run.stdout.contains("Not understood") || run.stdout.contains("\"is_complete\": false"),

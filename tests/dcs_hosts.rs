@@ -9,7 +9,7 @@ use patrolint::evidence::world::World;
 use patrolint::input::RawFile;
 use patrolint::report::quorum::{json, text};
 use patrolint::report::terminal::{Detail, Look};
-use patrolint::report::words::prediction as words;
+use patrolint::words::prediction as words;
 
 use crate::schema;
 

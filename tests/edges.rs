@@ -18,7 +18,7 @@ use patrolint::decision::sync_replication::process_sync_replication;
 use patrolint::evidence::ClusterSnapshot;
 use patrolint::evidence::node::Given;
 use patrolint::evidence::world::World;
-use patrolint::report::words::{gate, prediction, quorum as words, quorum_advice, step, ways};
+use patrolint::words::{gate, prediction, quorum as words, quorum_advice, step, ways};
 use serde_json::{Value, json};
 
 use crate::cluster::cluster;

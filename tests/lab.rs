@@ -15,7 +15,7 @@ use patrolint::evidence::Snapshot;
 use patrolint::evidence::node::Given;
 use patrolint::input::RawFile;
 use patrolint::model::time::{ParsedTime, parse_time};
-use patrolint::report::words::gate::message;
+use patrolint::words::gate::message;
 use serde_json::{Value, json};
 
 /// Actions that no snapshot can tell: capture, number of the action, why.

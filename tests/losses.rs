@@ -11,7 +11,7 @@ use patrolint::evidence::node::Given;
 use patrolint::evidence::world::World;
 use patrolint::evidence::{ClusterSnapshot, Snapshot};
 use patrolint::input::offline;
-use patrolint::report::words::losses as words;
+use patrolint::words::losses as words;
 
 use crate::cluster::healthy;
 

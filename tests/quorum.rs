@@ -32,7 +32,7 @@ use patrolint::report::quorum::json as json_report;
 use patrolint::report::quorum::names::set_text;
 use patrolint::report::quorum::text;
 use patrolint::report::terminal::{Detail, Look};
-use patrolint::report::words::quorum as words;
+use patrolint::words::quorum as words;
 use proptest::prelude::*;
 use serde_json::Value;
 

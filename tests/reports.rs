@@ -57,10 +57,11 @@ fn a_report_holds_the_answers_of_the_other_commands() {
     for (field, command) in
         [("cluster", "show cluster"), ("check", "check"), ("crash", "predict crash"), ("quorum", "quorum")]
     {
-        // The report has the coverage once, for all chapters.
+        // The report has the coverage and the assessment once, for all chapters.
         let mut alone = json(command);
         let fields = alone.as_object_mut().expect("an object");
         assert_eq!(fields.remove("coverage").as_ref(), Some(&report["coverage"]), "{field}");
+        assert!(fields.remove("assessment").is_some() && report["assessment"].is_object());
         fields.retain(|name, _| field != "cluster" || name != "voided");
         assert_eq!(report[field], alone, "{field}");
     }

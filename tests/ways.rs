@@ -14,7 +14,7 @@ use patrolint::evidence::node::Given;
 use patrolint::evidence::world::World;
 use patrolint::model::cluster::Restriction;
 use patrolint::parse::tree::Value as Setting;
-use patrolint::report::words::{losses as losses_words, ways as words};
+use patrolint::words::{losses as losses_words, ways as words};
 use serde_json::{Map, Value, json};
 
 use crate::cluster::cluster;

@@ -19,7 +19,7 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use patrolint::decision::simulation::stimulus::{Stimulus, Touch};
-use patrolint::report::words::simulation::happening;
+use patrolint::words::simulation::happening;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -39,11 +39,11 @@ use crate::report::format::Report;
 use crate::report::plan::deployment::Deployment;
 use crate::report::prediction::releases;
 use crate::report::readiness::Readiness;
-use crate::report::words::prediction::{how_to_tell, missing};
 use crate::report::{check, configuration, diff, plan};
 use crate::rules;
 use crate::rules::registry::Registry;
 use crate::rules::settings::Settings;
+use crate::words::prediction::{how_to_tell, missing};
 
 /// A file to look at: a configuration, a dump of the DCS, an answer of the REST API, a table, an archive's member.
 ///

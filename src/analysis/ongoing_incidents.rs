@@ -12,11 +12,11 @@ use crate::evidence::Snapshot;
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::node::Given;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
-use crate::report::words::diagnosis::subject;
 use crate::rules;
 use crate::rules::causes::{self, pages::CausePages};
 use crate::rules::registry::Registry;
 use crate::rules::settings::Settings;
+use crate::words::diagnosis::subject;
 
 /// Replaces the logs of each cluster with the ongoing incidents in them.
 pub(super) fn find(snapshot: &mut Snapshot, given: Given) {

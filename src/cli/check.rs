@@ -24,10 +24,11 @@ use crate::input::offline::checkout::Checkout;
 use crate::input::offline::revision::Past;
 use crate::report::format::{Format, Report};
 use crate::report::monitoring::{Metric, cluster_state, command_label};
-use crate::report::terminal::{counted, printable};
+use crate::report::terminal::printable;
 use crate::rules::baseline::Baseline;
 use crate::rules::finding::Severity;
 use crate::rules::registry::Registry;
+use crate::words::phrase::counted;
 
 #[derive(Debug, Args)]
 #[command(mut_arg("format", with_all_but_yaml))]
@@ -219,20 +220,20 @@ fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
     if let Some(clusters) = clusters {
         // What one cluster does not need of the settings, another one may.
         judge.found.settings.is_for_all = false;
-        report.cluster_states = cluster_states(&judge, clusters)?;
+        report.cluster_states = cluster_states(&judge, clusters);
     }
-    let exit = Exit::of(&report, threshold).of_input(analysis.snapshot());
+    let exit = report.assessment().exit(threshold).of_input(analysis.snapshot());
     arguments.output.answer(&report, arguments.detail.detail(), exit)
 }
 
 /// Checks each cluster by itself, so that an alert can name the one that is in trouble.
-fn cluster_states(judge: &Judge, snapshot: Snapshot) -> Result<Vec<Metric>, Failure> {
+fn cluster_states(judge: &Judge, snapshot: Snapshot) -> Vec<Metric> {
     let mut states = Vec::new();
     for analysis in snapshot.into_clusters().map(|cluster| judge.analysis(cluster)) {
-        let state = analysis.covered(Report::Findings(analysis.check())).service(Format::Prometheus)?.state;
+        let state = analysis.covered(Report::Findings(analysis.check())).assessment().state();
         states.extend(analysis.snapshot().clusters.iter().map(|cluster| cluster_state(cluster, state)));
     }
-    Ok(states)
+    states
 }
 
 fn fleet(arguments: &Arguments) -> Result<Exit, Failure> {

@@ -126,7 +126,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     diagnosis.has_timeline = arguments.timeline;
     diagnosis.left_out.iter().for_each(|reason| Failure::new(reason.clone()).print());
     let report = CoveredReport::without_snapshot(Report::Diagnosis(Box::new(diagnosis)));
-    let exit = if unread.is_empty() { Exit::of(&report, None) } else { Exit::Failed };
+    let exit = if unread.is_empty() { report.assessment().exit(None) } else { Exit::Failed };
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }
 

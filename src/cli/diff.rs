@@ -140,8 +140,11 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let (names, registry) = (arguments.names(first, second), arguments.rules.registry()?);
     let report = diff::compared(names, &before, after, edit, &registry, given);
     let report = CoveredReport::without_snapshot(Report::Change(Box::new(report)));
-    let exit =
-        if is_whole { Exit::of(&report, arguments.fail_on.threshold(&Settings::default())) } else { Exit::Failed };
+    let exit = if is_whole {
+        report.assessment().exit(arguments.fail_on.threshold(&Settings::default()))
+    } else {
+        Exit::Failed
+    };
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }
 

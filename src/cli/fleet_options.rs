@@ -217,7 +217,7 @@ impl Job<'_> {
         let (facts, nothing) = (self.input.facts(), Snapshot::default());
         let (mut outcomes, mut waiting, mut bytes) = (Vec::new(), Vec::new(), 0);
         for (number, name, files) in &mut entries {
-            let subject = Subject { number: *number, input: name, snapshot: &nothing, is_written };
+            let subject = Subject { number: *number, input: name, snapshot: &nothing, assessed: None, is_written };
             let snapshot = self.input.of_fleet(name, files.take());
             bytes += snapshot.iter().flat_map(|it| it.sources.iter()).map(|(_, it)| it.text.len()).sum::<usize>();
             let (clusters, unread) =
@@ -243,7 +243,12 @@ impl Job<'_> {
         let outcomes = subjects.zip((self.answers)(&analyses)).map(|(subject, answer)| {
             let problem = subject.snapshot.problems.first().cloned().map(Failure::from);
             let answer = answer.map(|report| CoveredReport::new(report, subject.snapshot, &[]));
-            match answer.and_then(|it| Ok((it.report.line(subject)?, Exit::of(&it, self.fail_on)))) {
+            let line = answer.and_then(|it| {
+                let assessment = it.assessment();
+                let subject = Subject { assessed: Some((&it.coverage, assessment)), ..subject };
+                Ok((it.report.line(subject)?, assessment.exit(self.fail_on)))
+            });
+            match line {
                 Ok((line, exit)) => (line, exit.of_input(subject.snapshot), problem),
                 Err(failure) => failed(subject, problem.unwrap_or_else(|| named(subject, failure))),
             }

@@ -12,7 +12,7 @@ use clap::{Arg, Command, CommandFactory};
 use crate::cli::CommandLine;
 use crate::cli::hints::subcommands;
 use crate::report::terminal::Look;
-use crate::report::words::plan::conditions;
+use crate::words::plan::conditions;
 
 const PAGES: &str = include_str!("help/pages.txt");
 const EXAMPLES: &str = "Examples";

@@ -7,7 +7,8 @@ use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, Error, ErrorKind};
 
 use crate::cli::output_options::stderr_look;
-use crate::report::terminal::{listed, printable};
+use crate::report::terminal::printable;
+use crate::words::phrase::listed;
 
 /// At most this many commands are named in a hint.
 const MAXIMUM_NAMED: usize = 4;

@@ -30,9 +30,9 @@ use crate::model::time::{ParsedTime, parse_time};
 use crate::model::version::{PatroniVersion, VersionError};
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::report::monitoring::{Labels, group_label};
-use crate::report::terminal::counted;
 use crate::rules::expression::joined;
 use crate::rules::settings::Settings;
+use crate::words::phrase::counted;
 
 /// Options of every command that reads a cluster.
 #[derive(Clone, Debug, Args)]

@@ -50,22 +50,17 @@ mod what_if_options;
 
 use std::ffi::OsString;
 use std::io::{self, Write};
-use std::process::ExitCode;
 use std::sync::LazyLock;
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
+use crate::assessment::codes::Exit;
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::output_options::{OutputOptions, Series, stderr_look};
-use crate::evidence::Snapshot;
 use crate::model::postgresql::parameter::KNOWN_MAJORS;
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
-use crate::parse::forms::problem::DocumentError;
-use crate::report::covered::CoveredReport;
-use crate::report::monitoring::State;
 use crate::report::terminal::printable;
-use crate::rules::finding::Severity;
 
 /// Runs the command line and returns how it went. Errors are printed to standard error.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
@@ -265,58 +260,6 @@ impl Command {
             | Self::Completions(_) => None,
             #[cfg(feature = "online")]
             Self::Capture(_) | Self::Wait(_) => None,
-        }
-    }
-}
-
-/// How a run went; the exit code.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Exit {
-    /// Nothing at or above the threshold.
-    Clean = 0,
-    /// At least one finding at or above the threshold.
-    Findings = 1,
-    /// Wrong usage, or an input or output that does not work.
-    Failed = 2,
-    /// Undetermined: the input lacks a required fact.
-    Unjudged = 3,
-}
-
-impl Exit {
-    /// The exit code of a report; findings count from `fail_on` on.
-    pub fn of(report: &CoveredReport<'_>, fail_on: Option<Severity>) -> Self {
-        match (report.is_bad(fail_on), report.is_open()) {
-            (true, _) => Self::Findings,
-            (false, true) => Self::Unjudged,
-            (false, false) => Self::Clean,
-        }
-    }
-
-    /// The exit code of a Nagios plugin: 0 ok, 1 warning, 2 critical, 3 unknown.
-    fn of_state(state: State) -> Self {
-        match state {
-            State::Ok => Self::Clean,
-            State::Warning => Self::Findings,
-            State::Critical => Self::Failed,
-            State::Unknown => Self::Unjudged,
-        }
-    }
-
-    /// The same for the operating system.
-    pub fn code(self) -> ExitCode {
-        ExitCode::from(self as u8)
-    }
-
-    /// The same for an answer on what is left of an input: a part that cannot be read or understood is a failure.
-    ///
-    /// What was read in part is no mistake of the user: the rest decides, but is never clean.
-    fn of_input(self, snapshot: &Snapshot) -> Self {
-        match self {
-            _ if snapshot.problems.is_empty() => self,
-            _ if snapshot.has_no_facts() && snapshot.problems.iter().any(DocumentError::is_bound) => Self::Failed,
-            _ if !snapshot.problems.iter().all(DocumentError::is_partial) => Self::Failed,
-            Self::Clean => Self::Unjudged,
-            _ => self,
         }
     }
 }

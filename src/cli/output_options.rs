@@ -8,6 +8,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args, ValueEnum};
 use serde_json::Value;
 
+use crate::assessment::codes::State;
 use crate::cli::destination::{Destination, DestinationParser, OutputFormat};
 use crate::cli::files::{replace, replace_with};
 use crate::cli::{Exit, Failure};
@@ -15,7 +16,7 @@ use crate::evidence::Snapshot;
 use crate::report::check::concise;
 use crate::report::covered::CoveredReport;
 use crate::report::format::{Format, Report, write_failure};
-use crate::report::monitoring::{self, Labels, Service, State};
+use crate::report::monitoring::{self, Labels, Service};
 use crate::report::schema_v1;
 use crate::report::status::Status;
 use crate::report::terminal::{Detail, Look};
@@ -261,7 +262,7 @@ impl OutputOptions {
     pub fn answer(&self, report: &CoveredReport<'_>, detail: Detail, verdict: Exit) -> Result<Answer, Failure> {
         let written = self.each(|format, look, bytes| self.write(report, format, look, detail, bytes))?;
         let exit = match self.format() {
-            Format::Nagios => Exit::of_state(report.service(self.format())?.state),
+            Format::Nagios => Exit::of_state(report.assessment().state()),
             _ => verdict,
         };
         Ok(Answer {
@@ -614,7 +615,7 @@ fn essence(report: &Report<'_>) -> String {
             format!("{:?}", report.groups.iter().map(|group| &group.outcome).collect::<Vec<_>>())
         }
         Report::Quorum(report) => {
-            let service = monitoring::quorum::service(report);
+            let service = monitoring::quorum::service(report, State::Unknown);
             format!("{:?} {} {:?}", report.situation.leader, service.summary, service.details)
         }
         // They are read once.

@@ -125,7 +125,7 @@ impl PlanOptions {
         if self.strict {
             report.coverage.add_gaps(report.readiness.strict_gaps(analysis.cluster()?));
         }
-        let exit = Exit::of(&report, None).of_input(analysis.snapshot());
+        let exit = report.assessment().exit(None).of_input(analysis.snapshot());
         self.output.deliver(&self.output.answer(&report, self.detail.detail(), exit)?)
     }
 }

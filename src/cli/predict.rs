@@ -24,7 +24,7 @@ use crate::report::format::Report;
 use crate::report::monitoring::prediction::labels;
 use crate::report::prediction;
 #[cfg(feature = "online")]
-use crate::report::words::ways;
+use crate::words::ways;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -456,6 +456,6 @@ fn answer_once(
     };
     input.warn_if_only_configuration(analysis.snapshot());
     let report = analysis.covered(report);
-    let exit = Exit::of(&report, None).of_input(analysis.snapshot());
+    let exit = report.assessment().exit(None).of_input(analysis.snapshot());
     common.output.answer(&report, common.detail.detail(), exit)
 }

@@ -100,7 +100,7 @@ fn answer(arguments: &Arguments, judge: &Judge) -> Result<Answer, Failure> {
     let analysis = judge.analysis(arguments.input.load()?);
     arguments.output.need_whole(analysis.snapshot())?;
     let report = analysis.covered(report(arguments, &analysis)?);
-    let exit = Exit::of(&report, None).of_input(analysis.snapshot());
+    let exit = report.assessment().exit(None).of_input(analysis.snapshot());
     arguments.output.answer(&report, arguments.detail.detail(), exit)
 }
 

@@ -42,7 +42,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let analysis = input.snapshot_of(files, None).map(|(snapshot, _)| judge.analysis(snapshot));
     let survey = Survey::new(analysis, diagnosis.ok())?;
     let report = survey.covered_report();
-    let exit = Exit::of(&report, None);
+    let exit = report.assessment().exit(None);
     let exit = survey.analysis.as_ref().map_or(exit, |it| exit.of_input(it.snapshot()));
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }

@@ -104,7 +104,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             .warn();
     }
     let report = CoveredReport::without_snapshot(Report::Rules(entries));
-    arguments.output.deliver(&arguments.output.answer(&report, Detail::Usual, Exit::of(&report, None))?)
+    arguments.output.deliver(&arguments.output.answer(&report, Detail::Usual, report.assessment().exit(None))?)
 }
 
 /// Runs the examples of the user's pages.

@@ -94,7 +94,7 @@ fn show_cluster(arguments: &ClusterArguments) -> Result<Exit, Failure> {
     }
     input.warn_if_only_configuration(analysis.snapshot());
     let report = analysis.covered(Report::Overview(overview::Report(clusters)));
-    let exit = Exit::of(&report, None).of_input(analysis.snapshot());
+    let exit = report.assessment().exit(None).of_input(analysis.snapshot());
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }
 
@@ -117,7 +117,7 @@ fn show_config(arguments: &ConfigArguments) -> Result<Exit, Failure> {
         return Err(Failure::new(format!("there is no setting {key}")).with_help(help));
     }
     let report = CoveredReport::new(Report::Configuration(report), &snapshot, &[]);
-    let exit = Exit::of(&report, None).of_input(&snapshot);
+    let exit = report.assessment().exit(None).of_input(&snapshot);
     arguments.output.deliver(&arguments.output.answer(&report, Detail::Usual, exit)?)
 }
 

@@ -9,7 +9,7 @@ use crate::cli::sql_options::SqlDefault;
 #[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;
 use crate::cli::{Exit, Failure};
-use crate::report::monitoring::{State, command_label};
+use crate::report::monitoring::command_label;
 
 #[derive(Debug, Args)]
 #[command(mut_arg("format", with_status))]
@@ -69,11 +69,7 @@ impl Arguments {
         if self.strict {
             status.coverage.add_gaps(status.readiness.strict_gaps(analysis.cluster()?));
         }
-        let exit = match status.state() {
-            State::Ok => Exit::Clean,
-            State::Warning | State::Critical => Exit::Findings,
-            State::Unknown => Exit::Unjudged,
-        };
+        let exit = status.assessment().exit(None);
         self.output.status_answer(&status, self.detail.detail(), exit.of_input(analysis.snapshot()))
     }
 }

@@ -13,7 +13,7 @@ use crate::cli::seconds::seconds;
 use crate::cli::sql_options::SqlDefault;
 use crate::cli::{Exit, Failure, watch};
 use crate::decision::plan::condition::{Aspect, Condition};
-use crate::report::words::plan::{conditions, difference};
+use crate::words::plan::{conditions, difference};
 
 #[derive(Debug, Args)]
 pub struct Arguments {

@@ -4,9 +4,9 @@ use crate::decision::prediction::open::{Assumption, Missing};
 use crate::decision::prediction::seen::Seen;
 use crate::input::source_map::one_line;
 use crate::report::document::Document;
-use crate::report::terminal::{Detail, listed};
-use crate::report::words::phrase::{agreeing, sentence};
-use crate::report::words::prediction as words;
+use crate::report::terminal::Detail;
+use crate::words::phrase::{agreeing, listed, sentence};
+use crate::words::prediction as words;
 
 /// Adds a missing fact, and how to get it.
 pub fn add_missing(missing: &Missing, out: &mut Document<'_>) {

@@ -7,8 +7,9 @@ use crate::input::source_map::one_line;
 use crate::report::document::{Document, Role};
 use crate::report::monitoring::{self, Metric, Service};
 use crate::report::palette::Tone;
-use crate::report::terminal::{Detail, counted};
-use crate::report::words::coverage as words;
+use crate::report::terminal::Detail;
+use crate::words::coverage as words;
+use crate::words::phrase::counted;
 
 /// How many gaps a text lists without `--verbose`.
 const LISTED_GAPS: usize = 10;

@@ -2,9 +2,11 @@
 
 use std::io::Write;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::decision::prediction::Verdict;
+use crate::assessment::codes::Exit;
+use crate::assessment::codes::State;
+use crate::assessment::{Answer, Assessment};
 use crate::evidence::Snapshot;
 use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
 use crate::model::guarantee::VoidedGuarantee;
@@ -13,19 +15,18 @@ use crate::report::coverage::{add_metrics, add_to_document, add_to_service, cove
 use crate::report::document::front_page::FrontPage;
 use crate::report::document::{Document, html, markdown, text};
 use crate::report::format::{Format, FormatError, Report};
-use crate::report::headline::Headline;
-use crate::report::monitoring::{self, Service, State};
+use crate::report::monitoring::{self, Service};
 use crate::report::plan::{self, deployment::Deployment};
+use crate::report::prediction;
 use crate::report::readiness::Readiness;
 use crate::report::status::problem::capitalized;
 use crate::report::summary::Summary;
-use crate::report::terminal::{Detail, Look, counted};
+use crate::report::terminal::{Detail, Look};
 use crate::report::voided;
-use crate::report::words::consequence::is_unsafe;
-use crate::report::words::coverage as words;
-use crate::report::words::phrase::sentence;
-use crate::report::words::quorum::not_tried;
 use crate::rules::finding::Severity;
+use crate::words::coverage as words;
+use crate::words::phrase::{counted, sentence};
+use crate::words::quorum::not_tried;
 
 /// An answer, and what it rests on.
 #[derive(Debug)]
@@ -97,50 +98,20 @@ impl<'a> CoveredReport<'a> {
 
     /// Whether the answer shows that something is wrong. Findings count from `fail_on` on.
     pub fn is_bad(&self, fail_on: Option<Severity>) -> bool {
-        let reaches = |reaches: &dyn Fn(Severity) -> bool| fail_on.is_some_and(reaches);
-        // A missing row can be the member that would take over.
-        let is_firm = !self.coverage.has(GapKind::CutShort);
-        match &self.report {
-            Report::Findings(report) => reaches(&|severity| report.reaches(severity)),
-            Report::Prediction(report) => {
-                is_firm && (report.prediction.verdict == Verdict::Refused || is_unsafe(&report.prediction))
-            }
-            Report::Plan(report) => is_firm && report.verdict() == Verdict::Refused,
-            Report::Releases(report) => is_firm && !report.is_accepted(),
-            Report::Quorum(report) => is_firm && (report.is_too_weak() == Some(true) || report.is_unsafe()),
-            Report::Change(report) => reaches(&|severity| report.reaches(severity)) || report.is_refused(),
-            Report::Configuration(report) => !report.is_sound(),
-            Report::Diagnosis(report) => report.has_cause(),
-            Report::Overview(_) | Report::Chapters(_) => {
-                !self.broken.is_empty()
-                    || self.front_page.as_ref().is_some_and(|page| page.headline == Headline::Critical)
-            }
-            Report::Rules(_) | Report::Fleet(_) => false,
-        }
+        self.assessment().exit(fail_on) == Exit::Findings
     }
 
     /// Whether the input lacks something without which the answer is no all-clear.
     pub fn is_open(&self) -> bool {
-        self.lacks_facts() || !self.coverage.is_complete()
+        self.assessment().is_open()
     }
 
-    fn lacks_facts(&self) -> bool {
-        match &self.report {
-            Report::Findings(report) => report.is_unjudged(),
-            Report::Prediction(report) => report.prediction.verdict == Verdict::Depends,
-            Report::Plan(report) => report.verdict() == Verdict::Depends,
-            Report::Quorum(report) => {
-                !report.missing.is_empty() || report.required.is_some() && report.is_too_weak().is_none()
-            }
-            Report::Change(report) => report.is_uncompared(),
-            Report::Diagnosis(report) => report.is_open(),
-            Report::Chapters(_) => self.front_page.as_ref().is_some_and(|page| page.headline == Headline::Undetermined),
-            // What is missing is marked.
-            Report::Releases(_)
-            | Report::Configuration(_)
-            | Report::Overview(_)
-            | Report::Rules(_)
-            | Report::Fleet(_) => false,
+    /// The verdict that every format shows.
+    pub(crate) fn assessment(&self) -> Assessment {
+        match &self.front_page {
+            Some(page) => page.assessment,
+            None if self.broken.is_empty() => self.report.answer().assess(Some(&self.coverage)),
+            None => Answer::of_description(&[], true).assess(Some(&self.coverage)),
         }
     }
 
@@ -155,14 +126,6 @@ impl<'a> CoveredReport<'a> {
             }
             false => "part of the input was not understood",
         }
-    }
-
-    /// Whether the gaps take the verdict away.
-    fn is_undetermined(&self) -> bool {
-        let has_failed = matches!(&self.report, Report::Diagnosis(report) if report.has_failure());
-        let depends =
-            matches!(self.report, Report::Prediction(_) | Report::Plan(_) | Report::Quorum(_)) && self.lacks_facts();
-        !self.coverage.is_complete() && !self.is_bad(Some(Severity::Warning)) && !has_failed && !depends
     }
 
     /// Writes the answer with its coverage; `look` and `detail` are for people, and change no other format.
@@ -191,8 +154,8 @@ impl<'a> CoveredReport<'a> {
             (Format::Nagios, _) => monitoring::write_nagios(&self.service(format)?, out)?,
             (Format::Prometheus, _) => monitoring::write_prometheus(&self.service(format)?, out)?,
             (Format::Json | Format::JsonLines | Format::Sarif, _) => self.write_json(format, out)?,
-            (Format::Shell, Report::Plan(_)) if self.is_undetermined() => {
-                let message = quoted(&format!("UNDETERMINED: {}", self.doubt()));
+            (Format::Shell, Report::Plan(_)) if self.assessment().is_withheld() => {
+                let message = quoted(&format!("{}: {}", self.assessment().word(), self.doubt()));
                 write!(out, "#!/bin/sh\n{}printf '%s\\n' {message} >&2\nexit 1\n", comments("# "))?;
             }
             (Format::Shell, Report::Plan(report)) => {
@@ -218,10 +181,9 @@ impl<'a> CoveredReport<'a> {
     }
 
     /// The answer as a monitoring system takes it.
-    pub(crate) fn service(&self, format: Format) -> Result<Service, FormatError> {
-        let mut service = self.report.service(format)?;
-        if !self.coverage.is_complete() && !self.is_bad(Some(Severity::Error)) {
-            service.state = State::Unknown;
+    fn service(&self, format: Format) -> Result<Service, FormatError> {
+        let mut service = self.report.service(format, self.assessment())?;
+        if !self.coverage.is_complete() && service.state == State::Unknown {
             service.summary = format!("{}; from the rest: {}", self.doubt(), service.summary);
         }
         add_to_service(&self.coverage, &mut service);
@@ -251,8 +213,8 @@ impl<'a> CoveredReport<'a> {
         }
         // A front page has the one verdict.
         let needs_verdict = document.front_page.is_none();
-        if needs_verdict && self.is_undetermined() && self.broken.is_empty() {
-            let word = Headline::Undetermined.cell();
+        if needs_verdict && self.assessment().is_withheld() {
+            let word = self.assessment().cell();
             match self.report {
                 Report::Diagnosis(_) | Report::Overview(_) | Report::Chapters(_) => {
                     document.begin_with(word, &sentence(self.doubt()))
@@ -261,7 +223,7 @@ impl<'a> CoveredReport<'a> {
             }
         }
         if needs_verdict && let [first, ..] = self.broken.as_slice() {
-            document.begin_with(Headline::Critical.cell(), &format!("{}.", capitalized(&words::finding(first))));
+            document.begin_with(self.assessment().cell(), &format!("{}.", capitalized(&words::finding(first))));
             if matches!(self.report, Report::Overview(_)) && detail != Detail::Brief {
                 voided::add_warnings(&self.broken, &mut document);
             }
@@ -279,25 +241,21 @@ impl<'a> CoveredReport<'a> {
     }
 
     fn write_json(&self, format: Format, out: &mut impl Write) -> Result<(), FormatError> {
-        let mut json = Vec::new();
+        let (mut json, assessment) = (Vec::new(), self.assessment());
+        let doubt = assessment.is_withheld().then(|| self.doubt());
         match &self.report {
             Report::Plan(report) if format == Format::Json => {
-                plan::json::write(report, &self.deployment, &self.readiness, &mut json)?;
+                plan::json::write(report, &self.deployment, &self.readiness, doubt, &mut json)?;
+            }
+            Report::Prediction(report) if format == Format::Json => {
+                prediction::json::write_with(report, doubt.is_some(), &mut json)?
             }
             report => report.write(format, Look::new(false, None), Detail::Usual, &mut json)?,
-        }
-        if self.is_undetermined() && matches!(self.report, Report::Prediction(_) | Report::Plan(_)) {
-            let mut document: Value = serde_json::from_slice(&json).map_err(std::io::Error::other)?;
-            document["verdict"] = "depends".into();
-            if let Some(Value::String(summary)) = document.get_mut("summary") {
-                *summary = format!("{}; from the rest: {summary}", self.doubt());
-            }
-            json = format!("{document:#}").into_bytes();
         }
         let coverage = coverage_json(&self.coverage);
         let mut fields = match format {
             Format::Sarif => json!({"properties": {"coverage": coverage}}),
-            _ => json!({"coverage": coverage}),
+            _ => json!({"assessment": assessment.json(), "coverage": coverage}),
         };
         if matches!(self.report, Report::Overview(_)) {
             fields["voided"] = voided::json(&self.broken);

@@ -9,6 +9,7 @@ use std::str::FromStr;
 use miette::Diagnostic;
 use thiserror::Error;
 
+use crate::assessment::{Answer, Assessment};
 use crate::decision::quorum::QuorumReport;
 use crate::report::catalogue::{self, CatalogueEntry};
 use crate::report::document::{Document, html, markdown, mermaid, svg, text};
@@ -201,8 +202,8 @@ impl Report<'_> {
             },
             Format::Json => self.write_json(out)?,
             Format::Yaml => self.configuration()?.write_yaml(Look::new(false, None), out)?,
-            Format::Nagios => write_nagios(&self.service(format)?, out)?,
-            Format::Prometheus => write_prometheus(&self.service(format)?, out)?,
+            Format::Nagios => write_nagios(&self.service(format, self.answer().assess(None))?, out)?,
+            Format::Prometheus => write_prometheus(&self.service(format, self.answer().assess(None))?, out)?,
             Format::JsonLines => check::json::write_lines(self.findings(format)?, out)?,
             Format::Markdown => match self {
                 Self::Findings(report) => check::markup::write_markdown(report, out)?,
@@ -222,6 +223,23 @@ impl Report<'_> {
             Format::Checkstyle => check::markup::write_checkstyle(self.findings(format)?, out)?,
         }
         Ok(())
+    }
+
+    /// What it has found, as an assessment needs it.
+    pub(super) fn answer(&self) -> Answer {
+        match self {
+            Self::Findings(report) => report.answer(),
+            Self::Prediction(report) => Answer::of_prediction(&report.prediction),
+            Self::Releases(report) => report.answer(),
+            Self::Quorum(report) => Answer::of_fault_tolerance(report),
+            Self::Change(report) => report.answer(),
+            Self::Configuration(report) => Answer::of_findings(&[], !report.is_sound(), false),
+            Self::Diagnosis(report) => report.answer(),
+            Self::Plan(report) => Answer::of_plan(report.verdict()),
+            Self::Overview(_) | Self::Chapters(_) | Self::Rules(_) | Self::Fleet(_) => {
+                Answer::of_description(&[], false)
+            }
+        }
     }
 
     /// The report for people, with its title.
@@ -276,7 +294,7 @@ impl Report<'_> {
             Self::Change(report) => diff::json::write(report, out),
             Self::Configuration(report) => configuration::json::write(report, out),
             Self::Diagnosis(report) => diagnosis::json::write(report, out),
-            Self::Plan(report) => plan::json::write(report, &Deployment::default(), &Readiness::default(), out),
+            Self::Plan(report) => plan::json::write(report, &Deployment::default(), &Readiness::default(), None, out),
             Self::Overview(report) => overview::json::write(report, out),
             Self::Rules(entries) => catalogue::write_json(entries, out),
             Self::Fleet(summary) => summary.write_json(out),
@@ -338,11 +356,12 @@ impl Report<'_> {
     /// # Errors
     ///
     /// The report has no such state; the error names `format`.
-    pub(crate) fn service(&self, format: Format) -> Result<Service, FormatError> {
+    pub(crate) fn service(&self, format: Format, assessment: Assessment) -> Result<Service, FormatError> {
+        let state = assessment.state();
         match self {
-            Self::Findings(report) => Ok(monitoring::check::service(report)),
-            Self::Prediction(report) => Ok(monitoring::prediction::service(&report.prediction)),
-            Self::Quorum(report) => Ok(monitoring::quorum::service(report)),
+            Self::Findings(report) => Ok(monitoring::check::service(report, state)),
+            Self::Prediction(report) => Ok(monitoring::prediction::service(&report.prediction, state)),
+            Self::Quorum(report) => Ok(monitoring::quorum::service(report, state)),
             Self::Releases(_)
             | Self::Change(_)
             | Self::Configuration(_)

@@ -4,7 +4,7 @@ use serde_json::{Map, Value, json};
 
 use crate::model::config::schema::{self, Document, Key, Kind, Number, Reading, Standing, Truth};
 use crate::model::version::PatroniVersion;
-use crate::report::words;
+use crate::words;
 
 /// The schema of a configuration as a release reads it.
 ///

@@ -18,7 +18,6 @@ pub mod fleet;
 pub mod format;
 #[cfg(feature = "cli")]
 pub(crate) mod glossary;
-pub mod headline;
 pub mod json_schema;
 #[cfg(feature = "cli")]
 pub(crate) mod key_page;
@@ -41,5 +40,5 @@ pub mod schema_v1;
 pub(crate) mod status;
 pub(crate) mod summary;
 pub mod terminal;
+mod verdict;
 pub mod voided;
-pub mod words;

@@ -9,9 +9,10 @@ use crate::evidence::ClusterSnapshot;
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::input::source_map::one_line;
 use crate::report::check;
-use crate::report::terminal::{Detail, counted, listed};
+use crate::report::terminal::Detail;
 use crate::rules::finding::Finding;
 use crate::rules::registry::Rule;
+use crate::words::phrase::{counted, listed};
 
 /// The title of the rows that list the checks without a finding.
 pub(crate) const PASSED: &str = "Passed";

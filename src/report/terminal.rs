@@ -64,36 +64,6 @@ impl Look {
     }
 }
 
-/// `1 error`, `2 errors`.
-pub fn counted(number: usize, noun: &str) -> String {
-    if number == 1 { format!("1 {noun}") } else { format!("{number} {noun}s") }
-}
-
-/// At most so many items are named in one sentence; of more than these the first ones.
-const MAX_LISTED: usize = 12;
-const LISTED_OF_MANY: usize = 3;
-
-/// `a`, `a and b`, `a, b and c`.
-pub fn listed(items: &[String]) -> String {
-    match items {
-        [] => String::new(),
-        [one] => one.clone(),
-        items if MAX_LISTED < items.len() => {
-            format!("{} and {} more", items[..LISTED_OF_MANY].join(", "), items.len() - LISTED_OF_MANY)
-        }
-        [most @ .., last] => format!("{} and {last}", most.join(", ")),
-    }
-}
-
-/// `a`, `a or b`, `a or b or c`.
-pub fn any_of(items: &[impl AsRef<str>]) -> String {
-    let names: Vec<&str> = items.iter().map(AsRef::as_ref).collect();
-    if names.len() <= MAX_LISTED {
-        return names.join(" or ");
-    }
-    format!("{} or one of {} others", names[..LISTED_OF_MANY].join(", "), names.len() - LISTED_OF_MANY)
-}
-
 /// The text without characters that steer a terminal; line breaks stay.
 pub fn printable(text: &str) -> Cow<'_, str> {
     if text.chars().all(|character| character == '\n' || printable_char(character) == character) {
@@ -119,16 +89,6 @@ fn visible_width(text: &str) -> usize {
         width += shown.width();
     }
     width
-}
-
-/// A number of bytes, rounded for reading: `0`, `512 bytes`, `12 MiB`.
-pub fn size(bytes: f64) -> String {
-    const UNITS: [(&str, u64); 3] = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
-    match UNITS.into_iter().find(|(_, unit)| 2.0 * *unit as f64 <= bytes) {
-        Some((name, unit)) => format!("{:.0} {name}", bytes / unit as f64),
-        None if bytes < 1.0 => "0".to_owned(),
-        None => format!("{bytes:.0} bytes"),
-    }
 }
 
 #[cfg(test)]

@@ -7,8 +7,8 @@ use crate::model::guarantee::VoidedGuarantee;
 use crate::report::check::grouping::distinct;
 use crate::report::check::help::add_help;
 use crate::report::document::Document;
-use crate::report::terminal::counted;
-use crate::report::words::coverage as words;
+use crate::words::coverage as words;
+use crate::words::phrase::counted;
 
 /// How many findings a text spells out.
 const LISTED: usize = 6;

@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 use crate::decision::api::Kind;
 use crate::decision::failsafe::Failsafe;
+use crate::decision::losses::Gap;
 use crate::decision::losses::{self, Losses};
 use crate::decision::motion;
 use crate::decision::prediction::evaluation::Outcome;
@@ -104,6 +105,23 @@ impl Prediction {
         let winners = &self.evaluation.winners;
         let eligible = winners.iter().filter(|name| !self.catching_up.contains(name) && !is_starting(name));
         Some(eligible.cloned().collect::<Vec<_>>()).filter(|names| !names.is_empty()).unwrap_or_else(|| winners.clone())
+    }
+
+    /// Whether there is a leader afterwards, but too few standbys to acknowledge its commits.
+    pub(crate) fn blocks_commits(&self) -> bool {
+        self.losses.as_ref().is_some_and(|losses| losses.writes == Gap::Stop)
+    }
+
+    /// Whether Patroni would go ahead, but the cluster would not work afterwards.
+    ///
+    /// A manual failover is the first step of a recovery, so blocked commits do not count against it.
+    pub(crate) fn is_unsafe(&self) -> bool {
+        let is_rescue = matches!(self.question, Question::Change { kind: Kind::Failover, .. });
+        self.objection().is_some() || self.verdict == Verdict::Accepted && self.blocks_commits() && !is_rescue
+    }
+
+    pub(crate) fn keeps_leader(&self) -> bool {
+        matches!(self.evaluation.outcome(), Outcome::LeaderStays(_))
     }
 
     /// The finding by which the cluster does not work afterwards, although Patroni accepts the request or fails over.

@@ -5,8 +5,9 @@ use std::io::{self, Write};
 use crate::report::check::Report;
 use crate::report::check::list::entries;
 use crate::report::palette::Tone;
-use crate::report::terminal::{Detail, Look, counted};
+use crate::report::terminal::{Detail, Look};
 use crate::rules::finding::Severity;
+use crate::words::phrase::counted;
 
 /// Writes `FILE:LINE:COLUMN: SEVERITY[CODE] MESSAGE` for each finding and each input that was not understood, and then the counts.
 ///

@@ -5,8 +5,8 @@ use std::hash::Hash;
 
 use crate::evidence::Snapshot;
 use crate::input::source_map::SourceMap;
-use crate::report::terminal::listed;
 use crate::rules::finding::Finding;
+use crate::words::phrase::listed;
 
 /// Findings of one rule that differ only in their nodes, and in the addresses and measurements of these.
 #[derive(Debug)]

@@ -6,10 +6,11 @@ use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 use crate::report::check::Report;
 use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
-use crate::report::terminal::{Detail, counted};
+use crate::report::terminal::Detail;
 use crate::rules::finding::Severity;
 use crate::rules::known_bugs::nearest_fix;
 use crate::rules::page::{Affects, Consequence, Page};
+use crate::words::phrase::counted;
 
 /// Of the bugs with one consequence, so many are shown with their titles. The others are shown by code.
 const MAX_TITLES: usize = 4;

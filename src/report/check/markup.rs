@@ -95,7 +95,7 @@ pub fn write_markdown(report: &Report<'_>, out: &mut impl Write) -> io::Result<(
     } else if !gaps.is_empty() {
         "undetermined, because part of the input was not understood".to_owned()
     } else if report.is_unchecked() {
-        "undetermined, because nothing was checked".to_owned()
+        format!("{}, because nothing was checked", report.answer().assess(None).name())
     } else {
         "no problems found".to_owned()
     };

@@ -16,6 +16,7 @@ pub mod sarif;
 mod summary;
 pub mod text;
 
+use crate::assessment::Answer;
 use crate::evidence::Snapshot;
 use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
 use crate::evidence::node::Given;
@@ -176,6 +177,13 @@ impl<'a> Report<'a> {
     /// Whether a finding is at least this bad.
     pub fn reaches(&self, severity: Severity) -> bool {
         self.findings.iter().any(|finding| severity <= finding.severity)
+    }
+
+    pub(crate) fn answer(&self) -> Answer {
+        if self.is_unchecked() && !self.is_unjudged() {
+            return Answer::without_rules();
+        }
+        Answer::of_findings(&self.findings, false, self.is_unchecked())
     }
 
     /// Whether no rule had anything to look at, so that the absence of findings means nothing.

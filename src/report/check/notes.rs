@@ -5,8 +5,9 @@ use crate::report::check::help::{HelpPart, add_help, parts};
 use crate::report::check::known_bugs::KnownBugs;
 use crate::report::document::{Block, Cell, Document, Role};
 use crate::report::palette::Tone;
-use crate::report::terminal::{Look, counted};
+use crate::report::terminal::Look;
 use crate::rules::finding::Severity;
+use crate::words::phrase::counted;
 
 /// The column at which the text behind a code begins.
 const TEXT_COLUMN: usize = 10;

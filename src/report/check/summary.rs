@@ -10,12 +10,12 @@ use crate::report::check::Report;
 use crate::report::check::grouping::{FindingGroup, distinct, grouped, grouped_by};
 use crate::report::check::list::is_file;
 use crate::report::document::{Cell, Document, Role};
-use crate::report::headline::Headline;
 use crate::report::palette::Tone;
-use crate::report::terminal::{Detail, counted, listed};
+use crate::report::terminal::Detail;
 use crate::rules::facts::how_to_fetch;
 use crate::rules::finding::Severity;
 use crate::rules::suppression::By;
+use crate::words::phrase::{counted, listed};
 
 /// So many facts, and so many names of one fact, are listed of those that are missing.
 const MAX_NAMES: usize = 5;
@@ -33,21 +33,20 @@ pub(super) fn add_headline(report: &Report<'_>, groups: &[FindingGroup<'_>], out
             [Cell::new("Found "), counts, Cell::new(format!(" in {subject}."))],
         );
     }
-    let (word, text) = if report.snapshot.has_nothing() {
+    let text = if report.snapshot.has_nothing() {
         let files = counted(report.snapshot.skipped.len(), "file");
         let reason = format!("The input ({files}) has no Patroni configuration, DCS dump or REST response.");
-        (Headline::Undetermined, format!("Nothing was checked. {reason}"))
+        format!("Nothing was checked. {reason}")
     } else if report.snapshot.has_no_facts() {
-        (Headline::Undetermined, "Nothing was checked.".to_owned())
+        "Nothing was checked.".to_owned()
     } else if report.is_unchecked() {
-        (Headline::Undetermined, "Nothing was checked, because no rule could run on this input.".to_owned())
+        "Nothing was checked, because no rule could run on this input.".to_owned()
     } else {
         let new = if report.suppressed.iter().any(|it| it.by == By::Baseline) { "new " } else { "" };
         let caveat = if report.checked < report.unknown.len() { ", but most rules need more input" } else { "" };
-        (Headline::Ok, format!("No {new}problems found in {subject}{caveat}."))
+        format!("No {new}problems found in {subject}{caveat}.")
     };
-    let word = if report.coverage().is_complete() { word } else { Headline::Undetermined };
-    out.verdict(word.cell(), &text);
+    out.verdict(report.answer().assess(Some(&report.coverage())).cell(), &text);
 }
 
 /// `2 errors`, `1 note`

@@ -11,10 +11,11 @@ use crate::report::check::known_bugs::KnownBugs;
 use crate::report::check::{Report, notes, summary};
 use crate::report::document::{Block, Cell, Document, Role};
 use crate::report::palette::Tone;
-use crate::report::terminal::{Detail, counted, listed};
-use crate::report::words::coverage::layers;
+use crate::report::terminal::Detail;
 use crate::rules::finding::{Confidence, Finding, Label, Severity};
 use crate::rules::suppression::By;
+use crate::words::coverage::layers;
+use crate::words::phrase::{counted, listed};
 
 /// So many further places of a finding are listed.
 const MAX_PLACES: usize = 10;

@@ -1,7 +1,6 @@
 //! The effective configuration of nodes, for people, for YAML readers and for programs.
 
 pub mod json;
-pub(in crate::report) mod scalar;
 pub mod yaml;
 
 use std::collections::BTreeSet;
@@ -15,7 +14,7 @@ use crate::model::config::schema::{self, Document, Key};
 use crate::model::postgresql::parameter::Parameter;
 use crate::parse::tree::Span;
 use crate::report::terminal::Look;
-use crate::report::words;
+use crate::words;
 
 /// What `patrolint show config` reports.
 #[derive(Debug)]

@@ -8,8 +8,9 @@ use crate::model::config::effective::{
 };
 use crate::parse::python;
 use crate::parse::tree::Value;
-use crate::report::configuration::{Shown, because, dynamic_remark, key, origin_below, release, scalar};
+use crate::report::configuration::{Shown, because, dynamic_remark, key, origin_below, release};
 use crate::report::terminal::{Look, printable};
+use crate::words::scalar;
 
 /// The widest value that comments are aligned behind.
 const MAX_ALIGNED: usize = 48;

@@ -16,7 +16,7 @@ use crate::parse::log::Stamp;
 use crate::parse::log::{LogLevel, Program};
 use crate::report::diagnosis::{Report, outcome, timeline};
 use crate::report::prediction::json::KnownBugDocument;
-use crate::report::words::diagnosis as words;
+use crate::words::diagnosis as words;
 
 /// Version of the form; it grows when a field changes its meaning or goes.
 const SCHEMA_VERSION: u32 = 1;

@@ -8,6 +8,7 @@ mod timeline;
 
 use std::sync::LazyLock;
 
+use crate::assessment::{Answer, IncidentFacts};
 use crate::decision::prediction::KnownBug;
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::chain::{Advice, Explanation};
@@ -20,8 +21,8 @@ use crate::evidence::log::timeline::LogEvent;
 use crate::evidence::log::unexplained;
 use crate::parse::citus_command::with_group;
 use crate::report::prediction::BugRule;
-use crate::report::words::diagnosis as words;
 use crate::rules::finding::Finding;
+use crate::words::diagnosis as words;
 
 /// What `patrolint diagnose` reports.
 #[derive(Clone, Debug)]
@@ -120,6 +121,15 @@ impl Report {
     /// Whether the material leaves open why something failed.
     pub fn is_open(&self) -> bool {
         self.failed().any(|failure| !is_decided(failure))
+    }
+
+    pub(crate) fn answer(&self) -> Answer {
+        let failures =
+            self.failed().map(|it| IncidentFacts { is_harming: it.1.is_harming(), has_cause: is_decided(it) });
+        Answer::of_diagnosis(
+            &Vec::from_iter(failures),
+            !self.findings.is_empty() || self.unexplained().next().is_some(),
+        )
     }
 
     /// Whether anything failed.

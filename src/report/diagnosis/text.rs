@@ -7,12 +7,12 @@ use crate::report::check::help::add_help;
 use crate::report::diagnosis::quotation::cut;
 use crate::report::diagnosis::{Report, is_decided, is_success, key_changes, timeline};
 use crate::report::document::{Cell, Document, Role};
-use crate::report::headline::Headline;
 use crate::report::palette::Tone;
-use crate::report::terminal::{Detail, counted};
-use crate::report::words::diagnosis as words;
-use crate::report::words::prediction::affected;
-use crate::report::words::refusal;
+use crate::report::terminal::Detail;
+use crate::words::diagnosis as words;
+use crate::words::phrase::counted;
+use crate::words::prediction::affected;
+use crate::words::refusal;
 
 /// So wide are the titles at the left.
 const TITLE_WIDTH: usize = 11;
@@ -79,14 +79,14 @@ impl Text<'_> {
         }
         let what = if report.diagnosis.incidents.is_empty() { "incident" } else { "failure" };
         let found = format!("No {what} found in {}", counted(report.diagnosis.material.files.len(), "file"));
-        let (word, text) = if report.unexplained().next().is_some() {
-            (Headline::Warning, format!("{found}, but the logs have unexplained errors."))
+        let text = if report.unexplained().next().is_some() {
+            format!("{found}, but the logs have unexplained errors.")
         } else if !report.findings.is_empty() {
-            (Headline::Warning, format!("{found}, but the configuration has mistakes."))
+            format!("{found}, but the configuration has mistakes.")
         } else {
-            (Headline::Ok, format!("{found}."))
+            format!("{found}.")
         };
-        self.out.verdict(word.cell(), &text);
+        self.out.verdict(report.answer().assess(None).cell(), &text);
         self.out.gap();
     }
 

@@ -9,7 +9,8 @@ use crate::parse::log::Program;
 use crate::report::diagnosis::Report;
 use crate::report::diagnosis::quotation::cut;
 use crate::report::document::{Document, Role};
-use crate::report::terminal::{Detail, listed};
+use crate::report::terminal::Detail;
+use crate::words::phrase::listed;
 
 /// A longer name does not widen the column for all.
 const MAX_NAME_WIDTH: usize = 20;

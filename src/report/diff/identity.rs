@@ -6,7 +6,7 @@ use crate::decision::change::cluster::{ClusterChanges, NodeChanges};
 use crate::decision::change::{Change, Effect};
 use crate::parse::python;
 use crate::parse::tree::Value;
-use crate::report::terminal::listed;
+use crate::words::phrase::listed;
 
 /// What identifies a node, the most dangerous to change first.
 #[derive(Clone, Copy, PartialEq, Eq)]

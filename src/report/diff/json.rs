@@ -13,10 +13,10 @@ use crate::input::source_map::SourceMap;
 use crate::model::config::effective::{Layer, Origin};
 use crate::parse::tree::Value;
 use crate::report::configuration::json::value;
+use crate::report::diff::words::{consequence, effect, event, not_followed, remark};
 use crate::report::diff::{Report, Row};
-use crate::report::words::change::{consequence, effect, event, not_followed, remark};
-use crate::report::words::quorum::stuck;
 use crate::rules::finding::Finding;
+use crate::words::quorum::stuck;
 
 /// Version of the form; it grows when a field changes its meaning or goes.
 const SCHEMA_VERSION: u32 = 2;

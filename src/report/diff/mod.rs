@@ -4,9 +4,11 @@ mod identity;
 pub mod json;
 mod summary;
 pub mod text;
+mod words;
 
 use std::collections::BTreeMap;
 
+use crate::assessment::Answer;
 use crate::decision::change::cluster::{ClusterChanges, NotFollowed, Standing, cluster_changes};
 use crate::decision::change::steps::{Step, steps};
 use crate::decision::change::transition::Transition;
@@ -16,12 +18,12 @@ use crate::evidence::{Lacking, LocalConfiguration, Overlaid, Snapshot, Start, UN
 use crate::input::source_map::SourceMap;
 use crate::model::config::effective::Origin;
 use crate::parse::citus_command::with_group;
-use crate::report::terminal::counted;
-use crate::report::{configuration, words};
+use crate::report::configuration;
 use crate::rules::check;
 use crate::rules::comparison::{Comparison, compare};
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::registry::Registry;
+use crate::words::phrase::counted;
 
 /// Everything that `patrolint diff` reports.
 #[derive(Debug)]
@@ -88,7 +90,7 @@ impl<'a> Report<'a> {
             return texts.map(|text| (text, None)).collect();
         }
         let scope = self.cluster.scope.as_deref().filter(|scope| !scope.is_empty()).unwrap_or(UNNAMED);
-        let steps = self.steps.iter().map(|step| words::change::step(step, scope, self.edit.as_deref()));
+        let steps = self.steps.iter().map(|step| words::step(step, scope, self.edit.as_deref()));
         steps
             .map(|(what, command)| (what, command.map(|it| with_group(&it, scope, self.before.only_group()))))
             .collect()
@@ -117,6 +119,10 @@ impl<'a> Report<'a> {
     /// Whether a finding that appears is at least this bad.
     pub fn reaches(&self, severity: Severity) -> bool {
         self.findings.appeared.iter().any(|finding| severity <= finding.severity)
+    }
+
+    pub(crate) fn answer(&self) -> Answer {
+        Answer::of_findings(&self.findings.appeared, self.is_refused(), self.is_uncompared())
     }
 
     /// Whether not a single node could be compared.

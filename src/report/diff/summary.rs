@@ -4,13 +4,13 @@ use crate::decision::change::cluster::Standing;
 use crate::decision::change::consequences::{Consequence, Turned};
 use crate::decision::change::{Effect, Remark};
 use crate::decision::quorum::margins::Property;
+use crate::report::diff::words::{consequence, tolerance};
 use crate::report::diff::{Report, Row, grouped, identity};
 use crate::report::document::{Cell, Document};
-use crate::report::headline::Headline;
 use crate::report::palette::Tone;
-use crate::report::terminal::{Detail, counted, listed};
-use crate::report::words::change::{consequence, tolerance};
+use crate::report::terminal::Detail;
 use crate::rules::finding::Severity;
+use crate::words::phrase::{counted, listed};
 
 /// Adds the headline with the most serious consequence, and the other consequences below it.
 pub fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &mut Document<'_>) {
@@ -19,7 +19,7 @@ pub fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &mut Docu
     }
     if rows.is_empty() && report.is_uncompared() {
         let reason = "Nothing was compared, because no node has a usable configuration in both inputs.";
-        return out.verdict(Headline::Undetermined.cell(), reason);
+        return out.verdict(report.answer().assess(None).cell(), reason);
     }
     let restarts =
         rows.iter().any(|row| matches!(row.change.effect, Effect::RestartPatroni | Effect::RestartPostgresql(_)));
@@ -141,7 +141,7 @@ fn add_refusal(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {
     }
     let names: Vec<String> = reasons.iter().flat_map(|(names, ..)| names.clone()).collect();
     out.verdict(
-        Headline::Refused.cell(),
+        report.answer().assess(None).cell(),
         &format!("Patroni would refuse the new configuration on {}.", listed(&names)),
     );
     if detail != Detail::Brief {

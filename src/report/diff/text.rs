@@ -9,15 +9,16 @@ use crate::decision::quorum::margins::Property;
 use crate::parse::python;
 use crate::parse::tree::Value;
 use crate::report::check::help::add_help;
-use crate::report::configuration::scalar::scalar;
+use crate::report::diff::words::{consequence, effect, event, meanwhile, not_followed, posture, reason, remark};
 use crate::report::diff::{Report, Row, grouped, identity, places, summary};
 use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
-use crate::report::terminal::{Detail, counted, printable};
-use crate::report::words;
-use crate::report::words::change::{consequence, effect, event, meanwhile, not_followed, posture, reason, remark};
-use crate::report::words::quorum::{property, stuck, tolerated};
+use crate::report::terminal::{Detail, printable};
 use crate::rules::finding::{Finding, Severity};
+use crate::words;
+use crate::words::phrase::counted;
+use crate::words::quorum::{property, stuck, tolerated};
+use crate::words::scalar::scalar;
 
 /// A value is cut after so many characters.
 const MAXIMUM_VALUE: usize = 60;

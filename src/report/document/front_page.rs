@@ -1,7 +1,7 @@
 //! The first page of a report, before it is laid out.
 
+use crate::assessment::Assessment;
 use crate::report::document::{Cell, Document};
-use crate::report::headline::Headline;
 
 /// What someone reads who reads nothing else.
 #[derive(Clone, Debug)]
@@ -11,7 +11,7 @@ pub struct FrontPage {
     /// The time that the input speaks of.
     pub time: String,
     /// The one verdict of the report.
-    pub headline: Headline,
+    pub assessment: Assessment,
     /// The verdict as a sentence.
     pub verdict: String,
     /// The main reason for the verdict.
@@ -103,7 +103,7 @@ impl FrontPage {
     /// The same for text and Markdown. The pictures are left out, because the chapters state their facts.
     pub(super) fn without_pictures(&self) -> Document<'static> {
         let mut out = Document::default();
-        out.verdict(self.headline.cell(), format!("{} {}", self.verdict, self.reason).trim_end());
+        out.verdict(self.assessment.cell(), format!("{} {}", self.verdict, self.reason).trim_end());
         out.paragraph(2, 2, &self.time);
         out.gap();
         for tile in &self.tiles {

@@ -10,13 +10,13 @@ pub(super) fn front_page(page: &FrontPage, chapters: &[&str]) -> String {
     let tiles: String = page.tiles.iter().map(|it| tile(it, chapters)).collect();
     let actions: String = page.actions.iter().map(|it| action(it, chapters)).collect();
     let verdict = [
-        text("p", "word", page.headline.word()),
+        text("p", "word", page.assessment.word()),
         text("p", "sentence", &page.verdict),
         text("p", "reason", &page.reason),
     ];
     [
         text("p", "time", &page.time),
-        element("div", &format!("banner {}", class(page.headline.tone())), &verdict.concat()),
+        element("div", &format!("banner {}", class(page.assessment.tone())), &verdict.concat()),
         element("div", "tiles", &tiles),
         text("p", "small", &page.coverage),
         section("What to do", &(element("ol", "actions", &actions) + &text("p", "rest", &page.after_actions))),

@@ -5,20 +5,21 @@ use std::io;
 
 use serde::Serialize;
 
+use crate::assessment::codes::State;
+use crate::assessment::{Answer, Assessment};
 use crate::decision::prediction::{Gate, Verdict};
 use crate::decision::quorum::QuorumReport;
 use crate::evidence::Snapshot;
-use crate::evidence::coverage::{Coverage, CoverageGap};
+use crate::evidence::coverage::Coverage;
 use crate::report::check::json::{FindingObject, finding_object};
 use crate::report::check::known_bugs::{self, KnownBugs};
 use crate::report::coverage::coverage_json;
-use crate::report::monitoring::{self, State};
+use crate::report::monitoring::{self};
 use crate::report::palette::Tone;
-use crate::report::terminal::counted;
-use crate::report::words::consequence::is_unsafe;
-use crate::report::words::coverage as words;
 use crate::report::{check, prediction, quorum};
 use crate::rules::finding::Severity;
+use crate::words::coverage as words;
+use crate::words::phrase::counted;
 
 /// Version of the form; it grows when a field changes its meaning or goes.
 pub const SCHEMA_VERSION: u32 = 1;
@@ -65,6 +66,8 @@ pub struct Subject<'a> {
     pub input: &'a str,
     /// What it states of one cluster.
     pub snapshot: &'a Snapshot,
+    /// The coverage and the verdict of its answer, if there is one.
+    pub assessed: Option<(&'a Coverage, Assessment)>,
     /// Whether JSON is wanted.
     pub is_written: bool,
 }
@@ -123,24 +126,25 @@ impl Subject<'_> {
         } else {
             "the cluster would have a leader"
         };
+        let harm = Harm::of(Answer::of_prediction(prediction));
         let topic = match (prediction.verdict, &report.bug, prediction.evaluation.gate) {
-            (Verdict::Depends, ..) => Harm::Unknown.on("", LACKING),
-            (Verdict::Refused, Some(bug), _) => Harm::Error.on(&bug.code, &bug.slug),
-            (Verdict::Refused, _, Some(gate)) if prediction.question.is_request() => Harm::Error.on("", refusal(gate)),
-            (Verdict::Refused, ..) => Harm::Error.on("", "the cluster would have no leader"),
-            _ if prediction.objection().is_some() => Harm::Error.on("", &format!("{good}, but {UNSAFE}")),
-            _ if is_unsafe(prediction) => Harm::Error.on("", &format!("{good}, but all commits would block")),
+            (Verdict::Depends, ..) => harm.on("", LACKING),
+            (Verdict::Refused, Some(bug), _) => harm.on(&bug.code, &bug.slug),
+            (Verdict::Refused, _, Some(gate)) if prediction.question.is_request() => harm.on("", refusal(gate)),
+            (Verdict::Refused, ..) => harm.on("", "the cluster would have no leader"),
+            _ if prediction.objection().is_some() => harm.on("", &format!("{good}, but {UNSAFE}")),
+            _ if prediction.blocks_commits() => harm.on("", &format!("{good}, but all commits would block")),
             _ if prediction.losses.as_ref().is_some_and(|losses| losses.commits.are_exposed()) => {
                 Harm::Warning.on("", &format!("{good}, but data loss is possible"))
             }
-            (Verdict::Accepted, ..) => Harm::None.on("", good),
+            (Verdict::Accepted, ..) => harm.on("", good),
         };
         self.line([topic], || embedded(|out| prediction::json::write(report, out)))
     }
 
     /// The line of `quorum`.
     pub fn counted(self, report: &QuorumReport<'_>) -> Line {
-        let service = monitoring::quorum::service(report);
+        let summary = monitoring::quorum::summary(report);
         let margins = report.tolerance().map(|tolerance| {
             let is_exposed = !report.situation.config.standby_cluster
                 && tolerance.commits < Some(report.situation.world.nodes.len());
@@ -156,14 +160,9 @@ impl Subject<'_> {
             (Some(_), _) => "the leader is down, stopped or hung",
             (None, Some(_)) => "the leader runs in failsafe mode",
             (None, None) if report.objection().is_some() => UNSAFE,
-            (None, None) => margins.as_ref().unwrap_or(&service.summary),
+            (None, None) => margins.as_ref().unwrap_or(&summary),
         };
-        let harm = match service.state {
-            State::Critical => Harm::Error,
-            State::Unknown => Harm::Unknown,
-            State::Warning => Harm::Warning,
-            State::Ok => Harm::None,
-        };
+        let harm = Harm::of(Answer::of_fault_tolerance(report));
         self.line([harm.on("", text)], || embedded(|out| quorum::json::write(report, out)))
     }
 
@@ -173,9 +172,9 @@ impl Subject<'_> {
     }
 
     fn line<'a>(&'a self, topics: impl IntoIterator<Item = Topic>, written: impl FnOnce() -> Written<'a>) -> Line {
-        let Self { number, input, snapshot, is_written } = *self;
-        let gaps: Vec<CoverageGap> = snapshot.clusters.iter().filter_map(CoverageGap::of_dcs).collect();
-        let unread = (!snapshot.problems.is_empty() || !gaps.is_empty()).then(|| Harm::Unknown.on("", UNREAD));
+        let Self { number, input, snapshot, assessed, is_written } = *self;
+        let unread = (!snapshot.problems.is_empty() || assessed.is_some_and(|(coverage, _)| !coverage.is_complete()))
+            .then(|| Harm::Unknown.on("", UNREAD));
         let topics: BTreeSet<Topic> = topics.into_iter().chain(unread).collect();
         let (harm, cluster) = (topics.first().map_or(Harm::None, |worst| worst.harm), snapshot.clusters.first());
         let mut json = Vec::new();
@@ -191,10 +190,12 @@ impl Subject<'_> {
                 ..written()
             };
             written.problems.extend(snapshot.problems.iter().map(ToString::to_string));
-            written.problems.extend(gaps.iter().map(words::gap));
+            let gaps = assessed.iter().flat_map(|(coverage, _)| coverage.gaps.iter().skip(snapshot.problems.len()));
+            written.problems.extend(gaps.map(words::gap));
             written.problems.dedup();
-            if let Some(report) = &mut written.report {
-                report["coverage"] = coverage_json(&Coverage::of(snapshot));
+            if let Some((report, (coverage, assessment))) = written.report.as_mut().zip(assessed) {
+                report["assessment"] = assessment.json();
+                report["coverage"] = coverage_json(coverage);
             }
             serde_json::to_writer(&mut json, &written).expect("its keys are texts, and memory can be written");
             json.push(b'\n');
@@ -224,6 +225,15 @@ fn embedded<'a>(write: impl FnOnce(&mut Vec<u8>) -> io::Result<()>) -> Written<'
 }
 
 impl Harm {
+    fn of(answer: Answer) -> Self {
+        match answer.assess(None).state() {
+            State::Critical => Self::Error,
+            State::Unknown => Self::Unknown,
+            State::Warning => Self::Warning,
+            State::Ok => Self::None,
+        }
+    }
+
     fn on(self, code: &str, text: &str) -> Topic {
         Topic { harm: self, code: code.to_owned(), text: text.to_owned() }
     }

@@ -11,7 +11,8 @@ use serde_json::json;
 use crate::report::document::{Cell, Document};
 use crate::report::fleet::line::{Harm, Line, SCHEMA_VERSION, Topic};
 use crate::report::palette::Tone;
-use crate::report::terminal::{Detail, counted};
+use crate::report::terminal::Detail;
+use crate::words::phrase::counted;
 
 /// So many clusters are named for each topic.
 const EXAMPLES: usize = 3;

@@ -2,21 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use crate::assessment::codes::State;
 use crate::report::check::Report;
-use crate::report::monitoring::{Metric, Service, State, command_label};
+use crate::report::monitoring::{Metric, Service, command_label};
 use crate::rules::finding::Severity;
 
-/// Critical with an error, a warning with a warning, unknown if nothing could be judged.
-pub fn service(report: &Report<'_>) -> Service {
+/// The counts of findings.
+pub fn service(report: &Report<'_>, state: State) -> Service {
     let counts =
         [Severity::Error, Severity::Warning, Severity::Note].map(|severity| (severity.name(), report.count(severity)));
     let [(_, errors), (_, warnings), (_, notes)] = counts;
-    let state = match (errors, warnings) {
-        (0, _) if report.is_unjudged() || !report.snapshot.problems.is_empty() => State::Unknown,
-        (0, 0) => State::Ok,
-        (0, _) => State::Warning,
-        (_, _) => State::Critical,
-    };
     let mut scopes: Vec<&str> = report.snapshot.clusters.iter().map(|cluster| cluster.scope.as_str()).collect();
     scopes.dedup();
     let bad = report.findings.iter().filter(|finding| finding.severity != Severity::Note);

@@ -7,31 +7,8 @@ pub mod quorum;
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use crate::assessment::codes::State;
 use crate::report::terminal::printable;
-
-/// How bad it is; the exit code of a Nagios plugin.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum State {
-    /// Nothing to do.
-    Ok = 0,
-    /// Something to do.
-    Warning = 1,
-    /// Something to do at once.
-    Critical = 2,
-    /// It could not be judged.
-    Unknown = 3,
-}
-
-impl State {
-    fn word(self) -> &'static str {
-        match self {
-            Self::Ok => "OK",
-            Self::Warning => "WARNING",
-            Self::Critical => "CRITICAL",
-            Self::Unknown => "UNKNOWN",
-        }
-    }
-}
 
 /// The report for a monitoring system.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,9 +1,10 @@
 //! `predict` for monitoring systems.
 
+use crate::assessment::codes::State;
 use crate::decision::api::Kind;
 use crate::decision::prediction::{Prediction, Question, Verdict};
-use crate::report::monitoring::{Labels, Metric, Service, State, command_label};
-use crate::report::words::{consequence, coverage, event, losses, prediction as words};
+use crate::report::monitoring::{Labels, Metric, Service, command_label};
+use crate::words::{consequence, coverage, event, losses, prediction as words};
 
 /// The labels of the series of one question.
 pub fn labels(question: &Question) -> Labels {
@@ -31,14 +32,9 @@ fn action_and_candidate(question: &Question) -> (String, String) {
     }
 }
 
-/// Critical if it is refused or a finding speaks against it, unknown if it depends.
-pub fn service(prediction: &Prediction) -> Service {
+/// The outcome, with its reasons.
+pub fn service(prediction: &Prediction, state: State) -> Service {
     let (action, candidate) = action_and_candidate(&prediction.question);
-    let state = match prediction.verdict {
-        Verdict::Accepted if !consequence::is_unsafe(prediction) => State::Ok,
-        Verdict::Accepted | Verdict::Refused => State::Critical,
-        Verdict::Depends => State::Unknown,
-    };
     let winners = &prediction.evaluation.winners;
     let reasons = if prediction.verdict == Verdict::Refused { consequence::reasons(prediction) } else { Vec::new() };
     let metric = |name, help, value| Metric {

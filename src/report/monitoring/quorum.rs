@@ -1,26 +1,18 @@
 //! `quorum` for monitoring systems.
 
+use crate::assessment::codes::State;
 use crate::decision::quorum::QuorumReport;
 use crate::decision::quorum::situation::Mode;
-use crate::report::headline::Headline;
-use crate::report::monitoring::{Metric, Service, State, command_label};
+use crate::report::monitoring::{Metric, Service, command_label};
 use crate::report::quorum::verdict;
-use crate::report::words::coverage::{consequence, distinct};
-use crate::report::words::prediction::{ailment, missing};
-use crate::report::words::quorum as words;
+use crate::words::coverage::{consequence, distinct};
+use crate::words::prediction::{ailment, missing};
+use crate::words::quorum as words;
 
-/// What is required decides, if something is. Otherwise critical if automatic failover or writes do not even work now, and OK only if the
-/// text says so.
-pub fn service(report: &QuorumReport<'_>) -> Service {
+/// How many failures each property tolerates.
+pub fn service(report: &QuorumReport<'_>, state: State) -> Service {
     let scope = report.situation.world.scope.clone();
     let Some(tolerance) = report.tolerance() else {
-        // In failsafe mode the next loss stops writes.
-        let state = match (report.is_too_weak(), &report.failsafe) {
-            (Some(true), _) => State::Critical,
-            _ if report.is_unsafe() => State::Critical,
-            (_, Some(_)) => State::Warning,
-            (_, None) => State::Unknown,
-        };
         let summary = summary(report);
         return Service {
             scope,
@@ -32,20 +24,6 @@ pub fn service(report: &QuorumReport<'_>) -> Service {
         };
     };
     let properties = [("failover", tolerance.failover), ("commits", tolerance.commits), ("writes", tolerance.writes)];
-    let state = match (tolerance.failover, tolerance.writes) {
-        _ if report.is_unsafe() => State::Critical,
-        _ if !report.missing.is_empty() => State::Unknown,
-        _ if report.required.is_some() => {
-            if report.is_too_weak() == Some(false) {
-                State::Ok
-            } else {
-                State::Critical
-            }
-        }
-        (None, _) | (_, None) => State::Critical,
-        _ if verdict::predicate(report).0 == Headline::Ok => State::Ok,
-        _ => State::Warning,
-    };
     let survived = properties.iter().map(|(property, survived)| Metric {
         name: "survived_losses",
         help: "Number of failed members that the property tolerates. If it is 0, see patrolint_holds.",
@@ -75,11 +53,11 @@ pub fn service(report: &QuorumReport<'_>) -> Service {
     }
 }
 
-fn summary(report: &QuorumReport<'_>) -> String {
+pub(crate) fn summary(report: &QuorumReport<'_>) -> String {
     let situation = &report.situation;
     let is_lossy = situation.mode == Mode::Asynchronous
         && !situation.config.standby_cluster
         && report.missing.is_empty()
         && report.tolerance().is_some_and(|it| it.commits < Some(1));
-    format!("the cluster {}{}", verdict::predicate(report).1, if is_lossy { "; a failover can lose data" } else { "" })
+    format!("the cluster {}{}", verdict::predicate(report), if is_lossy { "; a failover can lose data" } else { "" })
 }

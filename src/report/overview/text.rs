@@ -7,8 +7,9 @@ use crate::model::time::format_time;
 use crate::report::document::{Block, Cell, Document, Role};
 use crate::report::overview::{Report, command, gaps, name, topology};
 use crate::report::palette::Tone;
-use crate::report::terminal::{Detail, listed};
-use crate::report::words::quorum::lag;
+use crate::report::terminal::Detail;
+use crate::words::phrase::listed;
+use crate::words::quorum::lag;
 
 /// Stands for what no input shows.
 const GAP: &str = "?";

@@ -4,7 +4,7 @@ use crate::evidence::overview::{Overview, Topic};
 use crate::report::document::Cell;
 use crate::report::document::picture::{MAX_MEMBERS, Picture, Shape, Tile};
 use crate::report::palette::Tone;
-use crate::report::words::quorum::lag;
+use crate::words::quorum::lag;
 
 /// The leader, and below each member those that follow it. Members whose tags form a circle stand apart.
 pub fn picture(cluster: &Overview) -> Picture {

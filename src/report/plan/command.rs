@@ -7,8 +7,8 @@ use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::plan::step::Step;
 use crate::parse::shell::quoted;
 use crate::report::plan::deployment::Deployment;
-use crate::report::words::plan as words;
-use crate::report::words::runbook;
+use crate::report::plan::runbook;
+use crate::words::plan as words;
 
 /// How commands reach the cluster.
 pub struct Commands<'a> {

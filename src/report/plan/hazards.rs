@@ -9,10 +9,10 @@ use crate::evidence::node::Given;
 use crate::evidence::wal_retention::WalRetention;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::report::check;
-use crate::report::words::plan as words;
 use crate::rules::finding::{Confidence, Finding, Severity};
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::settings::Settings;
+use crate::words::plan as words;
 
 /// The rules that report a member which is expected and missing.
 const MISSING_MEMBER: [&str; 2] = ["PTL415", "PTL450"];

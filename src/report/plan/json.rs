@@ -11,13 +11,13 @@ use crate::decision::plan::step::{Step, Writes};
 use crate::decision::prediction::Verdict;
 use crate::report::plan::Report;
 use crate::report::plan::deployment::Deployment;
+use crate::report::plan::runbook;
 use crate::report::readiness::{Readiness, finding_json};
 use crate::report::terminal::Detail;
-use crate::report::words::plan as words;
-use crate::report::words::prediction::seen;
-use crate::report::words::runbook;
-use crate::report::words::simulation::seconds;
 use crate::rules::finding::Severity;
+use crate::words::plan as words;
+use crate::words::prediction::seen;
+use crate::words::simulation::seconds;
 
 /// Version of the form; it grows when a field changes its meaning or goes.
 pub const SCHEMA_VERSION: u32 = 1;
@@ -34,10 +34,12 @@ pub(crate) fn write(
     report: &Report,
     deployment: &Deployment,
     readiness: &Readiness,
+    doubt: Option<&str>,
     out: &mut impl Write,
 ) -> io::Result<()> {
     let plan = &report.plan;
     let verdict = match report.verdict() {
+        _ if doubt.is_some() => "depends",
         Verdict::Accepted => "go",
         Verdict::Refused => "no-go",
         Verdict::Depends => "depends",
@@ -57,7 +59,7 @@ pub(crate) fn write(
         "goal": words::goal(&plan.goal),
         "is_recovery": plan.goal.is_rescue(),
         "verdict": verdict,
-        "summary": report.summary(),
+        "summary": doubt.map(|doubt| format!("{doubt}; from the rest: ")).unwrap_or_default() + &report.summary(),
         "obstacle": obstacle,
         "progress": progress,
         "errors": report.hazards_after(0, &[Severity::Error]).collect::<Vec<_>>(),

@@ -5,24 +5,25 @@ pub(crate) mod deployment;
 pub(crate) mod hazards;
 pub mod json;
 mod rows;
+mod runbook;
 pub(crate) mod script;
 pub(crate) mod text;
 
+use crate::assessment::{Answer, Assessment};
 use crate::decision::plan::step::Writes;
 use crate::decision::plan::{Plan, Progress};
 use crate::decision::prediction::Verdict;
 use crate::decision::prediction::open::{Assumption, Dependency};
 use crate::decision::prediction::seen::Seen;
 use crate::parse::shell::quoted;
-use crate::report::headline::Headline;
 use crate::report::plan::command::Commands;
 use crate::report::plan::deployment::Deployment;
-use crate::report::terminal::listed;
-use crate::report::words::obstacle::{self, Objection};
-use crate::report::words::plan as words;
-use crate::report::words::prediction::{assumption, how_to_tell, missing};
-use crate::report::words::simulation::{durations, seconds};
 use crate::rules::finding::{Finding, Severity};
+use crate::words::obstacle::{self, Objection};
+use crate::words::phrase::listed;
+use crate::words::plan as words;
+use crate::words::prediction::{assumption, how_to_tell, missing};
+use crate::words::simulation::{durations, seconds};
 
 /// The configuration that commands name, unless the user names another one.
 pub const USUAL_CONFIGURATION: &str = "/etc/patroni/patroni.yml";
@@ -70,28 +71,31 @@ impl Report {
         astray.map(obstacle::deviation).or_else(|| self.plan.obstacle.as_ref().map(obstacle::obstacle))
     }
 
-    /// The verdict in a word, and in sentences.
-    fn headline(&self) -> (Headline, String) {
+    fn assessment(&self) -> Assessment {
+        Answer::of_plan(self.verdict()).assess(None)
+    }
+
+    /// The sentences behind the verdict word.
+    fn headline(&self) -> String {
         let task = words::task(&self.plan.goal, &self.scope);
-        let (word, answer) = match self.objection() {
-            _ if !self.depends_on.is_empty() => (
-                Headline::Undetermined,
-                format!("A fact is missing, so it is not known whether you can safely {task}."),
-            ),
-            Some(objection) => (Headline::NoGo, format!("You cannot safely {task}, because {}.", objection.cause)),
-            None if self.plan.steps.is_empty() => (Headline::Go, format!("Nothing needs to be done to {task}.")),
-            None => (Headline::Go, format!("You can {task}{}", self.cost())),
+        let answer = match self.objection() {
+            _ if !self.depends_on.is_empty() => {
+                format!("A fact is missing, so it is not known whether you can safely {task}.")
+            }
+            Some(objection) => format!("You cannot safely {task}, because {}.", objection.cause),
+            None if self.plan.steps.is_empty() => format!("Nothing needs to be done to {task}."),
+            None => format!("You can {task}{}", self.cost()),
         };
         match self.plan.left_out.as_slice() {
-            [] => (word, answer),
-            names => (word, format!("{answer} The plan skips members that are down: {}.", listed(names))),
+            [] => answer,
+            names => format!("{answer} The plan skips members that are down: {}.", listed(names)),
         }
     }
 
     /// The headline with the blocker and the remedy, where nothing else is printed.
     fn summary(&self) -> String {
         let rest = self.objection().into_iter().flat_map(|it| it.details.into_iter().chain([it.remedy]));
-        [self.headline().1].into_iter().chain(rest).collect::<Vec<_>>().join(" ")
+        [self.headline()].into_iter().chain(rest).collect::<Vec<_>>().join(" ")
     }
 
     /// The end of the headline of a go: the number of steps, the downtime and any data loss.

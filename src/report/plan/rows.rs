@@ -3,10 +3,11 @@
 use crate::decision::plan::step::{Step, Writes};
 use crate::report::plan::Report;
 use crate::report::plan::deployment::Deployment;
+use crate::report::plan::runbook;
 use crate::report::terminal::Detail;
-use crate::report::words::simulation::exposure;
-use crate::report::words::{plan as words, runbook};
 use crate::rules::finding::Severity;
+use crate::words::plan as words;
+use crate::words::simulation::exposure;
 
 /// The title of the row that undoes a step.
 pub const ROLLBACK: &str = "Rollback";

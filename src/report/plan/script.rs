@@ -9,10 +9,10 @@ use crate::input::source_map::one_line;
 use crate::parse::shell::quoted;
 use crate::report::plan::command::{Commands, arguments};
 use crate::report::plan::deployment::Deployment;
+use crate::report::plan::runbook;
 use crate::report::plan::{Report, rows};
 use crate::report::terminal::Detail;
-use crate::report::words::prediction::assumption;
-use crate::report::words::runbook;
+use crate::words::prediction::assumption;
 
 /// The options and the functions of every script.
 const HEAD: &str = include_str!("script.sh");
@@ -23,7 +23,7 @@ const HEAD: &str = include_str!("script.sh");
 ///
 /// The writer fails.
 pub fn write(report: &Report, deployment: &Deployment, out: &mut impl Write) -> io::Result<()> {
-    let headline = one_line(&format!("{}: {}", report.headline().0.word(), report.summary())).into_owned();
+    let headline = one_line(&format!("{}: {}", report.assessment().word(), report.summary())).into_owned();
     writeln!(out, "#!/bin/sh\n# {headline}")?;
     let is_go = report.verdict() == Verdict::Accepted;
     if !is_go || report.plan.steps.is_empty() {

@@ -7,16 +7,16 @@ use crate::report::caveats;
 use crate::report::check::grouping::grouped_among;
 use crate::report::check::help::add_help;
 use crate::report::document::{Document, Role};
-use crate::report::headline::Headline;
 use crate::report::palette::Tone;
 use crate::report::plan::deployment::Deployment;
+use crate::report::plan::runbook;
 use crate::report::plan::{Report, rows};
 use crate::report::readiness::{PASSED, Readiness};
-use crate::report::terminal::{Detail, listed};
-use crate::report::words::plan as words;
-use crate::report::words::prediction::seen;
-use crate::report::words::runbook;
+use crate::report::terminal::Detail;
 use crate::rules::finding::Severity;
+use crate::words::phrase::listed;
+use crate::words::plan as words;
+use crate::words::prediction::seen;
 
 /// Where the titles begin and how wide they are, for the plan and for a step.
 const PLAN_TITLES: (usize, usize) = (2, 12);
@@ -28,18 +28,18 @@ type Field = (&'static str, String);
 
 /// The verdict, and each step with its commands.
 pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness, detail: Detail) -> Document<'static> {
-    let ((headline, answer), mut out) = (report.headline(), Document::default());
+    let (assessment, mut out) = (report.assessment(), Document::default());
     out.titles = PLAN_TITLES;
     if detail == Detail::Brief {
-        out.verdict(headline.cell(), &one_line(&report.summary()));
+        out.verdict(assessment.cell(), &one_line(&report.summary()));
         add_fields(readiness.rows(detail), &mut out);
         return out;
     }
-    out.verdict(headline.cell(), &one_line(&answer));
+    out.verdict(assessment.cell(), &one_line(&report.headline()));
     let mut preface =
         [safer_option(report, deployment), notes(report), findings(report, deployment), readiness.rows(detail)]
             .concat();
-    preface.retain(|(title, _)| *title != PASSED || headline != Headline::Go || detail == Detail::Full);
+    preface.retain(|(title, _)| *title != PASSED || !assessment.is_good() || detail == Detail::Full);
     if detail != Detail::Full {
         preface.extend(caveats::doubts(&report.seen).map(|text| ("Risk", text)));
         preface.extend(caveats::assumptions(&report.assumptions, detail).into_iter().map(|text| ("Assumes", text)));
@@ -55,7 +55,7 @@ pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness,
         add_fields(preface, &mut out);
     }
     // Steps that rest on a guess must not be followed.
-    if headline != Headline::Undetermined || detail == Detail::Full {
+    if !assessment.is_undetermined() || detail == Detail::Full {
         for index in 0..report.plan.steps.len() {
             if !is_short {
                 out.gap();
@@ -108,7 +108,7 @@ fn add_step(report: &Report, index: usize, deployment: &Deployment, detail: Deta
 fn safer_option(report: &Report, deployment: &Deployment) -> Vec<Field> {
     let steps = &report.plan.steps;
     let lossy = steps.iter().position(|step| step.loses.is_some());
-    let (Goal::Recover(lost), Some(lossy), Headline::Go) = (&report.plan.goal, lossy, report.headline().0) else {
+    let (Goal::Recover(lost), Some(lossy), true) = (&report.plan.goal, lossy, report.assessment().is_good()) else {
         return Vec::new();
     };
     let started = steps[..=lossy].iter().filter(|step| step.action.verb == Verb::Start);

@@ -15,11 +15,8 @@ use crate::decision::prediction::trace::Trace;
 use crate::decision::prediction::{GateReport, GateVerdict, KnownBug, LogLine, Question, Verdict, Via};
 use crate::report::prediction::{BugRule, Report};
 use crate::report::voided;
-use crate::report::words::consequence;
-use crate::report::words::gate::{self as gate_words, Count};
-use crate::report::words::{
-    event as event_words, losses as losses_words, prediction as words, simulation, ways as ways_words,
-};
+use crate::words::gate::{self as gate_words, Count};
+use crate::words::{event as event_words, losses as losses_words, prediction as words, simulation, ways as ways_words};
 
 /// Version of the form; it grows when a field changes its meaning or goes.
 const SCHEMA_VERSION: u32 = 1;
@@ -30,7 +27,12 @@ const SCHEMA_VERSION: u32 = 1;
 ///
 /// The writer fails.
 pub fn write(report: &Report, out: &mut impl Write) -> io::Result<()> {
-    serde_json::to_writer_pretty(&mut *out, &document(report))?;
+    write_with(report, false, out)
+}
+
+/// The same, where gaps in the input may withhold the verdict.
+pub(crate) fn write_with(report: &Report, is_withheld: bool, out: &mut impl Write) -> io::Result<()> {
+    serde_json::to_writer_pretty(&mut *out, &document(report, is_withheld))?;
     out.write_all(b"\n")
 }
 
@@ -190,7 +192,7 @@ fn trace(trace: &Trace) -> serde_json::Value {
     json!({"seed": trace.seed, "comes_to_rest": trace.comes_to_rest, "moments": moments.collect::<Vec<_>>()})
 }
 
-fn document(report: &Report) -> Document<'_> {
+fn document(report: &Report, is_withheld: bool) -> Document<'_> {
     let Report { prediction, bug, trace } = report;
     let evaluation = &prediction.evaluation;
     // What depends has no gate, status or winners of its own: those of the likely world stand in `gates`.
@@ -200,9 +202,10 @@ fn document(report: &Report) -> Document<'_> {
         question: asked(&prediction.question),
         cluster: &prediction.scope,
         leader: prediction.leader.as_deref(),
-        is_unsafe: consequence::is_unsafe(prediction),
+        is_unsafe: prediction.is_unsafe(),
         voided: voided::json(&prediction.voided),
         verdict: match prediction.verdict {
+            _ if is_withheld => "depends",
             Verdict::Accepted => "accepted",
             Verdict::Refused => "refused",
             Verdict::Depends => "depends",

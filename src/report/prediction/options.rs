@@ -8,16 +8,16 @@ use crate::decision::prediction::{Prediction, Verdict};
 use crate::model::config::global::SupposedSetting;
 use crate::report::document::{Document, Role};
 use crate::report::palette::Tone;
-use crate::report::words::phrase::sentence;
-use crate::report::words::prediction::outcome;
-use crate::report::words::{consequence, ways};
+use crate::words::phrase::sentence;
+use crate::words::prediction::outcome;
+use crate::words::{consequence, ways};
 
 /// The column in which the text of an option begins.
 const INDENT: usize = 7;
 
 /// Adds the options, the safest first.
 pub fn add(prediction: &Prediction, out: &mut Document<'_>) {
-    let is_blocked = consequence::blocks_commits(prediction);
+    let is_blocked = prediction.blocks_commits();
     if is_blocked {
         out.field("What to do", "Add a standby beforehand. If commits are already blocked, bring a standby back.");
     }
@@ -54,9 +54,7 @@ fn action(prediction: &Prediction, way: &Way) -> String {
     let action = ways::instruction(way);
     match consequence::condition(prediction) {
         Some(_) if is_recovery(prediction, &way.measure) => format!("If it happens, {action}."),
-        Some(_)
-            if way.measure == Measure::Set(SupposedSetting::NotStrict) && consequence::blocks_commits(prediction) =>
-        {
+        Some(_) if way.measure == Measure::Set(SupposedSetting::NotStrict) && prediction.blocks_commits() => {
             format!("Beforehand or once commits block, {action}.")
         }
         Some(_) => format!("Beforehand, {action}."),

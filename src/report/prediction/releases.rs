@@ -4,16 +4,16 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 
+use crate::assessment::Answer;
 use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::releases::{ReleaseChange, ReleaseGroup, across_releases};
 use crate::decision::prediction::{Gate, Question};
 use crate::evidence::ClusterSnapshot;
 use crate::evidence::node::Given;
 use crate::report::document::{Cell, Document};
-use crate::report::headline::Headline;
 use crate::report::palette::Tone;
-use crate::report::words::cluster;
-use crate::report::words::prediction::{outcome, ranges};
+use crate::words::cluster;
+use crate::words::prediction::{outcome, ranges};
 
 /// Version of the JSON form; it grows when a field changes its meaning or goes.
 const SCHEMA_VERSION: u32 = 1;
@@ -36,6 +36,15 @@ impl Report {
         Self { scope: cluster.name().to_owned(), groups, changes }
     }
 
+    pub(crate) fn answer(&self) -> Answer {
+        Answer::of_releases(&self.groups, self.is_request())
+    }
+
+    fn is_request(&self) -> bool {
+        let mut stages = self.groups.iter().flat_map(|group| &group.evaluation.gates);
+        stages.any(|stage| matches!(stage.gate, Gate::Ctl | Gate::Api))
+    }
+
     /// Whether every release accepts.
     pub fn is_accepted(&self) -> bool {
         self.groups.iter().all(|group| group.evaluation.accepted)
@@ -43,10 +52,9 @@ impl Report {
 }
 
 /// One row per group of releases that answer alike, then what changed between them.
-pub fn document(Report { scope, groups, changes }: &Report) -> Document<'static> {
+pub fn document(report @ Report { scope, groups, changes }: &Report) -> Document<'static> {
     let mut out = Document::default();
-    let (word, answer) = headline(groups);
-    out.verdict(word.cell(), &format!("{answer} (cluster {}).", cluster(scope)));
+    out.verdict(report.answer().assess(None).cell(), &format!("{} (cluster {}).", summary(report), cluster(scope)));
     out.gap();
     let row = |group: &ReleaseGroup| {
         let tone = if group.evaluation.accepted { Tone::Good } else { Tone::Bad };
@@ -76,23 +84,19 @@ pub fn document(Report { scope, groups, changes }: &Report) -> Document<'static>
     out
 }
 
-/// The verdict for the worst version, and its sentence without the full stop.
-fn headline(groups: &[ReleaseGroup]) -> (Headline, String) {
-    let mut stages = groups.iter().flat_map(|group| &group.evaluation.gates);
-    let is_request = stages.any(|stage| matches!(stage.gate, Gate::Ctl | Gate::Api));
+/// The sentence on the worst version, without the full stop.
+fn summary(report @ Report { groups, .. }: &Report) -> String {
     let refusing = groups.iter().filter(|group| !group.evaluation.accepted);
     let mut versions: Vec<_> = refusing.flat_map(|group| group.releases.iter().copied()).collect();
     versions.sort_unstable();
     let staying = groups.iter().filter(|group| matches!(group.outcome, Outcome::LeaderStays(_))).count();
-    match (versions.as_slice(), is_request) {
-        ([], true) => (Headline::Accepted, "Every Patroni version would accept the request".to_owned()),
-        ([], false) if staying == groups.len() => {
-            (Headline::LeaderStays, "No Patroni version would change the leader".to_owned())
-        }
-        ([], false) if staying == 0 => (Headline::Failover, "Every Patroni version would promote a replica".to_owned()),
-        ([], false) => (Headline::Failover, "Some Patroni versions would promote a replica".to_owned()),
-        (versions, true) => (Headline::Refused, format!("Patroni {} would refuse the request", ranges(versions))),
-        (versions, false) => (Headline::Outage, format!("With Patroni {}, there would be no leader", ranges(versions))),
+    match (versions.as_slice(), report.is_request()) {
+        ([], true) => "Every Patroni version would accept the request".to_owned(),
+        ([], false) if staying == groups.len() => "No Patroni version would change the leader".to_owned(),
+        ([], false) if staying == 0 => "Every Patroni version would promote a replica".to_owned(),
+        ([], false) => "Some Patroni versions would promote a replica".to_owned(),
+        (versions, true) => format!("Patroni {} would refuse the request", ranges(versions)),
+        (versions, false) => format!("With Patroni {}, there would be no leader", ranges(versions)),
     }
 }
 

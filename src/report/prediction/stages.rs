@@ -5,7 +5,7 @@ use unicode_width::UnicodeWidthStr;
 use crate::decision::prediction::{Gate, GateReport, GateVerdict, Prediction, Racer, Verdict};
 use crate::report::document::{Block, Cell, Document, Term};
 use crate::report::palette::Tone;
-use crate::report::words::gate as gate_words;
+use crate::words::gate as gate_words;
 
 /// The reasons of so many racing members are shown.
 const MAX_RACERS: usize = 20;

@@ -1,5 +1,6 @@
 //! A prediction for people: the answer first, then why, then what to do.
 
+use crate::assessment::Answer;
 use crate::decision::losses::Losses;
 use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::open::Dependency;
@@ -10,12 +11,11 @@ use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::citus_command::with_group;
 use crate::report::caveats;
 use crate::report::document::Document;
-use crate::report::headline::Headline;
 use crate::report::prediction::{BugRule, Report, options, stages, trace};
 use crate::report::terminal::Detail;
 use crate::report::voided::{add_findings, add_warnings};
-use crate::report::words::phrase::sentence;
-use crate::report::words::{cluster, consequence, coverage, event, losses, prediction as words, reason};
+use crate::words::phrase::sentence;
+use crate::words::{cluster, consequence, coverage, event, losses, prediction as words, reason};
 
 /// The columns for the title of a field.
 const TITLE_WIDTH: usize = 13;
@@ -55,7 +55,7 @@ impl Text<'_> {
         if let (Detail::Brief, Some(objection)) = (detail, prediction.objection()) {
             text.push_str(&format!(" Reason: {}.", coverage::finding(objection)));
         }
-        self.out.verdict(consequence::headline(prediction).cell(), &one_line(&text));
+        self.out.verdict(Answer::of_prediction(prediction).assess(None).cell(), &one_line(&text));
     }
 
     fn body(&mut self, bug: Option<&BugRule>) {
@@ -123,7 +123,7 @@ impl Text<'_> {
     fn reasons(&self) -> Vec<String> {
         let prediction = self.prediction;
         let mut reasons = consequence::reasons(prediction);
-        if prediction.verdict == Verdict::Accepted && consequence::blocks_commits(prediction) {
+        if prediction.verdict == Verdict::Accepted && prediction.blocks_commits() {
             let strict = ", and synchronous_mode_strict forbids commits without them";
             let strict = if prediction.config.synchronous_mode_strict { strict } else { "" };
             reasons.push(format!("Too few synchronous standbys are left to acknowledge commits{strict}."));
@@ -172,7 +172,7 @@ impl Text<'_> {
         if let Some(Losses { commits, writes }) = &prediction.losses {
             self.out.field("Data loss", losses::data_loss(commits));
             self.out.field("Downtime", consequence::downtime(prediction, writes));
-        } else if consequence::headline(prediction) != Headline::Refused {
+        } else if prediction.verdict != Verdict::Refused || !prediction.question.is_request() {
             self.out.field("Data loss", "Could not be estimated for this cluster.");
             self.out.field("Downtime", "Could not be estimated for this cluster.");
         }

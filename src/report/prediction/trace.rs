@@ -7,7 +7,7 @@ use crate::input::source_map::one_line;
 use crate::report::document::picture::{Picture, Shape};
 use crate::report::document::{Block, Cell, Document};
 use crate::report::palette::Tone;
-use crate::report::words::simulation;
+use crate::words::simulation;
 
 /// Adds a picture, and all that happens.
 pub fn add(trace: &Trace, out: &mut Document<'_>) {

@@ -1,5 +1,6 @@
 //! What to do about a weak cluster, and what is optional for a healthy one.
 
+use crate::assessment::fault_tolerance::vital_sites;
 use crate::decision::ailment::Ailment;
 use crate::decision::prediction::measure::Measure;
 use crate::decision::quorum::QuorumReport;
@@ -10,9 +11,8 @@ use crate::model::config::global::SupposedSetting;
 use crate::parse::citus_command::with_group;
 use crate::parse::shell::quoted;
 use crate::report::document::Document;
-use crate::report::quorum::verdict::vital_sites;
 use crate::report::terminal::Detail;
-use crate::report::words::quorum_advice::{Suggestion, suggestion};
+use crate::words::quorum_advice::{Suggestion, suggestion};
 
 /// What to do about a verdict other than OK, the most urgent first.
 pub fn repairs(report: &QuorumReport<'_>) -> Vec<Suggestion> {

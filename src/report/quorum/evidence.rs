@@ -11,9 +11,10 @@ use crate::report::caveats;
 use crate::report::document::Document;
 use crate::report::quorum::failures;
 use crate::report::quorum::names::named;
-use crate::report::terminal::{Detail, counted};
-use crate::report::words::prediction::seen;
-use crate::report::words::{losses, quorum as words, simulation};
+use crate::report::terminal::Detail;
+use crate::words::phrase::counted;
+use crate::words::prediction::seen;
+use crate::words::{losses, quorum as words, simulation};
 
 /// More voters than this are counted instead of named.
 const MAXIMUM_LISTED: usize = 8;

@@ -8,8 +8,9 @@ use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::report::document::{Cell, Document};
 use crate::report::palette::Tone;
 use crate::report::quorum::names::{set_text, winners_text};
-use crate::report::terminal::{Detail, listed};
-use crate::report::words::quorum as words;
+use crate::report::terminal::Detail;
+use crate::words::phrase::listed;
+use crate::words::quorum as words;
 
 /// So many kinds of failures are shown without `--verbose`.
 const HEALTHY_ROWS: usize = 4;

@@ -18,11 +18,11 @@ use crate::evidence::lag::Lag;
 use crate::report::prediction::BugRule;
 use crate::report::quorum::members::MAXIMUM_CANDIDATES;
 use crate::report::voided;
-use crate::report::words::consequence;
-use crate::report::words::prediction::ailment;
-use crate::report::words::prediction::{assumption, how_to_tell, missing, otherwise, seen};
-use crate::report::words::quorum as words;
-use crate::report::words::quorum_advice::suggestion;
+use crate::words::consequence;
+use crate::words::prediction::ailment;
+use crate::words::prediction::{assumption, how_to_tell, missing, otherwise, seen};
+use crate::words::quorum as words;
+use crate::words::quorum_advice::suggestion;
 
 /// Version of the form; it grows when a field changes its meaning or goes.
 const SCHEMA_VERSION: u32 = 1;

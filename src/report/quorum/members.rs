@@ -9,8 +9,8 @@ use crate::report::document::{Cell, Document};
 use crate::report::palette::Tone;
 use crate::report::prediction::BugRule;
 use crate::report::quorum::votes::grouped;
-use crate::report::terminal::any_of;
-use crate::report::words::{consequence, prediction, quorum as words};
+use crate::words::phrase::any_of;
+use crate::words::{consequence, prediction, quorum as words};
 
 /// A switchover is predicted for so many candidates.
 pub const MAXIMUM_CANDIDATES: usize = 8;

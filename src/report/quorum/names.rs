@@ -2,7 +2,7 @@
 
 use crate::decision::quorum::contest::Nodes;
 use crate::decision::quorum::margins::{Alike, Margins};
-use crate::report::terminal::listed;
+use crate::words::phrase::listed;
 
 /// Of members that are alike, so many are named.
 const MAXIMUM_NAMES: usize = 4;

@@ -6,7 +6,7 @@ use crate::decision::quorum::seats::{Role, Seat};
 use crate::report::document::Cell;
 use crate::report::document::picture::{MAX_MEMBERS, Picture, Shape};
 use crate::report::palette::Tone;
-use crate::report::words::quorum as words;
+use crate::words::quorum as words;
 
 /// Who counts for commits and for elections, below these titles.
 pub fn votes(report: &QuorumReport<'_>, [commit, election]: [String; 2], seats: &[Seat<'_>]) -> Picture {

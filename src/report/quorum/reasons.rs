@@ -9,10 +9,9 @@ use crate::decision::quorum::seats::Seat;
 use crate::decision::quorum::situation::Mode;
 use crate::model::guarantee::Guarantee;
 use crate::report::caveats;
-use crate::report::terminal::{any_of, listed};
-use crate::report::words::phrase::wal_size;
-use crate::report::words::prediction::{ailment, in_failsafe};
-use crate::report::words::quorum as words;
+use crate::words::phrase::{any_of, listed, wal_size};
+use crate::words::prediction::{ailment, in_failsafe};
+use crate::words::quorum as words;
 
 /// What is wrong with the leader itself.
 pub fn leader_trouble(report: &QuorumReport<'_>) -> Option<String> {

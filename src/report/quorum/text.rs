@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use crate::assessment::Answer;
 use crate::decision::quorum::QuorumReport;
 use crate::report::caveats;
 use crate::report::document::{Block, Cell, Document};
-use crate::report::headline::Headline;
 use crate::report::quorum::{advice, evidence, failures, members, picture, reasons, verdict, votes};
-use crate::report::terminal::{Detail, listed};
+use crate::report::terminal::Detail;
 use crate::report::voided::add_warnings;
-use crate::report::words::prediction::outcomes;
-use crate::report::words::quorum as words;
+use crate::words::phrase::listed;
+use crate::words::prediction::outcomes;
+use crate::words::quorum as words;
 
 /// The rules whose findings say what the reasons and the repairs of this report say.
 const RESTATED_RULES: [&str; 5] = ["PTL306", "PTL401", "PTL405", "PTL409", "PTL453"];
@@ -19,9 +20,9 @@ const RESTATED_RULES: [&str; 5] = ["PTL306", "PTL401", "PTL405", "PTL409", "PTL4
 pub fn document(report: &QuorumReport<'_>, detail: Detail) -> Document<'static> {
     let mut out = Document::default();
     out.titles = (2, if detail == Detail::Full { 14 } else { 12 });
-    let (headline, sentence) = verdict::of(report);
-    let is_healthy = headline == Headline::Ok;
-    out.verdict(headline.cell(), &sentence);
+    let assessment = Answer::of_fault_tolerance(report).assess(None);
+    let (is_healthy, subject) = (assessment.is_good(), words::cluster_subject(&report.situation.world.scope));
+    out.verdict(assessment.cell(), &format!("{subject} {}.", verdict::predicate(report)));
     if let Some(required) = report.required {
         out.paragraph(2, 2, words::requirement(report, required));
     }

@@ -7,7 +7,7 @@ use crate::evidence::lag::Lag;
 use crate::report::document::{Cell, Document};
 use crate::report::palette::Tone;
 use crate::report::quorum::names::named;
-use crate::report::words::quorum as words;
+use crate::words::quorum as words;
 
 /// With more members than this, those that are alike share a row.
 const MAXIMUM_LISTED: usize = 8;

@@ -38,7 +38,8 @@ pub fn json(status: &Status) -> Value {
     json!({
         "schema_version": SCHEMA_VERSION,
         "cluster": status.overview.scope,
-        "verdict": words::headline(status.state()).word().to_lowercase(),
+        "verdict": status.assessment().name(),
+        "assessment": status.assessment().json(),
         "summary": words::summary(status),
         "taken_at": status.overview.taken_at.map(format_time),
         "leader": status.overview.leader,

@@ -11,6 +11,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io::Write;
 
+use crate::assessment::codes::State;
+use crate::assessment::{Answer, Assessment, ClusterFacts};
 use crate::decision::prediction::{Prediction, Verdict};
 use crate::evidence::ClusterSnapshot;
 use crate::evidence::coverage::{Coverage, GapKind};
@@ -20,11 +22,10 @@ use crate::parse::probe::Probe;
 use crate::report::check;
 use crate::report::document::{html, markdown};
 use crate::report::format::{Format, FormatError};
-use crate::report::monitoring::{State, write_nagios, write_prometheus};
+use crate::report::monitoring::{write_nagios, write_prometheus};
 use crate::report::readiness::Readiness;
 use crate::report::status::problem::Problem;
 use crate::report::terminal::{Detail, Look};
-use crate::report::words::consequence::is_unsafe;
 use crate::rules::finding::{Finding, Severity};
 
 const TITLE: &str = "Cluster status";
@@ -77,7 +78,7 @@ impl Outlook {
         match prediction.verdict {
             Verdict::Depends => Self::Unknown,
             Verdict::Refused => Self::Refused,
-            Verdict::Accepted if is_unsafe(prediction) => Self::Unsafe,
+            Verdict::Accepted if prediction.is_unsafe() => Self::Unsafe,
             Verdict::Accepted => Self::Works,
         }
     }
@@ -89,10 +90,6 @@ impl Outlook {
             Self::Refused => "refused",
             Self::Unknown => "unknown",
         }
-    }
-
-    fn fails(self) -> bool {
-        matches!(self, Self::Unsafe | Self::Refused)
     }
 }
 
@@ -150,22 +147,22 @@ impl Status {
         }
     }
 
-    /// Critical if something is broken now, a warning if something would fail later, and unknown if that cannot be told.
+    pub(super) fn answer(&self) -> Answer {
+        Answer::of_cluster(&ClusterFacts {
+            is_whole: self.is_firm(),
+            has_leader: self.overview.leader.is_some(),
+            is_broken: self.broken().is_some(),
+            has_problems: !self.findings.is_empty() || !self.not_running().is_empty(),
+            predictions: [&self.crash, &self.switchover],
+        })
+    }
+
+    pub fn assessment(&self) -> Assessment {
+        self.answer().assess(Some(&self.coverage))
+    }
+
     pub fn state(&self) -> State {
-        let outlooks = [Outlook::of(&self.crash), Outlook::of(&self.switchover)];
-        let is_firm = self.is_firm();
-        if self.broken().is_some() || is_firm && self.overview.leader.is_none() {
-            State::Critical
-        } else if !self.findings.is_empty()
-            || !self.not_running().is_empty()
-            || is_firm && outlooks.iter().any(|outlook| outlook.fails())
-        {
-            State::Warning
-        } else if !is_firm || outlooks.contains(&Outlook::Unknown) || !self.coverage.is_complete() {
-            State::Unknown
-        } else {
-            State::Ok
-        }
+        self.assessment().state()
     }
 
     /// The answer without what changes all the time, such as lag and the numbers in messages.

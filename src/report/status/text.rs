@@ -1,18 +1,18 @@
 //! The status for people.
 
+use crate::assessment::codes::State;
 use crate::evidence::UNNAMED;
 use crate::evidence::overview::{Known, Topic};
 use crate::input::source_map::one_line;
 use crate::report::check::help::add_help;
 use crate::report::coverage::add_to_document;
 use crate::report::document::{Block, Cell, Document};
-use crate::report::monitoring::State;
 use crate::report::palette::Tone;
 use crate::report::status::{Outlook, Status, fact, words};
-use crate::report::terminal::{Detail, counted, size};
-use crate::report::words::phrase::sentence;
-use crate::report::words::prediction::lookup;
-use crate::report::words::reason::refusal;
+use crate::report::terminal::Detail;
+use crate::words::phrase::{counted, sentence, size};
+use crate::words::prediction::lookup;
+use crate::words::reason::refusal;
 
 /// So many findings are printed without `--verbose`.
 const LISTED_FINDINGS: usize = 5;
@@ -26,7 +26,7 @@ const TITLE_WIDTH: usize = 16;
 /// The verdict, the members, the predictions, the problems, and what was checked.
 pub fn document(status: &Status, detail: Detail) -> Document<'static> {
     let (mut out, state) = (Document::default(), status.state());
-    out.verdict(words::headline(state).cell(), &one_line(&words::summary(status)));
+    out.verdict(status.assessment().cell(), &one_line(&words::summary(status)));
     out.titles = (2, TITLE_WIDTH);
     if detail != Detail::Brief {
         if !status.overview.members.is_empty() {

@@ -7,7 +7,7 @@ use crate::report::document::front_page::SummaryTile;
 use crate::report::palette::Tone;
 use crate::report::status::problem::capitalized;
 use crate::report::status::{Outlook, Status, words};
-use crate::report::words::{consequence, coverage, losses};
+use crate::words::{consequence, coverage, losses};
 
 /// The title of each tile, and of the chapter with its evidence.
 const TITLES: [(&str, &str); 4] = [

@@ -1,5 +1,6 @@
 //! The sentences of `status`.
 
+use crate::assessment::codes::State;
 use crate::decision::losses::{Commits, Gap};
 use crate::decision::prediction::Prediction;
 use crate::decision::prediction::evaluation::Outcome;
@@ -7,26 +8,14 @@ use crate::evidence::UNNAMED;
 use crate::evidence::coverage::GapKind;
 use crate::evidence::coverage::Layer;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
-use crate::report::headline::Headline;
-use crate::report::monitoring::State;
 use crate::report::status::{Outlook, Status};
-use crate::report::terminal::{any_of, counted, listed};
-use crate::report::words::reason::refusal;
-use crate::report::words::{losses, prediction};
+use crate::words::phrase::{any_of, counted, listed};
+use crate::words::reason::refusal;
+use crate::words::{losses, prediction};
 
 /// What to do if the input does not show enough.
 pub const COLLECT: &str = "Capture the full state on a member, and use that file as the input:";
 pub const COLLECT_COMMAND: &str = "patrolint capture --sql -o capture.tar.zst";
-
-/// The verdict in a word.
-pub fn headline(state: State) -> Headline {
-    match state {
-        State::Ok => Headline::Ok,
-        State::Warning => Headline::Warning,
-        State::Critical => Headline::Critical,
-        State::Unknown => Headline::Undetermined,
-    }
-}
 
 /// The cluster at the start of a sentence.
 pub fn subject(scope: &str) -> String {

@@ -1,17 +1,16 @@
 //! The few things to do first.
 
+use crate::assessment::codes::State;
 use crate::report::check::help::{HelpPart, parts};
 use crate::report::document::front_page::ActionItem;
-use crate::report::monitoring::State;
 use crate::report::palette::Tone;
 use crate::report::status::problem::Problem;
 use crate::report::status::words;
 use crate::report::summary::Summary;
 use crate::report::summary::incidents::FailedIncident;
-use crate::report::terminal::counted;
-use crate::report::words::coverage;
-use crate::report::words::phrase::sentence;
 use crate::rules::finding::Severity;
+use crate::words::coverage;
+use crate::words::phrase::{counted, sentence};
 
 const LISTED_ACTIONS: usize = 3;
 

@@ -9,7 +9,7 @@ use crate::report::diagnosis::Report;
 use crate::report::document::front_page::{ActionItem, IncidentCard};
 use crate::report::palette::Tone;
 use crate::report::summary::lanes::{self, ChainStep};
-use crate::report::words::diagnosis as words;
+use crate::words::diagnosis as words;
 
 /// An incident other than a planned change of the leader that went well.
 pub(super) struct FailedIncident<'a> {

@@ -15,9 +15,9 @@ use crate::report::palette::Tone;
 use crate::report::status::problem::Problem;
 use crate::report::status::{Status, tiles, topology};
 use crate::report::summary::incidents::FailedIncident;
-use crate::report::words::coverage;
 use crate::report::{check, diagnosis};
 use crate::rules::finding::{Finding, Severity};
+use crate::words::coverage;
 
 /// So many incidents get a picture.
 const PICTURED_INCIDENTS: usize = 3;
@@ -59,12 +59,12 @@ impl<'a> Summary<'a> {
     }
 
     pub fn front_page(&self) -> FrontPage {
-        let (headline, verdict, reason) = verdict::verdict(self);
+        let (assessment, (verdict, reason)) = verdict::verdict(self);
         let (actions, after_actions) = actions::most_urgent(self);
         FrontPage {
             title: self.scope().map_or_else(|| "Patroni report".to_owned(), |scope| format!("Cluster {scope}")),
             time: self.time(),
-            headline,
+            assessment,
             verdict,
             reason,
             coverage: coverage::layers(self.coverage),

@@ -3,8 +3,8 @@
 use crate::diagnosis::{Incident, Outcome};
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
-use crate::report::words::diagnosis::duration;
 use crate::rules::causes::observations::{Observations, Period};
+use crate::words::diagnosis::duration;
 
 /// What shows that a primary has stopped taking writes.
 const STOPS: [&str; 8] = [

@@ -19,13 +19,13 @@ use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::cluster::{FailoverKey, ScheduledAt, ScheduledMoment};
 use crate::parse::python;
 use crate::parse::tree::{Node, Value};
-use crate::report::words::gate::racer as reasons_of;
-use crate::report::words::prediction::missing;
-use crate::report::words::step::loop_failure;
 use crate::rules::facts::{Scene, Subject};
 use crate::rules::finding::Label;
 use crate::rules::functions::Hit;
 use crate::rules::place;
+use crate::words::gate::racer as reasons_of;
+use crate::words::prediction::missing;
+use crate::words::step::loop_failure;
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 

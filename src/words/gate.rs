@@ -12,12 +12,9 @@ use crate::decision::view::View;
 use crate::evidence::lag::Lag;
 use crate::model::cluster::{Answers, Limitation, MemberStatus};
 use crate::model::version::PatroniVersion;
-use crate::report::terminal::{any_of, listed};
-use crate::report::words::phrase::exact_wal_size;
-use crate::report::words::reason;
-use crate::report::words::step::{
-    NO_DCS, explain_exactly, fails, limitation, loop_fails, no_majority, not_sent, silence,
-};
+use crate::words::phrase::{any_of, exact_wal_size, listed};
+use crate::words::reason;
+use crate::words::step::{NO_DCS, explain_exactly, fails, limitation, loop_fails, no_majority, not_sent, silence};
 
 /// Why a gate decides as it does, in a few words.
 pub fn because(report: &GateReport, seen: &Seen) -> String {

@@ -9,9 +9,8 @@ use crate::decision::prediction::{GateReport, KnownBug, Prediction, Question, Ra
 use crate::decision::step::Step;
 use crate::decision::view::{View, nofailover};
 use crate::model::cluster::{Limitation, MemberStatus};
-use crate::report::terminal::{counted, listed};
-use crate::report::words::phrase::{agreeing, sentence};
-use crate::report::words::step::{self, NO_HEALTHY_MEMBER, explain};
+use crate::words::phrase::{agreeing, counted, listed, sentence};
+use crate::words::step::{self, NO_HEALTHY_MEMBER, explain};
 
 /// The reasons of so many members are given.
 const MAX_MEMBERS: usize = 6;

@@ -4,8 +4,9 @@ use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::step::{Step, Writes};
 use crate::model::time::human_duration;
 use crate::report::plan::deployment::Deployment;
-use crate::report::terminal::{Detail, listed};
-use crate::report::words::plan;
+use crate::report::terminal::Detail;
+use crate::words::phrase::listed;
+use crate::words::plan;
 
 /// What to do, as an imperative. In Kubernetes a pod is deleted instead of stopped.
 pub fn title(action: &Action, deployment: &Deployment) -> String {

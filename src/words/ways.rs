@@ -7,10 +7,9 @@ use crate::model::cluster::{Restriction, SyncKey};
 use crate::model::config::global::SupposedSetting;
 use crate::parse::citus_command::with_group;
 use crate::parse::shell::quoted;
-use crate::report::terminal::listed;
-use crate::report::words::losses;
-use crate::report::words::phrase::{exact_wal_size, sentence};
-use crate::report::words::prediction::{outcome, setting, verb};
+use crate::words::losses;
+use crate::words::phrase::{exact_wal_size, listed, sentence};
+use crate::words::prediction::{outcome, setting, verb};
 
 /// A member is also absent while its Patroni runs and its PostgreSQL fails.
 pub(super) const HOW_TO_BRING_BACK: &str = "start Patroni if it is down; otherwise fix what stops PostgreSQL";

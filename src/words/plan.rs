@@ -10,8 +10,8 @@ use crate::decision::simulation::DEMOTES_CLEANLY;
 use crate::evidence::UNNAMED;
 use crate::evidence::wal_retention::{SlotLifetime, WalRetention};
 use crate::model::time::human_duration;
-use crate::report::terminal::{any_of, listed, size};
-use crate::report::words::simulation::seconds;
+use crate::words::phrase::{any_of, listed, size};
+use crate::words::simulation::seconds;
 
 /// What is to be done.
 pub fn goal(goal: &Goal) -> String {

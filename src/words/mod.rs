@@ -1,6 +1,7 @@
 //! What decisions mean, in sentences: each fact is worded here once, for text, JSON and monitoring alike.
 
-pub mod change;
+#![deny(clippy::disallowed_methods)]
+
 pub mod consequence;
 pub mod coverage;
 pub mod diagnosis;
@@ -16,7 +17,7 @@ pub mod quorum;
 pub mod quorum_advice;
 pub(crate) mod reason;
 pub(crate) mod refusal;
-pub(crate) mod runbook;
+pub(crate) mod scalar;
 pub mod simulation;
 pub mod step;
 pub mod ways;

@@ -12,10 +12,9 @@ use crate::model::config::schema::releases_text;
 use crate::parse::python;
 use crate::parse::shell::quoted;
 use crate::report::configuration;
-use crate::report::configuration::scalar::scalar;
-use crate::report::terminal::{counted, listed};
-use crate::report::words::phrase::exact_wal_size;
-use crate::report::words::quorum::{property, tolerated, written};
+use crate::words::phrase::{counted, exact_wal_size, listed};
+use crate::words::quorum::{property, tolerated, written};
+use crate::words::scalar::scalar;
 
 /// What a change costs or brings, in whole sentences.
 pub fn consequence(consequence: &Consequence) -> String {

@@ -10,45 +10,10 @@ use crate::decision::prediction::remarks::Remark;
 use crate::decision::prediction::shutdown::{LockIsFree, ShutdownReport};
 use crate::decision::prediction::{Gate, Prediction, Question, Verdict, Via, Why};
 use crate::decision::step::Step;
-use crate::report::headline::Headline;
-use crate::report::terminal::{any_of, listed};
-use crate::report::words::phrase::agreeing;
-use crate::report::words::reason::{refusal, refusing_stage};
-use crate::report::words::step::explain;
-use crate::report::words::{event, gate, losses, prediction as words};
-
-/// The verdict word.
-pub fn headline(prediction: &Prediction) -> Headline {
-    let is_request = prediction.question.is_request();
-    match prediction.verdict {
-        Verdict::Depends => Headline::Undetermined,
-        Verdict::Refused if is_request => Headline::Refused,
-        Verdict::Refused => Headline::Outage,
-        Verdict::Accepted if blocks_commits(prediction) => Headline::Outage,
-        Verdict::Accepted if prediction.objection().is_some() => Headline::Unsafe,
-        Verdict::Accepted if is_request => Headline::Accepted,
-        Verdict::Accepted if keeps_leader(prediction) => Headline::LeaderStays,
-        Verdict::Accepted => Headline::Failover,
-    }
-}
-
-/// Whether there is a leader afterwards, but too few standbys to acknowledge its commits.
-pub fn blocks_commits(prediction: &Prediction) -> bool {
-    prediction.losses.as_ref().is_some_and(|losses| losses.writes == Gap::Stop)
-}
-
-/// Whether Patroni would go ahead, but the cluster would not work afterwards.
-///
-/// A manual failover is the first step of a recovery, so blocked commits do not count against it.
-pub fn is_unsafe(prediction: &Prediction) -> bool {
-    let is_rescue = matches!(prediction.question, Question::Change { kind: Kind::Failover, .. });
-    prediction.objection().is_some()
-        || prediction.verdict == Verdict::Accepted && blocks_commits(prediction) && !is_rescue
-}
-
-fn keeps_leader(prediction: &Prediction) -> bool {
-    matches!(prediction.evaluation.outcome(), Outcome::LeaderStays(_))
-}
+use crate::words::phrase::{agreeing, any_of, listed};
+use crate::words::reason::{refusal, refusing_stage};
+use crate::words::step::explain;
+use crate::words::{event, gate, losses, prediction as words};
 
 /// The question and its answer, as a sentence without the full stop: `If pg1 crashes, pg2 is promoted`.
 pub fn summary(prediction: &Prediction) -> String {
@@ -57,10 +22,10 @@ pub fn summary(prediction: &Prediction) -> String {
         Question::Crash { .. } | Question::Event { .. } => of_event(prediction),
     };
     let leaves_primary = matches!(event_on_leader(prediction), Some((Event::PatroniCrash | Event::Freeze, _)));
-    let caveat = match headline(prediction) {
-        Headline::Outage if prediction.verdict == Verdict::Accepted => ", but all commits block",
-        Headline::Unsafe => ", but the cluster may not work afterwards",
-        Headline::Failover if leaves_primary => ", with a risk of split-brain",
+    let caveat = match prediction.verdict {
+        Verdict::Accepted if prediction.blocks_commits() => ", but all commits block",
+        Verdict::Accepted if prediction.is_unsafe() => ", but the cluster may not work afterwards",
+        Verdict::Accepted if leaves_primary && !prediction.keeps_leader() => ", with a risk of split-brain",
         _ => "",
     };
     answer + caveat

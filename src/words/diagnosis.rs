@@ -11,10 +11,10 @@ use crate::model::cluster::Limitation;
 use crate::model::message::Message;
 use crate::parse::citus_command::with_group;
 use crate::parse::shell::quoted;
-use crate::report::terminal::{listed, size};
-use crate::report::words::gate as gate_words;
-use crate::report::words::inquiry::{command, inquiry};
-use crate::report::words::{refusal, ways};
+use crate::words::gate as gate_words;
+use crate::words::inquiry::{command, inquiry};
+use crate::words::phrase::{listed, size};
+use crate::words::{refusal, ways};
 
 /// The causes of an incident that its chain does not state.
 fn own_causes<'i>(incident: &'i Incident, explanation: &'i Explanation) -> impl Iterator<Item = &'i Cause> {

@@ -3,7 +3,7 @@
 use crate::decision::simulation::chance::{Lasting, Millis};
 use crate::decision::simulation::journal::{Exposure, Happening, Postgres};
 use crate::decision::simulation::margin::Succession;
-use crate::report::terminal::counted;
+use crate::words::phrase::counted;
 
 /// Its kind for programs, and its text; `nodes` are the names by their numbers.
 pub fn happening(what: &Happening, nodes: &[String]) -> (&'static str, String) {

@@ -18,10 +18,9 @@ use crate::model::time::format_time;
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 use crate::parse::forms::content::ViewKind;
 use crate::parse::shell::quoted;
-use crate::report::configuration::scalar::scalar;
-use crate::report::terminal::{any_of, listed};
-use crate::report::words::phrase::{agreeing, exact_wal_size};
-use crate::report::words::reason::PAUSED;
+use crate::words::phrase::{agreeing, any_of, exact_wal_size, listed};
+use crate::words::reason::PAUSED;
+use crate::words::scalar::scalar;
 
 /// What a world leads to: `pg2 becomes the leader`, `the leader refuses (HTTP 503)`.
 pub fn outcome(outcome: &Outcome) -> String {

@@ -4,8 +4,7 @@ use crate::decision::loop_failure::LoopFailure;
 use crate::decision::prediction::NotSent;
 use crate::decision::step::Step;
 use crate::model::cluster::{Limitation, Raised, ReportedTimeline, Silence};
-use crate::report::terminal::listed;
-use crate::report::words::phrase::{agreeing, exact_wal_size, wal_size};
+use crate::words::phrase::{agreeing, exact_wal_size, listed, wal_size};
 
 /// Why a leader refuses when there is no better reason.
 pub(super) const NO_HEALTHY_MEMBER: &str = "there is no healthy replica to promote";

@@ -3,8 +3,7 @@
 use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::event::{Endurance, Event, patience};
 use crate::decision::prediction::{Prediction, Question, Verdict, Why};
-use crate::report::terminal::{any_of, listed};
-use crate::report::words::phrase::agreeing;
+use crate::words::phrase::{agreeing, any_of, listed};
 
 /// The event as a clause after "if": `pg1 is shut down`.
 pub fn condition(event: Event, nodes: &[String]) -> String {

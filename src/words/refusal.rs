@@ -14,9 +14,8 @@ use crate::model::behaviour::Behaviour;
 use crate::model::config::global::SupposedSetting;
 use crate::parse::shell::quoted;
 use crate::parse::tree::Node;
-use crate::report::terminal::{any_of, listed};
-use crate::report::words::inquiry::inquiry;
-use crate::report::words::phrase::wal_size;
+use crate::words::inquiry::inquiry;
+use crate::words::phrase::{any_of, listed, wal_size};
 
 /// Without a leader key, PostgreSQL can still run as a primary on a host whose Patroni is down.
 pub(super) const FENCE_FIRST: &str =

@@ -4,9 +4,9 @@ use crate::decision::plan::Progress;
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::plan::step::{Mishap, Obstacle};
-use crate::report::terminal::size;
-use crate::report::words::plan::action;
-use crate::report::words::simulation::exposure;
+use crate::words::phrase::size;
+use crate::words::plan::action;
+use crate::words::simulation::exposure;
 
 /// Why a plan is a no-go.
 #[derive(Debug)]

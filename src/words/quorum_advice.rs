@@ -4,10 +4,9 @@ use crate::decision::prediction::measure::Measure;
 use crate::decision::quorum::advice::{Advice, Effect};
 use crate::decision::quorum::margins::Property;
 use crate::model::config::global::SupposedSetting;
-use crate::report::terminal::{counted, listed};
-use crate::report::words::phrase::sentence;
-use crate::report::words::prediction::outcome;
-use crate::report::words::ways;
+use crate::words::phrase::{counted, listed, sentence};
+use crate::words::prediction::outcome;
+use crate::words::ways;
 
 const RESUME_RISK: &str =
     "Risk: Patroni then starts any stopped PostgreSQL, and demotes a primary that is not the leader.";

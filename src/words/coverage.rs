@@ -5,7 +5,7 @@ use crate::evidence::inferred_releases::{InferredReleases, ReleaseSource};
 use crate::evidence::input_assumptions::InputAssumption;
 use crate::input::source_map::one_line;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
-use crate::report::words::prediction::ranges;
+use crate::words::prediction::ranges;
 
 /// `Checked: the cluster state, the REST API (2 of 3 members). Not checked: PostgreSQL, the hosts, the client path.`
 pub fn layers(coverage: &Coverage) -> String {

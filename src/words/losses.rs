@@ -1,8 +1,7 @@
 //! Words for data loss and downtime.
 
 use crate::decision::losses::{Behind, Commits, Gap, Limit};
-use crate::report::terminal::{any_of, listed};
-use crate::report::words::phrase::{exact_wal_size, wal_size};
+use crate::words::phrase::{any_of, exact_wal_size, listed, wal_size};
 
 /// Whether acknowledged commits can be lost, as a sentence.
 pub fn commits(commits: &Commits) -> String {

@@ -14,10 +14,9 @@ use crate::decision::sync_standbys::Choice;
 use crate::evidence::UNNAMED;
 use crate::evidence::dcs_servers::DcsServers;
 use crate::model::cluster::Silence;
-use crate::report::terminal::{counted, listed};
-use crate::report::words::phrase::{exact_wal_size, wal_size};
-use crate::report::words::prediction::in_failsafe;
-use crate::report::words::step::{self, explain};
+use crate::words::phrase::{counted, exact_wal_size, listed, wal_size};
+use crate::words::prediction::in_failsafe;
+use crate::words::step::{self, explain};
 
 /// More names than this are only counted.
 const MAXIMUM_NAMES: usize = 8;

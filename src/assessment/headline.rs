@@ -1,11 +1,8 @@
 //! The words that begin an answer. Each has one meaning in every command; `docs/glossary.md` defines them for users.
 
-use crate::report::document::Cell;
-use crate::report::palette::Tone;
-
 /// The first word of an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Headline {
+pub(super) enum Headline {
     /// Nothing is wrong in what was checked.
     Ok,
     /// Nothing is known to be broken now, but something is at risk.
@@ -14,11 +11,13 @@ pub enum Headline {
     Critical,
     /// A fact is missing, or part of the input was not understood.
     Undetermined,
+    /// Nothing in the input is about Patroni, or no rule applies to it.
+    Skipped,
     /// Patroni accepts the request.
     Accepted,
     /// Patroni refuses the request.
     Refused,
-    /// Patroni would go ahead, but the cluster would not work afterwards.
+    /// Patroni would go ahead, but the cluster would not work afterwards; or it lacks the required fault tolerance.
     Unsafe,
     /// After the event, another member would become the leader.
     Failover,
@@ -34,12 +33,13 @@ pub enum Headline {
 
 impl Headline {
     /// The word as it is printed.
-    pub fn word(self) -> &'static str {
+    pub(super) fn word(self) -> &'static str {
         match self {
             Self::Ok => "OK",
             Self::Warning => "WARNING",
             Self::Critical => "CRITICAL",
             Self::Undetermined => "UNDETERMINED",
+            Self::Skipped => "SKIPPED",
             Self::Accepted => "ACCEPTED",
             Self::Refused => "REFUSED",
             Self::Unsafe => "UNSAFE",
@@ -49,19 +49,5 @@ impl Headline {
             Self::Go => "GO",
             Self::NoGo => "NO-GO",
         }
-    }
-
-    /// Whether it is good news, bad news, or neither.
-    pub fn tone(self) -> Tone {
-        match self {
-            Self::Ok | Self::Accepted | Self::Failover | Self::LeaderStays | Self::Go => Tone::Good,
-            Self::Warning | Self::Undetermined => Tone::Open,
-            Self::Critical | Self::Refused | Self::Unsafe | Self::Outage | Self::NoGo => Tone::Bad,
-        }
-    }
-
-    /// The word in its colour.
-    pub fn cell(self) -> Cell {
-        self.tone().of(self.word())
     }
 }

@@ -1,0 +1,113 @@
+//! The worst harm in the result of each command.
+
+use crate::assessment::{Answer, Harm, Question};
+use crate::decision::prediction::evaluation::Outcome;
+use crate::decision::prediction::releases::ReleaseGroup;
+use crate::decision::prediction::{Prediction, Verdict};
+use crate::rules::finding::{Finding, Severity};
+
+/// What decides whether a cluster is healthy.
+pub(crate) struct ClusterFacts<'a> {
+    /// Whether the input shows all members, and who leads.
+    pub is_whole: bool,
+    pub has_leader: bool,
+    pub is_broken: bool,
+    /// Whether there is a finding on the running cluster, or a member is not running yet.
+    pub has_problems: bool,
+    /// A crash of the leader, and a switchover.
+    pub predictions: [&'a Prediction; 2],
+}
+
+/// What decides how bad a failure in a diagnosis is.
+#[derive(Clone, Copy)]
+pub(crate) struct IncidentFacts {
+    pub is_harming: bool,
+    pub has_cause: bool,
+}
+
+impl Answer {
+    /// The answer with the worst of the harms whose condition holds.
+    pub(super) fn new(question: Question, lacks_facts: bool, harms: &[(Harm, bool)]) -> Self {
+        let harm = harms.iter().filter(|(_, holds)| *holds).map(|(harm, _)| *harm).max().unwrap_or(Harm::None);
+        Self { question, harm, lacks_facts, severity: None }
+    }
+
+    /// `is_refused` means that Patroni would not load the configuration.
+    pub(crate) fn of_findings(findings: &[Finding], is_refused: bool, is_unchecked: bool) -> Self {
+        let severity = findings.iter().map(|finding| finding.severity).max();
+        let harms = [
+            (Harm::Refused, is_refused),
+            (Harm::Error, !is_unchecked && severity == Some(Severity::Error)),
+            (Harm::Risk, !is_unchecked && severity == Some(Severity::Warning)),
+        ];
+        Self { severity, ..Self::new(Question::Findings, is_unchecked, &harms) }
+    }
+
+    /// A repository without Patroni must not fail a CI job.
+    pub(crate) fn without_rules() -> Self {
+        Self::new(Question::NoRules, false, &[])
+    }
+
+    pub(crate) fn of_cluster(facts: &ClusterFacts<'_>) -> Self {
+        let predictions = facts.predictions.map(Self::of_prediction);
+        let would_fail = facts.is_whole && predictions.iter().any(|it| it.harm != Harm::None);
+        let harms = [
+            (Harm::Broken, facts.is_broken || facts.is_whole && !facts.has_leader),
+            (Harm::Risk, facts.has_problems || would_fail),
+        ];
+        Self::new(Question::Status, !facts.is_whole || predictions.iter().any(|it| it.lacks_facts), &harms)
+    }
+
+    /// What a report or a listing comes to that contains these answers.
+    pub(crate) fn of_description(parts: &[Self], is_broken: bool) -> Self {
+        let worst = parts.iter().map(|part| part.harm).max().unwrap_or(Harm::None);
+        let harms = [(Harm::Broken, is_broken || worst == Harm::Broken), (Harm::Risk, worst != Harm::None)];
+        Self::new(
+            Question::Description,
+            worst == Harm::None && parts.iter().any(|part| part.lacks_facts || part.question == Question::NoRules),
+            &harms,
+        )
+    }
+
+    pub(crate) fn of_prediction(prediction: &Prediction) -> Self {
+        let blocks_commits = prediction.verdict == Verdict::Accepted && prediction.blocks_commits();
+        let harms = [
+            (Harm::Broken, blocks_commits && prediction.is_unsafe()),
+            (Harm::Refused, prediction.verdict == Verdict::Refused),
+            (Harm::Unsafe, prediction.is_unsafe()),
+            (Harm::Risk, blocks_commits),
+        ];
+        let question = predicted(prediction.question.is_request(), prediction.keeps_leader());
+        Self::new(question, prediction.verdict == Verdict::Depends, &harms)
+    }
+
+    /// The worst version decides.
+    pub(crate) fn of_releases(groups: &[ReleaseGroup], is_request: bool) -> Self {
+        let question = predicted(is_request, groups.iter().all(|it| matches!(it.outcome, Outcome::LeaderStays(_))));
+        Self::new(question, false, &[(Harm::Refused, groups.iter().any(|it| !it.evaluation.accepted))])
+    }
+
+    pub(crate) fn of_plan(verdict: Verdict) -> Self {
+        Self::new(Question::Plan, verdict == Verdict::Depends, &[(Harm::Refused, verdict == Verdict::Refused)])
+    }
+
+    /// A diagnosis is asked for the cause, so it is undetermined until it has found one.
+    pub(crate) fn of_diagnosis(failures: &[IncidentFacts], has_mistakes: bool) -> Self {
+        let has_cause = failures.iter().any(|it| it.has_cause);
+        let harms = [
+            (Harm::Broken, has_cause && failures.iter().any(|it| it.is_harming)),
+            (Harm::Past, has_cause),
+            (Harm::Risk, has_mistakes),
+        ];
+        Self::new(Question::Diagnosis, failures.iter().any(|it| !it.has_cause), &harms)
+    }
+
+    /// In a report, a failure counts even if its cause is unknown.
+    pub(crate) fn of_reported_failure(is_harming: bool) -> Self {
+        Self::new(Question::Description, false, &[(Harm::Broken, is_harming), (Harm::Risk, true)])
+    }
+}
+
+fn predicted(is_request: bool, leader_stays: bool) -> Question {
+    if is_request { Question::Request } else { Question::Event { leader_stays } }
+}

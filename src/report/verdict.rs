@@ -1,0 +1,28 @@
+//! An assessment as the formats show it.
+
+use serde_json::{Value, json};
+
+use crate::assessment::Assessment;
+use crate::assessment::codes::State;
+use crate::report::document::Cell;
+use crate::report::palette::Tone;
+
+impl Assessment {
+    /// The word in its colour.
+    pub(super) fn cell(self) -> Cell {
+        self.tone().of(self.word())
+    }
+
+    pub(super) fn tone(self) -> Tone {
+        match self.state() {
+            State::Critical => Tone::Bad,
+            _ if self.is_good() => Tone::Good,
+            _ => Tone::Open,
+        }
+    }
+
+    /// The field `assessment` of a JSON report.
+    pub(super) fn json(self) -> Value {
+        json!({"verdict": self.name(), "state": self.state().word().to_lowercase()})
+    }
+}
