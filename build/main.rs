@@ -24,6 +24,7 @@ mod parse {
 #[path = "../src/model"]
 #[allow(dead_code, reason = "pages need a part of it")]
 mod model {
+    pub mod action;
     pub mod guarantee;
     pub mod version;
 }
@@ -33,6 +34,7 @@ mod rules {
     pub mod finding;
     pub mod known_bugs;
     pub mod page;
+    pub mod traits;
 }
 
 use std::path::{Path, PathBuf};

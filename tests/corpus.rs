@@ -12,7 +12,8 @@ use patrolint::evidence::node::Given;
 use patrolint::input::{RawFile, offline};
 use patrolint::rules::check;
 use patrolint::rules::example::examples;
-use patrolint::rules::finding::{Finding, Outcome, Severity};
+use patrolint::rules::finding::{Finding, Severity};
+use patrolint::rules::problem::Outcome;
 use patrolint::rules::registry::Registry;
 
 /// Fewer would not show much.

@@ -6,7 +6,8 @@ use patrolint::evidence::Snapshot;
 use patrolint::parse::edit;
 use patrolint::rules::check;
 use patrolint::rules::example::{Example, examples};
-use patrolint::rules::finding::{Finding, Outcome};
+use patrolint::rules::finding::Finding;
+use patrolint::rules::problem::Outcome;
 use patrolint::rules::registry::Registry;
 
 use crate::cli::{file, finish, folder, program};
@@ -21,7 +22,7 @@ fn findings(registry: &Registry, example: &Example) -> (Snapshot, Vec<Finding>) 
     let snapshot = example.snapshot();
     let judgements = check(registry, &snapshot, example.given);
     let findings = judgements.into_iter().flat_map(|(_, _, outcome)| match outcome {
-        Outcome::Checked(findings) => findings,
+        Outcome::Checked(findings) => findings.into_iter().map(|it| it.finding).collect(),
         Outcome::NotApplicable | Outcome::Unknown { .. } => Vec::new(),
     });
     (snapshot, findings.collect())

@@ -6,7 +6,8 @@ use patrolint::evidence::Snapshot;
 use patrolint::evidence::node::Given;
 use patrolint::input::offline;
 use patrolint::rules::example::{Example, examples};
-use patrolint::rules::finding::{Finding, Outcome};
+use patrolint::rules::finding::Finding;
+use patrolint::rules::problem::Outcome;
 use patrolint::rules::proof::{Fault, Standard, faults, faults_of_bug, underlined};
 use patrolint::rules::registry::Registry;
 use patrolint::rules::settings::Settings;
@@ -261,7 +262,7 @@ fn captures_have_the_findings_that_they_deserve() {
         for (code, slug, outcome) in check(&registry, &snapshot, Given::default()) {
             match outcome {
                 Outcome::Checked(findings) if findings.is_empty() => {}
-                Outcome::Checked(findings) => text.push_str(&(shown(&snapshot, &findings) + "\n")),
+                Outcome::Checked(_) => text.push_str(&(shown(&snapshot, &found(&outcome)) + "\n")),
                 Outcome::NotApplicable => {}
                 Outcome::Unknown { missing } => {
                     text.push_str(&format!("{code} {slug} unknown: {}\n", missing.join("; ")));
@@ -405,7 +406,7 @@ fn findings_with(registry: &Registry, snapshot: &Snapshot, given: Given, setting
 
 fn found(outcome: &Outcome) -> Vec<Finding> {
     match outcome {
-        Outcome::Checked(findings) => findings.clone(),
+        Outcome::Checked(findings) => findings.iter().map(|it| it.finding.clone()).collect(),
         Outcome::NotApplicable | Outcome::Unknown { .. } => Vec::new(),
     }
 }

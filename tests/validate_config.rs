@@ -9,7 +9,8 @@ use patrolint::input::RawFile;
 use patrolint::model::version::PatroniVersion;
 use patrolint::parse::tree::{Node, Span, Value};
 use patrolint::rules::check;
-use patrolint::rules::finding::{Finding, Outcome};
+use patrolint::rules::finding::Finding;
+use patrolint::rules::problem::Outcome;
 use patrolint::rules::registry::Registry;
 use serde_json::Value as Json;
 
@@ -106,7 +107,7 @@ fn judge(registry: &Registry, config: &Json) -> Judged {
     let snapshot = Snapshot::assemble(vec![file]).expect("a configuration");
     let judgements = check(registry, &snapshot, Given { patroni: Some(PatroniVersion::newest()), ..Given::default() });
     let findings = judgements.into_iter().flat_map(|(_, _, outcome)| match outcome {
-        Outcome::Checked(findings) => findings,
+        Outcome::Checked(findings) => findings.into_iter().map(|it| it.finding).collect(),
         _ => Vec::new(),
     });
     Judged { findings: findings.collect(), text, snapshot }

@@ -20,7 +20,6 @@ use crate::evidence::{Snapshot, SnapshotError};
 use crate::input::RawFile;
 use crate::input::bounds::Budget;
 use crate::input::offline::{self};
-use crate::model::guarantee::VoidedGuarantee;
 use crate::model::message::catalogue::EventClass;
 use crate::parse::format_version::NewerFormat;
 use crate::parse::forms::content::ViewKind;
@@ -29,9 +28,11 @@ use crate::parse::log::{LogLevel, Program};
 use crate::report::{check, diagnosis};
 use crate::rules::causes::pages::CausePages;
 use crate::rules::causes::{self, Explained};
+use crate::rules::guard::Guard;
 use crate::rules::registry::Registry;
 use crate::rules::settings::Settings;
 use crate::rules::symptoms::{mistakes_in_settings, symptoms};
+use crate::rules::traits::Trait;
 
 impl Analysis {
     /// Finds what went wrong in logs, pasted sessions and tables, and why.
@@ -106,29 +107,41 @@ impl Analysis {
         left_out.extend(diagnosis.keep_first_causes());
         let registry = Registry::builtin();
         let checked = check::judged(&snapshot, &registry, options.given, &Settings::default());
-        let mut mistakes = mistakes_in_settings(&registry, &checked.findings);
+        let problems = checked.described_problems();
+        let mut mistakes = mistakes_in_settings(&registry, &problems);
         // A ticket has snippets, which lack keys and are no YAML together.
         mistakes.retain(|finding| {
             let source = finding.span().map(|span| snapshot.sources.get(span.source).name.as_str());
             let is_whole =
                 !ticket.has_prose || source.is_some_and(|name| name.ends_with(".yml") || name.ends_with(".yaml"));
-            is_whole || !matches!(finding.code.as_str(), "PTL001" | "PTL103" | "PTL105")
+            is_whole || !finding.problem.has(Trait::NeedsWholeFile)
         });
-        let symptoms = symptoms(&registry, checked.findings.clone(), &checked.voided);
+        let symptoms = symptoms(&registry, problems.clone());
         ticket.shows_failure = symptoms.iter().any(|symptom| symptom.action != Action::Join);
         let Explained { mut explanations, faults } =
-            causes::explain(&mut diagnosis, pages, &snapshot, &checked.findings, &mistakes, &ticket, given);
+            causes::explain(&mut diagnosis, pages, &snapshot, &problems, &mistakes, &ticket, given);
         left_out.extend(diagnosis.keep_last_incidents(&mut explanations));
         mistakes.retain(|finding| {
             !explanations.iter().flat_map(|it| &it.chain).any(|it| it.message.contains(&finding.message))
         });
-        let symptoms = lasting_symptoms(&diagnosis, &snapshot, symptoms, &checked.voided);
+        let symptoms = lasting_symptoms(&diagnosis, &snapshot, symptoms);
         left_out.extend(
             symptoms.and_then(|symptoms| diagnosis.add_states(symptoms, &explanations, &snapshot, options.given)),
         );
         refusal::explain(&mut diagnosis, &mut explanations, &refused, &snapshot, options.given);
+        if let Some(cluster) = cluster {
+            let guard = Guard::new(cluster, checked.voided.iter().cloned());
+            for explanation in &mut explanations {
+                let target =
+                    snapshot.command_target(cluster, explanation.chain.first().and_then(|link| link.member.as_deref()));
+                for advice in explanation.fixes.iter_mut().chain(&mut explanation.prevention) {
+                    guard.check_fix(advice);
+                    advice.run = advice.run.as_ref().map(|command| target.render(command));
+                }
+            }
+        }
         let mut report = diagnosis::Report::new(diagnosis, facts);
-        (report.explanations, report.findings) = (explanations, mistakes);
+        (report.explanations, report.findings) = (explanations, mistakes.into_iter().map(|it| it.finding).collect());
         // The diagnosis has its own account of errors.
         snapshot.problems.retain(|it| !matches!(it.problem, Problem::Unexplained(_)));
         report.cover(&snapshot);
@@ -181,12 +194,7 @@ fn unanswered(report: &diagnosis::Report, ticket: &Ticket, snapshot: &Snapshot) 
 }
 
 /// The failures that the state of the cluster shows; `None`: the incidents of the logs say all that it does.
-fn lasting_symptoms(
-    diagnosis: &Diagnosis,
-    snapshot: &Snapshot,
-    mut symptoms: Vec<Symptom>,
-    voided: &[VoidedGuarantee],
-) -> Option<Vec<Symptom>> {
+fn lasting_symptoms(diagnosis: &Diagnosis, snapshot: &Snapshot, mut symptoms: Vec<Symptom>) -> Option<Vec<Symptom>> {
     let has_incidents = !diagnosis.incidents.is_empty();
     let is_of_logs = |dcs: &Dcs| dcs.read_from.contains(&ReadFrom::View(ViewKind::Log));
     snapshot
@@ -197,7 +205,6 @@ fn lasting_symptoms(
     // patronictl prints a table at the end of a switchover, while the former leader still starts.
     let is_table =
         matches!(&snapshot.clusters[..], [cluster] if cluster.dcs.as_ref().is_some_and(Dcs::is_list_of_members));
-    let is_broken = |symptom: &Symptom| voided.iter().any(|it| it.is_broken_now() && it.message == symptom.message);
-    symptoms.retain(|symptom| !has_incidents || !is_table || symptom.action != Action::Join || is_broken(symptom));
+    symptoms.retain(|symptom| !has_incidents || !is_table || symptom.action != Action::Join || symptom.is_broken_now);
     Some(symptoms)
 }

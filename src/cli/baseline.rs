@@ -28,7 +28,7 @@ pub struct Arguments {
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let judge = arguments.checked.judge(Some(Baseline::default()))?.selecting(&arguments.select)?;
     let analysis = judge.analysis(arguments.checked.selected(&judge, None).load()?);
-    let baseline = Baseline::of(&analysis.check().findings, &analysis.snapshot().sources);
+    let baseline = Baseline::of(analysis.check().problems(), &analysis.snapshot().sources);
     let text = format!("{:#}\n", serde_json::to_value(&baseline).expect("it is plain data"));
     arguments.file.deliver(text.as_bytes())?;
     // What cannot be read has no findings here, and would be reported later.

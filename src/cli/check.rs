@@ -118,7 +118,7 @@ impl CheckedOptions {
         // Without a configuration in the past every finding is new.
         Ok(before.map_or_else(
             |_| Baseline::default(),
-            |before| Baseline::of(&before.check().findings, &before.snapshot().sources),
+            |before| Baseline::of(before.check().problems(), &before.snapshot().sources),
         ))
     }
 

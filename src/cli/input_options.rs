@@ -29,6 +29,7 @@ use crate::model::postgresql::version::PostgresVersion;
 use crate::model::time::{ParsedTime, parse_time};
 use crate::model::version::{PatroniVersion, VersionError};
 use crate::parse::forms::problem::{DocumentError, Problem};
+use crate::parse::shell::quoted;
 use crate::report::monitoring::{Labels, group_label};
 use crate::rules::expression::joined;
 use crate::rules::settings::Settings;
@@ -272,6 +273,7 @@ impl InputOptions {
         };
         let given = self.choice.given().unwrap_or_default();
         let named = self.node_configuration()?.add_to(&mut snapshot, self.is_live(), node, given)?;
+        snapshot.live_configuration = self.node_configuration()?.path().filter(|_| self.is_live()).map(quoted);
         self.need_paths(&snapshot)?;
         // What was wrong in the past is of no interest.
         if self.selection.past.is_none() {

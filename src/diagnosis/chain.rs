@@ -16,6 +16,8 @@ pub struct Explanation {
     pub is_routine: bool,
     /// What it cost: downtime, data loss, split-brain, lost redundancy.
     pub impact: Vec<String>,
+    /// Whether the impact says which data was lost.
+    pub(crate) states_data_loss: bool,
     /// What to do now, the least destructive first.
     pub fixes: Vec<Advice>,
     /// What keeps it from happening again.

@@ -22,6 +22,8 @@ const MAX_PROOF: usize = 300;
 pub struct Symptom {
     /// What has failed.
     pub action: Action,
+    /// Whether it is more than a passing state.
+    pub is_broken_now: bool,
     /// The code of the rule.
     pub code: String,
     /// The fact.
@@ -44,7 +46,7 @@ impl Diagnosis {
         let (count, first) = (symptoms.len(), self.incidents.len());
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
         let members = cluster.map(ClusterSnapshot::member_names).unwrap_or_default();
-        for Symptom { action, code, message, help, span } in symptoms.into_iter().take(MAX_SYMPTOMS) {
+        for Symptom { action, code, message, help, span, .. } in symptoms.into_iter().take(MAX_SYMPTOMS) {
             let node = message.split([' ', ',', ':']).find(|word| members.contains(word)).map(str::to_owned);
             // The logs explain it better.
             let is_explained = |known: &Incident| {

@@ -49,6 +49,7 @@ use crate::evidence::member_list::MemberList;
 use crate::evidence::observations::Sighting;
 use crate::evidence::probes::Probes;
 use crate::input::source_map::{SourceId, SourceMap};
+use crate::model::command::CommandTarget;
 use crate::model::config::effective::Environment;
 use crate::model::dcs_key::{DcsKey, RawValue};
 use crate::model::guarantee::VoidedGuarantee;
@@ -101,9 +102,22 @@ pub struct Snapshot {
     pub other_lines: Vec<(Place, RawValue)>,
     /// The releases of Patroni that people's texts mention.
     pub mentioned_releases: BTreeSet<PatroniVersion>,
+    /// The path of the configuration through which a live cluster was read, as a word of the shell.
+    pub live_configuration: Option<String>,
 }
 
 impl Snapshot {
+    /// What a command needs to reach this cluster, or one of its members.
+    pub fn command_target<'a>(&'a self, cluster: &'a ClusterSnapshot, member: Option<&str>) -> CommandTarget<'a> {
+        let unit = member.and_then(|name| cluster.probes.hosts.get(name)?.field("systemd", "unit").as_str());
+        CommandTarget {
+            configuration: self.live_configuration.as_deref(),
+            scope: cluster.name(),
+            group: cluster.group,
+            unit,
+        }
+    }
+
     /// Each cluster with its own configurations, and with all that names no cluster.
     pub fn into_clusters(mut self) -> Box<dyn Iterator<Item = Self>> {
         if self.clusters.len() < 2 {
@@ -215,6 +229,14 @@ pub struct ClusterSnapshot {
     pub pinned: pins::Pinned,
     /// What the resource of an operator states, if the cluster is described by one.
     pub managed: Option<Box<operators::Managed>>,
+}
+
+impl ClusterSnapshot {
+    /// Whether the input has the key or the REST answer of this member.
+    pub(crate) fn has_member(&self, name: &str) -> bool {
+        self.rest.contains_key(name)
+            || self.dcs.as_ref().is_some_and(|dcs| dcs.keys.contains_key(&format!("members/{name}")))
+    }
 }
 
 /// The keys of one cluster in a DCS: of a dump, or of what a member's REST API shows of them.

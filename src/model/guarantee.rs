@@ -39,6 +39,11 @@ impl Guarantee {
         Self::Copy,
     ];
 
+    /// Whether it is about now, and not about the next failure or restart.
+    pub(crate) fn is_of_the_present(self) -> bool {
+        matches!(self, Self::Writes | Self::Health)
+    }
+
     /// Its name in rule pages and in JSON.
     pub fn name(self) -> &'static str {
         match self {
@@ -75,6 +80,8 @@ pub struct VoidedGuarantee {
     pub is_error: bool,
     /// Whether the finding is about the present state of a process, which a restart can change.
     pub is_transient: bool,
+    /// Whether the finding says what the result of `quorum` says.
+    pub(crate) is_fault_tolerance: bool,
 }
 
 impl VoidedGuarantee {
@@ -85,7 +92,7 @@ impl VoidedGuarantee {
 
     /// Whether something is broken now, and not only at the next failure or restart.
     pub fn is_broken_now(&self) -> bool {
-        matches!(self.guarantee, Guarantee::Writes | Guarantee::Health)
+        self.guarantee.is_of_the_present()
     }
 
     /// Whether it denies that the cluster works after one of these members has taken over by itself.

@@ -2,8 +2,10 @@
 
 #![deny(clippy::disallowed_methods)]
 
+pub mod action;
 pub mod behaviour;
 pub mod cluster;
+pub mod command;
 pub mod config;
 pub mod dcs_key;
 pub mod disclosure;

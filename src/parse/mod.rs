@@ -7,7 +7,6 @@ pub mod ansible;
 pub mod backups;
 pub mod capture_additions;
 pub mod charts;
-pub mod citus_command;
 #[cfg(feature = "online")]
 pub mod connection_string;
 pub mod dateutil;

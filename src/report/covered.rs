@@ -9,6 +9,7 @@ use crate::assessment::codes::State;
 use crate::assessment::{Answer, Assessment};
 use crate::evidence::Snapshot;
 use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
+use crate::model::command::CommandTarget;
 use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::shell::quoted;
 use crate::report::coverage::{add_metrics, add_to_document, add_to_service, coverage_json, lines};
@@ -42,6 +43,8 @@ pub struct CoveredReport<'a> {
     taken_at: Option<f64>,
     /// The Citus group, if the answer is about one.
     group: Option<u32>,
+    /// The path of the configuration and the scope, if one live cluster was read.
+    live: Option<(String, String)>,
     /// The state of each of several clusters, for Prometheus.
     pub(crate) cluster_states: Vec<monitoring::Metric>,
     /// What the steps of a plan need to know.
@@ -87,8 +90,21 @@ impl<'a> CoveredReport<'a> {
         let broken = voided.iter().filter(|it| it.is_broken_now()).cloned().collect();
         let taken_at = snapshot.clusters.iter().filter_map(|cluster| cluster.taken_at).reduce(f64::min);
         let group = if let [cluster] = snapshot.clusters.as_slice() { cluster.group } else { None };
+        let scope = if let [cluster] = snapshot.clusters.as_slice() { Some(cluster.name()) } else { None };
+        let live = snapshot.live_configuration.clone().zip(scope.map(str::to_owned));
         let (deployment, readiness, cluster_states) = Default::default();
-        Self { report, coverage, broken, taken_at, group, cluster_states, deployment, readiness, front_page: None }
+        Self {
+            report,
+            coverage,
+            broken,
+            taken_at,
+            group,
+            live,
+            cluster_states,
+            deployment,
+            readiness,
+            front_page: None,
+        }
     }
 
     /// An answer that rests on no snapshot, or that carries its own coverage.
@@ -202,6 +218,10 @@ impl<'a> CoveredReport<'a> {
             }
             report => report.document(format, detail)?,
         };
+        // The commands of a plan are complete, and some of them run in a pod.
+        if let Some((path, scope)) = self.live.as_ref().filter(|_| !matches!(self.report, Report::Plan(_))) {
+            document.render_commands(&CommandTarget { configuration: Some(path), scope, ..CommandTarget::default() });
+        }
         document.front_page.clone_from(&self.front_page);
         if let Report::Diagnosis(report) = &self.report
             && format == Format::Html

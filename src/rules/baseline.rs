@@ -8,6 +8,7 @@ use crate::input::source_map::SourceMap;
 use crate::parse::format_version::NewerFormat;
 use crate::rules::finding::Finding;
 use crate::rules::fingerprint::{Fingerprints, file_name};
+use crate::rules::problem::Problem;
 
 /// Version of the file: grows when a field changes its meaning or goes away, not when one is added.
 const SCHEMA_VERSION: u32 = 1;
@@ -36,6 +37,9 @@ pub struct Known {
     pub(super) message: String,
     /// What finds it again.
     pub fingerprint: String,
+    /// What finds it again if its message has changed. Early versions did not record this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) identity: Option<String>,
 }
 
 impl Default for Baseline {
@@ -51,13 +55,19 @@ impl Default for Baseline {
 
 impl Baseline {
     /// The baseline of a run, by file.
-    pub fn of<'a>(findings: impl IntoIterator<Item = &'a Finding>, sources: &SourceMap) -> Self {
+    pub fn of<'a>(findings: impl IntoIterator<Item = (&'a Problem, &'a Finding)>, sources: &SourceMap) -> Self {
         let mut fingerprints = Fingerprints::default();
-        let known = findings.into_iter().map(|finding| {
+        let known = findings.into_iter().map(|(problem, finding)| {
             let file = place(finding, sources);
             let fingerprint = fingerprints.next(&finding.code, file, &finding.message);
             let (code, message) = (finding.code.clone(), finding.message.clone());
-            Known { file: file_name(file).to_owned(), code, message, fingerprint }
+            Known {
+                file: file_name(file).to_owned(),
+                code,
+                message,
+                fingerprint,
+                identity: Some(identity(problem, finding, sources)),
+            }
         });
         let known: BTreeSet<Known> = known.collect();
         Self { findings: known.into_iter().collect(), ..Self::default() }
@@ -92,4 +102,9 @@ impl Baseline {
 /// What a finding points into, or nothing.
 pub fn place<'a>(finding: &Finding, sources: &'a SourceMap) -> &'a str {
     finding.span().map_or("", |span| &sources.get(span.source).name)
+}
+
+/// The hash of the rule, the file and the identity of a problem.
+pub(super) fn identity(problem: &Problem, finding: &Finding, sources: &SourceMap) -> String {
+    Fingerprints::default().next(&finding.code, place(finding, sources), &problem.identity(finding, sources))
 }

@@ -5,7 +5,8 @@ use std::collections::{HashMap, HashSet};
 use crate::evidence::{LocalConfiguration, RestAnswer, Snapshot};
 use crate::parse::tree::{Node, Span, Value};
 use crate::rules::Judgement;
-use crate::rules::finding::{Finding, Outcome, Severity};
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::problem::Outcome;
 
 /// The findings that two inputs do not share.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -20,19 +21,19 @@ pub struct Comparison {
 
 /// Compares findings by code, severity and place: the node or key, and the setting in it, wherever that stands in its text.
 ///
-/// Of several with the same place, those with the same message are the same; and those with the same message in the same text,
+/// Of several with the same place, those with the same identity are the same; and those with the same identity in the same text,
 /// if the place has moved.
 pub fn compare(before: (&Snapshot, &[Judgement]), after: (&Snapshot, &[Judgement])) -> Comparison {
     let (mut old, mut new) = (located(before), located(after));
     let mut remaining = 0;
-    // The same place and message, the same place, the same message in the same text.
-    for (by_place, by_message) in [(true, true), (true, false), (false, true)] {
+    // The same place and identity, the same place, the same identity in the same text.
+    for (by_place, by_identity) in [(true, true), (true, false), (false, true)] {
         let mut known: HashMap<Key<'_>, Vec<usize>> = HashMap::new();
         for (index, found) in old.iter().enumerate().rev() {
-            known.entry(found.key(by_place, by_message)).or_default().push(index);
+            known.entry(found.key(by_place, by_identity)).or_default().push(index);
         }
         let same: Vec<Option<usize>> =
-            new.iter().map(|found| known.get_mut(&found.key(by_place, by_message))?.pop()).collect();
+            new.iter().map(|found| known.get_mut(&found.key(by_place, by_identity))?.pop()).collect();
         let gone: HashSet<usize> = same.iter().flatten().copied().collect();
         // A bug that the release has anyway is no news.
         remaining += gone.iter().filter(|index| old[**index].finding.latent_in.is_none()).count();
@@ -49,20 +50,21 @@ pub fn compare(before: (&Snapshot, &[Judgement]), after: (&Snapshot, &[Judgement
     Comparison { appeared: findings(new), vanished: findings(old), remaining }
 }
 
-/// What two findings have in common that are the same: rule, severity, text, the route in it, message.
+/// What two findings have in common that are the same: rule, severity, text, the route in it, identity.
 type Key<'a> = (&'a str, Severity, &'a str, Option<&'a [String]>, Option<&'a str>);
 
 struct Located {
+    identity: String,
     finding: Finding,
     /// The text, and the route in it.
     place: (String, Vec<String>),
 }
 
 impl Located {
-    fn key(&self, by_place: bool, by_message: bool) -> Key<'_> {
-        let Self { finding, place: (text, route) } = self;
-        let (route, message) = (by_place.then_some(route.as_slice()), by_message.then_some(finding.message.as_str()));
-        (&finding.code, finding.severity, text, route, message)
+    fn key(&self, by_place: bool, by_identity: bool) -> Key<'_> {
+        let Self { finding, identity, place: (text, route) } = self;
+        let (route, identity) = (by_place.then_some(route.as_slice()), by_identity.then_some(identity.as_str()));
+        (&finding.code, finding.severity, text, route, identity)
     }
 }
 
@@ -75,7 +77,14 @@ fn located((snapshot, judgements): (&Snapshot, &[Judgement])) -> Vec<Located> {
         Some(label) => place(snapshot, label.span),
         None => (String::new(), Vec::new()),
     };
-    checked.flatten().map(|finding| Located { place: place(finding), finding: finding.clone() }).collect()
+    checked
+        .flatten()
+        .map(|finding| Located {
+            place: place(finding),
+            identity: finding.problem.identity(finding, &snapshot.sources),
+            finding: finding.finding.clone(),
+        })
+        .collect()
 }
 
 /// What a text is about, and the route to a place in it.

@@ -103,20 +103,6 @@ pub struct Label {
     pub text: String,
 }
 
-/// What came of a rule on one input.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Outcome {
-    /// It was judged; these are its findings, none if nothing is wrong.
-    Checked(Vec<Finding>),
-    /// It does not apply to this input.
-    NotApplicable,
-    /// It could not be judged, because these facts are missing.
-    Unknown {
-        /// What is missing, in words (`no REST answers of pg3`).
-        missing: Vec<String>,
-    },
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

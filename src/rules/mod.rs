@@ -9,6 +9,7 @@ mod authoring;
 pub mod baseline;
 pub mod causes;
 pub mod comparison;
+mod declarations;
 pub mod example;
 pub mod expression;
 pub mod facts;
@@ -16,6 +17,7 @@ pub mod fault;
 pub mod finding;
 pub mod fingerprint;
 pub mod functions;
+pub(crate) mod guard;
 pub mod known_bugs;
 mod meter;
 mod operator_advice;
@@ -23,6 +25,7 @@ pub mod order;
 pub mod page;
 pub mod place;
 mod probe_facts;
+pub mod problem;
 pub mod proof;
 pub mod registry;
 mod relocation;
@@ -35,8 +38,8 @@ pub mod settings;
 pub mod spot;
 pub mod suppression;
 pub mod symptoms;
+pub mod traits;
 mod unknown_values;
-mod voiding;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -49,15 +52,16 @@ use crate::evidence::{MANY, Snapshot};
 use crate::input::bounds::max_findings;
 use crate::input::source_map::SourceId;
 use crate::model::guarantee::VoidedGuarantee;
-use crate::parse::citus_command::with_group;
 use crate::parse::edit::Fix;
 use crate::parse::tree::Span;
 use crate::rules::expression::{Compiled, extended};
 use crate::rules::facts::{Outline, Scene, Subject, Subjects};
-use crate::rules::finding::{Cause, Finding, Label, Outcome, Severity};
+use crate::rules::finding::{Cause, Finding, Label, Severity};
 use crate::rules::functions::Hit;
+use crate::rules::guard::guard_advice;
 use crate::rules::meter::Meter;
 use crate::rules::page::{Affects, Each};
+use crate::rules::problem::{DescribedProblem, Outcome};
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::settings::Settings;
 
@@ -157,10 +161,7 @@ fn verdict(
     let rules = registry.rules();
     let (mut is_passed, mut judged) = (vec![false; rules.len()], BTreeMap::new());
     let blank = |index: &usize| Judged { rule: &rules[*index], findings: Vec::new(), missing: Vec::new() };
-    let mut voided = Vec::new();
-    for (number, mut tally) in scenes.enumerate() {
-        voiding::guard_restart_advice(&mut tally.voided, &mut tally.findings);
-        voided.extend(tally.voided);
+    for (number, tally) in scenes.enumerate() {
         tally.checked.into_iter().for_each(|rule| is_passed[rule as usize] = true);
         for (rule, finding) in tally.findings {
             judged.entry(rule).or_insert_with_key(blank).findings.push((number, finding));
@@ -187,8 +188,15 @@ fn verdict(
         findings.iter_mut().for_each(|(_, finding)| relocation::relocate(finding, &snapshot.sources));
         findings.sort_by(|(_, one), (_, two)| (one.span(), &one.message).cmp(&(two.span(), &two.message)));
         // Several nodes may share a file.
-        findings.dedup_by(|(_, one), (_, two)| one.labels.first() == two.labels.first() && one.message == two.message);
+        findings.dedup_by(|(_, copy), (_, kept)| {
+            let prints_alike = copy.labels.first() == kept.labels.first() && copy.message == kept.message;
+            if prints_alike {
+                kept.problem.voids.append(&mut copy.problem.voids);
+            }
+            prints_alike
+        });
     }
+    guard_advice(snapshot, found.iter_mut().flat_map(|judged| &mut judged.findings).map(|(_, it)| it));
     link_causes(snapshot, &mut found);
     let mut judgements = Vec::with_capacity(judged.len());
     judged.into_values().for_each(|judged| judged.add_to(&mut judgements));
@@ -213,18 +221,17 @@ fn verdict(
         judgements.retain(|(code, ..)| !deselected.contains(code.as_ref()));
         suppressed.retain(|allowed| !deselected.contains(allowed.finding.code.as_str()));
     }
-    let voided = still_voided(voided, &judgements);
+    let voided = voided_by(&judgements);
     Verdict { judgements, suppressed, is_passed, deselected: deselected.len(), voided }
 }
 
-/// Keeps what the findings that are reported void, each once.
-fn still_voided(mut voided: Vec<VoidedGuarantee>, judgements: &[Judgement]) -> Vec<VoidedGuarantee> {
+/// What the findings that are reported void, each once.
+fn voided_by(judgements: &[Judgement]) -> Vec<VoidedGuarantee> {
     let findings = judgements.iter().flat_map(|(.., outcome)| match outcome {
-        Outcome::Checked(findings) if !voided.is_empty() => findings.as_slice(),
+        Outcome::Checked(findings) => findings.as_slice(),
         _ => &[],
     });
-    let reported: HashSet<(&str, &str)> = findings.map(|it| (it.code.as_str(), it.message.as_str())).collect();
-    voided.retain(|it| reported.contains(&(it.code.as_str(), it.message.as_str())));
+    let mut voided: Vec<VoidedGuarantee> = findings.flat_map(|it| it.problem.voided(it)).collect();
     voided
         .sort_by_cached_key(|it| (it.guarantee, !it.is_error, it.code.clone(), it.member.clone(), it.message.clone()));
     voided.dedup();
@@ -247,7 +254,7 @@ fn weigh(registry: &Registry, snapshot: &Snapshot, settings: &Settings, judgemen
 struct Judged<'a> {
     rule: &'a Rule,
     /// Each with the number of the scene that it is about.
-    findings: Vec<(usize, Finding)>,
+    findings: Vec<(usize, DescribedProblem)>,
     missing: Vec<String>,
 }
 
@@ -270,17 +277,8 @@ impl Judged<'_> {
 #[derive(Default)]
 struct Tally {
     checked: Vec<u32>,
-    findings: Vec<(usize, Finding)>,
+    findings: Vec<(usize, DescribedProblem)>,
     missing: Vec<(usize, String)>,
-    voided: Vec<VoidedGuarantee>,
-}
-
-/// What the evaluation of a rule yields beside its findings.
-#[derive(Default)]
-struct Byproducts {
-    /// What lies beyond a bound of the rule.
-    left_out: Vec<String>,
-    voided: Vec<VoidedGuarantee>,
 }
 
 /// A tally for each scene; hundreds of files are judged on all processors.
@@ -305,7 +303,6 @@ fn judge_together(rules: &[Rule], selection: Selection, outlines: &[&Outline<'_>
             tally.checked.extend(later.checked);
             tally.findings.extend(later.findings);
             tally.missing.extend(later.missing);
-            tally.voided.extend(later.voided);
         }
         tallies
     })
@@ -324,7 +321,7 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
             tally.missing.push((index, fact));
         }
     };
-    let mut byproducts = Byproducts::default();
+    let mut left_out = Vec::new();
     // A dynamic configuration by itself lacks all the rest, which other inputs may show.
     let mut lacks = |fact: String| {
         if !scene.is_draft {
@@ -342,22 +339,18 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
                 lacks(format!("{name} cannot be loaded"));
                 continue;
             }
-            if is_spent(meter.as_ref(), &mut byproducts.left_out) {
+            if is_spent(meter.as_ref(), &mut left_out) {
                 break;
             }
-            let known = byproducts.left_out.len();
-            match judge_one(rule, subject, meter.as_ref(), &mut byproducts) {
+            let known = left_out.len();
+            match judge_one(rule, subject, meter.as_ref(), &mut left_out) {
                 Ok(None) => {}
-                Ok(Some(found)) if found.is_empty() => is_checked |= byproducts.left_out.len() == known,
+                Ok(Some(found)) if found.is_empty() => is_checked |= left_out.len() == known,
                 Ok(Some(mut found)) => {
                     is_checked = true;
                     unknown_values::settle(&mut found, rule.page(), subject);
                     if let Some(managed) = scene.cluster.and_then(|cluster| cluster.managed.as_deref()) {
                         found.iter_mut().for_each(|it| operator_advice::adapt(it, managed, &scene.snapshot.sources));
-                    }
-                    if let Some(cluster) = scene.cluster.filter(|cluster| cluster.group.is_some()) {
-                        let texts = found.iter_mut().flat_map(|it| it.help.iter_mut().chain(&mut it.notes));
-                        texts.for_each(|text| *text = with_group(text, cluster.name(), cluster.group));
                     }
                     tally.findings.extend(found.into_iter().map(|finding| (index, finding)));
                 }
@@ -365,8 +358,7 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
             }
         }
     }
-    byproducts.left_out.into_iter().for_each(note);
-    tally.voided.append(&mut byproducts.voided);
+    left_out.into_iter().for_each(note);
     if is_checked {
         tally.checked.push(index as u32);
     }
@@ -396,8 +388,8 @@ fn judge_one(
     rule: &Rule,
     subject: &Subject<'_>,
     meter: Option<&Meter>,
-    byproducts: &mut Byproducts,
-) -> Result<Option<Vec<Finding>>, Vec<String>> {
+    left_out: &mut Vec<String>,
+) -> Result<Option<Vec<DescribedProblem>>, Vec<String>> {
     let (page, compiled) = (rule.page(), rule.compiled());
     if !page.keys.is_empty() && !page.keys.iter().any(|key| subject.has(key)) {
         trace!("{} is skipped: none of these is set: {}", rule.code, page.keys.join(", "));
@@ -419,7 +411,7 @@ fn judge_one(
     if page.affects.as_ref().is_some_and(is_spared) {
         Ok(Some(Vec::new()))
     } else {
-        find(rule, subject, values, meter, byproducts).map(Some)
+        find(rule, subject, values, meter, left_out).map(Some)
     }
 }
 
@@ -429,14 +421,12 @@ fn find(
     subject: &Subject<'_>,
     values: &Value,
     meter: Option<&Meter>,
-    byproducts: &mut Byproducts,
-) -> Result<Vec<Finding>, Vec<String>> {
+    left_out: &mut Vec<String>,
+) -> Result<Vec<DescribedProblem>, Vec<String>> {
     let (page, compiled) = (rule.page(), rule.compiled());
-    let Byproducts { left_out, voided } = byproducts;
-    let mut write = |values: &Value, labels| {
-        let found = finding(rule, Some(subject), values, labels);
-        voided.extend(voiding::of_finding(rule, subject, values, &found));
-        found
+    let write = |values: &Value, labels, names| {
+        let finding = finding(rule, Some(subject), values, labels);
+        DescribedProblem { problem: declarations::problem(rule, subject, values, names, &finding), finding }
     };
     let fires = |values: &Value| page.when.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
     if let Some(affects) = &page.affects {
@@ -451,20 +441,21 @@ fn find(
         let values = extended(values, [("affected", members), ("fixed_in", fixed_in)]);
         let found = fires(&values)?.then(|| {
             let labels = affected.iter().filter_map(|name| version_label(subject, name)).collect();
-            let found = write(&values, labels);
+            let mut found = write(&values, labels, Vec::new());
             let is_latent = page.latent && found.severity == Severity::Note;
             let named = || releases(subject, &affected).iter().map(ToString::to_string).collect::<Vec<_>>();
-            Finding { latent_in: is_latent.then(|| named().join(" and ")), ..found }
+            found.latent_in = is_latent.then(|| named().join(" and "));
+            found
         });
         return Ok(found.into_iter().collect());
     }
     let hits = match (rule.function(), &page.items) {
         (Some(function), _) => function(subject)?,
         (None, Some(items)) => each_item(compiled, items, values)?,
-        (None, None) if fires(values)? => return Ok(vec![write(values, Vec::new())]),
+        (None, None) if fires(values)? => return Ok(vec![write(values, Vec::new(), Vec::new())]),
         (None, None) => return Ok(Vec::new()),
     };
-    let (mut findings, mut more): (Vec<Finding>, usize) = (Vec::new(), 0);
+    let (mut findings, mut more): (Vec<DescribedProblem>, usize) = (Vec::new(), 0);
     let most = max_findings(subject.scene.snapshot.configurations.len().max(subject.scene.snapshot.clusters.len()));
     for Hit { labels, values: own, fix, left_out: beyond } in hits {
         if beyond.is_some() {
@@ -480,14 +471,15 @@ fn find(
         }
         let values = match own.is_empty() {
             true => values.clone(),
-            false => extended(values, own),
+            false => extended(values, own.clone()),
         };
         match fires(&values)? {
             false => {}
             true if most <= findings.len() => more += 1,
             true => {
-                let found = write(&values, labels);
-                findings.push(Finding { fix: fix.or(found.fix), ..found });
+                let mut found = write(&values, labels, problem::subject_of(&own));
+                found.fix = fix.or(found.fix.take());
+                findings.push(found);
             }
         }
     }

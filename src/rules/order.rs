@@ -1,5 +1,6 @@
 //! The order of findings, the same in every report: the worst first, causes before what follows from them, then by place.
 
+use std::borrow::Borrow;
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
@@ -12,15 +13,15 @@ const MAX_STEPS: usize = 8;
 
 /// Puts findings in order: by severity, the worst first; of one severity, known bugs of which the input shows nothing come
 /// last, and what follows from another finding comes directly behind it; then by place, those without one first.
-pub fn order(findings: Vec<Finding>) -> Vec<Finding> {
+pub fn order<T: Borrow<Finding>>(findings: Vec<T>) -> Vec<T> {
     let keys: Vec<Key<'_>> = {
         let index = Index::new(&findings);
-        findings.iter().map(|finding| index.key(finding)).collect()
+        findings.iter().map(|finding| index.key(finding.borrow())).collect()
     };
     let mut sequence: Vec<usize> = (0..findings.len()).collect();
     sequence.sort_by(|one, two| keys[*one].cmp(&keys[*two]));
     drop(keys);
-    let mut findings: Vec<Option<Finding>> = findings.into_iter().map(Some).collect();
+    let mut findings: Vec<Option<T>> = findings.into_iter().map(Some).collect();
     sequence.into_iter().filter_map(|index| findings[index].take()).collect()
 }
 
@@ -34,10 +35,11 @@ type Place<'a> = (Option<(SourceId, usize)>, &'a str, &'a str);
 struct Index<'a>(HashMap<(Severity, &'a str, Option<Span>), &'a Finding>);
 
 impl<'a> Index<'a> {
-    fn new(findings: &'a [Finding]) -> Self {
+    fn new(findings: &'a [impl Borrow<Finding>]) -> Self {
+        let findings = findings.iter().map(Borrow::<Finding>::borrow);
         let mut index = HashMap::new();
-        let has_causes = findings.iter().any(|finding| finding.caused_by.is_some());
-        for finding in findings.iter().filter(|_| has_causes) {
+        let has_causes = findings.clone().any(|finding| finding.caused_by.is_some());
+        for finding in findings.filter(|_| has_causes) {
             index.entry((finding.severity, finding.code.as_str(), finding.span())).or_insert(finding);
         }
         Self(index)

@@ -5,11 +5,13 @@ use std::borrow::Cow;
 use serde::{Deserialize, Serialize};
 
 use crate::input::source_map::SourceId;
+use crate::model::action::ActionKind;
 use crate::model::guarantee::Guarantee;
 use crate::model::version::PatroniVersion;
 use crate::parse::tree::{Mapping, Node, Value};
 use crate::parse::{python, yaml};
 use crate::rules::finding::{Confidence, Severity};
+use crate::rules::traits::Trait;
 
 /// A text of a page.
 pub type Text = Cow<'static, str>;
@@ -64,6 +66,10 @@ pub struct Page {
     pub incident: Option<Text>,
     /// The guarantees that a warning or an error voids. An expression can add a condition, or name the members.
     pub voids: Vec<(Guarantee, Option<Text>)>,
+    /// What the help advises without giving the command.
+    pub advises: Vec<ActionKind>,
+    /// How the commands treat its findings.
+    pub traits: Vec<Trait>,
     /// A bug that bites at an event: as a note it only shows that the release has it, and reports fold it.
     pub latent: bool,
     /// The worst consequence of the bug.
@@ -221,7 +227,7 @@ pub struct PageError {
 }
 
 /// The keys of front matter.
-const KEYS: [&str; 29] = [
+const KEYS: [&str; 31] = [
     "code",
     "slug",
     "since",
@@ -244,6 +250,8 @@ const KEYS: [&str; 29] = [
     "follows",
     "incident",
     "voids",
+    "advises",
+    "traits",
     "latent",
     "worst",
     "sources",
@@ -362,6 +370,8 @@ impl Fields<'_> {
             follows: self.list("follows")?,
             incident: self.optional("incident")?,
             voids: self.voids()?,
+            advises: self.names("advises", ActionKind::named)?,
+            traits: self.names("traits", Trait::named)?,
             latent: self.flag("latent")?,
             worst: match self.optional("worst")?.as_deref() {
                 Some("data_loss") => Consequence::DataLoss,
@@ -417,6 +427,11 @@ impl Fields<'_> {
         text.extend(self.optional("since")?.map(|release| format!("\nSince patrolint {release}.\n")));
         page.text = text.into();
         Ok(page)
+    }
+
+    fn names<T>(&self, key: &str, named: fn(&str) -> Option<T>) -> Result<Vec<T>, PageError> {
+        let known = |name: &Text| named(name).ok_or_else(|| self.error_at(key, &format!("{key} does not take {name}")));
+        self.list(key)?.iter().map(known).collect()
     }
 
     fn each(&self) -> Result<Vec<Each>, PageError> {

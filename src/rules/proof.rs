@@ -8,8 +8,9 @@ use crate::evidence::{DcsKind, Snapshot};
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 use crate::rules::example::SESSION;
 use crate::rules::example::{Example, examples};
-use crate::rules::finding::{Finding, Outcome, Severity};
+use crate::rules::finding::{Finding, Severity};
 use crate::rules::page::Page;
+use crate::rules::problem::Outcome;
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::settings::Settings;
 use crate::rules::{check_and_count, known_bugs, remedy};
@@ -133,7 +134,7 @@ fn find(registry: &Registry, rule: &Rule, example: &Example, standard: Standard)
     let (mut found, mut missing) = (Vec::new(), Vec::new());
     for (code, _, outcome) in check_and_count(registry, &snapshot, example.given, &settings).0 {
         match outcome {
-            Outcome::Checked(findings) => found.extend(findings),
+            Outcome::Checked(findings) => found.extend(findings.into_iter().map(|it| it.finding)),
             Outcome::Unknown { missing: facts } if code == rule.code() => missing.extend(facts),
             Outcome::Unknown { .. } | Outcome::NotApplicable => {}
         }

@@ -5,23 +5,17 @@ use std::collections::HashSet;
 use crate::evidence::Snapshot;
 use crate::parse::purpose;
 use crate::rules::Judgement;
-use crate::rules::finding::{Finding, Outcome, Severity};
-
-/// The rule that reports placeholders.
-const PLACEHOLDER: &str = "PTL011";
-/// The rule that reports published loopback addresses.
-const LOOPBACK: &str = "PTL102";
-/// The rule that reports well-known passwords.
-const DEMO_PASSWORD: &str = "PTL711";
-/// What examples do on purpose: placeholders, loopback addresses, one DCS server, an open REST API and demo passwords.
-const USUAL_IN_EXAMPLES: [&str; 6] = [PLACEHOLDER, LOOPBACK, "PTL514", "PTL525", "PTL701", DEMO_PASSWORD];
+use crate::rules::finding::Severity;
+use crate::rules::problem::{DescribedProblem, Outcome};
+use crate::rules::traits::Trait;
 
 /// Drops the findings that point at a placeholder, except the one that reports it: `<your-ip>` is not a malformed address.
 pub(super) fn drop_consequences_of_placeholders(judgements: &mut [Judgement]) {
-    let reported = findings(judgements).filter(|(code, _)| *code == PLACEHOLDER).flat_map(|(_, findings)| &*findings);
+    let reported = findings(judgements).filter(|it| it[0].problem.has(Trait::Placeholder)).flat_map(|it| &*it);
     let mut placeholders: Vec<_> = reported.flat_map(|finding| &finding.labels).map(|label| label.span).collect();
     placeholders.sort_unstable_by_key(|span| (span.source, span.start));
-    for (_, findings) in findings(judgements).filter(|(code, _)| *code != PLACEHOLDER && !placeholders.is_empty()) {
+    for findings in findings(judgements).filter(|it| !it[0].problem.has(Trait::Placeholder) && !placeholders.is_empty())
+    {
         findings.retain(|finding| {
             finding.span().is_none_or(|own| {
                 let before = placeholders.partition_point(|span| (span.source, span.start) <= (own.source, own.start));
@@ -37,10 +31,11 @@ pub(super) fn report_once(snapshot: &Snapshot, judgements: &mut [Judgement]) {
     if snapshot.clusters.iter().any(|cluster| !cluster.member_names().is_empty()) {
         return;
     }
-    for (code, findings) in findings(judgements).filter(|(code, _)| USUAL_IN_EXAMPLES.contains(code)) {
-        let file =
-            |finding: &Finding| finding.span().map_or("", |span| snapshot.sources.get(span.source).name.as_str());
-        let is_sample = |finding: &Finding| is_expected(file(finding), code);
+    for findings in findings(judgements).filter(|it| !it[0].problem.traits.is_empty()) {
+        let file = |finding: &DescribedProblem| {
+            finding.span().map_or("", |span| snapshot.sources.get(span.source).name.as_str())
+        };
+        let is_sample = |finding: &DescribedProblem| is_expected(file(finding), finding);
         let (samples, deployed): (Vec<_>, Vec<_>) = std::mem::take(findings).into_iter().partition(is_sample);
         *findings = deployed;
         let (more, files) = (samples.len().saturating_sub(1), samples.iter().map(file).collect::<HashSet<_>>().len());
@@ -57,20 +52,16 @@ pub(super) fn report_once(snapshot: &Snapshot, judgements: &mut [Judgement]) {
     }
 }
 
-fn findings(judgements: &mut [Judgement]) -> impl Iterator<Item = (&str, &mut Vec<Finding>)> {
-    judgements.iter_mut().filter_map(|(code, _, outcome)| match outcome {
-        Outcome::Checked(findings) if !findings.is_empty() => Some((&**code, findings)),
+fn findings(judgements: &mut [Judgement]) -> impl Iterator<Item = &mut Vec<DescribedProblem>> {
+    judgements.iter_mut().filter_map(|(.., outcome)| match outcome {
+        Outcome::Checked(findings) if !findings.is_empty() => Some(findings),
         _ => None,
     })
 }
 
 /// Whether the finding of this rule is to be expected in a file.
-fn is_expected(path: &str, code: &str) -> bool {
-    purpose::is_example(path)
-        || match code {
-            // A demo is meant to work, which it does not with a placeholder or a loopback address.
-            PLACEHOLDER | LOOPBACK => false,
-            DEMO_PASSWORD => purpose::is_demo(path) || purpose::is_compose(path),
-            _ => purpose::is_demo(path),
-        }
+fn is_expected(path: &str, DescribedProblem { problem, .. }: &DescribedProblem) -> bool {
+    problem.has(Trait::UsualInExamples) && purpose::is_example(path)
+        || problem.has(Trait::UsualInDemos) && purpose::is_demo(path)
+        || problem.has(Trait::UsualInCompose) && purpose::is_compose(path)
 }

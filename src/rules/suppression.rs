@@ -12,9 +12,10 @@ use crate::evidence::{LocalConfiguration, Snapshot};
 use crate::input::source_map::{Source, SourceId};
 use crate::parse::secrets::prose;
 use crate::parse::tree::Span;
-use crate::rules::baseline::{Baseline, Known, place};
-use crate::rules::finding::{Finding, Label, Outcome};
+use crate::rules::baseline::{Baseline, Known, identity, place};
+use crate::rules::finding::{Finding, Label};
 use crate::rules::fingerprint::{Fingerprints, file_name};
+use crate::rules::problem::{DescribedProblem, Outcome};
 use crate::rules::registry::Registry;
 use crate::rules::rewording::MessagePattern;
 use crate::rules::settings::{self, Settings};
@@ -97,13 +98,13 @@ pub fn apply(
 fn take(
     judgements: &mut [Judgement],
     suppressed: &mut Vec<Suppressed>,
-    mut allow: impl FnMut(&Finding) -> Option<(String, By)>,
+    mut allow: impl FnMut(&DescribedProblem) -> Option<(String, By)>,
 ) {
     for (_, _, outcome) in judgements.iter_mut() {
         let Outcome::Checked(findings) = outcome else { continue };
         findings.retain(|finding| {
             let Some((reason, by)) = allow(finding) else { return true };
-            suppressed.push(Suppressed { finding: finding.clone(), reason, by });
+            suppressed.push(Suppressed { finding: finding.finding.clone(), reason, by });
             false
         });
     }
@@ -204,11 +205,23 @@ fn by_baseline(
         let fingerprint = fingerprints.next(&finding.code, place(finding, &snapshot.sources), &finding.message);
         known.remove(fingerprint.as_str()).map(|_| ("it is in the baseline".to_owned(), By::Baseline))
     });
+    let mut by_identity: HashMap<&str, Vec<&str>> = HashMap::new();
+    for entry in baseline.findings().iter().filter(|entry| known.contains_key(entry.fingerprint.as_str())) {
+        by_identity.entry(entry.identity.as_deref().unwrap_or_default()).or_default().push(&entry.fingerprint);
+    }
+    take(judgements, suppressed, |found| {
+        let fingerprint = by_identity.get_mut(identity(&found.problem, found, &snapshot.sources).as_str())?.pop()?;
+        known.remove(fingerprint).map(|_| ("it is in the baseline".to_owned(), By::Baseline))
+    });
     // Only a file can have been written by another version.
     let Some(name) = &baseline.name else { return };
     let mut patterns = HashMap::new();
     let mut left: HashMap<(&str, &str), Vec<&Known>> = HashMap::new();
-    for entry in baseline.findings().iter().filter(|entry| known.contains_key(entry.fingerprint.as_str())) {
+    for entry in baseline
+        .findings()
+        .iter()
+        .filter(|entry| entry.identity.is_none() && known.contains_key(entry.fingerprint.as_str()))
+    {
         left.entry((&entry.code, &entry.file)).or_default().push(entry);
     }
     take(judgements, suppressed, |finding| {
@@ -272,6 +285,7 @@ impl Complaint {
 
 /// Adds a finding to those of its rule.
 fn add(judgements: &mut Vec<Judgement>, found: Finding) {
+    let found = DescribedProblem::from(found);
     match judgements.iter_mut().find(|(judged, _, _)| *judged == found.code) {
         Some((_, _, Outcome::Checked(findings))) => findings.push(found),
         Some((_, _, outcome)) => *outcome = Outcome::Checked(vec![found]),

@@ -2,14 +2,16 @@
 
 use crate::diagnosis::Action;
 use crate::diagnosis::state::Symptom;
-use crate::model::guarantee::{Guarantee, VoidedGuarantee};
-use crate::rules::finding::{Finding, Severity};
+use crate::model::guarantee::Guarantee;
+use crate::rules::finding::Severity;
+use crate::rules::problem::DescribedProblem;
 use crate::rules::registry::Registry;
+use crate::rules::traits::Trait;
 
 /// The warnings and errors of the rules whose pages name an `incident`, and the findings that show that writes have stopped.
-pub fn symptoms(registry: &Registry, findings: Vec<Finding>, voided: &[VoidedGuarantee]) -> Vec<Symptom> {
-    let symptom = |finding: Finding| {
-        let stops_writes = || voided.iter().any(|it| it.guarantee == Guarantee::Writes && it.code == finding.code);
+pub fn symptoms(registry: &Registry, findings: Vec<DescribedProblem>) -> Vec<Symptom> {
+    let symptom = |DescribedProblem { problem, finding }| {
+        let stops_writes = || problem.voids.iter().any(|(it, _)| *it == Guarantee::Writes);
         let incident = registry.find(&finding.code)?.page().incident.as_deref();
         let action = match incident.or_else(|| stops_writes().then_some("write"))? {
             "failover" => Action::Failover,
@@ -18,20 +20,26 @@ pub fn symptoms(registry: &Registry, findings: Vec<Finding>, voided: &[VoidedGua
             "outage" => Action::Outage,
             _ => Action::Write,
         };
-        Some(Symptom { action, span: finding.span(), code: finding.code, message: finding.message, help: finding.help })
+        Some(Symptom {
+            action,
+            is_broken_now: problem.is_broken_now(),
+            span: finding.span(),
+            code: finding.code,
+            message: finding.message,
+            help: finding.help,
+        })
     };
     findings.into_iter().filter(|finding| Severity::Note < finding.severity).filter_map(symptom).collect()
 }
 
 /// The findings on settings that Patroni or PostgreSQL refuses or ignores. They can be why somebody wrote a ticket, without any error in a log.
-pub fn mistakes_in_settings(registry: &Registry, findings: &[Finding]) -> Vec<Finding> {
+pub fn mistakes_in_settings(registry: &Registry, findings: &[DescribedProblem]) -> Vec<DescribedProblem> {
     const GROUPS: [&str; 6] = ["schema", "yaml", "parameters", "environment", "bootstrap", "timing"];
     const MAX_FINDINGS: usize = 20;
     // A pending restart is no mistake, and a restart can take down the last member that runs. Cause pages say when it is safe.
-    const PENDING_RESTART: &str = "PTL423";
-    let is_mistake = |finding: &&Finding| {
+    let is_mistake = |finding: &&DescribedProblem| {
         Severity::Note < finding.severity
-            && finding.code != PENDING_RESTART
+            && !finding.problem.has(Trait::Pending)
             && registry.find(&finding.code).is_some_and(|rule| GROUPS.contains(&rule.group()))
     };
     let mut messages = std::collections::HashSet::new();
@@ -42,7 +50,7 @@ pub fn mistakes_in_settings(registry: &Registry, findings: &[Finding]) -> Vec<Fi
         .take(MAX_FINDINGS)
         .map(|finding| {
             let mut finding = finding.clone();
-            finding.help = finding.help.map(as_instruction);
+            finding.help = finding.help.take().map(as_instruction);
             finding
         })
         .collect()

@@ -10,6 +10,7 @@ use crate::parse::tree::{Entry, Node, Span, Value};
 use crate::rules::facts::Subject;
 use crate::rules::finding::Finding;
 use crate::rules::page::Page;
+use crate::rules::problem::DescribedProblem;
 
 /// So many keys are searched for unknown values.
 const MAX_KEYS: usize = 10_000;
@@ -18,7 +19,7 @@ const MIN_LETTERS: usize = 3;
 const MASK: &str = "***";
 
 /// Removes the findings that depend on an unknown value, and makes the others readable.
-pub(super) fn settle(findings: &mut Vec<Finding>, page: &Page, subject: &Subject<'_>) {
+pub(super) fn settle(findings: &mut Vec<DescribedProblem>, page: &Page, subject: &Subject<'_>) {
     findings.iter_mut().flat_map(texts).for_each(name_hidden_keys);
     let settings = Settings::of(subject);
     if !settings.has_stand_ins {
@@ -41,7 +42,7 @@ pub(super) fn settle(findings: &mut Vec<Finding>, page: &Page, subject: &Subject
     }
 }
 
-fn texts(finding: &mut Finding) -> impl Iterator<Item = &mut String> {
+fn texts(DescribedProblem { finding, .. }: &mut DescribedProblem) -> impl Iterator<Item = &mut String> {
     let Finding { message, notes, help, labels, .. } = finding;
     [message].into_iter().chain(notes).chain(help).chain(labels.iter_mut().map(|label| &mut label.text))
 }

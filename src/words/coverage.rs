@@ -96,3 +96,17 @@ pub fn distinct<'a>(voided: impl IntoIterator<Item = &'a VoidedGuarantee>) -> Ve
     let mut known = std::collections::HashSet::new();
     voided.into_iter().filter(|it| known.insert((&it.code, &it.message))).collect()
 }
+
+/// What would happen because a guarantee does not hold, as a clause.
+pub fn lost_guarantee(voided: &VoidedGuarantee) -> String {
+    let member = voided.member.as_deref().unwrap_or("a member");
+    match voided.guarantee {
+        Guarantee::Candidate => format!("{member} would not work as the leader"),
+        Guarantee::Restart if voided.is_error => format!("{member} would not start again"),
+        Guarantee::Restart => format!("{member} may not start again"),
+        Guarantee::Absence => format!("commits would block while {member} is down"),
+        Guarantee::Writes => "writes are already failing".to_owned(),
+        Guarantee::Copy => "the base backup would fail".to_owned(),
+        _ => "the change of leader may fail".to_owned(),
+    }
+}

@@ -8,8 +8,8 @@ use crate::diagnosis::chain::{Advice, ChainLink, Explanation};
 use crate::diagnosis::{Action, Incident, Open, Outcome, Possible};
 use crate::evidence::UNNAMED;
 use crate::model::cluster::Limitation;
+use crate::model::command::with_group;
 use crate::model::message::Message;
-use crate::parse::citus_command::with_group;
 use crate::parse::shell::quoted;
 use crate::words::gate as gate_words;
 use crate::words::inquiry::{command, inquiry};
@@ -658,8 +658,11 @@ fn allows_demotion(explanation: &Explanation) -> bool {
 /// What the incident cost: downtime, data loss, split-brain.
 pub fn impact(incident: &Incident, explanation: &Explanation) -> Vec<String> {
     let mut impact = explanation.impact.clone();
-    let states_loss = impact.iter().any(|text| ["lost", "loss", "lose", "WAL"].iter().any(|word| text.contains(word)));
-    if incident.action == Action::Failover && incident.winner.is_some() && !explanation.is_routine && !states_loss {
+    if incident.action == Action::Failover
+        && incident.winner.is_some()
+        && !explanation.is_routine
+        && !explanation.states_data_loss
+    {
         impact.push("patrolint cannot tell whether there was data loss.".to_owned());
     }
     if explanation.refusal.is_some() && incident.gate == Some(Gate::Race) {

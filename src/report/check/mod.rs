@@ -24,9 +24,10 @@ use crate::input::offline::checkout::Checkout;
 use crate::input::source_map::Position;
 use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::tree::Span;
-use crate::rules::finding::{Finding, Outcome, Severity};
+use crate::rules::finding::{Finding, Severity};
 use crate::rules::functions::is_beyond_a_bound;
 use crate::rules::order::order;
+use crate::rules::problem::{DescribedProblem, Outcome, Problem};
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::settings::Settings;
 use crate::rules::suppression::Suppressed;
@@ -47,6 +48,8 @@ pub struct Report<'a> {
     pub(crate) shows_notes: bool,
     /// The findings, in the order in which they are printed.
     pub findings: Vec<Finding>,
+    /// The problem behind each of the findings.
+    pub(crate) problems: Vec<Problem>,
     /// Rules that could not be judged, by code.
     pub unknown: Vec<UnknownRule>,
     /// Number of rules that were judged wherever they apply.
@@ -105,6 +108,7 @@ impl<'a> Report<'a> {
             checkout: None,
             shows_notes: false,
             findings: Vec::new(),
+            problems: Vec::new(),
             unknown: Vec::new(),
             checked: 0,
             not_applicable: 0,
@@ -134,7 +138,20 @@ impl<'a> Report<'a> {
                 report.not_applicable += 1;
             }
         }
-        Self { findings: order(findings), ..report }
+        let (problems, findings) = order(findings).into_iter().map(|it| (it.problem, it.finding)).unzip();
+        Self { findings, problems, ..report }
+    }
+
+    /// Each finding with the problem behind it.
+    pub(crate) fn problems(&self) -> impl Iterator<Item = (&Problem, &Finding)> {
+        self.problems.iter().zip(&self.findings)
+    }
+
+    /// A copy of the same.
+    pub(crate) fn described_problems(&self) -> Vec<DescribedProblem> {
+        self.problems()
+            .map(|(problem, finding)| DescribedProblem { problem: problem.clone(), finding: finding.clone() })
+            .collect()
     }
 
     /// What was checked. A rule that stopped at a limit is a gap, too.

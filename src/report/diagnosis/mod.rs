@@ -19,7 +19,6 @@ use crate::evidence::coverage::{Coverage, GapKind};
 use crate::evidence::key_changes::KeyChange;
 use crate::evidence::log::timeline::LogEvent;
 use crate::evidence::log::unexplained;
-use crate::parse::citus_command::with_group;
 use crate::report::prediction::BugRule;
 use crate::rules::finding::Finding;
 use crate::words::diagnosis as words;
@@ -74,10 +73,6 @@ impl Report {
     /// Sets the coverage, where `snapshot` holds what was given beside the logs.
     pub(crate) fn cover(&mut self, snapshot: &Snapshot) {
         self.group = snapshot.only_group();
-        let advice = self.explanations.iter_mut().flat_map(|it| it.fixes.iter_mut().chain(&mut it.prevention));
-        for command in advice.flat_map(|advice| &mut advice.run) {
-            *command = with_group(command, self.diagnosis.scope.as_deref().unwrap_or_default(), self.group);
-        }
         let (material, mut coverage) = (&self.diagnosis.material, Coverage::of(snapshot));
         coverage.inputs_used = coverage.inputs_used.max(material.files.len());
         // A ticket has prose, and files in forms that only the reader of logs knows.

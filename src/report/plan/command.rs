@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::plan::step::Step;
+use crate::model::command::CommandTarget;
 use crate::parse::shell::quoted;
 use crate::report::plan::deployment::Deployment;
 use crate::report::plan::runbook;
@@ -109,11 +110,14 @@ impl Commands<'_> {
         // The pod of the next leader is sure to run, and its environment names Patroni's configuration.
         let leaders = step.after.iter().filter(|it| it.aspect == Aspect::Leader).flat_map(|it| it.values.split(','));
         let pod = leaders.chain(self.deployment.ports.keys().map(String::as_str)).find(|name| *name != "none");
-        let program = match self.kubectl().zip(pod) {
-            Some((kubectl, pod)) => format!("{kubectl} exec {} -- patronictl", quoted(pod)),
-            None => format!("patronictl -c {}", self.config),
+        let exec = self.kubectl().zip(pod).map(|(kubectl, pod)| format!("{kubectl} exec {} -- ", quoted(pod)));
+        let target = CommandTarget {
+            configuration: exec.is_none().then_some(&self.config),
+            scope: self.scope,
+            group: self.group,
+            unit: None,
         };
-        Some(format!("{program} {command} {} {rest}", self.cluster()))
+        Some(format!("{}{} {rest}", exec.unwrap_or_default(), target.patronictl(command, true)))
     }
 
     /// The command that succeeds if Patroni is going to accept the request of a step.

@@ -9,7 +9,7 @@ use crate::evidence::node::Given;
 use crate::evidence::probes::Endpoint;
 use crate::evidence::world::World;
 use crate::evidence::{ClusterSnapshot, Snapshot, namespace};
-use crate::parse::shell::quoted;
+use crate::model::command::CommandTarget;
 
 /// Where a cluster runs, and what depends on it. The default is a cluster on hosts, of which nothing else is known.
 #[derive(Clone, Debug, Default)]
@@ -45,9 +45,7 @@ pub(crate) struct Deployment {
 impl Deployment {
     /// The systemd unit of a member, quoted for the shell.
     pub(crate) fn unit(&self, member: &str) -> String {
-        let unit = self.units.get(member).map_or("patroni", |unit| unit.trim_end_matches(".service"));
-        // The @ of a template unit needs no quotes.
-        Vec::from_iter(unit.split('@').map(quoted)).join("@")
+        CommandTarget { unit: self.units.get(member).map(String::as_str), ..CommandTarget::default() }.unit()
     }
 
     pub(crate) fn of(snapshot: &Snapshot, cluster: &ClusterSnapshot) -> Self {

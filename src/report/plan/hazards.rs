@@ -1,5 +1,7 @@
 //! The findings that bear on a plan.
 
+use std::collections::HashSet;
+
 use crate::decision::plan::Plan;
 use crate::decision::plan::action::Verb;
 use crate::decision::plan::estimates::TimeAway;
@@ -12,10 +14,8 @@ use crate::report::check;
 use crate::rules::finding::{Confidence, Finding, Severity};
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::settings::Settings;
+use crate::rules::traits::Trait;
 use crate::words::plan as words;
-
-/// The rules that report a member which is expected and missing.
-const MISSING_MEMBER: [&str; 2] = ["PTL415", "PTL450"];
 
 /// The rule whose page explains how long WAL is kept.
 const WAL_RETENTION: (&str, &str) = ("PTL451", "no-wal-kept-for-absent-replica");
@@ -41,17 +41,18 @@ pub fn of(
             action.starts_postgres()
                 || matches!(action.verb, Verb::Stop | Verb::Reinit | Verb::Failover | Verb::PromoteCluster)
         });
-    for finding in now.findings.into_iter().filter(counts) {
-        let voids = |it: &&VoidedGuarantee| it.code == finding.code && it.message == finding.message;
+    let mut named = HashSet::new();
+    for (problem, finding) in now.problems().filter(|(_, finding)| counts(finding)) {
         let is_named = |(_, named): &(usize, Finding)| named.code == finding.code;
-        let is_wanted = match now.voided.iter().filter(voids).any(|it| bears_on(it, plan))
+        let is_wanted = match problem.voided(finding).any(|it| bears_on(&it, plan))
             || stops_postgres && registry.find(&finding.code).is_some_and(Rule::reads_probes)
-            || MISSING_MEMBER.contains(&finding.code.as_str())
+            || problem.has(Trait::MissingMember)
         {
-            true => !hazards.iter().any(|it| is_named(it) && it.1.message == finding.message),
+            // The same mistake in the files of several members would be printed as equal lines.
+            true => named.insert((&finding.code, &finding.message)),
             false => finding.severity == Severity::Error && !hazards.iter().any(is_named),
         };
-        hazards.extend(is_wanted.then_some((0, finding)));
+        hazards.extend(is_wanted.then(|| (0, finding.clone())));
     }
     let mut upgraded = snapshot.clone();
     for (index, Step { action, .. }) in plan.steps.iter().enumerate() {

@@ -3,6 +3,8 @@
 use crate::decision::plan::action::Verb;
 use crate::decision::plan::goal::Goal;
 use crate::input::source_map::one_line;
+use crate::model::action::ActionKind;
+use crate::model::command::actions_in;
 use crate::report::caveats;
 use crate::report::check::grouping::grouped_among;
 use crate::report::check::help::add_help;
@@ -167,7 +169,9 @@ fn findings(report: &Report, deployment: &Deployment) -> Vec<Field> {
         fields.push((title, format!("{} ({}).{note}", group.message, finding.code)));
         fields.extend(group.similar.into_iter().chain(group.notes).map(|text| ("", text)));
         // The order of restarts matters, and only the steps of a plan have it right.
-        let is_restart = group.help.as_ref().is_some_and(|help| help.starts_with("patronictl restart"));
+        let command = group.help.as_deref().filter(|help| help.starts_with("patronictl ") && !help.contains(','));
+        let actions = command.map(|command| actions_in(command, &report.scope, &|_| false)).unwrap_or_default();
+        let is_restart = actions.iter().any(|action| action.kind == ActionKind::Restart);
         let help = if is_restart {
             Some("follow the steps of patrolint plan restart, in their order".to_owned())
         } else {

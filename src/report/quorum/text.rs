@@ -13,9 +13,6 @@ use crate::words::phrase::listed;
 use crate::words::prediction::outcomes;
 use crate::words::quorum as words;
 
-/// The rules whose findings say what the reasons and the repairs of this report say.
-const RESTATED_RULES: [&str; 5] = ["PTL306", "PTL401", "PTL405", "PTL409", "PTL453"];
-
 /// The report for people.
 pub fn document(report: &QuorumReport<'_>, detail: Detail) -> Document<'static> {
     let mut out = Document::default();
@@ -69,8 +66,7 @@ pub fn document(report: &QuorumReport<'_>, detail: Detail) -> Document<'static> 
 fn add_problem(report: &QuorumReport<'_>, detail: Detail, out: &mut Document<'_>) {
     let (mut causes, repairs) = (reasons::causes(report), advice::repairs(report));
     let is_covered = detail != Detail::Full && !causes.is_empty() && !repairs.is_empty();
-    let (restated, others): (Vec<_>, Vec<_>) =
-        report.warnings().partition(|it| is_covered && RESTATED_RULES.contains(&it.code.as_str()));
+    let (restated, others): (Vec<_>, Vec<_>) = report.warnings().partition(|it| is_covered && it.is_fault_tolerance);
     let codes: BTreeSet<String> = restated.iter().map(|it| it.code.clone()).collect();
     if !codes.is_empty() {
         causes.push(format!("Add -v for the full text of {}.", listed(&Vec::from_iter(codes))));

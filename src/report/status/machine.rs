@@ -10,7 +10,8 @@ use crate::report::format::Format;
 use crate::report::monitoring::{Metric, Service, command_label, group_label};
 use crate::report::readiness::finding_json;
 use crate::report::status::{Outlook, Status, fact, words};
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
+use crate::rules::problem::DescribedProblem;
 
 /// Version of the form; it grows when a field changes its meaning or goes.
 const SCHEMA_VERSION: u32 = 1;
@@ -31,9 +32,11 @@ pub fn json(status: &Status) -> Value {
         Some(Gap::Failover { seconds, .. }) => u64::try_from(*seconds).ok(),
         _ => None,
     };
-    let blocks = |finding: &Finding| {
+    let blocks = |finding: &DescribedProblem| {
         let objections = [&status.crash, &status.switchover].into_iter().filter_map(|it| it.objection());
-        objections.chain(status.broken()).any(|it| it.code == finding.code && it.message == finding.message)
+        objections
+            .chain(status.broken())
+            .any(|it| it.code == finding.code && finding.problem.voids.contains(&(it.guarantee, it.member.clone())))
     };
     json!({
         "schema_version": SCHEMA_VERSION,

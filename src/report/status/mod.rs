@@ -27,6 +27,7 @@ use crate::report::readiness::Readiness;
 use crate::report::status::problem::Problem;
 use crate::report::terminal::{Detail, Look};
 use crate::rules::finding::{Finding, Severity};
+use crate::rules::problem::DescribedProblem;
 
 const TITLE: &str = "Cluster status";
 
@@ -48,7 +49,7 @@ pub struct Status {
     switchover: Prediction,
     voided: Vec<VoidedGuarantee>,
     /// The warnings and errors that bear on the running cluster, the most urgent first.
-    findings: Vec<Finding>,
+    findings: Vec<DescribedProblem>,
     /// How many other warnings there are, which are about configuration alone.
     other_warnings: usize,
     /// The findings for people, with one entry for one cause on several members.
@@ -102,25 +103,17 @@ impl Status {
         crash: Prediction,
         switchover: Prediction,
     ) -> Self {
-        let voids = |finding: &Finding| {
-            report
-                .voided
-                .iter()
-                .filter(|it| it.code == finding.code && it.message == finding.message)
-                .min_by_key(|it| (!it.is_broken_now(), it.guarantee))
-        };
         let is_about_state =
             |finding: &Finding| report.rules.iter().any(|rule| rule.code() == finding.code && rule.is_about_clusters);
-        let serious = report.findings.iter().filter(|it| Severity::Warning <= it.severity && it.caused_by.is_none());
-        let (mut findings, others): (Vec<Finding>, Vec<Finding>) = serious
-            .cloned()
-            .partition(|it| it.severity == Severity::Error || voids(it).is_some() || is_about_state(it));
-        findings.sort_by_cached_key(|finding| {
-            let voided = voids(finding);
-            (
-                Reverse((voided.is_some_and(VoidedGuarantee::is_broken_now), finding.severity, voided.is_some())),
-                voided.map(|it| it.guarantee),
-            )
+        let serious = report
+            .described_problems()
+            .into_iter()
+            .filter(|it| Severity::Warning <= it.severity && it.caused_by.is_none());
+        let (mut findings, others): (Vec<_>, Vec<_>) = serious
+            .partition(|it| it.severity == Severity::Error || !it.problem.voids.is_empty() || is_about_state(it));
+        findings.sort_by_cached_key(|DescribedProblem { problem, finding }| {
+            let gravest = problem.voids.iter().map(|(it, _)| (!it.is_of_the_present(), *it)).min();
+            (Reverse((problem.is_broken_now(), finding.severity, gravest.is_some())), gravest)
         });
         let host = |name: &String| Some((name.clone(), cluster.postgres_endpoint(name)?.host));
         let version = |(name, probe): (&String, &Probe)| {
@@ -136,8 +129,8 @@ impl Status {
             crash,
             switchover,
             voided: report.voided.clone(),
-            problems: Problem::all(&findings, report.snapshot),
-            other_problems: Problem::all(&others, report.snapshot),
+            problems: Problem::all(findings.iter().map(|it| &it.finding), report.snapshot),
+            other_problems: Problem::all(others.iter().map(|it| &it.finding), report.snapshot),
             refuses_named_candidates: false,
             may_refuse_named_candidates: false,
             findings,

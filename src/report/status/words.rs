@@ -9,6 +9,7 @@ use crate::evidence::coverage::GapKind;
 use crate::evidence::coverage::Layer;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::report::status::{Outlook, Status};
+use crate::words::coverage::lost_guarantee;
 use crate::words::phrase::{any_of, counted, listed};
 use crate::words::reason::refusal;
 use crate::words::{losses, prediction};
@@ -158,16 +159,7 @@ pub fn switchover_detail(status: &Status) -> String {
 
 /// The finding itself is listed below, so its consequence and its code are enough.
 pub fn reason(objection: &VoidedGuarantee) -> String {
-    let member = objection.member.as_deref().unwrap_or("a member");
-    let consequence = match objection.guarantee {
-        Guarantee::Candidate => format!("{member} would not work as the leader"),
-        Guarantee::Restart if objection.is_error => format!("{member} would not start again"),
-        Guarantee::Restart => format!("{member} may not start again"),
-        Guarantee::Absence => format!("commits would block while {member} is down"),
-        Guarantee::Writes => "writes are already failing".to_owned(),
-        _ => "the change of leader may fail".to_owned(),
-    };
-    format!("{consequence} ({})", objection.code)
+    format!("{} ({})", lost_guarantee(objection), objection.code)
 }
 
 fn unknown(answer: &Prediction) -> String {

@@ -277,8 +277,10 @@ impl<'p> Maker<'_, 'p> {
         let has_root_cause = explanation.has_root_cause();
         for (occurrence, strength) in chain.iter().take(MAX_LINKS) {
             let (front, subject) = (&occurrence.page.front, &occurrence.subject);
-            let impact = front.impact.iter().map(|impact| self.context.text(occurrence.page, impact, subject));
-            add_new(&mut explanation.impact, impact.filter(|text| !text.is_empty() && !occurrence.is_harmless));
+            let impact = front.impact.as_ref().map(|impact| self.context.text(occurrence.page, impact, subject));
+            let impact = impact.filter(|text| !text.is_empty() && !occurrence.is_harmless);
+            explanation.states_data_loss |= front.states_data_loss && impact.is_some();
+            add_new(&mut explanation.impact, impact);
             // A later link that goes on needs its own fix, unless it is only a symptom.
             let needs_fix = (*strength == LinkStrength::Root || !front.symptom && occurrence.is_ongoing())
                 && (!subject.is_ended || is_ongoing && !occurrence.is_failure());

@@ -25,7 +25,7 @@ use crate::rules::causes::context::Context;
 use crate::rules::causes::linking::Graph;
 use crate::rules::causes::observations::Observations;
 use crate::rules::causes::pages::CausePages;
-use crate::rules::finding::Finding;
+use crate::rules::problem::DescribedProblem;
 
 /// What the cause pages found.
 #[derive(Debug, Default)]
@@ -41,8 +41,8 @@ pub fn explain(
     diagnosis: &mut Diagnosis,
     pages: &CausePages,
     snapshot: &Snapshot,
-    findings: &[Finding],
-    mistakes: &[Finding],
+    findings: &[DescribedProblem],
+    mistakes: &[DescribedProblem],
     ticket: &Ticket,
     given: Given,
 ) -> Explained {

@@ -16,16 +16,15 @@ use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Program, Stamp};
 use crate::parse::python;
 use crate::parse::tree::Node;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
+use crate::rules::problem::DescribedProblem;
+use crate::rules::traits::Trait;
 
 /// `ttl` is at least this long.
 const MIN_GAP_SECONDS: i64 = 20;
 
 /// So many events with one id are looked at on each side of a time.
 const MAX_NEIGHBOURS: usize = 40;
-
-/// The note on a permanent slot that can keep any amount of WAL.
-const UNBOUNDED_SLOT: &str = "PTL149";
 
 /// An event, with all ids by which pages find it.
 #[derive(Debug)]
@@ -98,8 +97,8 @@ impl Observations {
     pub(super) fn of(
         diagnosis: &Diagnosis,
         snapshot: &Snapshot,
-        findings: &[Finding],
-        mistakes: &[Finding],
+        findings: &[DescribedProblem],
+        mistakes: &[DescribedProblem],
         ticket: &Ticket,
     ) -> Self {
         let (mut observations, events) = (Self::default(), &diagnosis.material.timeline.events);
@@ -144,20 +143,24 @@ impl Observations {
         }
         for finding in findings {
             let asked = setting_names(&finding.message).find(|name| ticket.mentioned.contains(*name));
-            let is_on_topic = ticket.has_wal_growth && finding.code == UNBOUNDED_SLOT;
+            let is_on_topic = ticket.has_wal_growth && finding.problem.has(Trait::KeepsWal);
             if finding.severity == Severity::Note && asked.is_none() && !is_on_topic {
                 continue;
             }
-            let member = finding.message.split([' ', ',', ':']).find(|word| members.contains(word));
+            let problem = &finding.problem;
+            let names = problem.member.iter().filter(|_| !problem.is_in_file).chain(&problem.subject);
+            let member = names.map(String::as_str).find(|name| members.contains(name));
             let fields = [
                 ("message", Some(finding.message.clone())),
+                ("subject", Some(problem.subject.join(" "))),
                 ("help", finding.help.clone()),
                 ("asked", asked.map(str::to_owned)),
                 ("code", Some(finding.code.clone())),
                 ("severity", Some(finding.severity.name().to_owned())),
             ];
             let ids = [format_smolstr!("finding.{}", finding.code)].into_iter();
-            let is_mistake = ticket.has_prose && mistakes.iter().any(|it| it.message == finding.message);
+            let is_mistake =
+                ticket.has_prose && mistakes.iter().any(|it| it.code == finding.code && it.problem == *problem);
             for id in ids.chain(is_mistake.then(|| "ticket.mistake".into())) {
                 observations.add(id, member, Period::default(), fields.clone());
             }

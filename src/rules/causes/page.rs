@@ -56,6 +56,8 @@ pub struct FrontMatter {
     pub message: String,
     pub impact: Option<String>,
     #[serde(default)]
+    pub states_data_loss: bool,
+    #[serde(default)]
     pub fix: Vec<AdviceTemplate>,
     #[serde(default)]
     pub prevent: Vec<AdviceTemplate>,

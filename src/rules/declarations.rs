@@ -1,36 +1,54 @@
-//! Which guarantees a finding voids, as its page declares under `voids`.
+//! Makes the problem behind a finding from what its page declares, such as `voids` and `advises`.
 
 use minijinja::Value;
 use minijinja::value::ValueKind;
 
-use crate::model::guarantee::{Guarantee, VoidedGuarantee};
+use crate::model::action::AdvisedAction;
+use crate::model::command::actions_in;
+use crate::model::guarantee::Guarantee;
 use crate::rules::expression::extended;
 use crate::rules::facts::Subject;
 use crate::rules::finding::{Finding, Severity};
+use crate::rules::problem::Problem;
 use crate::rules::registry::Rule;
 
-/// The guarantees that this finding voids; `values` are those that it was written with.
-pub(super) fn of_finding(
+/// The facts of a finding. `values` are those that it was written with, and `names` are its subject.
+pub(super) fn problem(
+    rule: &Rule,
+    subject: &Subject<'_>,
+    values: &Value,
+    names: Vec<String>,
+    finding: &Finding,
+) -> Problem {
+    let (page, cluster) = (rule.page(), subject.scene.cluster);
+    let member = subject.member.or_else(|| subject.configuration?.node.as_deref()).map(str::to_owned);
+    let advice = finding.help.iter().chain(&finding.notes);
+    let commands = advice.filter_map(|text| cluster.map(|it| actions_in(text, it.name(), &|name| it.has_member(name))));
+    Problem {
+        cluster: cluster.map(|it| (it.namespace.clone(), it.scope.clone(), it.group)),
+        voids: voids(rule, subject, values, finding, member.clone()),
+        member,
+        subject: names,
+        is_in_file: subject.member.is_none() && subject.configuration.is_some() || subject.access_file.is_some(),
+        is_error: finding.severity == Severity::Error,
+        is_transient: page.incident.is_some(),
+        commands: commands.flatten().collect(),
+        instructions: page.advises.iter().map(|kind| AdvisedAction { kind: *kind, members: Vec::new() }).collect(),
+        traits: page.traits.clone(),
+    }
+}
+
+fn voids(
     rule: &Rule,
     subject: &Subject<'_>,
     values: &Value,
     finding: &Finding,
-) -> Vec<VoidedGuarantee> {
+    own: Option<String>,
+) -> Vec<(Guarantee, Option<String>)> {
     if !rule.can_void || finding.severity == Severity::Note || !is_in_effect(subject, finding) {
         return Vec::new();
     }
     let (page, is_error) = (rule.page(), finding.severity == Severity::Error);
-    let voided = |guarantee, member| VoidedGuarantee {
-        guarantee,
-        member,
-        code: finding.code.clone(),
-        message: finding.message.clone(),
-        help: finding.help.clone(),
-        notes: finding.notes.clone(),
-        is_error,
-        is_transient: page.incident.is_some(),
-    };
-    let own = subject.member.or_else(|| subject.configuration?.node.as_deref()).map(str::to_owned);
     let values = extended(values, [("severity", finding.severity.name().into())]);
     let mut found = Vec::new();
     for (guarantee, condition) in &page.voids {
@@ -41,26 +59,12 @@ pub(super) fn of_finding(
             _ if !matches!(guarantee, Guarantee::Candidate | Guarantee::Restart | Guarantee::Absence) => vec![None],
             value => names_in(&value).unwrap_or_else(|| vec![own.clone()]),
         };
-        found.extend(members.into_iter().map(|member| voided(*guarantee, member)));
+        found.extend(members.into_iter().map(|member| (*guarantee, member)));
     }
     if is_error && page.incident.is_some() {
-        found.push(voided(Guarantee::Health, own));
+        found.push((Guarantee::Health, own));
     }
     found
-}
-
-/// Puts a condition before help that advises a restart, if another finding shows that a member would not come back from one.
-pub(super) fn guard_restart_advice(voided: &mut [VoidedGuarantee], findings: &mut [(usize, Finding)]) {
-    let Some(fatal) = voided.iter().find(|it| it.guarantee == Guarantee::Restart && it.is_error) else { return };
-    let (code, member) = (fatal.code.clone(), fatal.member.clone().unwrap_or_else(|| "a member".to_owned()));
-    let restarts = |text: &str| text.contains("patronictl restart");
-    let of_findings = findings.iter_mut().map(|(_, it)| (&it.code, &mut it.help, &mut it.notes));
-    for (own, help, notes) in of_findings.chain(voided.iter_mut().map(|it| (&it.code, &mut it.help, &mut it.notes))) {
-        if *own != code && help.iter().chain(&*notes).any(|text| restarts(text)) {
-            notes.retain(|note| !restarts(note));
-            *help = Some(format!("do not restart yet, because {member} would not start again; fix {code} first"));
-        }
-    }
 }
 
 /// The members that an expression names; `None` if it is a plain condition.

@@ -1,0 +1,50 @@
+//! What a piece of advice does to a cluster, apart from its words.
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::guarantee::Guarantee;
+
+/// An operation that does harm unless certain guarantees hold.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+pub enum ActionKind {
+    /// Restart PostgreSQL or Patroni.
+    Restart,
+    /// Stop a member.
+    Stop,
+    /// Make a member the leader by a switchover.
+    Switchover,
+    /// Replace the data of a member with a new copy.
+    Reinit,
+}
+
+/// An operation, and the members that it concerns.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AdvisedAction {
+    /// What is done.
+    pub kind: ActionKind,
+    /// If it is empty, any member can be concerned.
+    pub members: Vec<String>,
+}
+
+impl ActionKind {
+    /// The kind with this name in rule pages and in commands.
+    pub fn named(name: &str) -> Option<Self> {
+        match name {
+            "restart" => Some(Self::Restart),
+            "stop" => Some(Self::Stop),
+            "switchover" => Some(Self::Switchover),
+            "reinit" => Some(Self::Reinit),
+            _ => None,
+        }
+    }
+
+    /// What has to hold for each of its members.
+    pub fn needs(self) -> &'static [Guarantee] {
+        match self {
+            Self::Restart => &[Guarantee::Restart, Guarantee::Absence],
+            Self::Stop => &[Guarantee::Absence],
+            Self::Switchover => &[Guarantee::Candidate],
+            Self::Reinit => &[Guarantee::Copy],
+        }
+    }
+}

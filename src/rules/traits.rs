@@ -1,0 +1,44 @@
+//! The properties that a rule page declares under `traits`, so that no code has to list rules.
+
+use serde::{Deserialize, Serialize};
+
+/// A property of the findings of a rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+pub enum Trait {
+    /// It reports a placeholder, so other findings at its place are dropped.
+    Placeholder,
+    /// In an example it is only a note.
+    UsualInExamples,
+    /// In a demo it is only a note.
+    UsualInDemos,
+    /// In a Compose file it is only a note.
+    UsualInCompose,
+    /// A snippet in a ticket does not show it.
+    NeedsWholeFile,
+    /// It reports a change that is under way, which is no mistake.
+    Pending,
+    /// It can explain why WAL piles up.
+    KeepsWal,
+    /// It reports a missing member, which every plan mentions.
+    MissingMember,
+    /// `quorum` says the same in its own reasons.
+    FaultTolerance,
+}
+
+impl Trait {
+    /// The trait with this name in a page.
+    pub fn named(name: &str) -> Option<Self> {
+        Some(match name {
+            "placeholder" => Self::Placeholder,
+            "usual_in_examples" => Self::UsualInExamples,
+            "usual_in_demos" => Self::UsualInDemos,
+            "usual_in_compose" => Self::UsualInCompose,
+            "needs_whole_file" => Self::NeedsWholeFile,
+            "pending" => Self::Pending,
+            "keeps_wal" => Self::KeepsWal,
+            "missing_member" => Self::MissingMember,
+            "fault_tolerance" => Self::FaultTolerance,
+            _ => return None,
+        })
+    }
+}
