@@ -43,7 +43,7 @@ use std::{env, fs};
 use rules::known_bugs;
 use rules::page::{IndexEntry, Page};
 
-/// The folder of the cause pages, which are embedded as they are.
+/// The folder of the cause pages.
 const CAUSES: &str = "rules/causes";
 
 fn main() {
@@ -88,8 +88,16 @@ fn causes(folder: &Path) -> String {
     paths
         .iter()
         .filter(|path| path.extension().is_some_and(|extension| extension == "md"))
-        .map(|path| read(path) + "\0")
+        .map(|path| {
+            with_json(&read(path)).unwrap_or_else(|| panic!("{}: the front matter is not YAML", path.display())) + "\0"
+        })
         .collect()
+}
+
+/// The front matter as one line of JSON, which is several times faster to read than YAML, and then the prose.
+fn with_json(page: &str) -> Option<String> {
+    let (front, prose) = page.strip_prefix("---")?.split_once("\n---")?;
+    Some(format!("{}\n{}", serde_yaml::from_str::<serde_json::Value>(front).ok()?, prose.trim_start()))
 }
 
 /// The pages below a folder.

@@ -1,13 +1,11 @@
 //! All answers on one input in one report.
 
-use std::collections::HashSet;
-
 use crate::analysis::{Analysis, AnalysisError, File, Options};
 use crate::decision::api::{Kind, Request};
 use crate::decision::prediction::{Question, Via};
 use crate::evidence::Dcs;
+use crate::evidence::WholeLogs;
 use crate::evidence::coverage::GapKind;
-use crate::input::RawFile;
 use crate::report::covered::CoveredReport;
 use crate::report::format::{Chapter, Report};
 use crate::report::summary::Summary;
@@ -37,30 +35,19 @@ impl Survey {
     ///
     /// Those of [`Analysis::of`], unless the files show an incident.
     pub fn of(files: Vec<File>, options: Options) -> Result<Self, AnalysisError> {
-        let diagnosis = Analysis::diagnose(files.clone(), options.clone());
-        let mut files: Vec<_> =
-            files.into_iter().flat_map(|File(file)| crate::input::offline::unpacked(file)).collect();
-        diagnosis.iter().for_each(|it| Self::excuse_logs(&mut files, it));
-        Self::new(Analysis::of(files.into_iter().map(File), options), diagnosis.ok())
+        let files = files.into_iter().map(|File(file)| file).collect();
+        let mut analysis = Analysis::with_logs(files, WholeLogs::default(), &options, Default::default())?;
+        let diagnosis = analysis.take_diagnosis(None, &[]);
+        Ok(Self::new(analysis, diagnosis))
     }
 
-    /// Only the diagnosis reads the logs of PostgreSQL and other programs, so it is no error that the other chapters skip them.
-    pub(crate) fn excuse_logs(files: &mut [RawFile], report: &diagnosis::Report) {
-        let material = &report.diagnosis.material;
-        let known = material.timeline.events.iter().filter(|event| event.is_known);
-        let logs: HashSet<&String> = known.filter_map(|event| material.files.get(event.place.file)).collect();
-        files.iter_mut().filter(|file| logs.contains(&file.name)).for_each(|file| file.named = false);
-    }
-
-    pub(crate) fn new<E>(analysis: Result<Analysis, E>, mut diagnosis: Option<diagnosis::Report>) -> Result<Self, E> {
-        diagnosis.take_if(|it| it.diagnosis.incidents.is_empty() && !it.coverage.has(GapKind::Unexplained));
-        diagnosis.iter_mut().for_each(|it| it.has_timeline = true);
-        let has_incidents = diagnosis.as_ref().is_some_and(|it| !it.diagnosis.incidents.is_empty());
-        let mut analysis = if has_incidents { analysis.ok() } else { Some(analysis?) };
-        if has_incidents {
-            analysis = analysis.map(Analysis::without_ongoing_incidents);
+    pub(crate) fn new(analysis: Analysis, mut diagnosis: diagnosis::Report) -> Self {
+        diagnosis.has_timeline = true;
+        let has_incidents = !diagnosis.diagnosis.incidents.is_empty();
+        Self {
+            analysis: (!has_incidents || !analysis.snapshot().has_no_facts()).then_some(analysis),
+            diagnosis: (has_incidents || diagnosis.coverage.has(GapKind::Unexplained)).then_some(diagnosis),
         }
-        Ok(Self { analysis, diagnosis })
     }
 
     /// The same as [`Survey::report`], with its coverage and with a summary before the chapters.

@@ -287,7 +287,10 @@ fn a_capture_says_what_the_live_cluster_said() {
     let report = |arguments: &[&str]| {
         let (_, stdout, stderr) = run(arguments);
         assert!(!stdout.contains(PASSWORD) && !stderr.contains(PASSWORD));
-        let mut report = parsed(&stdout);
+        // Only the live run knows which path patronictl needs.
+        let live = format!("patronictl -c {configuration} ");
+        assert_eq!(stdout.contains(&live), arguments.contains(&"--online"));
+        let mut report = parsed(&stdout.replace(&live, "patronictl "));
         let findings = report["findings"].as_array_mut().expect("it has findings");
         for label in findings.iter_mut().flat_map(|finding| finding["labels"].as_array_mut()).flatten() {
             // The same file goes by its name in the bundle.

@@ -74,9 +74,10 @@ fn traces(secret: &str) -> Vec<String> {
 
 #[track_caller]
 fn assert_silent(output: &str, secret: &str, input: &str) {
-    let found = traces(secret).into_iter().find(|trace| output.contains(trace.as_str()));
+    let searcher = aho_corasick::AhoCorasick::new(traces(secret)).expect("the traces are few");
+    let found = searcher.find(output).map(|found| &output[found.range()]);
     if let Some(trace) = found {
-        let line = output.lines().find(|line| line.contains(&trace)).unwrap_or_default();
+        let line = output.lines().find(|line| line.contains(trace)).unwrap_or_default();
         panic!("of\n{input}\nthis is shown: {line}\n({trace:?})");
     }
 }

@@ -58,8 +58,10 @@ fn an_ongoing_incident_in_a_log_takes_every_all_clear_away() {
     let log = file(&folder("ongoing-incident"), "pg3-postgresql.log", log.repeat(3));
     for command in [&["status"][..], &["check"], &["quorum"], &["predict", "crash"], &["plan", "switchover"]] {
         patrolint(&[command, &[HEALTHY]].concat()).exits(0);
-        let run = patrolint(&[command, &[HEALTHY, &log]].concat()).exits(3);
-        assert!(run.stdout.contains("Ongoing incident"), "{}", run.stdout);
+        // These two answer a narrower question, which the incident leaves open.
+        let code = if matches!(command[0], "check" | "predict") { 3 } else { 1 };
+        let run = patrolint(&[command, &[HEALTHY, &log]].concat()).exits(code);
+        assert!(run.stdout.contains("pg3 cannot stream"), "{}", run.stdout);
     }
 }
 
@@ -76,7 +78,7 @@ fn a_log_counts_in_any_wrapping() {
     for (name, bytes) in [("pg3.json", killed.into_bytes()), ("pg3.log.gz", gzip.finish().expect("memory takes it"))] {
         let root = folder(&format!("wrapped-{name}"));
         file(&root, name, bytes);
-        patrolint(&["status", HEALTHY, &root.display().to_string()]).exits(3);
+        patrolint(&["status", HEALTHY, &root.display().to_string()]).exits(1);
     }
 }
 
@@ -130,12 +132,14 @@ fn a_plan_names_the_unit_that_runs_the_member() {
 }
 
 #[test]
-fn a_log_that_is_too_large_is_named() {
+fn the_end_of_a_very_large_log_counts() {
     let root = folder("large-log");
     let line = "2026-12-27 12:28:43.573 UTC [135] LOG:  checkpoint starting: time\n";
     file(&root, "server.log", line.repeat((65 << 20) / line.len()) + CRASH);
-    let run = patrolint(&["report", HEALTHY, &root.display().to_string()]).exits(3);
-    assert!(run.stdout.contains("server.log"), "{}", run.stdout);
+    for command in ["report", "status"] {
+        let run = patrolint(&[command, HEALTHY, &root.display().to_string()]).exits(1);
+        assert!(run.stdout.starts_with("CRITICAL") && run.stdout.contains("server.log"), "{}", run.stdout);
+    }
     fs::remove_dir_all(root).expect("writable");
 }
 
@@ -219,4 +223,113 @@ fn a_dropped_setting_is_named_without_its_value() {
     let log = "2026-01-12 08:05:31,204 WARNING: Removing unexpected parameter=jit value=sesame from the config\n";
     let output = patrolint(&["diagnose", "-v", &file(&folder("dropped-setting"), "patroni.log", log)]).output();
     assert!(output.contains("setting jit") && !output.contains("sesame"), "{output}");
+}
+
+#[test]
+fn unknown_output_is_either_unrelated_or_not_understood() {
+    let table = "+ Cluster: demo --------+-----------+\n| Member | Role         | State     |\n+--------+--------------+-----------+\n\
+        | pg1    | Leader       | running   |\n| pg2    | Replica      | streaming |\n| pg3    | Sync Standby | streaming |\n+--------+--------------+-----------+\n";
+    let disk = "Filesystem  Size  Used Avail Use% Mounted on\n/dev/sdb     20G   20G     0 100% /data\n";
+    let cases = [
+        ("stats.csv", "# pxname,svname,status\nprimary,pg1,DOWN\n".to_owned(), 3),
+        ("disk.txt", disk.to_owned(), 3),
+        ("session.txt", format!("$ patronictl list\n{table}$ df -h\n{disk}"), 3),
+        (
+            "senders.txt",
+            " application_name |   state\n------------------+-----------\n pg3              | streaming\n(1 row)\n"
+                .to_owned(),
+            3,
+        ),
+        ("session.txt", format!("$ patronictl list\n{table}$ whoami\nroot\n"), 0),
+        ("colours.csv", "name,code\nred,1\n".to_owned(), 0),
+        ("saved.txt", patrolint(&["status", HEALTHY]).stdout, 0),
+    ];
+    for (number, (name, text, code)) in cases.into_iter().enumerate() {
+        let root = folder(&format!("unknown-output-{number}"));
+        file(&root, name, text);
+        for command in ["status", "report"] {
+            let run = patrolint(&[command, HEALTHY, &root.display().to_string()]).exits(code);
+            assert!(code == 0 || run.stdout.contains(name), "{}", run.stdout);
+        }
+    }
+}
+
+#[test]
+fn time_decides_between_sql_and_patroni() {
+    let former_primary = healthy_except("old-sql", "sql/pg3.jsonl", "\"in_recovery\":true", "\"in_recovery\":false");
+    let path = Path::new(&former_primary).join("sql/pg3.jsonl");
+    let older = fs::read_to_string(&path).expect("it was written").replace("\"now\":17983117", "\"now\":17983116");
+    fs::write(path, older).expect("writable");
+    assert!(patrolint(&["status", &former_primary]).exits(0).stdout.contains("PostgreSQL was not checked on pg3"));
+    let demoted = healthy_except("demoted", "sql/pg1.jsonl", "\"in_recovery\":false", "\"in_recovery\":true");
+    let run = patrolint(&["status", &demoted]);
+    assert!(!run.stdout.starts_with("OK") && run.stdout.contains("pg1 in recovery"), "{}", run.stdout);
+}
+
+#[test]
+fn no_word_in_a_ticket_decides_the_verdict() {
+    let table = fs::read_to_string("fixtures/captured/sync-415-3n/patronictl/list.txt").expect("the fixture exists");
+    for (words, code) in [
+        ("", 0),
+        ("Our database is down and nobody can log in since noon.", 3),
+        ("Nothing failed and there is no error, please just confirm.", 3),
+    ] {
+        patrolint(&["diagnose", &file(&folder("ticket-words"), "ticket.txt", format!("{words}\n\n{table}"))])
+            .exits(code);
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn a_link_that_leaves_the_directory_is_named() {
+    let (root, elsewhere) = (folder("outward-link"), folder("outward-link-target"));
+    // Links inside one repository are followed, and the tests' folders can be in this one.
+    write(&root, ".git/HEAD", "");
+    fs::copy(Path::new(HEALTHY).join("dcs/keys.json"), root.join("keys.json")).expect("writable");
+    std::os::unix::fs::symlink(file(&elsewhere, "patroni.yml", "scope: [\n"), root.join("patroni.yml"))
+        .expect("writable");
+    let output = patrolint(&["check", &root.display().to_string()]).exits(3).output();
+    assert!(output.contains("patroni.yml") && output.contains("link") && !output.contains("PTL001"), "{output}");
+}
+
+#[test]
+fn a_baseline_keeps_matching_while_a_number_changes() {
+    let root = folder("baseline-identity");
+    let dump = |second: u32, third: u32| {
+        let member = |name, role, at| {
+            format!(
+                "/service/demo/members/{name}\n{{\"state\":\"running\",\"role\":\"{role}\",\"xlog_location\":{at}}}\n"
+            )
+        };
+        let keys = "/service/demo/config\n{}\n/service/demo/leader\npg1\n/service/demo/status\n{\"optime\":90000000}\n";
+        file(
+            &root,
+            "dump.txt",
+            [
+                keys,
+                &member("pg1", "primary", 90_000_000),
+                &member("pg2", "replica", second),
+                &member("pg3", "replica", third),
+            ]
+            .concat(),
+        )
+    };
+    let baseline = root.join("baseline.json").display().to_string();
+    patrolint(&["baseline", "-o", &baseline, &dump(1000, 90_000_000)]).exits(0);
+    let is_new = |dump: String| patrolint(&["check", "--baseline", &baseline, &dump]).stdout.contains("PTL407");
+    assert!(!is_new(dump(5_000_000, 90_000_000)));
+    assert!(is_new(dump(90_000_000, 1000)));
+}
+
+#[test]
+fn a_declared_restart_is_guarded_in_any_words() {
+    let rules = folder("declared-action");
+    file(
+        &rules,
+        "own.md",
+        "---\ncode: OWN001\nslug: own\nseverity: warning\nwhen: 'true'\nmessage: it is tired\nhelp: bounce it\nadvises: [restart]\n---\n\n# Own\n",
+    );
+    let advice = |input| patrolint(&["check", "--json", "--rules", &rules.display().to_string(), input]).stdout;
+    assert!(advice(HEALTHY).contains("\"bounce it\""));
+    assert!(advice("fixtures/status/hazards").contains("pg1 would not start again; bounce it"));
 }

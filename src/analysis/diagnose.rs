@@ -1,16 +1,17 @@
 //! The way from files to a diagnosis.
 
-use crate::analysis::{Analysis, AnalysisError, File, Options, assume};
+use crate::analysis::ongoing_incidents;
+use crate::analysis::{Analysis, AnalysisError, File, Options};
 use crate::diagnosis::Action;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::refusal;
 use crate::diagnosis::session::Session;
 use crate::diagnosis::state::Symptom;
-use crate::diagnosis::ticket::Ticket;
+use crate::diagnosis::ticket::{Ticket, has_description};
+use crate::evidence::LoadOptions;
 use crate::evidence::WholeLogs;
 use crate::evidence::assumed::Assumed;
-use crate::evidence::capture_additions::CaptureAdditions;
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::log::options::LogOptions;
 use crate::evidence::log::timeline::LogEvent;
@@ -19,18 +20,16 @@ use crate::evidence::{Dcs, ReadFrom};
 use crate::evidence::{Snapshot, SnapshotError};
 use crate::input::RawFile;
 use crate::input::bounds::Budget;
-use crate::input::offline::{self};
 use crate::model::message::catalogue::EventClass;
 use crate::parse::format_version::NewerFormat;
 use crate::parse::forms::content::ViewKind;
-use crate::parse::forms::problem::{DocumentError, Problem};
+use crate::parse::forms::problem::Problem;
 use crate::parse::log::{LogLevel, Program};
-use crate::report::{check, diagnosis};
+use crate::report::diagnosis;
 use crate::rules::causes::pages::CausePages;
 use crate::rules::causes::{self, Explained};
 use crate::rules::guard::Guard;
 use crate::rules::registry::Registry;
-use crate::rules::settings::Settings;
 use crate::rules::symptoms::{mistakes_in_settings, symptoms};
 use crate::rules::traits::Trait;
 
@@ -71,44 +70,66 @@ impl Analysis {
         logs: LogOptions,
     ) -> Result<diagnosis::Report, AnalysisError> {
         let files = files.into_iter().map(|File(file)| file).collect();
-        Self::diagnose_with(WholeLogs::new(logs), &CausePages::builtin(), files, options, &[], Budget::default())
+        Self::diagnose_with(
+            WholeLogs::new(logs),
+            (Registry::builtin(), &CausePages::builtin()),
+            files,
+            options,
+            &[],
+            Budget::default(),
+        )
     }
 
     /// The same, where `logs` has the files that are too large to be kept.
     pub(crate) fn diagnose_with(
         logs: WholeLogs,
-        pages: &CausePages,
+        (registry, pages): (Registry, &CausePages),
         files: Vec<RawFile>,
         options: Options,
         facts: &[Assumed],
         budget: Budget,
     ) -> Result<diagnosis::Report, AnalysisError> {
-        let refusal =
-            |newer: &DocumentError| AnalysisError::Nothing { help: format!("{newer}\n{}", NewerFormat::HELP) };
-        let mut files = files.into_iter().flat_map(offline::unpacked).collect();
-        let additions = CaptureAdditions::take_from(&mut files);
-        let mut snapshot = Snapshot::assemble_with_logs(files, budget, options.scope.clone(), Some(logs))
-            .map_err(|SnapshotError::Nothing { help }| AnalysisError::Nothing { help })?;
-        let mut ticket = Ticket::of(&snapshot.other_lines);
-        let (material, session) =
-            (std::mem::take(&mut snapshot.material), Session::of(std::mem::take(&mut snapshot.other_lines)));
+        let mut analysis = Self::with_logs(files, logs, &options, budget)?.with_rules(registry).assuming(facts)?;
+        Ok(analysis.take_diagnosis(Some(pages), facts))
+    }
+
+    /// Loads an input with all lines of its logs.
+    pub(crate) fn with_logs(
+        files: Vec<RawFile>,
+        logs: WholeLogs,
+        options: &Options,
+        budget: Budget,
+    ) -> Result<Self, AnalysisError> {
+        let load =
+            LoadOptions { budget, wanted: options.scope.clone(), whole_logs: Some(logs), ..LoadOptions::default() };
+        let mut snapshot =
+            Snapshot::load(files, load).map_err(|SnapshotError::Nothing { help }| AnalysisError::Nothing { help })?;
         if let Some(newer) = snapshot.problems.iter().find(|it| matches!(it.problem, Problem::NewerFormat(_))) {
-            return Err(refusal(newer));
+            return Err(AnalysisError::Nothing { help: format!("{newer}\n{}", NewerFormat::HELP) });
         }
         options.select(&mut snapshot)?;
-        snapshot.drop_overridden_pins(options.given);
-        assume(&mut snapshot, facts)?;
+        Ok(Self::on(snapshot, options.given))
+    }
+
+    /// Uses up the logs, and keeps their ongoing incidents for the other questions. `facts` are those that the user has stated.
+    pub(crate) fn take_diagnosis(&mut self, pages: Option<&CausePages>, facts: &[Assumed]) -> diagnosis::Report {
+        let pages = &pages.cloned().unwrap_or_else(CausePages::builtin);
+        let material = std::mem::take(&mut self.snapshot.material);
+        let lines = std::mem::take(&mut self.snapshot.other_lines);
+        let mut ticket = Ticket::of(&lines);
+        let is_described = has_description(&lines, &material.files);
+        let session = Session::of(lines);
+        let (snapshot, additions, registry) = (&self.snapshot, &self.snapshot.additions, self.registry());
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
         ticket.key_changes = cluster.map(|cluster| additions.key_changes(cluster)).unwrap_or_default();
         let mut left_out = Vec::from_iter(session.left_out());
-        let known = Facts::collect(cluster, &material.entries, &snapshot.mentioned_releases, options.given);
-        let given = Given { patroni: options.given.patroni.or(known.stated), ..options.given };
+        let known = Facts::collect(cluster, &material.entries, &snapshot.mentioned_releases, self.given);
+        let given = Given { patroni: self.given.patroni.or(known.stated), ..self.given };
         let (mut diagnosis, refused) = Diagnosis::of(material, session, &known);
         left_out.extend(diagnosis.keep_first_causes());
-        let registry = Registry::builtin();
-        let checked = check::judged(&snapshot, &registry, options.given, &Settings::default());
+        let checked = self.check();
         let problems = checked.described_problems();
-        let mut mistakes = mistakes_in_settings(&registry, &problems);
+        let mut mistakes = mistakes_in_settings(registry, &problems);
         // A ticket has snippets, which lack keys and are no YAML together.
         mistakes.retain(|finding| {
             let source = finding.span().map(|span| snapshot.sources.get(span.source).name.as_str());
@@ -116,19 +137,18 @@ impl Analysis {
                 !ticket.has_prose || source.is_some_and(|name| name.ends_with(".yml") || name.ends_with(".yaml"));
             is_whole || !finding.problem.has(Trait::NeedsWholeFile)
         });
-        let symptoms = symptoms(&registry, problems.clone());
+        let symptoms = symptoms(registry, problems.clone());
         ticket.shows_failure = symptoms.iter().any(|symptom| symptom.action != Action::Join);
         let Explained { mut explanations, faults } =
-            causes::explain(&mut diagnosis, pages, &snapshot, &problems, &mistakes, &ticket, given);
+            causes::explain(&mut diagnosis, pages, snapshot, &problems, &mistakes, &ticket, given);
         left_out.extend(diagnosis.keep_last_incidents(&mut explanations));
         mistakes.retain(|finding| {
             !explanations.iter().flat_map(|it| &it.chain).any(|it| it.message.contains(&finding.message))
         });
-        let symptoms = lasting_symptoms(&diagnosis, &snapshot, symptoms);
-        left_out.extend(
-            symptoms.and_then(|symptoms| diagnosis.add_states(symptoms, &explanations, &snapshot, options.given)),
-        );
-        refusal::explain(&mut diagnosis, &mut explanations, &refused, &snapshot, options.given);
+        let symptoms = lasting_symptoms(&diagnosis, snapshot, symptoms);
+        left_out
+            .extend(symptoms.and_then(|symptoms| diagnosis.add_states(symptoms, &explanations, snapshot, self.given)));
+        refusal::explain(&mut diagnosis, &mut explanations, &refused, snapshot, self.given);
         if let Some(cluster) = cluster {
             let guard = Guard::new(cluster, checked.voided.iter().cloned());
             for explanation in &mut explanations {
@@ -142,12 +162,11 @@ impl Analysis {
         }
         let mut report = diagnosis::Report::new(diagnosis, facts);
         (report.explanations, report.findings) = (explanations, mistakes.into_iter().map(|it| it.finding).collect());
-        // The diagnosis has its own account of errors.
-        snapshot.problems.retain(|it| !matches!(it.problem, Problem::Unexplained(_)));
-        report.cover(&snapshot);
+        report.is_state_broken = checked.voided.iter().any(|it| it.is_broken_now());
+        report.cover(snapshot);
         report.coverage.add_gaps(additions.gaps());
         report.key_changes = std::mem::take(&mut ticket.key_changes);
-        report.coverage.add_gaps(unanswered(&report, &ticket, &snapshot));
+        report.coverage.add_gaps(unanswered(&report, &ticket, is_described, snapshot));
         let faults = faults.into_iter().chain(pages.unknown_effects());
         report.coverage.add_gaps(
             faults.map(|(code, reason)| {
@@ -160,12 +179,21 @@ impl Analysis {
         report
             .left_out
             .extend(snapshot.problems.iter().filter(|it| it.is_bound()).map(ToString::to_string).chain(left_out));
-        Ok(report)
+        let ongoing = ongoing_incidents::beside_state(report.explained(), || checked.voided);
+        if let [cluster] = self.snapshot.clusters.as_mut_slice() {
+            cluster.ongoing_incidents = ongoing;
+        }
+        report
     }
 }
 
 /// Somebody describes a problem, or a log is of Patroni or has warnings. That no incident is found is then no all-clear, unless the input shows a cluster that runs.
-fn unanswered(report: &diagnosis::Report, ticket: &Ticket, snapshot: &Snapshot) -> Option<CoverageGap> {
+fn unanswered(
+    report: &diagnosis::Report,
+    ticket: &Ticket,
+    is_described: bool,
+    snapshot: &Snapshot,
+) -> Option<CoverageGap> {
     let diagnosis = &report.diagnosis;
     let needs_end = |event: &LogEvent| {
         event.program == Some(Program::Patroni)
@@ -182,8 +210,8 @@ fn unanswered(report: &diagnosis::Report, ticket: &Ticket, snapshot: &Snapshot) 
             .any(|event| event.class == EventClass::State && !event.has("patroni.lock_owner"))
         || snapshot.clusters.iter().any(|cluster| cluster.leader().is_some());
     let reason = match (runs, report.findings.is_empty()) {
-        (true, true) if ticket.has_complaint && diagnosis.incidents.is_empty() => {
-            "its words describe a problem, but what is pasted shows a healthy cluster"
+        (true, true) if is_described && diagnosis.incidents.is_empty() => {
+            "what is pasted shows no failure, but patrolint does not interpret the sentences around it"
         }
         (true, true) => return None,
         (true, false) if !ticket.has_prose => return None,

@@ -41,6 +41,7 @@ use crate::report::prediction::releases;
 use crate::report::readiness::Readiness;
 use crate::report::{check, configuration, diff, plan};
 use crate::rules;
+use crate::rules::causes::pages::CausePages;
 use crate::rules::registry::Registry;
 use crate::rules::settings::Settings;
 use crate::words::prediction::{how_to_tell, missing};
@@ -281,9 +282,14 @@ impl Analysis {
     }
 
     /// The same on what is put together already.
-    pub(crate) fn on(mut snapshot: Snapshot, given: Given) -> Self {
+    pub(crate) fn on(snapshot: Snapshot, given: Given) -> Self {
+        Self::with_causes(snapshot, given, None)
+    }
+
+    /// The same with other cause pages than the built-in ones.
+    pub(crate) fn with_causes(mut snapshot: Snapshot, given: Given, causes: Option<&CausePages>) -> Self {
         snapshot.drop_overridden_pins(given);
-        ongoing_incidents::find(&mut snapshot, given);
+        ongoing_incidents::find(&mut snapshot, given, causes);
         Self {
             snapshot,
             given,

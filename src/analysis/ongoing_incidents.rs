@@ -2,14 +2,14 @@
 
 use std::cell::LazyCell;
 
-use crate::analysis::Analysis;
 use crate::diagnosis::Diagnosis;
+use crate::diagnosis::Incident;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::session::Session;
 use crate::diagnosis::ticket::Ticket;
 use crate::evidence::Snapshot;
-use crate::evidence::coverage::{CoverageGap, GapKind};
+use crate::evidence::log::unexplained;
 use crate::evidence::node::Given;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::rules;
@@ -19,39 +19,60 @@ use crate::rules::settings::Settings;
 use crate::words::diagnosis::subject;
 
 /// Replaces the logs of each cluster with the ongoing incidents in them.
-pub(super) fn find(snapshot: &mut Snapshot, given: Given) {
+pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePages>) {
     for index in 0..snapshot.clusters.len() {
         let Some(logs) = snapshot.clusters[index].log_ends.take() else { continue };
         let cluster = &snapshot.clusters[index];
         let facts = Facts::collect(Some(cluster), &logs.entries, &snapshot.mentioned_releases, given);
         let (mut diagnosis, _) = Diagnosis::of(*logs, Session::of(Vec::new()), &facts);
-        let found =
-            causes::explain(&mut diagnosis, &CausePages::builtin(), snapshot, &[], &[], &Ticket::default(), given);
-        let voided = LazyCell::new(|| match snapshot.clusters.len() {
-            1 => rules::voided(&Registry::builtin(), rules::Input { snapshot, given, settings: &Settings::default() }),
-            _ => Vec::new(),
-        });
-        let mut gaps = Vec::new();
-        for (incident, explanation) in diagnosis.incidents.iter().zip(&found.explanations) {
-            // The rules report what the state alone shows.
-            let is_logged = incident.time.is_some() || explanation.chain.iter().any(|link| link.time.is_some());
-            if is_logged && explanation.is_harming() && !is_shown_by_state(explanation, &voided) {
-                let what = explanation
-                    .chain
-                    .first()
-                    .map_or_else(|| subject(incident, explanation), |link| link.message.clone());
-                let reason = format!("{what} To see more, run patrolint diagnose on the same input.");
-                gaps.push(CoverageGap::new(
-                    format!("the logs of {}", cluster.name()),
-                    GapKind::OngoingIncident,
-                    reason,
-                ));
-            }
+        let pages = pages.cloned().unwrap_or_else(CausePages::builtin);
+        let found = causes::explain(&mut diagnosis, &pages, snapshot, &[], &[], &Ticket::default(), given);
+        let ongoing =
+            beside_state(diagnosis.incidents.iter().zip(&found.explanations), || match snapshot.clusters.len() {
+                1 => rules::voided(
+                    &Registry::builtin(),
+                    rules::Input { snapshot, given, settings: &Settings::default() },
+                ),
+                _ => Vec::new(),
+            });
+        let (logs, cluster) = (&diagnosis.material, &mut snapshot.clusters[index]);
+        // A failure brings errors with it, and a gap would only block the plan that repairs it.
+        if !found.explanations.iter().any(Explanation::is_harming) {
+            cluster
+                .gaps
+                .extend(unexplained::gaps(logs.unexplained.iter().map(|it| &logs.timeline.events[*it]), &logs.files));
         }
-        gaps.dedup();
-        drop(voided);
-        snapshot.clusters[index].ongoing_incidents = gaps;
+        cluster.ongoing_incidents = ongoing;
     }
+}
+
+/// The incidents that still do harm, and that the guarantees which the rules void do not show.
+pub(super) fn beside_state<'a>(
+    incidents: impl Iterator<Item = (&'a Incident, &'a Explanation)>,
+    voided: impl FnOnce() -> Vec<VoidedGuarantee>,
+) -> Vec<VoidedGuarantee> {
+    let (voided, mut ongoing) = (LazyCell::new(voided), Vec::new());
+    for (incident, explanation) in incidents {
+        // The rules report what the state alone shows.
+        let is_logged = incident.time.is_some() || explanation.chain.iter().any(|link| link.evidence.is_some());
+        if is_logged && explanation.is_harming() && !is_shown_by_state(explanation, &voided) {
+            let root = explanation.chain.first();
+            let message = root.map_or_else(|| subject(incident, explanation), |link| link.message.clone());
+            ongoing.push(VoidedGuarantee {
+                guarantee: Guarantee::Health,
+                member: root.and_then(|link| link.member.clone()),
+                code: root.map_or("in the logs", |link| &link.code).to_owned(),
+                message: message.trim_end_matches('.').to_owned(),
+                help: Some("for the fix, run patrolint diagnose on the same input".to_owned()),
+                notes: Vec::new(),
+                is_error: true,
+                is_transient: true,
+                is_fault_tolerance: false,
+            });
+        }
+    }
+    ongoing.dedup();
+    ongoing
 }
 
 /// Whether the rules already report a failure of the whole cluster, or of a member in this incident. The answers then take it into
@@ -63,12 +84,4 @@ fn is_shown_by_state(explanation: &Explanation, voided: &[VoidedGuarantee]) -> b
         |it: &VoidedGuarantee| members.is_empty() && it.is_error && it.guarantee == Guarantee::AutomaticFailover;
     let mut failures = voided.iter().filter(|it| it.is_broken_now() || is_of_dcs(it));
     failures.any(|it| members.is_empty() || it.member.as_ref().is_none_or(|member| members.contains(&member)))
-}
-
-impl Analysis {
-    /// For a report that has a chapter on the incidents, which are then no gap.
-    pub(crate) fn without_ongoing_incidents(mut self) -> Self {
-        self.snapshot.clusters.iter_mut().for_each(|cluster| cluster.ongoing_incidents.clear());
-        self
-    }
 }

@@ -28,13 +28,14 @@ impl Analysis {
             self.predict(&Question::Change { kind: Kind::Switchover, request, via: Via::Ctl })
         };
         let switchover = switchover_to(None)?;
-        let named = switchover.evaluation.winners.first().map(|name| switchover_to(Some(name.clone()))).transpose()?;
+        let named = switchover.eligible_winners().first().map(|name| switchover_to(Some(name.clone()))).transpose()?;
         let overview = Overview::of(cluster, &self.snapshot.sources, self.given);
         let mut status = Status::of(cluster, overview, findings, self.predict(&Question::crash())?, switchover);
         let with_bug = named.filter(|prediction| prediction.known_bug.is_some()).map(|prediction| prediction.verdict);
         status.refuses_named_candidates = with_bug == Some(Verdict::Refused);
         status.may_refuse_named_candidates = with_bug == Some(Verdict::Depends);
         status.coverage.cover_predictions(&self.snapshot);
+        status.coverage.cover_incidents();
         Ok(status)
     }
 }

@@ -26,6 +26,7 @@ use crate::report::format::{Format, Report};
 use crate::report::monitoring::{Metric, cluster_state, command_label};
 use crate::report::terminal::printable;
 use crate::rules::baseline::Baseline;
+use crate::rules::causes::pages::CausePages;
 use crate::rules::finding::Severity;
 use crate::rules::registry::Registry;
 use crate::words::phrase::counted;
@@ -153,6 +154,8 @@ pub struct Judge {
     pub found: Found,
     pub given: Given,
     registry: Arc<Registry>,
+    /// The cause pages, if the user has added some.
+    pub causes: Option<CausePages>,
 }
 
 impl Judge {
@@ -167,7 +170,12 @@ impl Judge {
             postgres: given.postgres.or(settings.postgres()),
             ..given
         };
-        Ok(Self { found, given, registry: registry.into() })
+        Ok(Self {
+            found,
+            given,
+            registry: registry.into(),
+            causes: rules.is_given().then(|| rules.causes()).transpose()?,
+        })
     }
 
     /// Applies `--select` and `--ignore`.
@@ -179,7 +187,9 @@ impl Judge {
     /// An input, ready to be judged.
     pub(super) fn analysis(&self, mut snapshot: Snapshot) -> Analysis {
         let settings = self.found.clone().join(&mut snapshot);
-        Analysis::on(snapshot, self.given).with_rules(Arc::clone(&self.registry)).with_settings(settings)
+        Analysis::with_causes(snapshot, self.given, self.causes.as_ref())
+            .with_rules(Arc::clone(&self.registry))
+            .with_settings(settings)
     }
 }
 

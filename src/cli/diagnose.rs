@@ -3,10 +3,7 @@
 #[cfg(feature = "online")]
 mod live;
 
-use std::path::PathBuf;
-
 use clap::{Args, ValueEnum};
-use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
 use crate::analysis::Analysis;
 #[cfg(feature = "online")]
@@ -16,14 +13,13 @@ use crate::cli::online_hint::OnlineHint;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
 use crate::cli::rule_options::RuleOptions;
 use crate::cli::what_if_options::SetOption;
-use crate::cli::{Exit, Failure};
-use crate::evidence::WholeLogs;
-use crate::evidence::log::file::FileLog;
+use crate::cli::{Exit, Failure, whole_logs};
 use crate::evidence::log::options::{LogOptions, TimeBound};
 use crate::evidence::node::Given;
-use crate::input::offline::Large;
+#[cfg(feature = "online")]
+use crate::input::offline;
 use crate::input::source_map::one_line;
-use crate::input::{RawFile, Unread, offline};
+use crate::input::{RawFile, Unread};
 use crate::model::message::masking::Redaction;
 use crate::report::covered::CoveredReport;
 use crate::report::format::Report;
@@ -100,7 +96,13 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             .suggesting(OnlineHint::default()));
     }
     // A capture is cut to the period already, by the clock of each host.
-    let (logs, mut files) = read(arguments, if captured.is_some() { None } else { arguments.since })?;
+    let since = arguments.since.filter(|_| captured.is_none());
+    let redaction = match arguments.redact {
+        RedactOption::Standard => Redaction::Standard,
+        RedactOption::Strict => Redaction::Strict,
+    };
+    let options = LogOptions { since, until: arguments.until, redaction };
+    let (logs, mut files) = whole_logs::read(&arguments.paths, options)?;
     #[cfg(feature = "online")]
     if let (None, Some(path)) = (&captured, arguments.live.configuration_path()) {
         files.extend(offline::read_configuration(path)?);
@@ -117,7 +119,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let options = choice.options(given);
     let mut diagnosis = Analysis::diagnose_with(
         logs,
-        &arguments.rules.causes()?,
+        (arguments.rules.registry()?, &arguments.rules.causes()?),
         files,
         options,
         &[arguments.set.facts.clone(), choice.facts()].concat(),
@@ -128,41 +130,6 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let report = CoveredReport::without_snapshot(Report::Diagnosis(Box::new(diagnosis)));
     let exit = if unread.is_empty() { report.assessment().exit(None) } else { Exit::Failed };
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
-}
-
-/// Reads the logs that are too large for memory, and returns the other files.
-fn read(arguments: &Arguments, since: Option<TimeBound>) -> Result<(WholeLogs, Vec<RawFile>), Failure> {
-    /// Each of them can fill the memory for runs.
-    const AT_ONCE: usize = 3;
-    let redaction = match arguments.redact {
-        RedactOption::Standard => Redaction::Standard,
-        RedactOption::Strict => Redaction::Strict,
-    };
-    let options = LogOptions { since, until: arguments.until, redaction };
-    let (mut logs, mut on_disk) = (WholeLogs::new(options), Vec::<(String, PathBuf)>::new());
-    let mut stream = |name: &str, large: Large<'_>| {
-        match large {
-            Large::OnDisk(path) => on_disk.push((name.to_owned(), path.to_owned())),
-            Large::Passing(source) => logs.add_large(FileLog::of_stream(name, source, options)?),
-        }
-        Ok(())
-    };
-    let mut files = offline::read_with(&arguments.paths, Some(&mut stream))?;
-    for some in on_disk.chunks(AT_ONCE) {
-        let read: Vec<_> =
-            some.par_iter().map(|(name, path)| FileLog::of_stream(name, offline::open_large(path)?, options)).collect();
-        for ((name, _), log) in some.iter().zip(read) {
-            match log {
-                Ok(log) => logs.add_large(log),
-                Err(error) => files.push(RawFile {
-                    name: name.clone(),
-                    unread: Some(Unread::Failed(offline::reason(&error))),
-                    ..RawFile::default()
-                }),
-            }
-        }
-    }
-    Ok((logs, files))
 }
 
 impl Arguments {

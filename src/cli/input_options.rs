@@ -16,10 +16,12 @@ use crate::cli::online_hint::OnlineHint;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::output_options::Series;
 use crate::cli::what_if_options::{SetOption, WhatIfOptions, of_member};
+use crate::cli::whole_logs;
 use crate::cli::{Exit, Failure};
 use crate::evidence::assumed::Assumed;
 use crate::evidence::node::Given;
 use crate::evidence::{ClusterSnapshot, Skipped, Snapshot, SnapshotError};
+use crate::evidence::{LoadOptions, WholeLogs};
 use crate::input::bounds::{Budget, DEFAULT_MEMORY_MIB};
 use crate::input::offline::revision::Past;
 use crate::input::offline::{self, Entries, InputError};
@@ -253,15 +255,23 @@ impl InputOptions {
     ///
     /// Those of [`Self::load`].
     pub fn load_named(&self, node: Option<&str>) -> Result<(Snapshot, Option<usize>), Failure> {
-        self.snapshot_of(self.files()?, node)
+        self.snapshot_of(self.files()?, None, node)
     }
 
-    /// The same of what [`Self::files`] has read.
-    pub(super) fn snapshot_of(
+    /// Like [`Self::load`] with all lines of all logs. Its problems are not printed, because a diagnosis may understand more.
+    pub(super) fn load_with_logs(&self) -> Result<Snapshot, Failure> {
+        let live = self.live_files()?.unwrap_or_default();
+        let (logs, files) = whole_logs::read(&self.paths, Default::default())?;
+        Ok(self.snapshot_of(live.into_iter().chain(self.selection.apply(files)).collect(), Some(logs), None)?.0)
+    }
+
+    fn snapshot_of(
         &self,
         files: Vec<RawFile>,
+        whole_logs: Option<WholeLogs>,
         node: Option<&str>,
     ) -> Result<(Snapshot, Option<usize>), Failure> {
+        let prints_problems = whole_logs.is_none();
         let mut snapshot = if self.paths.is_empty() && !self.is_live() {
             Snapshot::default()
         } else {
@@ -269,14 +279,20 @@ impl InputOptions {
             let entries = if self.is_live() { Entries::All } else { self.selection.entries };
             let programs = Programs::default();
             let render = |job: &Job<'_>| programs.render(job);
-            self.choice.assemble(files, &self.paths, entries, self.selection.renders.then_some(&render))?
+            let walked = if entries == Entries::OfRepository { self.paths.as_slice() } else { &[] };
+            let renderer: Option<Renderer<'_>> = self.selection.renders.then_some(&render);
+            self.choice.assemble(
+                files,
+                &self.paths,
+                LoadOptions { whole_logs, walked, renderer, ..LoadOptions::default() },
+            )?
         };
         let given = self.choice.given().unwrap_or_default();
         let named = self.node_configuration()?.add_to(&mut snapshot, self.is_live(), node, given)?;
         snapshot.live_configuration = self.node_configuration()?.path().filter(|_| self.is_live()).map(quoted);
         self.need_paths(&snapshot)?;
         // What was wrong in the past is of no interest.
-        if self.selection.past.is_none() {
+        if prints_problems && self.selection.past.is_none() {
             report_problems(&snapshot)?;
         }
         assume(&mut snapshot, &self.facts()).map_err(|error| self.failure(error))?;
@@ -358,8 +374,8 @@ impl InputOptions {
                 .collect(),
             None => self.selection.read(&paths)?,
         };
-        let snapshot =
-            Some(self.choice.assemble(files, &paths, Entries::All, None)?).filter(|snapshot| !snapshot.has_nothing());
+        let snapshot = Some(self.choice.assemble(files, &paths, LoadOptions::default())?)
+            .filter(|snapshot| !snapshot.has_nothing());
         snapshot.ok_or_else(|| {
             Failure::unjudged(format!("{name}: no Patroni configuration, DCS dump or REST response found"))
         })
@@ -422,7 +438,7 @@ const MAX_PROBLEMS: usize = 10;
 /// # Errors
 ///
 /// The last of them, if the input holds nothing else.
-fn report_problems(snapshot: &Snapshot) -> Result<(), Failure> {
+pub(super) fn report_problems(snapshot: &Snapshot) -> Result<(), Failure> {
     // The answer itself names the others.
     let is_error = |problem: &&DocumentError| problem.is_bound() || !problem.is_partial();
     let mut problems: Vec<Failure> = snapshot.problems.iter().filter(is_error).cloned().map(Failure::from).collect();
@@ -474,7 +490,11 @@ impl ClusterChoice {
     /// The user's or the environment's: no path, a path that cannot be read or parsed, nothing to look at in it, no
     /// such cluster.
     pub fn load(&self, paths: &[String]) -> Result<Snapshot, Failure> {
-        if paths.is_empty() { Err(no_input()) } else { self.assemble(offline::read(paths)?, paths, Entries::All, None) }
+        if paths.is_empty() {
+            Err(no_input())
+        } else {
+            self.assemble(offline::read(paths)?, paths, LoadOptions::default())
+        }
     }
 
     /// Reads files that are laid over another input.
@@ -489,13 +509,7 @@ impl ClusterChoice {
     }
 
     /// Puts files together, and of several clusters keeps the selected one; `paths` are what the user named.
-    fn assemble(
-        &self,
-        files: Vec<RawFile>,
-        paths: &[String],
-        entries: Entries,
-        renderer: Option<Renderer<'_>>,
-    ) -> Result<Snapshot, Failure> {
+    fn assemble(&self, files: Vec<RawFile>, paths: &[String], options: LoadOptions<'_>) -> Result<Snapshot, Failure> {
         let skipped = |file: &RawFile| match &file.unread {
             Some(Unread::Skipped(reason)) => Some(Skipped { name: file.name.clone(), reason: reason.clone() }),
             _ => None,
@@ -503,13 +517,13 @@ impl ClusterChoice {
         if let Some(skipped @ [_, ..]) = files.iter().map(skipped).collect::<Option<Vec<_>>>().as_deref() {
             return Ok(Snapshot { skipped: skipped.to_vec(), ..Snapshot::default() });
         }
-        let walked = if entries == Entries::OfRepository { paths } else { &[] };
-        let mut snapshot = Snapshot::assemble_deployed(files, self.budget(), self.scope.clone(), walked, renderer)
-            .map_err(|SnapshotError::Nothing { help }| {
-                let paths = paths.join(", ");
-                Failure::new(format!("{paths}: no Patroni configuration, DCS dump or REST response found"))
-                    .with_help(help)
-            })?;
+        let mut snapshot =
+            Snapshot::load(files, LoadOptions { budget: self.budget(), wanted: self.scope.clone(), ..options })
+                .map_err(|SnapshotError::Nothing { help }| {
+                    let paths = paths.join(", ");
+                    Failure::new(format!("{paths}: no Patroni configuration, DCS dump or REST response found"))
+                        .with_help(help)
+                })?;
         self.options(Given::default()).select(&mut snapshot).inspect_err(|_| {
             // What they hide may be the cluster that was selected.
             snapshot.problems.iter().cloned().map(Failure::from).for_each(|problem| problem.print());

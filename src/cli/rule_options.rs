@@ -24,6 +24,10 @@ pub struct RuleOptions {
 }
 
 impl RuleOptions {
+    pub(super) fn is_given(&self) -> bool {
+        self.folder.is_some()
+    }
+
     /// The built-in rules and the user's.
     ///
     /// # Errors

@@ -8,6 +8,7 @@ use crate::evidence::key_changes::KeyChange;
 use crate::evidence::log::material::Place;
 use crate::model::dcs_key::RawValue;
 use crate::parse::forms::sql_rows_within;
+use crate::parse::wrapping::typed_command;
 
 const MAX_NAMES: usize = 1_000;
 const MAX_ROWS: usize = 1_000;
@@ -37,8 +38,6 @@ pub struct Ticket {
     pub(crate) in_prose: BTreeSet<String>,
     /// Whether a person has written a sentence in it.
     pub(crate) has_prose: bool,
-    /// Whether a sentence says in English that something fails.
-    pub(crate) has_complaint: bool,
     /// Whether a sentence says in English that WAL piles up.
     pub(crate) has_wal_growth: bool,
     /// Whether a sentence says in English that a replica lags or shows old data.
@@ -73,8 +72,6 @@ impl Ticket {
         };
         Self {
             in_prose: names(&mut asking.clone().filter(|line| is_sentence(line))),
-            has_complaint: asking.clone().any(|line| is_sentence(line) && is_complaint(line))
-                || lines.iter().copied().any(is_heading_of_bug_report),
             has_wal_growth: lines.iter().any(|line| is_sentence(line) && is_about_wal_growth(line)),
             has_replica_lag: asking.clone().any(|line| is_sentence(line) && is_about_replica_lag(line)),
             primaries: primaries::in_session(&lines),
@@ -101,36 +98,17 @@ fn is_sentence(line: &str) -> bool {
     !line.starts_with([' ', '\t']) && (MIN_WORDS <= words && 3 * all <= 4 * words || 2 * MIN_WORDS <= ideographs)
 }
 
-fn is_complaint(sentence: &str) -> bool {
-    const WORDS: [&str; 19] = [
-        "fails",
-        "failed",
-        "failing",
-        "error",
-        "not work",
-        "n't work",
-        "cannot",
-        "can't",
-        "unable",
-        "stuck",
-        "hangs",
-        "refuse",
-        "no effect",
-        "not applied",
-        "not start",
-        "n't start",
-        "is ignored",
-        "are ignored",
-        "unexpected",
-    ];
-    let sentence = sentence.to_lowercase();
-    WORDS.iter().any(|words| sentence.contains(words))
-}
-
-/// The forms for bug reports have these headings.
-fn is_heading_of_bug_report(line: &str) -> bool {
-    let heading = line.trim_matches(['#', '*', '?', ':', ' ']);
-    ["describe the bug", "what happened"].iter().any(|words| heading.eq_ignore_ascii_case(words))
+/// Whether somebody describes something in these files. The output of a command is no description, nor is a README beside other files.
+pub(crate) fn has_description(lines: &[(Place, RawValue)], files: &[String]) -> bool {
+    let mut paragraphs = lines.chunk_by(|(one, _), (next, text)| {
+        one.file == next.file && one.line + 1 == next.line && !text.0.starts_with("```")
+    });
+    paragraphs.any(|paragraph| {
+        let name = files[paragraph[0].0.file].rsplit('/').next().unwrap_or_default();
+        let mut written =
+            paragraph.iter().map(|(_, line)| line.0.as_str()).take_while(|line| typed_command(line).is_none());
+        !(files.len() > 1 && name.starts_with("README")) && written.any(|line| !is_yaml(line) && is_sentence(line))
+    })
 }
 
 fn is_about_wal_growth(sentence: &str) -> bool {

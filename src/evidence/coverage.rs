@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::evidence::input_assumptions::InputAssumption;
 use crate::evidence::{ClusterSnapshot, ReadFrom, RestAnswer, Snapshot};
+use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::forms::content::ViewKind;
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::probe::ProbeLayer;
@@ -63,6 +64,8 @@ pub enum GapKind {
     OngoingIncident,
     /// It shows a failure that another input does not show, and it is not known which one is newer.
     Conflict,
+    /// It can be about the cluster, and no reader has used it.
+    UnknownOutput,
 }
 
 /// A part of the system that can make a cluster fail.
@@ -107,7 +110,12 @@ impl Coverage {
         let mut gaps: Vec<CoverageGap> = snapshot.problems.iter().map(CoverageGap::of_problem).collect();
         gaps.extend(clusters().filter_map(CoverageGap::of_dcs));
         gaps.extend(clusters().filter_map(CoverageGap::of_silence));
-        gaps.extend(clusters().flat_map(|cluster| cluster.ongoing_incidents.iter().chain(&cluster.conflicts).cloned()));
+        let failed: BTreeSet<&String> = snapshot.problems.iter().map(|problem| &problem.name).collect();
+        let others = clusters().flat_map(|cluster| &cluster.gaps).chain(&snapshot.gaps);
+        gaps.extend(others.filter(|gap| !failed.contains(&gap.input)).cloned());
+        for cluster in clusters() {
+            gaps.extend(cluster.ongoing_incidents.iter().map(|it| CoverageGap::of_incident(cluster, it)));
+        }
         let incomplete = clusters().flat_map(|cluster| &cluster.probes.incomplete);
         gaps.extend(incomplete.map(|probe| CoverageGap::new(&probe.file, GapKind::Broken, &probe.reason)));
         let probed = |layer| clusters().map(|cluster| cluster.probes.count_whole(layer)).sum();
@@ -165,6 +173,11 @@ impl Coverage {
         self.gaps.extend(gaps.into_iter().filter(|it| !known.contains(&(it.input.clone(), it.reason.clone()))));
     }
 
+    /// For an answer that reports the ongoing incidents as failures.
+    pub(crate) fn cover_incidents(&mut self) {
+        self.gaps.retain(|gap| gap.kind != GapKind::OngoingIncident);
+    }
+
     /// Whether there is a gap of this kind.
     pub(crate) fn has(&self, kind: GapKind) -> bool {
         self.gaps.iter().any(|gap| gap.kind == kind)
@@ -185,6 +198,11 @@ impl CoverageGap {
             _ => GapKind::Broken,
         };
         Self::new(&error.name, kind, error.problem.to_string())
+    }
+
+    fn of_incident(cluster: &ClusterSnapshot, incident: &VoidedGuarantee) -> Self {
+        let reason = format!("{}. To see more, run patrolint diagnose on the same input.", incident.message);
+        Self::new(format!("the logs of {}", cluster.name()), GapKind::OngoingIncident, reason)
     }
 
     /// The gap if members were asked and none answered. Their keys outlive them by up to `ttl`.
@@ -225,6 +243,7 @@ impl GapKind {
             Self::NotChecked => "not_checked",
             Self::OngoingIncident => "ongoing_incident",
             Self::Conflict => "conflict",
+            Self::UnknownOutput => "unknown_output",
         }
     }
 }

@@ -32,6 +32,7 @@ pub mod overview;
 pub mod pins;
 mod probe_validation;
 pub mod probes;
+mod roles;
 pub mod tools;
 pub mod upkeep;
 pub(crate) mod views;
@@ -58,7 +59,7 @@ use crate::parse::forms::content::{Releases, ViewKind};
 use crate::parse::forms::problem::DocumentError;
 use crate::parse::tree::{Mapping, Node, Span};
 
-pub use crate::evidence::assemble::{SnapshotError, WholeLogs};
+pub use crate::evidence::assemble::{LoadOptions, SnapshotError, WholeLogs};
 pub use crate::evidence::overlay::{Lacking, Overlaid, OverlayError};
 use crate::parse::deployment::pod::PodFact;
 pub use crate::parse::dump::{DcsKind, DcsServer};
@@ -96,6 +97,10 @@ pub struct Snapshot {
     /// Files that look like something that ought to be used but are broken, incomplete or without a place: what is
     /// reported without them may be wrong.
     pub problems: Vec<DocumentError>,
+    /// Output that may be about a cluster, and that no reader has used.
+    pub gaps: Vec<coverage::CoverageGap>,
+    /// What a capture adds to its logs. Only a diagnosis has it.
+    pub(crate) additions: std::sync::Arc<capture_additions::CaptureAdditions>,
     /// The timeline of all logs. Only a diagnosis has it.
     pub material: Material,
     /// The lines beside these logs, which can hold the commands that somebody tried.
@@ -219,12 +224,12 @@ pub struct ClusterSnapshot {
     pub configured: BTreeMap<String, ConfiguredAddresses>,
     /// The guarantees that findings void. The rules fill it in before a question is decided, and never read it.
     pub voided: Vec<VoidedGuarantee>,
-    /// The inputs that show a failure which those in use do not show.
-    pub conflicts: Vec<coverage::CoverageGap>,
+    /// The conflicts between its inputs, and the errors in its logs that nothing explains.
+    pub gaps: Vec<coverage::CoverageGap>,
     /// The ends of its logs, until they have been searched for ongoing incidents.
     pub log_ends: Option<Box<Material>>,
     /// The incidents in those logs that have not ended.
-    pub ongoing_incidents: Vec<coverage::CoverageGap>,
+    pub ongoing_incidents: Vec<VoidedGuarantee>,
     /// The releases that the repository pins, of a dynamic configuration by itself.
     pub pinned: pins::Pinned,
     /// What the resource of an operator states, if the cluster is described by one.

@@ -26,7 +26,7 @@ pub fn first_line(text: &str) -> Option<usize> {
 }
 
 /// Whether `name = value` gives up durability or refuses writes.
-fn is_setting(text: &str) -> bool {
+pub fn is_setting(text: &str) -> bool {
     let Some((name, value)) = text.split_once('=') else { return false };
     let value = value.trim_matches([' ', '\'', '+', '\r']).to_lowercase();
     match name.trim() {

@@ -41,4 +41,5 @@ pub mod table;
 pub mod template;
 pub mod tracing;
 pub mod tree;
+pub mod wrapping;
 pub mod yaml;

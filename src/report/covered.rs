@@ -87,6 +87,9 @@ impl<'a> CoveredReport<'a> {
         if matches!(report, Report::Prediction(_) | Report::Quorum(_) | Report::Chapters(_)) {
             coverage.cover_predictions(snapshot);
         }
+        if matches!(report, Report::Quorum(_) | Report::Overview(_) | Report::Chapters(_)) {
+            coverage.cover_incidents();
+        }
         let broken = voided.iter().filter(|it| it.is_broken_now()).cloned().collect();
         let taken_at = snapshot.clusters.iter().filter_map(|cluster| cluster.taken_at).reduce(f64::min);
         let group = if let [cluster] = snapshot.clusters.as_slice() { cluster.group } else { None };

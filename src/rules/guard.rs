@@ -65,10 +65,13 @@ impl<'a> Guard<'a> {
     ) -> Option<(ActionKind, &VoidedGuarantee)> {
         actions.iter().find_map(|AdvisedAction { kind, members }| {
             let mut needed = self.voided.iter().filter(|it| kind.needs().contains(&it.guarantee) && counts(it));
-            Some((
-                *kind,
-                needed.find(|it| members.is_empty() || members.iter().any(|name| it.denies(it.guarantee, name)))?,
-            ))
+            // What keeps one member from starting is usually in a configuration that the others share.
+            let concerns = |it: &&VoidedGuarantee| {
+                it.guarantee == Guarantee::Restart
+                    || members.is_empty()
+                    || members.iter().any(|name| it.denies(it.guarantee, name))
+            };
+            Some((*kind, needed.find(concerns)?))
         })
     }
 }

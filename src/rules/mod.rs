@@ -221,7 +221,8 @@ fn verdict(
         judgements.retain(|(code, ..)| !deselected.contains(code.as_ref()));
         suppressed.retain(|allowed| !deselected.contains(allowed.finding.code.as_str()));
     }
-    let voided = voided_by(&judgements);
+    let mut voided = voided_by(&judgements);
+    voided.extend(snapshot.clusters.iter().flat_map(|cluster| &cluster.ongoing_incidents).cloned());
     Verdict { judgements, suppressed, is_passed, deselected: deselected.len(), voided }
 }
 

@@ -103,7 +103,7 @@ impl Problem {
             parts.extend(groupless.chain(group).chain(self.member.clone()));
         }
         // The key of a member changes all the time.
-        if let Some(span) = finding.span().filter(|_| self.is_in_file || self.member.is_none()) {
+        for span in finding.labels.iter().map(|label| label.span).filter(|_| self.is_in_file || self.member.is_none()) {
             let source = sources.get(span.source);
             let line = source.line(source.line_of(span.start)).map(|(_, line)| line.trim());
             let mut texts = line.into_iter().chain([source.slice(span.start, span.end)]);

@@ -42,7 +42,7 @@ fn of_request(prediction: &Prediction, kind: Kind, request: &Request) -> String 
         (Verdict::Refused, _) => format!("Patroni would refuse {change}"),
         (Verdict::Accepted, Outcome::Scheduled) => format!("Patroni would schedule {change}"),
         (Verdict::Accepted, _) => {
-            let winners = &prediction.evaluation.winners;
+            let winners = &prediction.eligible_winners();
             let passed_over = request.candidate().filter(|name| winners.iter().all(|winner| winner != name));
             let instead = part("instead of", passed_over);
             format!("Patroni would {}{from} to {}{instead}{at}", words::verb(kind), any_of(winners))

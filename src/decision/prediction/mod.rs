@@ -245,7 +245,8 @@ pub(crate) fn predict_in(snapshot: &ClusterSnapshot, world: World, question: &Qu
 /// The replicas that only their present lag keeps from winning the leader race.
 pub fn catching_up(world: &World, question: &Question, evaluation: &Evaluation) -> Vec<String> {
     let lagging: Vec<&str> = motion::advancing(world).map(|(name, _)| name).filter(|it| world.is_lagging(it)).collect();
-    if !question.is_sudden() || lagging.is_empty() {
+    let leaves_choice = matches!(question, Question::Change { .. }) && evaluation.winners.len() > 1;
+    if !(question.is_sudden() || leaves_choice) || lagging.is_empty() {
         return Vec::new();
     }
     let mut winners = evaluation.winners.clone();

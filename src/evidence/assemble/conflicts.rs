@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::evidence::{ClusterSnapshot, DcsKey, RestAnswer};
+use crate::parse::forms::content::Standby;
 use crate::parse::python;
 use crate::parse::tree::Node;
 
@@ -40,4 +41,17 @@ pub(super) fn has_troubled_answer(cluster: &ClusterSnapshot) -> bool {
             && !answer.at(&["xlog", "paused"]).is_some_and(|paused| python::truthy(&paused.value))
     };
     cluster.rest.values().map(RestAnswer::body).any(|answer| !answer.is_some_and(is_sound))
+}
+
+/// A member that streams from the leader by its key, and not by these rows of `pg_stat_replication`.
+pub(super) fn missing_standby(cluster: &ClusterSnapshot, rows: &[Standby]) -> Option<String> {
+    let senders: BTreeMap<String, bool> =
+        rows.iter().filter(|row| row.is_of_sender).map(|row| (row.name.to_lowercase(), row.is_streaming)).collect();
+    cluster.dcs.as_ref().filter(|_| rows.is_empty() || !senders.is_empty())?.keys.iter().find_map(|(name, key)| {
+        let (member, key) = (name.strip_prefix("members/")?, key.json.as_deref()?);
+        let is_expected = key.get("replication_state")?.as_str() == Some("streaming")
+            && key.at(&["tags", "replicatefrom"]).is_none()
+            && cluster.leader() != Some(member);
+        (is_expected && senders.get(&member.to_lowercase()) != Some(&true)).then(|| member.to_owned())
+    })
 }

@@ -7,11 +7,12 @@ use crate::evidence::assemble::{Assembly, MAX_PROGRAM_BYTES};
 use crate::evidence::node_files::ConfigurationFile;
 use crate::evidence::{MANY, ReadFile, views};
 use crate::input::RawFile;
+use crate::input::bounds::MAX_SAMPLE_BYTES;
 use crate::parse::deployment::{directory, image};
 use crate::parse::environment;
 use crate::parse::forms::content::{Content, Document, Passage};
 use crate::parse::forms::problem::{DocumentError, Problem};
-use crate::parse::forms::{FileName, Vocabulary, identify};
+use crate::parse::forms::{FileName, Vocabulary, identify, may_be_output};
 use crate::parse::{pins, release_mentions};
 
 impl Assembly {
@@ -19,7 +20,11 @@ impl Assembly {
     pub(super) fn read_all(&mut self, files: Vec<RawFile>, vocabulary: Vocabulary<'_>) {
         const AT_ONCE_BYTES: usize = 1 << 20;
         const MAX_REFUSED: usize = 3;
-        let identify_one = |file: RawFile| (file.named, identify(file, vocabulary));
+        let identify_one = |file: RawFile| {
+            let sample = may_be_output(FileName::of(&file.name, file.named))
+                .then(|| file.bytes[..file.bytes.len().min(MAX_SAMPLE_BYTES)].to_vec());
+            (sample, identify(file, vocabulary))
+        };
         let (mut files, mut refused) = (files.into_iter(), Vec::new());
         while 0 < files.len() && refused.len() < MAX_REFUSED {
             let (mut some, mut bytes) = (Vec::new(), 0);
@@ -33,7 +38,13 @@ impl Assembly {
                 true => some.into_iter().map(identify_one).collect(),
                 false => some.into_par_iter().map(identify_one).collect(),
             };
-            for (named, identified) in identified {
+            for (sample, identified) in identified {
+                let named = identified.as_ref().is_err_and(|error| self.named.contains(&error.name));
+                if let (Some(sample), Err(DocumentError { name, is_known_form: false, .. })) = (sample, &identified)
+                    && !self.read_as_logs.contains(name)
+                {
+                    self.unknown_output.push((name.clone(), sample));
+                }
                 match self.projects.without_saved_output(identified) {
                     Ok(document) if !self.budget.admits(document.content.load()) => refused.push(document.name),
                     identified => self.take(identified, |error| named || error.is_known_form),
@@ -49,7 +60,6 @@ impl Assembly {
 
     /// Keeps what other files may need of this one, whatever it is.
     pub(super) fn note(&mut self, file: &RawFile) {
-        self.named.extend(file.named.then(|| file.name.clone()));
         if file.name.ends_with(".yml") || file.name.ends_with(".yaml") {
             self.yaml_files.entry(directory(&file.name).to_owned()).or_default().insert(file.name.clone());
         }
@@ -154,6 +164,10 @@ impl Assembly {
                     self.sort_in(name.clone(), Content::Unfinished(configurations));
                 }
                 self.files.deployments.insert(name, deployment);
+            }
+            Content::Unknown(output) => {
+                self.unknown_output.push((name.clone(), output.text.into_bytes()));
+                self.skip(name, "it is the output of another program");
             }
             Content::Unused(what) => self.skip(name, format!("it is {what}")),
             Content::Unread(reason) => {

@@ -13,13 +13,14 @@ use crate::evidence::log::material::{Material, Place};
 use crate::evidence::log::merging::LogContext;
 use crate::evidence::log::moment::Sync;
 use crate::evidence::log::options::LogOptions;
-use crate::evidence::{ClusterSnapshot, Dcs};
+use crate::evidence::{ClusterSnapshot, Dcs, ReadFile};
 use crate::input::RawFile;
 use crate::input::bounds::MAX_TAIL_BYTES;
 use crate::model::dcs_key::RawValue;
 use crate::model::disclosure::{self, Origin};
 use crate::model::message::masking::Masker;
 use crate::parse::forms::content::LoggedText;
+use crate::parse::forms::{FileName, LOG_FORM};
 
 /// The logs of a diagnosis, each read from its first line to its last.
 #[derive(Debug, Default)]
@@ -50,13 +51,18 @@ impl WholeLogs {
         self.other_lines.extend(log.other_lines.drain(..).map(|(line, text)| (Place { file, line }, RawValue(text))));
         self.material.add(log);
     }
+}
 
+impl Assembly {
     /// Reads the logs in all files, in parallel, and returns the files that hold something else, too.
-    pub(super) fn take_from(&mut self, files: Vec<RawFile>) -> Vec<RawFile> {
+    pub(super) fn take_whole_logs(&mut self, files: Vec<RawFile>) -> Vec<RawFile> {
         /// Starting threads takes longer than reading a ticket.
         const PARALLEL_BYTES: usize = 256 << 10;
         const AT_ONCE: usize = 8;
-        let (mut others, mut files, options) = (std::mem::take(&mut self.remainders), files.into_iter(), self.options);
+        let Some(whole) = &mut self.whole_logs else { return files };
+        let (mut others, mut files, options) =
+            (std::mem::take(&mut whole.remainders), files.into_iter(), whole.options);
+        self.read_as_logs.extend(others.iter().map(|file| file.name.clone()));
         while 0 < files.len() {
             let some: Vec<RawFile> = files.by_ref().take(AT_ONCE).collect();
             let read = |file: &RawFile| FileLog::of_bytes(&file.name, &file.bytes, options);
@@ -68,16 +74,24 @@ impl WholeLogs {
                 if MAX_TAIL_BYTES < file.bytes.len() && log.has_log() {
                     file = log.without_log();
                 }
-                // A ticket may be called README.md: its name is no reason to pass it over.
-                others.extend((!log.is_only_log()).then_some(RawFile { named: true, ..file }));
-                self.add(log);
+                if log.has_messages() {
+                    self.named.remove(&file.name);
+                    self.read_as_logs.insert(file.name.clone());
+                }
+                if log.is_only_log() && log.has_messages() {
+                    self.snapshot.read.push(ReadFile { name: file.name, form: LOG_FORM.into() });
+                } else {
+                    // Outside a project, a ticket can have any name, even README.md.
+                    let name = FileName::of(&file.name, true);
+                    let named = file.named || name.can_be_prose() && !self.projects.is_in_project(&file.name);
+                    others.push(RawFile { named, ..file });
+                }
+                whole.add(log);
             }
         }
         others
     }
-}
 
-impl Assembly {
     /// Adds what logs show at their end and nothing else settles; gives back what the leaders wrote to `/sync`, by cluster.
     pub(super) fn add_logs(&mut self) -> HashMap<usize, Sync> {
         let Some(WholeLogs { options, mut material, other_lines, .. }) = self.whole_logs.take() else {
@@ -100,7 +114,7 @@ impl Assembly {
                 [] => None,
                 [only] => Some(*only),
                 _ => {
-                    self.skip(file, "it does not name its cluster");
+                    self.cannot_place(file);
                     continue;
                 }
             };
@@ -129,11 +143,11 @@ impl Assembly {
                 limits.for_each(|gap| self.exceeds(&gap.input, gap.reason));
             }
             let count = self.snapshot.clusters.len();
-            if Ending::of(&material).has_nothing() {
+            if !Ending::of(&material).has_nothing() {
+                logged.extend(self.add_ending(cluster, &material));
+            } else if cluster.is_none() {
                 let reason = "it shows no state of a cluster; patrolint diagnose reads what happened";
                 material.files.iter().for_each(|file| self.skip(file.clone(), reason));
-            } else {
-                logged.extend(self.add_ending(cluster, &material));
             }
             // Logs that belong to no known cluster may have added one.
             if let Some(cluster) = self.snapshot.clusters.get_mut(cluster.unwrap_or(count)) {

@@ -2,6 +2,7 @@
 //!
 //! `files` sorts the inputs into an `Assembly`, and `Assembly::finish` runs one pass for each kind of them.
 
+mod account;
 mod charts;
 mod configurations;
 mod conflicts;
@@ -26,6 +27,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use tracing::debug;
 
 use crate::evidence::assemble::projects::Projects;
+use crate::evidence::capture_additions::CaptureAdditions;
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
 use crate::evidence::{DcsServer, Skipped, Snapshot, newer_captures};
 use crate::input::RawFile;
@@ -52,6 +54,7 @@ use crate::parse::release_mentions::VersionMention;
 use crate::parse::shell_variables::ShellVariables;
 use crate::parse::substitution::Substitutions;
 use crate::parse::tree::Node;
+use crate::parse::wrapping;
 
 pub use crate::evidence::assemble::logs::WholeLogs;
 
@@ -78,6 +81,21 @@ pub enum SnapshotError {
     },
 }
 
+/// How much of the input is read.
+#[derive(Default)]
+pub struct LoadOptions<'a> {
+    /// What it does not admit is among the problems.
+    pub budget: Budget,
+    /// Of a dump, this scope comes first.
+    pub wanted: Option<String>,
+    /// With it, the logs are read from their first line on, and make [`Snapshot::material`]. Without it, only their ends are read.
+    pub whole_logs: Option<WholeLogs>,
+    /// The folders in which projects are looked for. What a project does not deploy is left out.
+    pub walked: &'a [String],
+    /// What renders charts and overlays.
+    pub renderer: Option<Renderer<'a>>,
+}
+
 impl Snapshot {
     /// Puts files together by cluster.
     ///
@@ -98,62 +116,29 @@ impl Snapshot {
     ///
     /// Those of [`Snapshot::assemble`].
     pub fn assemble_within(files: Vec<RawFile>, budget: Budget, wanted: Option<String>) -> Result<Self, SnapshotError> {
-        Self::assemble_with_logs(files, budget, wanted, None)
+        Self::load(files, LoadOptions { budget, wanted, ..LoadOptions::default() })
     }
 
-    /// The same, and with `logs` every file is searched for lines of logs, which make [`Snapshot::material`].
+    /// The loader of every command. It accounts for each file as read, as not used, or as not understood.
     ///
     /// # Errors
     ///
     /// Those of [`Snapshot::assemble`].
-    pub fn assemble_with_logs(
-        files: Vec<RawFile>,
-        budget: Budget,
-        wanted: Option<String>,
-        logs: Option<WholeLogs>,
-    ) -> Result<Self, SnapshotError> {
-        Self::assemble_of(files, budget, wanted, logs, Projects::default(), None)
-    }
-
-    /// Like [`Snapshot::assemble_within`], without what the projects in the folders at `paths` do not deploy. Charts and
-    /// overlays go to the `renderer`, if there is one.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`Snapshot::assemble`].
-    pub fn assemble_deployed(
-        mut files: Vec<RawFile>,
-        budget: Budget,
-        wanted: Option<String>,
-        paths: &[String],
-        renderer: Option<Renderer<'_>>,
-    ) -> Result<Self, SnapshotError> {
-        let projects = Projects::of(&files, paths);
+    pub fn load(mut files: Vec<RawFile>, options: LoadOptions<'_>) -> Result<Self, SnapshotError> {
+        let LoadOptions { budget, wanted, whole_logs, walked, renderer } = options;
+        let projects = Projects::of(&files, walked);
         projects.leave_out_tests(&mut files);
-        Self::assemble_of(files, budget, wanted, None, projects, renderer)
-    }
-
-    fn assemble_of(
-        files: Vec<RawFile>,
-        mut budget: Budget,
-        wanted: Option<String>,
-        mut logs: Option<WholeLogs>,
-        projects: Projects,
-        renderer: Option<Renderer<'_>>,
-    ) -> Result<Self, SnapshotError> {
-        let unwrapped = |file| {
-            mail::unwrapped(&file)
-                .map_or_else(|| vec![file], |parts| parts.into_iter().flat_map(offline::unpacked).collect())
-        };
-        let mut files: Vec<RawFile> = files.into_iter().flat_map(unwrapped).collect();
-        let problems = newer_captures::remove(&mut files);
-        files = match &mut logs {
-            Some(logs) => logs.take_from(files),
-            None => offline::archive::with_logs_unpacked(files),
-        };
-        budget.admits(files.iter().map(|file| file.bytes.len() + Load::Rows(1).bytes()).sum());
-        let mut assembly = Assembly { budget, wanted, whole_logs: logs, projects, ..Assembly::default() };
-        assembly.snapshot.problems = problems;
+        let mut assembly = Assembly { budget, wanted, whole_logs, projects, ..Assembly::default() };
+        let mut files = assembly.unpacked(files);
+        assembly.snapshot.problems = newer_captures::remove(&mut files);
+        assembly.named = files.iter().filter(|file| file.named).map(|file| file.name.clone()).collect();
+        let mut order = HashMap::new();
+        if assembly.whole_logs.is_some() {
+            order.extend(files.iter().map(|file| file.name.clone()).zip(0_usize..));
+            assembly.snapshot.additions = CaptureAdditions::take_from(&mut files).into();
+            files = assembly.take_whole_logs(files);
+        }
+        assembly.budget.admits(files.iter().map(|file| file.bytes.len() + Load::Rows(1).bytes()).sum());
         let [local, dynamic] =
             [schema::Document::Local, schema::Document::Dynamic].map(|document| names_below(document, &[]));
         let vocabulary = Vocabulary { local: &local, dynamic: &dynamic, common: &COMMON_NAMES };
@@ -166,12 +151,17 @@ impl Snapshot {
         let mut files = assembly.add_charts(files, vocabulary, renderer);
         assembly.add_evaluation(ansible::evaluate(&files), &mut files, vocabulary);
         assembly.read_all(files, vocabulary);
+        // Whole logs are read before the other files.
+        let Snapshot { read, sources, .. } = &mut assembly.snapshot;
+        if !order.is_empty() {
+            read.sort_by_cached_key(|file| order.get(sources.file_of(&file.name).0));
+        }
         let has_nothing = assembly.snapshot.read.is_empty();
         let has_state = !assembly.dumps.is_empty()
             || !assembly.members.is_empty()
             || assembly.views.iter().any(|(_, view)| view.member_names().next().is_some());
         for file in tickets {
-            match (has_nothing || has_state) && !is_project {
+            match has_nothing && !is_project || has_state && !assembly.projects.is_in_project(&file.name) {
                 true => assembly.take(identify(RawFile { named: true, ..file }, vocabulary), |_| false),
                 false => {
                     assembly.foreign += 1;
@@ -251,11 +241,34 @@ struct Assembly {
     standbys: Vec<(String, Vec<Standby>)>,
     observations: Vec<(String, Vec<Observation>)>,
     probes: Vec<(String, Probe)>,
+    /// The name and the start of each output that no reader understands.
+    unknown_output: Vec<(String, Vec<u8>)>,
+    /// The files in which the reader of whole logs has found messages.
+    read_as_logs: HashSet<String>,
     /// The files that the user named one by one.
     named: HashSet<String>,
 }
 
 impl Assembly {
+    /// Opens archives and mails, and removes what pasting has put around a text.
+    fn unpacked(&self, files: Vec<RawFile>) -> Vec<RawFile> {
+        // An archive in a directory is usually a release or a backup, unless the directory is a ticket.
+        let of_archive = |file: RawFile| {
+            if self.whole_logs.is_some() && !self.projects.is_in_project(&file.name) {
+                offline::unpacked(file)
+            } else {
+                vec![file]
+            }
+        };
+        let of_mail = |file| {
+            mail::unwrapped(&file)
+                .map_or_else(|| vec![file], |parts| parts.into_iter().flat_map(offline::unpacked).collect())
+        };
+        let files =
+            offline::archive::with_logs_unpacked(files.into_iter().flat_map(of_archive).flat_map(of_mail).collect());
+        files.into_iter().map(wrapping::unwrapped).collect()
+    }
+
     fn finish(mut self) -> Result<Snapshot, SnapshotError> {
         self.join_configurations();
         let empty_dumps = self.add_dumps();
@@ -286,6 +299,7 @@ impl Assembly {
         self.separate_alternatives();
         self.excuse_mentions();
         self.refuse_crowds();
+        self.account_for_unknown_output();
         let mut snapshot = self.snapshot;
         if !snapshot.clusters.iter().any(conflicts::has_troubled_answer) {
             snapshot.problems.extend(self.troubled_metrics);

@@ -18,6 +18,9 @@ impl Assembly {
         of_members.into_iter().for_each(|(file, probe)| self.add_member_probe(&file, probe));
         self.add_lost_probes(&files);
         tools.into_iter().for_each(|(file, probe)| self.add_tool_probe(file, probe));
+        for cluster in &mut self.snapshot.clusters {
+            cluster.gaps.extend(cluster.role_conflict());
+        }
         let mut crowded = Vec::new();
         for cluster in self.snapshot.clusters.iter_mut().filter(|cluster| MAX_PROBES < cluster.probes.len()) {
             cluster.probes = Probes::default();
@@ -67,7 +70,14 @@ impl Assembly {
             None => {}
         }
         if let Some(member) = member {
-            cluster.probes.add(member, probe);
+            cluster.probes.add(member.clone(), probe);
+            if cluster.has_outdated_sql(&member) {
+                cluster.probes.sql.remove(&member);
+                self.skip(
+                    file.to_owned(),
+                    format!("{member} has restarted or changed its role since it was collected"),
+                );
+            }
         }
     }
 

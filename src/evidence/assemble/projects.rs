@@ -119,6 +119,12 @@ impl Projects {
         projects
     }
 
+    /// Whether a file belongs to a project, and not to a capture inside it.
+    pub fn is_in_project(&self, path: &str) -> bool {
+        self.folders_in_project(path)
+            .is_some_and(|folders| !folders.iter().any(|folder| self.captures.contains(*folder)))
+    }
+
     /// Whether a walk found the file at this path.
     pub fn is_walked(&self, path: &str) -> bool {
         !self.folders(path).is_empty()
@@ -228,7 +234,7 @@ fn configures_patroni(file: &RawFile) -> bool {
 fn is_output(path: &str, content: &Content) -> bool {
     match content {
         Content::Configuration(_) | Content::Part(_) | Content::Unfinished(_) | Content::Deployment(..) => false,
-        Content::Access(_) | Content::Unused(_) | Content::Unread(_) => false,
+        Content::Unknown(_) | Content::Access(_) | Content::Unused(_) | Content::Unread(_) => false,
         Content::View(view) => view.kind != ViewKind::Config,
         // The configurations of HAProxy, PgBouncer and vip-manager are probes, too.
         Content::Probes(_) => [".json", ".log", ".out", ".txt"].iter().any(|extension| path.ends_with(extension)),

@@ -35,8 +35,12 @@ impl Assembly {
             let cluster = match clusters.as_slice() {
                 [cluster] => Some(*cluster),
                 _ if is_configuration => None,
-                _ => {
+                _ if view.kind == ViewKind::History => {
                     self.skip(file, "it does not name its cluster");
+                    continue;
+                }
+                _ => {
+                    self.cannot_place(file);
                     continue;
                 }
             };
@@ -72,7 +76,7 @@ impl Assembly {
             let is_undated = view.kind == ViewKind::List || view.kind == ViewKind::Cluster && self.captures.is_empty();
             if is_undated && let Some(failure) = conflicts::hidden_failure(&dcs.keys, &shown.keys) {
                 let reason = format!("it shows {failure}, unlike another input; pass only the newer one");
-                known.conflicts.push(CoverageGap::new(file, GapKind::Conflict, reason));
+                known.gaps.push(CoverageGap::new(file, GapKind::Conflict, reason));
                 continue;
             }
             let reason = match dcs.read_from.contains(&ReadFrom::View(view.kind)) {
@@ -95,12 +99,27 @@ impl Assembly {
         let mut by_cluster: BTreeMap<Option<usize>, (Vec<String>, Vec<Standby>)> = BTreeMap::new();
         for (file, standbys) in std::mem::take(&mut self.standbys) {
             let cluster = Some(self.nearest(&file)).filter(|nearest| nearest.len() == 1).map(|nearest| nearest[0]);
+            // The list of a replica is empty, too, so only the name of the file shows that the leader has lost its standbys.
+            let is_of_leader = |index: usize| {
+                self.member_by_file(&[index], &file)
+                    .is_some_and(|it| self.snapshot.clusters[index].leader() == Some(&it))
+            };
+            if standbys.is_empty() && !cluster.is_some_and(is_of_leader) {
+                self.skip(file, "it is a result without rows");
+                continue;
+            }
             let (files, all) = by_cluster.entry(cluster).or_default();
             files.push(file);
             all.extend(standbys);
         }
         for (cluster, (files, standbys)) in by_cluster {
-            if !cluster.is_some_and(|cluster| self.snapshot.clusters[cluster].take_standbys(&standbys)) {
+            if let Some(known) = cluster.map(|index| &mut self.snapshot.clusters[index])
+                && let Some(member) = conflicts::missing_standby(known, &standbys)
+            {
+                let reason =
+                    format!("it does not show {member} as streaming, unlike another input; pass only the newer one");
+                known.gaps.push(CoverageGap::new(files.join(", "), GapKind::Conflict, reason));
+            } else if !cluster.is_some_and(|cluster| self.snapshot.clusters[cluster].take_standbys(&standbys)) {
                 for file in files {
                     self.skip(file, "it does not list every replica of a cluster whose positions are open");
                 }
@@ -115,7 +134,7 @@ impl Assembly {
                 [] => self.add_cluster((DEFAULT_NAMESPACE.to_owned(), String::new(), None), None),
                 [only] => *only,
                 _ => {
-                    self.skip(file, "it does not name its cluster");
+                    self.cannot_place(file);
                     continue;
                 }
             };

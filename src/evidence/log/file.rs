@@ -53,6 +53,7 @@ pub struct FileLog {
     pub(super) logged_lines: usize,
     /// Whether there is text that is no output of a logging program.
     has_prose: bool,
+    has_messages: bool,
 }
 
 /// What one writer wrote without a break: a part of a file under one prefix.
@@ -135,6 +136,11 @@ impl FileLog {
         0 < self.logged_lines
     }
 
+    /// Whether any line is a known message or has a level. Otherwise nothing would show that a line reports a failure.
+    pub(crate) fn has_messages(&self) -> bool {
+        self.has_messages
+    }
+
     /// Whether a command of Kubernetes printed a part of it.
     pub(super) fn is_from_kubectl(&self) -> bool {
         self.streams
@@ -196,6 +202,7 @@ impl Reader {
         if !line.is_logged() && recognised.kind.is_none() {
             return;
         }
+        self.log.has_messages |= line.level.is_some() || recognised.program.is_some();
         self.follows_blank = false;
         self.log.logged_lines += usize::from(line.is_logged());
         let mut stream = self.stream(&line.host);

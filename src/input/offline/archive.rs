@@ -77,7 +77,8 @@ fn decompressed_head(bytes: &[u8]) -> Vec<u8> {
     head
 }
 
-fn is_archive(bytes: &[u8]) -> bool {
+/// Whether these bytes begin an archive or a compressed file.
+pub fn is_archive(bytes: &[u8]) -> bool {
     bytes.starts_with(&ZIP) || is_tar(bytes) || decompressed(bytes, bytes).1
 }
 

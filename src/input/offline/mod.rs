@@ -8,13 +8,13 @@ pub mod revision;
 
 use std::collections::{HashSet, VecDeque};
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
-use crate::input::bounds::{MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES, MAX_TOTAL_BYTES};
-use crate::input::may_matter;
+use crate::input::bounds::{MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES, MAX_TAIL_BYTES, MAX_TOTAL_BYTES};
 use crate::input::offline::exclusion::Exclusions;
 use crate::input::{RawFile, Unread};
+use crate::input::{has_timed_lines, may_matter};
 
 /// Why an input cannot be read; the user or the environment is to blame.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, miette::Diagnostic)]
@@ -44,7 +44,7 @@ pub enum Entries {
 
 /// Reads what the user named: each path a file, a directory with everything below it, or `-` for standard input.
 ///
-/// The files of a directory come sorted by name, hidden ones (a leading dot) left out, except `.env`. Symbolic links are followed, and
+/// The files of a directory come sorted by name, hidden ones (a leading dot) left out, except `.env`. Links inside the input are followed, and
 /// each directory is entered once, unless it holds Ansible's variables. What cannot be read, or exceeds a limit of this module, is returned
 /// with the reason in [`RawFile::unread`], so that it is never passed over in silence and hides nothing of the rest.
 ///
@@ -160,6 +160,9 @@ struct Reader<'s> {
     files: Vec<RawFile>,
     total_bytes: u64,
     read_standard_input: bool,
+    paths: Vec<String>,
+    /// The real paths below which links are followed: those that the user named, or their repositories.
+    roots: Vec<PathBuf>,
     stream: Option<Stream<'s>>,
 }
 
@@ -187,6 +190,7 @@ struct Directory {
 
 impl Reader<'_> {
     fn read(mut self, paths: &[String]) -> Result<Vec<RawFile>, InputError> {
+        self.paths = paths.to_vec();
         for path in paths {
             self.path(path)?;
         }
@@ -214,6 +218,14 @@ impl Reader<'_> {
         match &mut self.stream {
             Some(stream) if MAX_FILE_BYTES < file.metadata()?.len() => {
                 stream(name, Large::OnDisk(path)).map(|()| Content::Streamed)
+            }
+            None if MAX_FILE_BYTES < file.metadata()?.len() && has_timed_lines(&start_of(path)?) => {
+                self.keep(RawFile {
+                    name: format!("{name} (its end)"),
+                    bytes: last_lines(file)?,
+                    ..RawFile::default()
+                });
+                Ok(Content::TooLarge { may_matter: true })
             }
             _ => self.content(name, file),
         }
@@ -283,6 +295,16 @@ impl Reader<'_> {
                     continue;
                 }
                 let read = match fs::metadata(&path) {
+                    Ok(metadata) if path.is_symlink() && !self.contains(&path) => {
+                        let matters = metadata.is_dir()
+                            || FILES_THAT_MATTER.iter().any(|end| name.ends_with(end))
+                            || start_of(&path).is_ok_and(|start| may_matter(&start));
+                        Err(if matters {
+                            Unread::Exceeds(OUTSIDE.to_owned())
+                        } else {
+                            Unread::Skipped(OUTSIDE.to_owned())
+                        })
+                    }
                     Ok(metadata) if metadata.is_dir() => {
                         let is_link = path.is_symlink();
                         let exclusions = exclusions.clone();
@@ -319,6 +341,16 @@ impl Reader<'_> {
             }
         }
         self.files[first..].sort_by(|one, other| one.name.split('/').cmp(other.name.split('/')));
+    }
+
+    /// Whether a link leads to a path that the user named, or into the git repository of one.
+    fn contains(&mut self, link: &Path) -> bool {
+        if self.roots.is_empty() {
+            let repository =
+                |path: PathBuf| path.ancestors().find(|it| it.join(".git").exists()).unwrap_or(&path).to_owned();
+            self.roots = self.paths.iter().flat_map(fs::canonicalize).map(repository).collect();
+        }
+        fs::canonicalize(link).is_ok_and(|target| self.roots.iter().any(|root| target.starts_with(root)))
     }
 
     /// The files of a capture that lies in a directory. Other archives there are releases and backups, and stay packed.
@@ -374,6 +406,24 @@ impl Directory {
 
 /// Why pipes and devices are not read unless they are standard input: they may wait, or have no end.
 const NOT_REGULAR: &str = "it is not a regular file";
+
+const OUTSIDE: &str = "it is a link that leaves the directory; name its target to have it read";
+const FILES_THAT_MATTER: [&str; 5] = [".cfg", ".conf", ".json", ".yaml", ".yml"];
+
+fn start_of(path: &Path) -> io::Result<Vec<u8>> {
+    let mut start = Vec::new();
+    open_regular(path, "")?.take(64 << 10).read_to_end(&mut start)?;
+    Ok(start)
+}
+
+/// The whole lines in the last [`MAX_TAIL_BYTES`] of a larger file.
+fn last_lines(mut file: File) -> io::Result<Vec<u8>> {
+    file.seek(SeekFrom::End(-(MAX_TAIL_BYTES as i64)))?;
+    let (mut end, mut lines) = (BufReader::new(file.take(MAX_TAIL_BYTES as u64)), Vec::new());
+    end.skip_until(b'\n')?;
+    end.read_to_end(&mut lines)?;
+    Ok(lines)
+}
 
 fn too_large() -> String {
     format!("it is larger than {} MiB", MAX_FILE_BYTES >> 20)

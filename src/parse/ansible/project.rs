@@ -19,9 +19,6 @@ use crate::parse::deployment::{PREFIX, directory};
 use crate::parse::rendering::{Evaluation, Rendering};
 use crate::parse::tree::Node;
 
-/// A playbook that wrote nothing to the hosts of so many inventories is not tried on the others.
-const MAX_IDLE_RUNS: usize = 8;
-
 /// The Ansible projects of a repository, and what was rendered of them so far.
 pub(super) struct Projects<'a> {
     repository: &'a Arc<Repository>,
@@ -64,17 +61,15 @@ impl<'a> Projects<'a> {
             .extend(inventories.iter().filter(|(_, inventory)| inventory.is_cut).map(|(path, _)| *path));
         let mut idle = Vec::new();
         for playbook in playbooks {
-            let (mut has_written, mut idle_runs) = (false, 0);
+            let mut has_written = false;
             for (path, inventory) in nearest(playbook, &inventories, |(path, _)| path) {
-                let is_hopeless = !has_written && MAX_IDLE_RUNS <= idle_runs;
-                if is_hopeless || self.templar.is_spent() {
+                if self.templar.is_spent() {
                     break;
                 }
                 let hosts = Hosts::of_inventory(repository, path, inventory, directory(playbook));
                 let mut run = Run::new(repository, &self.templar, inventory, hosts);
                 run.playbook(playbook);
                 debug!("{playbook} writes {} files to the hosts of {path}", run.outputs.len());
-                idle_runs += usize::from(run.has_hosts);
                 if self.add(path, run.outputs) {
                     self.inputs.insert((*path).to_owned(), "an inventory of Ansible");
                     has_written = true;

@@ -15,6 +15,9 @@ pub(super) const FORM: Form = Form {
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let document = text.document()?;
+    if ["class", "what", "causes"].iter().all(|field| document.get(field).is_some()) {
+        return Some(Ok(Content::Unused("the record of a fault that was injected on purpose")));
+    }
     document.get("capture_started")?;
     let scope = document.get("scope")?.as_str()?.to_owned();
     if document.get("actions").is_some() {

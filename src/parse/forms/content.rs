@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use crate::input::bounds::Load;
+use crate::input::bounds::MAX_SAMPLE_BYTES;
 use crate::parse::deployment::Deployment;
 use crate::parse::dump::{DcsKind, DcsServer, KeyDump};
 use crate::parse::probe::Probe;
@@ -68,6 +69,8 @@ pub enum Content {
     Deployment(Deployment, Vec<Configuration>),
     /// Lines that Patroni logged, perhaps between others.
     Log(LoggedText),
+    /// Output that no reader understands.
+    Unknown(LoggedText),
     /// Something known that holds no fact that is used; this is what it is.
     Unused(&'static str),
     /// Something that was not read, for this reason.
@@ -245,6 +248,8 @@ pub struct Standby {
     pub name: String,
     /// Whether `state` is `streaming`.
     pub is_streaming: bool,
+    /// Whether the row is of the server that sends, which lists all its standbys.
+    pub is_of_sender: bool,
     /// What the primary has sent.
     pub sent: Option<i128>,
     /// What the standby has written, flushed or replayed, the farthest.
@@ -383,4 +388,13 @@ pub struct Lease {
     pub id: String,
     /// Seconds until it expires; negative if it has.
     pub ttl_seconds: i64,
+}
+
+impl Content {
+    pub(super) fn unknown(text: &str) -> Self {
+        Self::Unknown(LoggedText {
+            text: text[..text.floor_char_boundary(MAX_SAMPLE_BYTES)].to_owned(),
+            is_tail: false,
+        })
+    }
 }

@@ -1,11 +1,11 @@
-//! What `kubectl get events` prints. It shows no state of a cluster; a diagnosis reads it as a log.
+//! What `kubectl get events` prints. It shows no state of a cluster, and is read as a log.
 
 use crate::parse::forms::content::Content;
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, Shape, Text};
+use crate::parse::forms::{Form, Shape, Text, log};
 
 pub(super) const FORM: Form = Form {
-    name: "a list of events of Kubernetes, which patrolint diagnose reads",
+    name: "a list of events of Kubernetes",
     shape: Shape::Text,
     example: (
         "events.txt",
@@ -19,5 +19,5 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     ["LAST SEEN", "REASON", "OBJECT"]
         .iter()
         .all(|column| header.contains(column))
-        .then_some(Ok(Content::Unused(FORM.name)))
+        .then(|| Ok(log::whole(log::passage(text.text, FORM.name))))
 }

@@ -57,7 +57,7 @@ fn has_level(text: &str) -> bool {
 }
 
 /// The end of a log, from the beginning of a line on.
-fn passage(text: &str, form: &'static str) -> Passage {
+pub(super) fn passage(text: &str, form: &'static str) -> Passage {
     let start = text.len() - end_of(text, MAX_TAIL_BYTES).len();
     let first_line = text.as_bytes()[..start].iter().filter(|byte| **byte == b'\n').count() + 1;
     Passage {

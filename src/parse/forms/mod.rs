@@ -70,6 +70,7 @@ mod unbordered;
 mod unevaluated;
 mod unfinished;
 mod unreachable;
+mod unread_output;
 pub mod vip_manager;
 mod walg;
 mod zookeeper_server;
@@ -92,10 +93,14 @@ use crate::parse::tree::{Mapping, Node, Value, size_of_json};
 use crate::parse::{pasted, yaml};
 
 pub use crate::parse::forms::names::{FileName, Vocabulary};
+pub use crate::parse::forms::other_tools::may_be_output;
 pub(crate) use crate::parse::forms::psql_table::rows_within as sql_rows_within;
 pub(crate) use crate::parse::forms::session::{command as prompted_command, host_in_prompt};
 pub use crate::parse::forms::unevaluated::is_whole_configuration;
 pub use crate::parse::forms::unfinished::completed;
+
+/// What a log is called in the list of files that were read.
+pub(crate) const LOG_FORM: &str = log::FORM.name;
 
 /// All forms, sorted. A text is of one form of a shape at most, so that their order makes no difference.
 const FORMS: &[&Form] = &[
@@ -306,25 +311,16 @@ pub fn identify(file: RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, D
             };
         }
     };
-    if probe::has_mark(&text) {
-        let content = probe::content(&text).map_err(|problem| fail(problem, true))?;
-        return Ok(Document { form: probe::FORM.name.into(), content, name });
-    }
     if let Some(line) = grave::first_altered_setting(&name, &text) {
         return Err(fail(Problem::Unexplained(line), true));
     }
     match content(file, &text, vocabulary) {
-        Ok((form, content)) => {
-            let is_log = matches!(content, Content::Log(_) | Content::Passages(_) | Content::Unused(_));
-            let content = match is_log.then(|| grave::first_line(&text)).flatten() {
-                Some(line) => Content::Unexplained(Box::new(content), line),
-                None => content,
-            };
-            Ok(Document { form: form.into(), content, name })
-        }
+        Ok((form, content)) => Ok(Document { form: form.into(), content: with_grave_message(content, &text), name }),
         Err(problem) => {
             let is_bound = matches!(problem, Problem::Exceeds(_) | Problem::TooManyValues);
-            let is_known_form = is_of_a_form(file, &text, &problem) || is_bound && may_matter(text.as_bytes());
+            let is_known_form = probe::has_mark(&text)
+                || is_of_a_form(file, &text, &problem)
+                || is_bound && may_matter(text.as_bytes());
             let is_foreign = !is_known_form && !is_bound;
             let unevaluated = if is_foreign { not_evaluated(text.as_bytes()) } else { None };
             let unexplained =
@@ -342,7 +338,17 @@ fn of_other_encoding(
 ) -> Result<(Cow<'static, str>, Content), Problem> {
     match content(file, &decoded.text, vocabulary)? {
         (_, Content::Configuration(_) | Content::Part(_)) => Err(Problem::Encoding(decoded.encoding)),
-        (form, content) => Ok((format!("{form}, in {}", decoded.encoding).into(), content)),
+        (form, content) => {
+            Ok((format!("{form}, in {}", decoded.encoding).into(), with_grave_message(content, &decoded.text)))
+        }
+    }
+}
+
+fn with_grave_message(content: Content, text: &str) -> Content {
+    let is_log = matches!(content, Content::Log(_) | Content::Passages(_) | Content::Unused(_));
+    match is_log.then(|| grave::first_line(text)).flatten() {
+        Some(line) => Content::Unexplained(Box::new(content), line),
+        None => content,
     }
 }
 
@@ -359,6 +365,9 @@ fn is_of_a_form(file: FileName<'_>, text: &str, problem: &Problem) -> bool {
 
 /// What a person pasted: a session, or a text with traces of pasting. A file's name may show that it is something else.
 fn content(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Result<Recognised, Problem> {
+    if probe::has_mark(text) {
+        return Ok((probe::FORM.name, probe::content(text)?));
+    }
     // These come first, because a comment in them can look like a command behind a prompt.
     let mut whole = Text { file, text: text.trim_start_matches('\u{feff}'), documents: Vec::new(), vocabulary };
     if let Some(content) = whole.read_as(Shape::Foreign) {
@@ -582,6 +591,7 @@ mod tests {
                 }
                 Content::Standbys(standbys) => format!("{} standbys", standbys.len()),
                 Content::Log(_) => "log".to_owned(),
+                Content::Unknown(_) => "unknown".to_owned(),
                 Content::Probes(probes) => format!("{} probes", probes.len()),
                 Content::Observations(observations) => format!("{} observations", observations.len()),
                 Content::Releases(releases) => format!("releases of {:?}", releases.members.keys()),

@@ -82,6 +82,14 @@ const EXTENSIONS: [(&str, &str); 19] = [
 
 const ENVIRONMENT: &str = "a file of environment variables (give it with --env-file)";
 
+/// Whether a file can hold what a program printed. Configurations, source code and documentation do not.
+pub fn may_be_output(file: FileName<'_>) -> bool {
+    let extension = file.name.rsplit_once('.').map(|(_, extension)| extension);
+    let is_written = extension != Some("csv") && EXTENSIONS.iter().any(|(known, _)| extension == Some(*known));
+    let is_notice = file.name.starts_with("README") || file.name.starts_with("LICENSE");
+    !(is_written || is_notice || file.is_yaml() || file.is_template() || file.is_source_code() || file.is_old_copy())
+}
+
 /// The tool that a document belongs to, if its names show it.
 pub fn of_document(document: &Node) -> Option<&'static str> {
     if let Some(items) = document.as_sequence() {

@@ -8,6 +8,7 @@ use crate::parse::forms::content::{Content, Observation, Observed, Standby};
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::psql_table::{Row, SHOWN, rows};
 use crate::parse::forms::{Form, Shape, Text};
+use crate::parse::grave;
 
 pub(super) const FORM: Form = Form {
     name: "rows of a view of PostgreSQL",
@@ -22,7 +23,22 @@ pub(super) const FORM: Form = Form {
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let rows = rows(text.text)?;
     if rows.is_empty() && text.text.lines().any(|line| line.trim_end() == "(0 rows)") {
-        return Some(Ok(Content::Unused("a result without rows")));
+        let lists_standbys = text.text.contains("sync_state") || text.text.contains("sent_lsn");
+        return Some(Ok(if lists_standbys {
+            Content::Standbys(Vec::new())
+        } else {
+            Content::Unused("a result without rows")
+        }));
+    }
+    let is_grave = |row: &Row<'_>| {
+        row.get("name")
+            .zip(row.get("setting"))
+            .is_some_and(|(name, value)| !SHOWN.contains(&&**name) && grave::is_setting(&format!("{name}={value}")))
+    };
+    if let Some(index) = rows.iter().position(is_grave) {
+        let line =
+            text.text.lines().position(|line| rows[index].get("name").is_some_and(|name| line.contains(&**name)));
+        return Some(Ok(Content::Unexplained(Box::new(content(&rows)?), line.unwrap_or(0) + 1)));
     }
     Some(Ok(content(&rows)?.within(MAX_ROWS, text.text.trim().lines().count(), "lines")))
 }
@@ -76,6 +92,7 @@ fn standby(row: &Row<'_>) -> Option<Standby> {
     Some(Standby {
         name: row.get("application_name").filter(|name| !name.is_empty())?.to_string(),
         is_streaming: *row.get("state")? == "streaming",
+        is_of_sender: true,
         sent: position(["sent_lsn", "sent_location"]),
         received: received.into_iter().filter_map(position).max(),
     })
@@ -93,6 +110,7 @@ fn receiver(row: &Row<'_>) -> Option<Standby> {
     Some(Standby {
         name: Some(name).filter(|name| !name.is_empty())?.to_owned(),
         is_streaming: *row.get("status")? == "streaming",
+        is_of_sender: false,
         sent: position("latest_end_lsn"),
         received: ["written_lsn", "flushed_lsn", "received_lsn"].into_iter().filter_map(position).max(),
     })
@@ -114,6 +132,7 @@ mod tests {
         let expect = Standby {
             name: "pg2".to_owned(),
             is_streaming: true,
+            is_of_sender: true,
             sent: Some(0x0300_0060),
             received: Some(0x0300_0000),
         };
@@ -128,7 +147,7 @@ mod tests {
         let row = "-[ RECORD 1 ]--+---\nstatus | streaming\nflushed_lsn | 0/3000000\nlatest_end_lsn | 0/3000060\n\
                    conninfo | user=replicator passfile=/tmp/pgpass host=10.0.0.1 port=5432 application_name=pg2 gssencmode=prefer\n";
         let found: Vec<Standby> = rows(row).expect("it is a result").iter().filter_map(receiver).collect();
-        assert_eq!(found, [expect]);
+        assert_eq!(found, [Standby { is_of_sender: false, ..expect }]);
         assert!(rows("a, b\n1, 2\n").is_none() && rows("scope: demo\n").is_none());
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! Each part that is of a form by itself is read as that, at its place. What is none is words.
 
-use std::collections::HashSet;
+use std::borrow::Cow;
+use std::collections::{BTreeSet, HashSet};
 use std::ops::Range;
 
 use crate::input::bounds::{MAX_PARTS, MAX_PARTS_BYTES};
@@ -12,7 +13,7 @@ use crate::parse::forms::{
     Recognised, Shape, Text, Vocabulary, content_of, control_data, key_transcript, log, patronictl_table, psql_table,
     request_transcript,
 };
-use crate::parse::forms::{consul_servers, consul_transcript, table_damage};
+use crate::parse::forms::{consul_servers, consul_transcript, table_damage, unread_output};
 use crate::parse::forms::{etcd3_lease_text, etcd3_server_text, etcd3_simple, zookeeper_server};
 use crate::parse::grave;
 
@@ -42,7 +43,8 @@ pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised>
     if blocks.found.iter().any(is_whole) {
         return None;
     }
-    let (mut parts, too_large) = last_of_each(text, &blocks.found, vocabulary);
+    let mut understood = BTreeSet::new();
+    let (mut parts, too_large) = last_of_each(text, &blocks.found, vocabulary, &mut understood);
     if let Some(dump) =
         key_transcript::read(text, |line| line.trim().is_empty() || is_fence(line) || command(line).is_some())
     {
@@ -50,10 +52,12 @@ pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised>
     }
     parts.extend(requests(text));
     parts.extend(files_of_other_tools(text, vocabulary));
-    parts.extend(log::lines_in(text, "lines that Patroni logged"));
+    understood.extend(parts.iter().map(|part| part.first_line));
+    parts.extend(log::lines_in(&without_answers_of_etcdctl(text, &blocks.found, &parts), "lines that Patroni logged"));
     if parts.is_empty() {
         return None;
     }
+    parts.extend(unread_output::find(text, &understood));
     let mut content = Content::Passages(parts).within(MAX_PARTS, blocks.found.len(), "parts");
     if let Some(line) = too_large {
         let size = MAX_PARTS_BYTES >> 20;
@@ -73,6 +77,21 @@ pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised>
         content = Content::Unexplained(Box::new(content), index + 1);
     }
     Some((NAME, content))
+}
+
+/// The errors that etcdctl prints about its servers are part of an answer that was understood, and no log.
+fn without_answers_of_etcdctl<'t>(text: &'t str, blocks: &[Range<usize>], parts: &[Passage]) -> Cow<'t, str> {
+    let mut rest = Cow::Borrowed(text);
+    if parts.iter().any(|part| matches!(part.content, Content::Servers(_))) {
+        for block in blocks.iter().filter(|block| {
+            etcd3_server_text::begins(text[(*block).clone()].lines().next().unwrap_or_default().trim_start())
+        }) {
+            let blank: String =
+                text[block.clone()].bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }).collect();
+            rest.to_mut().replace_range(block.clone(), &blank);
+        }
+    }
+    rest
 }
 
 /// Whether a line is an error of the server as psql prints it, with two blanks after the level, or a row of a waiting commit.
@@ -101,8 +120,13 @@ pub(super) fn has_mark(text: &str) -> bool {
 }
 
 /// Reads the blocks, and returns the line of the last one that is too large. Of two that state the same thing at different times the
-/// later one counts.
-fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>) -> (Vec<Passage>, Option<usize>) {
+/// later one counts. `understood` gets the first line of each block that is of a form.
+fn last_of_each(
+    text: &str,
+    blocks: &[Range<usize>],
+    vocabulary: Vocabulary<'_>,
+    understood: &mut BTreeSet<usize>,
+) -> (Vec<Passage>, Option<usize>) {
     let (mut parts, mut known, mut superseded) = (Vec::new(), HashSet::new(), HashSet::new());
     let (mut bytes_left, mut too_large, mut partial) = (MAX_PARTS_BYTES, None, None);
     let (mut lines, mut at) = (text.matches('\n').count() + 1, text.len());
@@ -119,6 +143,7 @@ fn last_of_each(text: &str, blocks: &[Range<usize>], vocabulary: Vocabulary<'_>)
         let is_of_alarms = text[..block.start].lines().next_back().is_some_and(|line| line.contains(" alarm list"));
         let file = FileName { name: if is_of_alarms { "alarms.yml" } else { "part.yml" }, is_named: false };
         let Ok((form, mut content)) = content_of(file, &text[block.clone()], vocabulary) else { continue };
+        understood.insert(lines);
         if matches!(&content, Content::View(view) if view.kind == ViewKind::List) {
             let above = text[..block.start].lines().rev().find(|line| !line.trim().is_empty());
             if above.is_some_and(table_damage::is_filtered) {

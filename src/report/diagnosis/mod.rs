@@ -6,6 +6,7 @@ mod quotation;
 pub mod text;
 mod timeline;
 
+use std::collections::HashSet;
 use std::sync::LazyLock;
 
 use crate::assessment::{Answer, IncidentFacts};
@@ -40,6 +41,8 @@ pub struct Report {
     pub(crate) explanations: Vec<Explanation>,
     /// The changes in the DCS that a capture shows, the oldest first.
     pub(crate) key_changes: Vec<KeyChange>,
+    /// Whether the rules find something broken in the state of the cluster.
+    pub(crate) is_state_broken: bool,
     /// The Citus group, if the input is of one.
     group: Option<u32>,
     /// What the user stated.
@@ -62,6 +65,7 @@ impl Report {
             findings: Vec::new(),
             explanations: Vec::new(),
             key_changes: Vec::new(),
+            is_state_broken: false,
             group: None,
             assumed: assumed.iter().map(ToString::to_string).collect(),
             bug,
@@ -79,6 +83,13 @@ impl Report {
         let is_log = |input: &String| material.files.contains(input);
         let is_damaged = |input: &String| snapshot.problems.iter().any(|it| it.name == *input && it.is_known_form);
         coverage.gaps.retain(|gap| gap.kind != GapKind::Broken || is_damaged(&gap.input) || !is_log(&gap.input));
+        // The diagnosis has its own account of the errors in logs.
+        let has_events: HashSet<&String> =
+            material.timeline.events.iter().map(|it| &material.files[it.place.file]).collect();
+        coverage.gaps.retain(|gap| gap.kind != GapKind::Unexplained || !has_events.contains(&gap.input));
+        coverage.add_gaps(snapshot.gaps.iter().cloned());
+        // A pasted command or result can be the evidence of an incident.
+        coverage.gaps.retain(|gap| gap.kind != GapKind::UnknownOutput || !self.has_failure());
         // That the DCS did not answer is then the incident, and no gap in the input.
         let is_outage = |(incident, it): (&Incident, &Explanation)| {
             !it.chain.is_empty() && matches!(incident.action, Action::Outage | Action::Demotion)
@@ -119,8 +130,10 @@ impl Report {
     }
 
     pub(crate) fn answer(&self) -> Answer {
-        let failures =
-            self.failed().map(|it| IncidentFacts { is_harming: it.1.is_harming(), has_cause: is_decided(it) });
+        let failures = self.failed().map(|it| IncidentFacts {
+            is_harming: if repeats_a_finding(it) { self.is_state_broken } else { it.1.is_harming() },
+            has_cause: is_decided(it),
+        });
         Answer::of_diagnosis(
             &Vec::from_iter(failures),
             !self.findings.is_empty() || self.unexplained().next().is_some(),
@@ -153,6 +166,13 @@ impl Report {
 fn is_success(incident: &Incident, explanation: &Explanation) -> bool {
     incident.outcome == Outcome::Accepted
         && (explanation.is_routine || incident.is_requested() && explanation.chain.is_empty())
+}
+
+/// Whether no log shows it, but only a rule on the state of the cluster.
+pub(super) fn repeats_a_finding((incident, explanation): (&Incident, &Explanation)) -> bool {
+    explanation.chain.is_empty()
+        && incident.time.is_none()
+        && incident.causes.iter().any(|cause| matches!(cause, Cause::Finding { .. }))
 }
 
 /// Whether the cause is found.

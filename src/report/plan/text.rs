@@ -169,7 +169,11 @@ fn findings(report: &Report, deployment: &Deployment) -> Vec<Field> {
         fields.push((title, format!("{} ({}).{note}", group.message, finding.code)));
         fields.extend(group.similar.into_iter().chain(group.notes).map(|text| ("", text)));
         // The order of restarts matters, and only the steps of a plan have it right.
-        let command = group.help.as_deref().filter(|help| help.starts_with("patronictl ") && !help.contains(','));
+        let command = group
+            .help
+            .as_deref()
+            .and_then(|help| help.lines().next())
+            .filter(|help| help.starts_with("patronictl ") && !help.contains(','));
         let actions = command.map(|command| actions_in(command, &report.scope, &|_| false)).unwrap_or_default();
         let is_restart = actions.iter().any(|action| action.kind == ActionKind::Restart);
         let help = if is_restart {

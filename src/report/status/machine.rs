@@ -10,6 +10,7 @@ use crate::report::format::Format;
 use crate::report::monitoring::{Metric, Service, command_label, group_label};
 use crate::report::readiness::finding_json;
 use crate::report::status::{Outlook, Status, fact, words};
+use crate::report::voided;
 use crate::rules::finding::Severity;
 use crate::rules::problem::DescribedProblem;
 
@@ -61,6 +62,7 @@ pub fn json(status: &Status) -> Value {
             "summary": words::switchover(status),
         },
         "findings": status.findings.iter().map(|it| finding_json(it, blocks(it))).collect::<Value>(),
+        "incidents": voided::json(&status.incidents),
         "other_warnings": status.other_warnings,
         "checks": status.readiness.json(),
         "coverage": coverage_json(&status.coverage),
@@ -95,6 +97,7 @@ pub fn service(status: &Status, format: Format) -> Service {
         details: status.findings.iter().map(|it| format!("{} {}: {}", it.code, it.slug, it.message)).collect(),
         metrics,
     };
+    service.details.extend(status.incidents.iter().map(|it| format!("{}: {}", it.code, it.message)));
     add_to_service(&status.coverage, &mut service);
     if format == Format::Prometheus {
         add_metrics(&status.coverage, status.overview.taken_at, &mut service);

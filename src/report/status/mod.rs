@@ -48,6 +48,8 @@ pub struct Status {
     crash: Prediction,
     switchover: Prediction,
     voided: Vec<VoidedGuarantee>,
+    /// The failures that only the logs show.
+    incidents: Vec<VoidedGuarantee>,
     /// The warnings and errors that bear on the running cluster, the most urgent first.
     findings: Vec<DescribedProblem>,
     /// How many other warnings there are, which are about configuration alone.
@@ -128,6 +130,7 @@ impl Status {
             group: cluster.group,
             crash,
             switchover,
+            incidents: cluster.ongoing_incidents.clone(),
             voided: report.voided.clone(),
             problems: Problem::all(findings.iter().map(|it| &it.finding), report.snapshot),
             other_problems: Problem::all(others.iter().map(|it| &it.finding), report.snapshot),

@@ -10,6 +10,7 @@ use crate::report::document::{Block, Cell, Document};
 use crate::report::palette::Tone;
 use crate::report::status::{Outlook, Status, fact, words};
 use crate::report::terminal::Detail;
+use crate::report::voided::add_findings;
 use crate::words::phrase::{counted, sentence, size};
 use crate::words::prediction::lookup;
 use crate::words::reason::refusal;
@@ -35,8 +36,12 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         }
         out.gap();
         add_predictions(status, &mut out);
+        if !status.incidents.is_empty() {
+            out.gap();
+        }
+        add_findings("Incident", &Vec::from_iter(&status.incidents), &mut out);
         add_problems(status, detail, &mut out);
-        if status.has_logs {
+        if status.has_logs && status.incidents.is_empty() {
             out.field("Logs", "To find the incidents in these logs, run patrolint diagnose on the same input.");
         }
         if state == State::Unknown {

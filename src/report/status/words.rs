@@ -32,9 +32,6 @@ pub fn summary(status: &Status) -> String {
         State::Unknown if status.is_firm() && status.coverage.is_complete() => {
             "shows no problem, but a fact is missing to confirm that".to_owned()
         }
-        State::Unknown if status.coverage.has(GapKind::OngoingIncident) => {
-            "may be broken, because its logs show an incident that has not ended".to_owned()
-        }
         State::Unknown if status.coverage.has(GapKind::Conflict) => {
             "may be broken, because the inputs contradict each other".to_owned()
         }
@@ -141,7 +138,7 @@ pub fn switchover(status: &Status) -> String {
 /// Who would be promoted, or why that would not work.
 pub fn switchover_detail(status: &Status) -> String {
     let switchover = &status.switchover;
-    let winners = any_of(&switchover.evaluation.winners);
+    let winners = any_of(&switchover.eligible_winners());
     match (Outlook::of(switchover), switchover.objection()) {
         (Outlook::Unknown, _) => unknown(switchover),
         (Outlook::Refused, _) => refusal(switchover).join(" "),
@@ -153,7 +150,7 @@ pub fn switchover_detail(status: &Status) -> String {
         _ if status.may_refuse_named_candidates => format!(
             "Patroni would promote {winners}. If the leader runs 4.0.5, it refuses a request that names a candidate (PTL801)."
         ),
-        _ => format!("Patroni would promote {winners}."),
+        _ => [vec![format!("Patroni would promote {winners}.")], late_winners(switchover)].concat().join(" "),
     }
 }
 

@@ -2,10 +2,9 @@
 
 use std::cmp::Reverse;
 
-use crate::diagnosis::cause::Cause;
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
 use crate::diagnosis::{Incident, Outcome};
-use crate::report::diagnosis::Report;
+use crate::report::diagnosis::{Report, repeats_a_finding};
 use crate::report::document::front_page::{ActionItem, IncidentCard};
 use crate::report::palette::Tone;
 use crate::report::summary::lanes::{self, ChainStep};
@@ -60,9 +59,7 @@ impl<'a> FailedIncident<'a> {
 
     /// Whether no log shows it, but only a rule on the state of the cluster.
     pub fn repeats_a_finding(&self) -> bool {
-        self.explanation.chain.is_empty()
-            && self.incident.time.is_none()
-            && self.incident.causes.iter().any(|cause| matches!(cause, Cause::Finding { .. }))
+        repeats_a_finding((self.incident, self.explanation))
     }
 
     pub fn title(&self) -> String {

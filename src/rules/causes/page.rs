@@ -158,7 +158,16 @@ impl CausePage {
     pub fn read(text: &str) -> Result<Self, String> {
         let text = text.replace("\r\n", "\n");
         let (front, markdown) = split(&text).ok_or("the front matter has to stand between two lines ---")?;
-        let front: FrontMatter = serde_yaml::from_str(front).map_err(|error| error.to_string())?;
+        Self::new(serde_yaml::from_str(front).map_err(|error| error.to_string())?, markdown)
+    }
+
+    /// Reads a page whose front matter the build has turned into one line of JSON.
+    pub(super) fn read_built_in(text: &str) -> Result<Self, String> {
+        let (front, markdown) = text.split_once('\n').ok_or("the page has no prose")?;
+        Self::new(serde_json::from_str(front).map_err(|error| error.to_string())?, markdown)
+    }
+
+    fn new(front: FrontMatter, markdown: &str) -> Result<Self, String> {
         let title =
             markdown.lines().find_map(|line| line.strip_prefix("# ")).ok_or("the page has no title")?.to_owned();
         let compiled = Compiled::of_texts(

@@ -22,7 +22,7 @@ impl CausePages {
     /// The pages that come with patrolint.
     pub fn builtin() -> Self {
         static PAGES: LazyLock<CausePages> = LazyLock::new(|| {
-            let read = |text| Arc::new(CausePage::read(text).expect("the tests read every built-in page"));
+            let read = |text| Arc::new(CausePage::read_built_in(text).expect("the tests read every built-in page"));
             CausePages(BUILT_IN.split_terminator('\0').map(read).collect())
         });
         PAGES.clone()

@@ -181,33 +181,14 @@ fn reasons(evaluation: &Evaluation) -> Vec<String> {
 /// More than one member reports that it is a primary.
 pub fn multiple_primaries(subject: &Subject<'_>) -> Found {
     let scene = subject.scene;
-    // The key of a leader whose Patroni was stopped keeps its role until it expires.
-    let is_primary = |node: &Node| {
-        let text = |field: &str| node.get(field).and_then(Node::as_str);
-        matches!(text("role"), Some("primary" | "master"))
-            && !matches!(text("state"), Some("stopped" | "crashed" | "start failed"))
-    };
-    let mut hit = Hit::default();
-    let mut primaries = Vec::new();
+    let (mut hit, mut primaries) = (Hit::default(), Vec::new());
     let names = scene.cluster.into_iter().flat_map(|cluster| cluster.rest.keys().map(String::as_str));
     let names: std::collections::BTreeSet<&str> = names.chain(scene.member_names()).collect();
-    let in_recovery = |name: &str| scene.cluster?.probes.sql.get(name)?.field("server", "in_recovery").as_bool();
-    for &name in &names {
-        let key = format!("members/{name}");
-        let (node, span) = match scene.rest_json(name) {
-            Some(json) => (Some(json), json.get("role").map(|role| role.span)),
-            None => (scene.key_json(&key), place::key(scene, &key, &["role"])),
-        };
-        if node.is_some_and(is_primary) {
+    for name in names {
+        if let Some(role) = scene.cluster.and_then(|cluster| cluster.role_of(name)).filter(|role| role.is_primary) {
             primaries.push(name.to_owned());
-            hit.labels.extend(span.map(|span| Label { span, text: String::new() }));
+            hit.labels.extend(role.place.map(|span| Label { span, text: String::new() }));
         }
-    }
-    if primaries.len() < 2 {
-        // A member key outlives its Patroni, so what the server itself says counts more.
-        let is_primary =
-            |name: &&str| in_recovery(name).map_or_else(|| primaries.iter().any(|it| it == name), |it| !it);
-        primaries = names.into_iter().filter(is_primary).map(str::to_owned).collect();
     }
     Ok(if primaries.len() < 2 { Vec::new() } else { vec![hit.with("primaries", primaries)] })
 }

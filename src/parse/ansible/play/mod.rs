@@ -37,8 +37,6 @@ pub(super) struct Run<'a> {
     finished_roles: HashSet<(&'a str, usize)>,
     /// The hosts that `meta: end_host` took out of this play.
     ended: HashSet<usize>,
-    /// Whether any play found a host to run on.
-    pub has_hosts: bool,
     /// The files that were written, in order.
     pub outputs: Vec<Output>,
 }
@@ -86,16 +84,7 @@ impl<'a> Run<'a> {
         hosts: Hosts,
     ) -> Self {
         let (finished_roles, ended, outputs) = Default::default();
-        Self {
-            repository,
-            templar,
-            inventory,
-            hosts: Arc::new(hosts),
-            finished_roles,
-            ended,
-            has_hosts: false,
-            outputs,
-        }
+        Self { repository, templar, inventory, hosts: Arc::new(hosts), finished_roles, ended, outputs }
     }
 
     pub fn playbook(&mut self, path: &'a str) {
@@ -139,7 +128,6 @@ impl<'a> Run<'a> {
         let mut around =
             Surroundings { file, variables, folders: [folder.to_owned()].into(), ..Surroundings::default() };
         around.targets = self.targets_of_play(play, &around);
-        self.has_hosts |= !around.targets.is_empty();
         if !self.hosts.is_symbolic {
             let names = around.targets.iter().map(|target| Value::from(self.hosts.all[target.host].name.as_str()));
             let names = Traced::from(names.collect::<Value>());

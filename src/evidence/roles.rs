@@ -1,0 +1,93 @@
+//! What each source says about the role of a member, and when. The fresher source wins, and of equally fresh ones the more direct.
+
+use crate::evidence::ClusterSnapshot;
+use crate::evidence::coverage::{CoverageGap, GapKind};
+use crate::model::time::{ParsedTime, parse_time};
+use crate::parse::python;
+use crate::parse::tree::{Node, Span};
+
+/// Statements that are closer together are taken to be of one moment, because collecting them takes time.
+const SAME_MOMENT_SECONDS: f64 = 60.0;
+
+/// From the least to the most direct. A member key outlives its Patroni, and Patroni can be wrong about PostgreSQL.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Source {
+    MemberKey,
+    RestApi,
+    Sql,
+}
+
+/// What one source says about one member.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RoleStatement {
+    source: Source,
+    /// In seconds since 1970, by the member's own clock. A key has no time.
+    at: Option<f64>,
+    pub is_primary: bool,
+    pub place: Option<Span>,
+}
+
+impl RoleStatement {
+    fn of_patroni(source: Source, document: &Node) -> Self {
+        let text = |field: &str| document.get(field).and_then(Node::as_str);
+        // The key of a leader whose Patroni was stopped keeps its role until it expires.
+        let is_down = matches!(text("state"), Some("stopped" | "crashed" | "start failed"));
+        Self {
+            source,
+            at: document.get("dcs_last_seen").and_then(|seen| python::int(&seen.value)).map(|seconds| seconds as f64),
+            is_primary: matches!(text("role"), Some("primary" | "master")) && !is_down,
+            place: document.get("role").map(|role| role.span),
+        }
+    }
+
+    fn is_older_than(self, other: Self) -> bool {
+        self.at.zip(other.at).is_some_and(|(own, other)| own + SAME_MOMENT_SECONDS < other)
+    }
+}
+
+impl ClusterSnapshot {
+    /// The statement that counts, with the place of one that agrees with it.
+    pub(crate) fn role_of(&self, member: &str) -> Option<RoleStatement> {
+        let all = self.role_statements(member);
+        let fresh = all.iter().filter(|it| !all.iter().any(|other| it.is_older_than(*other)));
+        let winner = *fresh.max_by_key(|it| it.source)?;
+        let place = all.iter().rev().filter(|it| it.is_primary == winner.is_primary).find_map(|it| it.place);
+        Some(RoleStatement { place, ..winner })
+    }
+
+    /// Whether a later REST answer shows that the member has restarted, or changed its role, since its SQL output was collected.
+    pub(super) fn has_outdated_sql(&self, member: &str) -> bool {
+        let Some(sql) = self.role_statements(member).pop().filter(|it| it.source == Source::Sql) else { return false };
+        let started = self.rest.get(member).and_then(|it| it.own(member)?.get("postmaster_start_time")?.as_str());
+        let has_restarted = matches!((started.map(parse_time), sql.at), (Some(ParsedTime::Zoned { seconds, .. }), Some(at)) if at < seconds);
+        has_restarted || self.role_of(member).is_some_and(|winner| winner.is_primary != sql.is_primary)
+    }
+
+    /// The gap if Patroni takes the leader for a primary, and SQL that is not older shows it in recovery.
+    pub(super) fn role_conflict(&self) -> Option<CoverageGap> {
+        let leader = self.leader().filter(|leader| self.probes.sql.contains_key(*leader))?;
+        let [.., patroni, sql] = self.role_statements(leader)[..] else { return None };
+        (sql.source == Source::Sql && patroni.is_primary && !sql.is_primary).then(|| {
+            let reason =
+                format!("it shows {leader} in recovery, but {leader} is the primary for Patroni; collect both again");
+            CoverageGap::new(format!("the SQL output of {leader}"), GapKind::Conflict, reason)
+        })
+    }
+
+    /// The least direct comes first.
+    fn role_statements(&self, member: &str) -> Vec<RoleStatement> {
+        let key = self.dcs.as_ref().and_then(|dcs| dcs.keys.get(&format!("members/{member}"))?.json.as_deref());
+        let rest = self.rest.get(member).and_then(|answer| answer.own(member));
+        let sql = self.probes.sql.get(member).and_then(|probe| {
+            let is_primary = !probe.field("server", "in_recovery").as_bool()?;
+            Some(RoleStatement {
+                source: Source::Sql,
+                at: probe.field("server", "now").as_f64(),
+                is_primary,
+                place: None,
+            })
+        });
+        let documents = [(Source::MemberKey, key), (Source::RestApi, rest)].into_iter();
+        documents.filter_map(|(source, it)| Some(RoleStatement::of_patroni(source, it?))).chain(sql).collect()
+    }
+}

@@ -1,0 +1,56 @@
+//! The output in a session that no reader has understood, so that the understood parts do not hide it.
+
+use std::collections::BTreeSet;
+
+use crate::input::bounds::MAX_PARTS;
+use crate::parse::forms::content::{Content, Passage};
+use crate::parse::forms::{log, psql_table, session};
+use crate::parse::grave;
+use crate::parse::wrapping::typed_command;
+
+const FORM: &str = "the output of a command";
+
+/// The output of each command, and each result of psql, that has none of the lines at which an understood part begins.
+pub(super) fn find(text: &str, understood: &BTreeSet<usize>) -> Vec<Passage> {
+    let lines: Vec<&str> = text.lines().collect();
+    let (mut found, mut index) = (Vec::new(), 0);
+    while index < lines.len() && found.len() < MAX_PARTS {
+        let (start, command) = (index, typed_command(lines[index].trim_start()));
+        index += 1;
+        let is_result = psql_table::is_record(lines[start])
+            || lines[start].starts_with(' ') && lines.get(index).is_some_and(|line| psql_table::is_underline(line));
+        if !is_result && command.is_none_or(|command| command.is_empty() || has_own_reader(command)) {
+            continue;
+        }
+        let goes_on = |line: &&&str| {
+            !line.trim().is_empty() && !line.starts_with("```") && typed_command(line.trim_start()).is_none()
+        };
+        index += lines[index..].iter().take_while(goes_on).count();
+        // A blank line separates the headers of an HTTP response from its body.
+        let last = if lines[start..index].iter().any(|line| session::is_status(line)) { index + 2 } else { index };
+        if index - start > 1
+            && understood.range(start + 1..=last).next().is_none()
+            && !shows_harmless_setting(&lines[start - usize::from(is_result && start > 0)..index])
+        {
+            let output = lines[start..index].join("\n");
+            if log::lines_in(&output, FORM).is_none() {
+                found.push(Passage { first_line: start + 1, form: FORM, content: Content::unknown(&output) });
+            }
+        }
+    }
+    found
+}
+
+/// Whether these lines are a `SHOW` command with a result that neither refuses writes nor gives up durability.
+fn shows_harmless_setting(lines: &[&str]) -> bool {
+    let ([command, name, _, value] | [command, name, _, value, _]) = lines else { return false };
+    command.to_lowercase().contains(&format!("show {}", name.trim().to_lowercase()))
+        && !grave::is_setting(&format!("{name}={value}"))
+}
+
+/// The readers of requests and of single keys take these commands together with their output, and mark no line.
+fn has_own_reader(command: &str) -> bool {
+    let reads_keys =
+        [" get ", " ls ", "zkCli"].iter().any(|word| command.contains(word)) && !command.contains("kubectl");
+    reads_keys || ["patronictl", "/switchover", "/failover", "--version"].iter().any(|word| command.contains(word))
+}

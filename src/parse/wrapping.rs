@@ -1,0 +1,55 @@
+//! Removes what saving or pasting has put around the output of a program, before any reader sees it. Each line keeps its number.
+
+use std::borrow::Cow;
+
+use crate::input::{RawFile, has_timed_lines};
+use crate::parse::encoding;
+use crate::parse::forms::{FileName, may_be_output};
+
+/// The file without a fence or a `cat` command around it, and with line feeds. A configuration stays as its program would read it.
+pub fn unwrapped(file: RawFile) -> RawFile {
+    let name = FileName::of(&file.name, file.named);
+    if !may_be_output(name) {
+        return file;
+    }
+    let decoded = encoding::utf16(&file.bytes).map(|decoded| decoded.text);
+    let Some(text) = decoded.as_deref().or_else(|| str::from_utf8(&file.bytes).ok()) else { return file };
+    let has_only_returns = !text.contains('\n') && text.contains('\r');
+    let text = if has_only_returns { Cow::Owned(text.replace('\r', "\n")) } else { Cow::Borrowed(text) };
+    let inner = content(text.trim_start_matches('\u{feff}'), name);
+    let is_changed = has_only_returns || decoded.is_some() && name.is_json();
+    match inner.or_else(|| is_changed.then(|| text.into_owned())) {
+        Some(text) => RawFile { bytes: text.into_bytes(), ..file },
+        None => file,
+    }
+}
+
+/// The command behind a shell prompt such as `$ `, `dba@pg1:~$ ` or `[root@pg1 ~]# `. It is empty if nothing was typed.
+pub fn typed_command(line: &str) -> Option<&str> {
+    const MAX_PROMPT_BYTES: usize = 100;
+    let sign = line.bytes().take(MAX_PROMPT_BYTES).position(|byte| matches!(byte, b'$' | b'#'))?;
+    let (prompt, command) = (&line[..sign], &line[sign + 1..]);
+    let is_prompt = line.starts_with('$') || prompt.split(' ').next()?.contains('@') && prompt.matches(' ').count() < 2;
+    (is_prompt && command.chars().next().is_none_or(char::is_whitespace)).then(|| command.trim())
+}
+
+/// `None` if nothing is around the content, or if the text has several parts.
+fn content(text: &str, name: FileName<'_>) -> Option<String> {
+    let is_frame = |line: &str| line.trim().is_empty() || line.starts_with("```") || typed_command(line) == Some("");
+    // Any other command, and one above a log, can show which member the output is from.
+    let prints_file = |line: &str| {
+        typed_command(line).is_some_and(|it| name.is_json() || it.starts_with("cat ") && !it.contains('|'))
+    };
+    let above: usize =
+        text.split_inclusive('\n').take_while(|line| is_frame(line) || prints_file(line)).map(str::len).sum();
+    let (above, rest) = text.split_at(above);
+    let is_log = !name.is_json() && !rest.starts_with(['{', '[']) && has_timed_lines(rest.as_bytes());
+    let names_member = above.lines().any(prints_file) && (is_log || !name.is_json() && above.contains('@'));
+    if above.trim().is_empty() || names_member {
+        return None;
+    }
+    let below: usize = rest.split_inclusive('\n').rev().take_while(|line| is_frame(line)).map(str::len).sum();
+    let inner = &rest[..rest.len() - below];
+    let is_one_part = !inner.lines().any(|line| line.starts_with("```") || typed_command(line).is_some());
+    is_one_part.then(|| "\n".repeat(above.lines().count()) + inner)
+}
