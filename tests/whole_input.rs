@@ -232,6 +232,7 @@ fn unknown_output_is_either_unrelated_or_not_understood() {
     let disk = "Filesystem  Size  Used Avail Use% Mounted on\n/dev/sdb     20G   20G     0 100% /data\n";
     let cases = [
         ("stats.csv", "# pxname,svname,status\nprimary,pg1,DOWN\n".to_owned(), 3),
+        ("INC-7.md", format!("```\n{disk}```\n"), 3),
         ("disk.txt", disk.to_owned(), 3),
         ("session.txt", format!("$ patronictl list\n{table}$ df -h\n{disk}"), 3),
         (
@@ -332,4 +333,21 @@ fn a_declared_restart_is_guarded_in_any_words() {
     let advice = |input| patrolint(&["check", "--json", "--rules", &rules.display().to_string(), input]).stdout;
     assert!(advice(HEALTHY).contains("\"bounce it\""));
     assert!(advice("fixtures/status/hazards").contains("pg1 would not start again; bounce it"));
+}
+
+#[test]
+fn an_application_that_is_locked_out_gets_no_all_clear() {
+    for (count, code) in [(1, 0), (8, 3)] {
+        let line = |second| {
+            format!(
+                "2026-12-26 19:02:2{second}.100 UTC [28{second}] FATAL:  no pg_hba.conf entry for host \"10.0.4.10\", user \"app\", database \"shop\", no encryption\n"
+            )
+        };
+        let root = folder("locked-out");
+        file(&root, ".gitignore", "*.log\n");
+        file(&root, "pg1-postgresql.log", (0..count).map(line).collect::<String>());
+        for command in ["status", "report", "diagnose"] {
+            patrolint(&[command, HEALTHY, &root.display().to_string()]).exits(code);
+        }
+    }
 }

@@ -3,11 +3,11 @@
 use std::cell::LazyCell;
 
 use crate::diagnosis::Diagnosis;
-use crate::diagnosis::Incident;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::session::Session;
 use crate::diagnosis::ticket::Ticket;
+use crate::diagnosis::{Action, Incident};
 use crate::evidence::Snapshot;
 use crate::evidence::log::unexplained;
 use crate::evidence::node::Given;
@@ -59,7 +59,7 @@ pub(super) fn beside_state<'a>(
             let root = explanation.chain.first();
             let message = root.map_or_else(|| subject(incident, explanation), |link| link.message.clone());
             ongoing.push(VoidedGuarantee {
-                guarantee: Guarantee::Health,
+                guarantee: if incident.action == Action::Write { Guarantee::Writes } else { Guarantee::Health },
                 member: root.and_then(|link| link.member.clone()),
                 code: root.map_or("in the logs", |link| &link.code).to_owned(),
                 message: message.trim_end_matches('.').to_owned(),

@@ -94,16 +94,6 @@ pub struct CheckedOptions {
 }
 
 impl CheckedOptions {
-    /// The input, ready to be judged as the user's settings state; findings in `baseline` are known, in place of those in the
-    /// settings' own.
-    ///
-    /// # Errors
-    ///
-    /// The user's or the environment's: an input, a rule page or the settings cannot be read or are wrong.
-    pub fn analysis(&self, baseline: Option<Baseline>) -> Result<Analysis, Failure> {
-        self.analysis_of(baseline, None)
-    }
-
     /// The findings that the files had at an earlier revision. What is new since then can be seen only in files.
     fn baseline_at(&self, revision: &str) -> Result<Baseline, Failure> {
         let paths = &self.input.paths;
@@ -139,6 +129,13 @@ impl CheckedOptions {
             &self.rules,
             Given { postgres: self.postgres.postgres_version, now: self.time.now, ..self.input.choice.given()? },
         )
+    }
+
+    /// The input as evidence of a running cluster. A `.gitignore` usually excludes logs, so it does not apply.
+    pub(super) fn evidence(&self, judge: &Judge) -> InputOptions {
+        let mut input = self.selected(judge, None);
+        input.selection.entries = Entries::All;
+        input
     }
 
     /// The input without what the settings leave out.
@@ -253,8 +250,7 @@ fn fleet(arguments: &Arguments) -> Result<Exit, Failure> {
     let mut judge = arguments.judge(arguments.baseline.as_deref().map(read_baseline).transpose()?)?;
     // What one cluster does not need of the settings, another one may.
     judge.found.settings.is_for_all = false;
-    let mut input = arguments.checked.selected(&judge, None);
-    input.selection.entries = Entries::All;
+    let input = arguments.checked.evidence(&judge);
     let job = Job {
         input: &input,
         analysis: &|snapshot| judge.analysis(snapshot),

@@ -279,12 +279,12 @@ impl InputOptions {
             let entries = if self.is_live() { Entries::All } else { self.selection.entries };
             let programs = Programs::default();
             let render = |job: &Job<'_>| programs.render(job);
-            let walked = if entries == Entries::OfRepository { self.paths.as_slice() } else { &[] };
+            let only_deployed = entries == Entries::OfRepository;
             let renderer: Option<Renderer<'_>> = self.selection.renders.then_some(&render);
             self.choice.assemble(
                 files,
                 &self.paths,
-                LoadOptions { whole_logs, walked, renderer, ..LoadOptions::default() },
+                LoadOptions { whole_logs, only_deployed, renderer, ..LoadOptions::default() },
             )?
         };
         let given = self.choice.given().unwrap_or_default();
@@ -517,13 +517,14 @@ impl ClusterChoice {
         if let Some(skipped @ [_, ..]) = files.iter().map(skipped).collect::<Option<Vec<_>>>().as_deref() {
             return Ok(Snapshot { skipped: skipped.to_vec(), ..Snapshot::default() });
         }
-        let mut snapshot =
-            Snapshot::load(files, LoadOptions { budget: self.budget(), wanted: self.scope.clone(), ..options })
-                .map_err(|SnapshotError::Nothing { help }| {
-                    let paths = paths.join(", ");
-                    Failure::new(format!("{paths}: no Patroni configuration, DCS dump or REST response found"))
-                        .with_help(help)
-                })?;
+        let mut snapshot = Snapshot::load(
+            files,
+            LoadOptions { budget: self.budget(), wanted: self.scope.clone(), walked: paths, ..options },
+        )
+        .map_err(|SnapshotError::Nothing { help }| {
+            let paths = paths.join(", ");
+            Failure::new(format!("{paths}: no Patroni configuration, DCS dump or REST response found")).with_help(help)
+        })?;
         self.options(Given::default()).select(&mut snapshot).inspect_err(|_| {
             // What they hide may be the cluster that was selected.
             snapshot.problems.iter().cloned().map(Failure::from).for_each(|problem| problem.print());

@@ -23,7 +23,7 @@ pub struct Arguments {
 /// Answers every question that needs no argument.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let judge = arguments.checked.judge(None)?;
-    let input = arguments.checked.selected(&judge, None);
+    let input = arguments.checked.evidence(&judge);
     let mut analysis = judge.analysis(input.load_with_logs()?);
     let diagnosis = analysis.take_diagnosis(judge.causes.as_ref(), &input.facts());
     let survey = Survey::new(analysis, diagnosis);

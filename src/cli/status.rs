@@ -62,7 +62,8 @@ impl Arguments {
     }
 
     fn answer(&self, checked: &CheckedOptions) -> Result<Answer, Failure> {
-        let analysis = checked.analysis(None)?;
+        let judge = checked.judge(None)?;
+        let analysis = judge.analysis(checked.evidence(&judge).load()?);
         self.output.need_whole(analysis.snapshot())?;
         let mut status = analysis.status().map_err(|error| checked.input.failure(error))?;
         checked.input.warn_if_only_configuration(analysis.snapshot());

@@ -7,7 +7,7 @@ use crate::diagnosis::primaries;
 use crate::evidence::key_changes::KeyChange;
 use crate::evidence::log::material::Place;
 use crate::model::dcs_key::RawValue;
-use crate::parse::forms::sql_rows_within;
+use crate::parse::forms::{is_own_output, sql_rows_within};
 use crate::parse::wrapping::typed_command;
 
 const MAX_NAMES: usize = 1_000;
@@ -98,8 +98,10 @@ fn is_sentence(line: &str) -> bool {
     !line.starts_with([' ', '\t']) && (MIN_WORDS <= words && 3 * all <= 4 * words || 2 * MIN_WORDS <= ideographs)
 }
 
-/// Whether somebody describes something in these files. The output of a command is no description, nor is a README beside other files.
+/// Whether somebody describes something in these files. The output of a command is no description, nor is a README or a saved report beside other files.
 pub(crate) fn has_description(lines: &[(Place, RawValue)], files: &[String]) -> bool {
+    let reports: BTreeSet<usize> =
+        lines.iter().filter(|(_, line)| is_own_output(&line.0)).map(|(place, _)| place.file).collect();
     let mut paragraphs = lines.chunk_by(|(one, _), (next, text)| {
         one.file == next.file && one.line + 1 == next.line && !text.0.starts_with("```")
     });
@@ -107,7 +109,8 @@ pub(crate) fn has_description(lines: &[(Place, RawValue)], files: &[String]) -> 
         let name = files[paragraph[0].0.file].rsplit('/').next().unwrap_or_default();
         let mut written =
             paragraph.iter().map(|(_, line)| line.0.as_str()).take_while(|line| typed_command(line).is_none());
-        !(files.len() > 1 && name.starts_with("README")) && written.any(|line| !is_yaml(line) && is_sentence(line))
+        !(files.len() > 1 && (name.starts_with("README") || reports.contains(&paragraph[0].0.file)))
+            && written.any(|line| !is_yaml(line) && is_sentence(line))
     })
 }
 

@@ -16,7 +16,6 @@ pub struct Registry {
 }
 
 /// A rule with its page.
-#[derive(Debug)]
 pub struct Rule {
     pub(super) code: Text,
     pub(super) slug: Text,
@@ -31,8 +30,14 @@ pub struct Rule {
     definition: OnceLock<Box<Definition>>,
 }
 
+/// Every report refers to all rules, whose pages would take megabytes.
+impl std::fmt::Debug for Rule {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str(&self.code)
+    }
+}
+
 /// A page that is ready to be evaluated.
-#[derive(Debug)]
 struct Definition {
     page: Page,
     function: Option<Function>,

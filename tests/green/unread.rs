@@ -51,12 +51,12 @@ fn a_log_of_damaged_data_beside_a_healthy_dump() {
     let line = |message: &str| format!("2026-01-02 03:04:06.678 UTC [41] {message}\n");
     file(&cluster.folder, "postgresql.log", line("LOG:  checkpoint starting: time"));
     cluster.run("predict switchover").exits(0);
-    for message in [
-        "WARNING:  page verification failed, calculated checksum 1 but expected 2",
-        "WARNING:  canceling wait for synchronous replication due to user request",
+    for (message, code) in [
+        ("WARNING:  page verification failed, calculated checksum 1 but expected 2", 3),
+        ("WARNING:  canceling wait for synchronous replication due to user request", 1),
     ] {
         file(&cluster.folder, "postgresql.log", line(message));
-        cluster.run("predict switchover").exits(3).says("postgresql.log: line 1");
+        cluster.run("predict switchover").exits(code).says("postgresql.log: line 1");
         let diagnosis = cluster.run("diagnose");
         assert_ne!(diagnosis.code, 0);
         diagnosis.says("postgresql.log");

@@ -5,9 +5,12 @@ use std::collections::HashSet;
 use crate::evidence::assemble::Assembly;
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::{ClusterSnapshot, Dcs};
+use crate::input::RawFile;
+use crate::input::bounds::MAX_SAMPLE_BYTES;
 use crate::input::has_timed_lines;
 use crate::input::offline::archive::is_archive;
 use crate::parse::encoding;
+use crate::parse::forms::{FileName, is_own_output, may_be_output};
 
 /// How the names of the programs begin on which a cluster depends.
 const PROGRAMS: [&str; 12] = [
@@ -25,11 +28,7 @@ const PROGRAMS: [&str; 12] = [
     "zookeeper",
 ];
 
-/// What a saved report, plan or baseline of patrolint contains.
-const OWN_OUTPUT: [&str; 5] = ["\nPTL", "\"PTL", "\"schema_version\"", "Checked: the ", "patrolint_state"];
-
-const UNKNOWN_OUTPUT: &str =
-    "it may be about the cluster, but patrolint cannot read this kind of output; check it yourself, then leave it out";
+const UNKNOWN_OUTPUT: &str = "it may be about the cluster, but patrolint cannot read this kind of output";
 const PACKED: &str = "it is an archive inside a directory; name it to have it read";
 
 impl Assembly {
@@ -62,6 +61,15 @@ impl Assembly {
     }
 }
 
+/// The start of what a program may have printed in a file. In documentation, that is the text between fences.
+pub(super) fn sample(file: &RawFile) -> Option<Vec<u8>> {
+    let (name, start) = (FileName::of(&file.name, file.named), &file.bytes[..file.bytes.len().min(MAX_SAMPLE_BYTES)]);
+    if name.is_documentation() && file.named {
+        return Some(String::from_utf8_lossy(start).split("```").skip(1).step_by(2).collect::<String>().into_bytes());
+    }
+    may_be_output(name).then(|| start.to_vec())
+}
+
 /// The scope, the members and their hosts, in lower case.
 fn names_of(cluster: &ClusterSnapshot) -> Vec<String> {
     let members = cluster.member_names();
@@ -77,11 +85,7 @@ fn may_be_related(path: &str, sample: &[u8], names: &HashSet<String>) -> bool {
         return is_archive(sample);
     }
     let is_configuration = path.split('/').rev().skip(1).any(|folder| folder == "etc") || text.starts_with("#!");
-    if is_configuration
-        || OWN_OUTPUT.iter().any(|mark| text.contains(mark))
-        || text.trim().is_empty()
-        || names.contains(text.trim())
-    {
+    if is_configuration || is_own_output(&text) || text.trim().is_empty() || names.contains(text.trim()) {
         return false;
     }
     let searched = format!("{} {text}", path.rsplit('/').next().unwrap_or(path)).to_lowercase();

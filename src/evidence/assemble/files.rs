@@ -3,16 +3,15 @@
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use tracing::debug;
 
-use crate::evidence::assemble::{Assembly, MAX_PROGRAM_BYTES};
+use crate::evidence::assemble::{Assembly, MAX_PROGRAM_BYTES, account};
 use crate::evidence::node_files::ConfigurationFile;
 use crate::evidence::{MANY, ReadFile, views};
 use crate::input::RawFile;
-use crate::input::bounds::MAX_SAMPLE_BYTES;
 use crate::parse::deployment::{directory, image};
 use crate::parse::environment;
 use crate::parse::forms::content::{Content, Document, Passage};
 use crate::parse::forms::problem::{DocumentError, Problem};
-use crate::parse::forms::{FileName, Vocabulary, identify, may_be_output};
+use crate::parse::forms::{FileName, Vocabulary, identify};
 use crate::parse::{pins, release_mentions};
 
 impl Assembly {
@@ -20,11 +19,7 @@ impl Assembly {
     pub(super) fn read_all(&mut self, files: Vec<RawFile>, vocabulary: Vocabulary<'_>) {
         const AT_ONCE_BYTES: usize = 1 << 20;
         const MAX_REFUSED: usize = 3;
-        let identify_one = |file: RawFile| {
-            let sample = may_be_output(FileName::of(&file.name, file.named))
-                .then(|| file.bytes[..file.bytes.len().min(MAX_SAMPLE_BYTES)].to_vec());
-            (sample, identify(file, vocabulary))
-        };
+        let identify_one = |file: RawFile| (account::sample(&file), identify(file, vocabulary));
         let (mut files, mut refused) = (files.into_iter(), Vec::new());
         while 0 < files.len() && refused.len() < MAX_REFUSED {
             let (mut some, mut bytes) = (Vec::new(), 0);

@@ -44,7 +44,7 @@ use crate::parse::forms::content::{
     Capture, LoggedText, MemberAnswer, Observation, Releases, ReleasesOf, Standby, Stat, View as ViewDocument,
 };
 use crate::parse::forms::problem::{DocumentError, Problem};
-use crate::parse::forms::{FileName, Vocabulary, identify};
+use crate::parse::forms::{FileName, Vocabulary};
 use crate::parse::json;
 use crate::parse::key_layout::ClusterName;
 use crate::parse::mail;
@@ -90,8 +90,10 @@ pub struct LoadOptions<'a> {
     pub wanted: Option<String>,
     /// With it, the logs are read from their first line on, and make [`Snapshot::material`]. Without it, only their ends are read.
     pub whole_logs: Option<WholeLogs>,
-    /// The folders in which projects are looked for. What a project does not deploy is left out.
+    /// The folders in which projects are looked for.
     pub walked: &'a [String],
+    /// Whether only that counts which the projects deploy, and not their tests, archives and saved output.
+    pub only_deployed: bool,
     /// What renders charts and overlays.
     pub renderer: Option<Renderer<'a>>,
 }
@@ -125,8 +127,8 @@ impl Snapshot {
     ///
     /// Those of [`Snapshot::assemble`].
     pub fn load(mut files: Vec<RawFile>, options: LoadOptions<'_>) -> Result<Self, SnapshotError> {
-        let LoadOptions { budget, wanted, whole_logs, walked, renderer } = options;
-        let projects = Projects::of(&files, walked);
+        let LoadOptions { budget, wanted, whole_logs, walked, only_deployed, renderer } = options;
+        let projects = Projects::of(&files, walked, only_deployed);
         projects.leave_out_tests(&mut files);
         let mut assembly = Assembly { budget, wanted, whole_logs, projects, ..Assembly::default() };
         let mut files = assembly.unpacked(files);
@@ -142,11 +144,11 @@ impl Snapshot {
         let [local, dynamic] =
             [schema::Document::Local, schema::Document::Dynamic].map(|document| names_below(document, &[]));
         let vocabulary = Vocabulary { local: &local, dynamic: &dynamic, common: &COMMON_NAMES };
-        // Of documentation in a folder, only a ticket is evidence, and only by itself or beside the state of a cluster.
-        let is_deferred = |file: &RawFile| !file.named && FileName::of(&file.name, false).is_ticket();
+        // Documentation in a folder is a ticket only by itself or beside the state of a cluster.
+        let is_deferred = |file: &RawFile| !file.named && FileName::of(&file.name, false).is_documentation();
         let (tickets, files): (Vec<RawFile>, Vec<RawFile>) = files.into_iter().partition(is_deferred);
         // A project explains itself, and what its pages show as an example is no cluster of anybody.
-        let is_project = files.iter().any(|file| !file.named && FileName::of(&file.name, false).is_documentation());
+        let is_project = tickets.iter().any(|file| !FileName::of(&file.name, false).is_ticket());
         files.iter().for_each(|file| assembly.note(file));
         let mut files = assembly.add_charts(files, vocabulary, renderer);
         assembly.add_evaluation(ansible::evaluate(&files), &mut files, vocabulary);
@@ -162,7 +164,7 @@ impl Snapshot {
             || assembly.views.iter().any(|(_, view)| view.member_names().next().is_some());
         for file in tickets {
             match has_nothing && !is_project || has_state && !assembly.projects.is_in_project(&file.name) {
-                true => assembly.take(identify(RawFile { named: true, ..file }, vocabulary), |_| false),
+                true => assembly.read_all(vec![RawFile { named: true, ..file }], vocabulary),
                 false => {
                     assembly.foreign += 1;
                     assembly.skip(file.name, "it is documentation; name it to have it read");
@@ -264,8 +266,10 @@ impl Assembly {
             mail::unwrapped(&file)
                 .map_or_else(|| vec![file], |parts| parts.into_iter().flat_map(offline::unpacked).collect())
         };
-        let files =
-            offline::archive::with_logs_unpacked(files.into_iter().flat_map(of_archive).flat_map(of_mail).collect());
+        let files = offline::archive::with_logs_unpacked(
+            files.into_iter().flat_map(of_archive).flat_map(of_mail).collect(),
+            |name| self.projects.is_of_ticket(name),
+        );
         files.into_iter().map(wrapping::unwrapped).collect()
     }
 

@@ -73,6 +73,7 @@ impl Assembly {
             cluster.probes.add(member.clone(), probe);
             if cluster.has_outdated_sql(&member) {
                 cluster.probes.sql.remove(&member);
+                cluster.probes.incomplete.retain(|it| it.file != file || it.member.as_ref() != Some(&member));
                 self.skip(
                     file.to_owned(),
                     format!("{member} has restarted or changed its role since it was collected"),

@@ -79,6 +79,8 @@ const SAVED: &str = "saved output in a project; name it to have it read";
 pub(super) struct Projects {
     /// The folders that the user named, as the names of their files begin.
     walked: HashSet<String>,
+    /// Whether the tests and the saved output of a project are left out.
+    only_deployed: bool,
     roots: HashSet<String>,
     /// Folders with one of the [`BUILD_FILES`].
     programs: HashSet<String>,
@@ -92,12 +94,12 @@ pub(super) struct Projects {
 
 impl Projects {
     /// Finds the projects at or below the `paths` that the user named.
-    pub fn of(files: &[RawFile], paths: &[String]) -> Self {
+    pub fn of(files: &[RawFile], paths: &[String], only_deployed: bool) -> Self {
         let as_prefix = |path: &String| match path.trim_end_matches('/') {
             "." => String::new(),
             folder => folder.strip_prefix("./").unwrap_or(folder).to_owned(),
         };
-        let mut projects = Self { walked: paths.iter().map(as_prefix).collect(), ..Self::default() };
+        let mut projects = Self { walked: paths.iter().map(as_prefix).collect(), only_deployed, ..Self::default() };
         let (mut described, mut with_tooling) = (HashSet::new(), HashSet::new());
         for file in files.iter().filter(|file| !file.named && !paths.is_empty()) {
             let (folder, name) = (directory(&file.name), FileName::of(&file.name, false).name);
@@ -113,7 +115,7 @@ impl Projects {
             projects.with_environments.extend(environments.map(|folder| directory(folder).to_owned()));
             projects
                 .whole_configurations
-                .extend(is_whole_configuration(&file.name, &file.bytes).then(|| file.name.clone()));
+                .extend((only_deployed && is_whole_configuration(&file.name, &file.bytes)).then(|| file.name.clone()));
         }
         projects.roots.extend(described.into_iter().filter(|folder| with_tooling.contains(folder.as_str())));
         projects
@@ -125,14 +127,19 @@ impl Projects {
             .is_some_and(|folders| !folders.iter().any(|folder| self.captures.contains(*folder)))
     }
 
+    /// Whether a file was found in a folder in which everything is evidence.
+    pub fn is_of_ticket(&self, path: &str) -> bool {
+        !self.only_deployed && !self.folders(path).is_empty() && !self.is_in_project(path)
+    }
+
     /// Whether a walk found the file at this path.
     pub fn is_walked(&self, path: &str) -> bool {
-        !self.folders(path).is_empty()
+        self.only_deployed && !self.folders(path).is_empty()
     }
 
     /// Empties the files of tests. If the tests alone start Patroni, their configuration is all that there is to check, and it stays.
     pub fn leave_out_tests(&self, files: &mut [RawFile]) {
-        if self.roots.is_empty() {
+        if !self.only_deployed || self.roots.is_empty() {
             return;
         }
         let kinds: Vec<Option<TestFile>> = files.iter().map(|file| self.test_file(file)).collect();
@@ -150,7 +157,9 @@ impl Projects {
             Ok(document) => (&document.name, is_output(&document.name, &document.content), is_dump(&document.content)),
             Err(error) => (&error.name, is_broken_output(error), false),
         };
-        let Some(folders) = is_output.then(|| self.folders_in_project(name)).flatten() else { return identified };
+        let Some(folders) = (self.only_deployed && is_output).then(|| self.folders_in_project(name)).flatten() else {
+            return identified;
+        };
         // A pipeline may write a dump beside the files to have them compared.
         if is_dump && folders.len() == 1 || folders.iter().any(|folder| self.captures.contains(*folder)) {
             return identified;

@@ -10,6 +10,7 @@ use crate::evidence::log::merging::{LogContext, Merged, Merger};
 use crate::evidence::log::options::LogOptions;
 use crate::evidence::log::sign::{self, Sign};
 use crate::evidence::log::timeline::{ClockNote, LogEvent, Timeline};
+use crate::evidence::log::unexplained::lasting_refusals;
 use crate::input::bounds::MAX_FILE_BYTES;
 use crate::parse::log::{LogLevel, Program, Stamp};
 
@@ -175,6 +176,11 @@ impl Material {
         self.errors.clear();
         self.unexplained.iter().for_each(|index| count(&mut self.errors, &self.timeline.events[*index]));
         self.unexplained.retain(|index| !is_harmless(*index));
+        let events = &self.timeline.events;
+        self.unexplained
+            .extend(lasting_refusals(events).into_iter().filter(|index| !is_in_incident(*index, &events[*index])));
+        self.unexplained.sort_unstable();
+        self.unexplained.dedup();
     }
 
     /// What had no room or could not be read, and the contradictions between the logs.

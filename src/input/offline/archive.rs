@@ -50,14 +50,17 @@ pub fn begins_capture(bytes: &[u8]) -> bool {
     is_tar(&head) && memchr::memmem::find(&head, b"\"patrolint_capture\"").is_some()
 }
 
-/// The same files with each compressed log replaced by its text. Other archives in a directory stay packed.
-pub fn with_logs_unpacked(files: Vec<RawFile>) -> Vec<RawFile> {
+/// The same files with each compressed log replaced by its text. Other archives stay packed unless they are wanted.
+pub fn with_logs_unpacked(files: Vec<RawFile>, is_wanted: impl Fn(&str) -> bool) -> Vec<RawFile> {
     let size = |files: &[RawFile]| files.iter().map(|file| file.bytes.len() as u64).sum::<u64>();
     let mut taken = size(&files);
     let unpack = |file: RawFile| {
         let head = decompressed_head(&file.bytes);
         let is_log = !is_tar(&head) && has_timed_lines(&head);
-        let Some(mut texts) = is_log.then(|| files_beside(&file.name, &file.bytes, taken)).flatten() else {
+        let Some(mut texts) = (is_log || is_archive(&file.bytes) && is_wanted(&file.name))
+            .then(|| files_beside(&file.name, &file.bytes, taken))
+            .flatten()
+        else {
             return vec![file];
         };
         // A log that reached a limit took time to unpack, too.

@@ -80,14 +80,23 @@ const EXTENSIONS: [(&str, &str); 19] = [
     ("tpl", "a template"),
 ];
 
+/// How the names of files begin that people write, and that have no telling extension.
+const WRITTEN_FILES: [&str; 8] =
+    ["Dockerfile", "Jenkinsfile", "LICENSE", "Makefile", "README", "Vagrantfile", "inventory", "requirements"];
+
 const ENVIRONMENT: &str = "a file of environment variables (give it with --env-file)";
 
 /// Whether a file can hold what a program printed. Configurations, source code and documentation do not.
 pub fn may_be_output(file: FileName<'_>) -> bool {
     let extension = file.name.rsplit_once('.').map(|(_, extension)| extension);
     let is_written = extension != Some("csv") && EXTENSIONS.iter().any(|(known, _)| extension == Some(*known));
-    let is_notice = file.name.starts_with("README") || file.name.starts_with("LICENSE");
-    !(is_written || is_notice || file.is_yaml() || file.is_template() || file.is_source_code() || file.is_old_copy())
+    let is_known = WRITTEN_FILES.iter().any(|start| file.name.starts_with(start));
+    !(is_written || is_known || file.is_yaml() || file.is_template() || file.is_source_code() || file.is_old_copy())
+}
+
+/// Whether a text is from a saved report, plan or baseline of patrolint.
+pub fn is_own_output(text: &str) -> bool {
+    ["\nPTL", "\"PTL", "\"schema_version\"", "Checked: the ", "patrolint_state"].iter().any(|mark| text.contains(mark))
 }
 
 /// The tool that a document belongs to, if its names show it.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::input::bounds::MAX_PARTS;
 use crate::parse::forms::content::{Content, Passage};
-use crate::parse::forms::{log, psql_table, session};
+use crate::parse::forms::{log, psql_table};
 use crate::parse::grave;
 use crate::parse::wrapping::typed_command;
 
@@ -27,7 +27,11 @@ pub(super) fn find(text: &str, understood: &BTreeSet<usize>) -> Vec<Passage> {
         };
         index += lines[index..].iter().take_while(goes_on).count();
         // A blank line separates the headers of an HTTP response from its body.
-        let last = if lines[start..index].iter().any(|line| session::is_status(line)) { index + 2 } else { index };
+        let last = if lines[start..index].iter().any(|line| line.trim_start_matches("< ").starts_with("HTTP/")) {
+            index + 2
+        } else {
+            index
+        };
         if index - start > 1
             && understood.range(start + 1..=last).next().is_none()
             && !shows_harmless_setting(&lines[start - usize::from(is_result && start > 0)..index])

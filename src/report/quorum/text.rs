@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::assessment::Answer;
+use crate::assessment::fault_tolerance::{Weakness, weakness};
 use crate::decision::quorum::QuorumReport;
+use crate::model::guarantee::Guarantee;
 use crate::report::caveats;
 use crate::report::document::{Block, Cell, Document};
 use crate::report::quorum::{advice, evidence, failures, members, picture, reasons, verdict, votes};
@@ -44,7 +46,10 @@ pub fn document(report: &QuorumReport<'_>, detail: Detail) -> Document<'static> 
         if detail != Detail::Full {
             members::add_table(report, &seats, &mut out);
         }
-        failures::add_table(report, is_healthy, detail, &mut out);
+        // The table would say that writes continue.
+        if !matches!(weakness(report), Some(Weakness::Failure(it)) if it.guarantee == Guarantee::Writes) {
+            failures::add_table(report, is_healthy, detail, &mut out);
+        }
         out.gap();
         out.fields("Switchover", &members::switchover(report, &seats));
         out.fields("Data loss", reasons::data_loss(report).as_slice());

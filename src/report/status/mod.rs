@@ -197,6 +197,11 @@ impl Status {
         self.problems.iter().find(|problem| problem.code == voided.code)
     }
 
+    /// Whether the state is known, so that another capture would not help, and other input may show a failure.
+    pub(super) fn has_unread_evidence(&self) -> bool {
+        self.is_firm() && (self.coverage.has(GapKind::UnknownOutput) || self.coverage.has(GapKind::Unexplained))
+    }
+
     /// A missing row can be the member that would take over.
     fn is_firm(&self) -> bool {
         self.has_state && !self.coverage.has(GapKind::CutShort)

@@ -136,6 +136,7 @@ fn add_lookup(status: &Status, out: &mut Document<'_>) {
             let (text, commands) = lookup(&dependency.missing);
             (sentence(&text), commands)
         }
+        _ if status.has_unread_evidence() => (words::READ_YOURSELF.to_owned(), Vec::new()),
         _ => (words::COLLECT.to_owned(), vec![words::COLLECT_COMMAND.to_owned()]),
     };
     out.field("What to do", text);

@@ -16,6 +16,8 @@ use crate::words::{losses, prediction};
 
 /// What to do if the input does not show enough.
 pub const COLLECT: &str = "Capture the full state on a member, and use that file as the input:";
+pub const READ_YOURSELF: &str =
+    "Check the input that was not understood yourself. If it shows no problem, leave it out.";
 pub const COLLECT_COMMAND: &str = "patrolint capture --sql -o capture.tar.zst";
 
 /// The cluster at the start of a sentence.
@@ -34,6 +36,9 @@ pub fn summary(status: &Status) -> String {
         }
         State::Unknown if status.coverage.has(GapKind::Conflict) => {
             "may be broken, because the inputs contradict each other".to_owned()
+        }
+        State::Unknown if status.has_unread_evidence() => {
+            "may be broken, because part of the input was not understood".to_owned()
         }
         State::Unknown => "cannot be fully checked, because facts are missing".to_owned(),
     };

@@ -76,6 +76,10 @@ fn of_missing_input(summary: &Summary<'_>) -> Option<ActionItem> {
         None if is_unknown => "The input does not show the full state of the cluster.".to_owned(),
         None => return None,
     };
-    let steps = vec![(words::COLLECT.to_owned(), Some(words::COLLECT_COMMAND.to_owned()))];
+    let steps = if summary.status.is_some_and(|status| status.has_unread_evidence()) {
+        vec![(words::READ_YOURSELF.to_owned(), None)]
+    } else {
+        vec![(words::COLLECT.to_owned(), Some(words::COLLECT_COMMAND.to_owned()))]
+    };
     Some(ActionItem { label: Tone::Open.of("Missing input"), problem, steps, chapter: "Findings" })
 }
