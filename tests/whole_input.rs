@@ -147,8 +147,13 @@ fn the_end_of_a_very_large_log_counts() {
 fn a_prompt_or_a_fence_does_not_hide_a_proxy() {
     let proxy = "listen primary\n  bind *:5000\n  option httpchk GET /primary\n  # systemctl reload haproxy\n  server pg1 127.0.0.1:28414 check port 28413\n";
     let status = |text: String| patrolint(&["status", HEALTHY, &file(&folder("pasted-proxy"), "haproxy.cfg", text)]);
-    for (above, below) in [("", ""), ("dba@lb1:~$ cat haproxy.cfg\n", "dba@lb1:~$ \n"), ("Our proxy:\n```\n", "```\n")]
-    {
+    for (above, below) in [
+        ("", ""),
+        ("From: a@example.org\nSubject: proxy\n\n", ""),
+        ("$ less haproxy.cfg\n", ""),
+        ("dba@lb1:~$ cat haproxy.cfg\n", "dba@lb1:~$ \n"),
+        ("Our proxy:\n```\n", "```\n"),
+    ] {
         let run = status(format!("{above}{proxy}{below}")).exits(1);
         assert!(run.stdout.contains("would not work after a failover"), "{}", run.stdout);
     }
@@ -233,6 +238,14 @@ fn unknown_output_is_either_unrelated_or_not_understood() {
     let cases = [
         ("stats.csv", "# pxname,svname,status\nprimary,pg1,DOWN\n".to_owned(), 3),
         ("INC-7.md", format!("```\n{disk}```\n"), 3),
+        ("haproxy.cfg", "garbage here\nlisten primary\n  server pg1 127.0.0.1:28414\n".to_owned(), 3),
+        (
+            "lb.log",
+            "2026-12-26 19:03:01 [WARNING]  (8) : Server primary/pg1 is DOWN, reason: Layer7 wrong status\n".to_owned(),
+            3,
+        ),
+        ("postgresql.conf", "default_transaction_read_only = on\n".to_owned(), 3),
+        ("report.md", patrolint(&["report", "--format", "markdown", HEALTHY]).stdout, 0),
         ("disk.txt", disk.to_owned(), 3),
         ("session.txt", format!("$ patronictl list\n{table}$ df -h\n{disk}"), 3),
         (
@@ -345,6 +358,11 @@ fn an_application_that_is_locked_out_gets_no_all_clear() {
         };
         let root = folder("locked-out");
         file(&root, ".gitignore", "*.log\n");
+        file(
+            &root,
+            "pg1-patroni.log",
+            "2026-12-26 19:02:25,101 INFO: no action. I am (pg1), the leader with the lock\n",
+        );
         file(&root, "pg1-postgresql.log", (0..count).map(line).collect::<String>());
         for command in ["status", "report", "diagnose"] {
             patrolint(&[command, HEALTHY, &root.display().to_string()]).exits(code);

@@ -43,7 +43,11 @@ pub fn is_setting_in_a_table(line: &str) -> bool {
     line.split('|').skip(1).any(is_setting)
 }
 
-/// The number of the first line with such a setting, if this is the file of `ALTER SYSTEM`, which overrides Patroni's parameters.
+/// The number of the first line with such a setting, if this is a configuration file of PostgreSQL.
 pub fn first_altered_setting(name: &str, text: &str) -> Option<usize> {
-    name.ends_with("postgresql.auto.conf").then(|| text.lines().position(is_setting))?.map(|index| index + 1)
+    let is_altered = name.ends_with("postgresql.auto.conf");
+    // Patroni writes its own parameters to the main file, and the rules check those.
+    let is_main = name.ends_with("postgresql.conf") || name.ends_with("postgresql.base.conf");
+    let counts = |line: &str| is_setting(line) && (is_altered || line.starts_with("default_transaction_read_only"));
+    (is_altered || is_main).then(|| text.lines().position(counts))?.map(|index| index + 1)
 }

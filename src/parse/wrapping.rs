@@ -6,7 +6,7 @@ use crate::input::{RawFile, has_timed_lines};
 use crate::parse::encoding;
 use crate::parse::forms::{FileName, may_be_output};
 
-/// The file without a fence or a `cat` command around it, and with line feeds. A configuration stays as its program would read it.
+/// The file without a mail header, a fence or a `cat` command around it, and with line feeds. A configuration stays as its program would read it.
 pub fn unwrapped(file: RawFile) -> RawFile {
     let name = FileName::of(&file.name, file.named);
     if !may_be_output(name) {
@@ -38,11 +38,16 @@ fn content(text: &str, name: FileName<'_>) -> Option<String> {
     let is_frame = |line: &str| line.trim().is_empty() || line.starts_with("```") || typed_command(line) == Some("");
     // Any other command, and one above a log, can show which member the output is from.
     let prints_file = |line: &str| {
-        typed_command(line).is_some_and(|it| name.is_json() || it.starts_with("cat ") && !it.contains('|'))
+        typed_command(line).is_some_and(|it| {
+            name.is_json()
+                || ["cat ", "less ", "more "].iter().any(|pager| it.trim_start_matches("sudo ").starts_with(pager))
+                    && !it.contains('|')
+        })
     };
+    let header = mail_header_length(text);
     let above: usize =
-        text.split_inclusive('\n').take_while(|line| is_frame(line) || prints_file(line)).map(str::len).sum();
-    let (above, rest) = text.split_at(above);
+        text[header..].split_inclusive('\n').take_while(|line| is_frame(line) || prints_file(line)).map(str::len).sum();
+    let (above, rest) = text.split_at(header + above);
     let is_log = !name.is_json() && !rest.starts_with(['{', '[']) && has_timed_lines(rest.as_bytes());
     let names_member = above.lines().any(prints_file) && (is_log || !name.is_json() && above.contains('@'));
     if above.trim().is_empty() || names_member {
@@ -52,4 +57,15 @@ fn content(text: &str, name: FileName<'_>) -> Option<String> {
     let inner = &rest[..rest.len() - below];
     let is_one_part = !inner.lines().any(|line| line.starts_with("```") || typed_command(line).is_some());
     is_one_part.then(|| "\n".repeat(above.lines().count()) + inner)
+}
+
+/// The length of a header that was copied from a mail program, or 0. `parse::mail` opens whole mails.
+fn mail_header_length(text: &str) -> usize {
+    const FIELDS: [&str; 6] = ["Cc: ", "Date: ", "From: ", "Sent: ", "Subject: ", "To: "];
+    let fields = text.split_inclusive('\n').take_while(|line| FIELDS.iter().any(|field| line.starts_with(field)));
+    let length = fields.map(str::len).sum();
+    // In a ticket, the subject is part of the description.
+    let is_ticket = text[length..].trim_start().starts_with(['+', '|', '$'])
+        || text[length..].trim_start().starts_with(char::is_uppercase);
+    if is_ticket { 0 } else { length }
 }

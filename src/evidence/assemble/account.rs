@@ -10,7 +10,7 @@ use crate::input::bounds::MAX_SAMPLE_BYTES;
 use crate::input::has_timed_lines;
 use crate::input::offline::archive::is_archive;
 use crate::parse::encoding;
-use crate::parse::forms::{FileName, is_own_output, may_be_output};
+use crate::parse::forms::{FileName, is_of_proxy, is_own_output, may_be_output};
 
 /// How the names of the programs begin on which a cluster depends.
 const PROGRAMS: [&str; 12] = [
@@ -65,7 +65,8 @@ impl Assembly {
 pub(super) fn sample(file: &RawFile) -> Option<Vec<u8>> {
     let (name, start) = (FileName::of(&file.name, file.named), &file.bytes[..file.bytes.len().min(MAX_SAMPLE_BYTES)]);
     if name.is_documentation() && file.named {
-        return Some(String::from_utf8_lossy(start).split("```").skip(1).step_by(2).collect::<String>().into_bytes());
+        let text = Some(String::from_utf8_lossy(start)).filter(|text| !is_own_output(text))?;
+        return Some(text.split("```").skip(1).step_by(2).collect::<String>().into_bytes());
     }
     may_be_output(name).then(|| start.to_vec())
 }
@@ -85,7 +86,11 @@ fn may_be_related(path: &str, sample: &[u8], names: &HashSet<String>) -> bool {
         return is_archive(sample);
     }
     let is_configuration = path.split('/').rev().skip(1).any(|folder| folder == "etc") || text.starts_with("#!");
-    if is_configuration || is_own_output(&text) || text.trim().is_empty() || names.contains(text.trim()) {
+    if is_configuration && !is_of_proxy(FileName::of(path, false))
+        || is_own_output(&text)
+        || text.trim().is_empty()
+        || names.contains(text.trim())
+    {
         return false;
     }
     let searched = format!("{} {text}", path.rsplit('/').next().unwrap_or(path)).to_lowercase();

@@ -10,7 +10,7 @@ use crate::evidence::log::merging::{LogContext, Merged, Merger};
 use crate::evidence::log::options::LogOptions;
 use crate::evidence::log::sign::{self, Sign};
 use crate::evidence::log::timeline::{ClockNote, LogEvent, Timeline};
-use crate::evidence::log::unexplained::lasting_refusals;
+use crate::evidence::log::unexplained::{lasting_refusals, warns_of_member};
 use crate::input::bounds::MAX_FILE_BYTES;
 use crate::parse::log::{LogLevel, Program, Stamp};
 
@@ -83,6 +83,8 @@ pub struct Material {
     pub(crate) is_from_kubernetes: bool,
     /// What could not be read.
     obstacles: Vec<CoverageGap>,
+    /// The members that other inputs name.
+    members: BTreeSet<String>,
     merger: Merger,
 }
 
@@ -143,6 +145,7 @@ impl Material {
     /// The same with what the other inputs show.
     pub(crate) fn finish_in(&mut self, context: LogContext) {
         let merger = std::mem::take(&mut self.merger);
+        self.members.extend(context.members.names.iter().cloned());
         self.dropped += merger.dropped;
         let has_window = context.options.since.is_some() || context.options.until.is_some();
         let Merged { timeline, reported, answers, is_window_empty } = merger.finish(&self.files, context);
@@ -171,7 +174,9 @@ impl Material {
         is_harmless: impl Fn(usize) -> bool,
     ) {
         let events = self.timeline.events.iter().enumerate();
-        let others = events.filter(|(index, event)| event.is_error() && !is_in_incident(*index, event));
+        let others = events.filter(|(index, event)| {
+            (event.is_error() || warns_of_member(event, &self.members)) && !is_in_incident(*index, event)
+        });
         self.unexplained = others.map(|(index, _)| index).collect();
         self.errors.clear();
         self.unexplained.iter().for_each(|index| count(&mut self.errors, &self.timeline.events[*index]));

@@ -1,6 +1,6 @@
 //! The errors in logs that nothing explains. A diagnosis that passes over them is no all-clear.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::log::timeline::LogEvent;
@@ -58,4 +58,10 @@ pub fn lasting_refusals(events: &[LogEvent]) -> Vec<usize> {
         MIN_COUNT <= count && is_new && end - last <= END_MICROS.max(3 * interval)
     });
     by_client.into_values().flatten().collect()
+}
+
+/// Whether an unknown program warns about a member, as a proxy does when it takes one out of service.
+pub(super) fn warns_of_member(event: &LogEvent, members: &BTreeSet<String>) -> bool {
+    let mut words = event.text.split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter));
+    event.level == Some(LogLevel::Warning) && event.program.is_none() && words.any(|word| members.contains(word))
 }

@@ -93,7 +93,7 @@ use crate::parse::tree::{Mapping, Node, Value, size_of_json};
 use crate::parse::{pasted, yaml};
 
 pub use crate::parse::forms::names::{FileName, Vocabulary};
-pub use crate::parse::forms::other_tools::{is_own_output, may_be_output};
+pub use crate::parse::forms::other_tools::{is_of_proxy, is_own_output, may_be_output};
 pub(crate) use crate::parse::forms::psql_table::rows_within as sql_rows_within;
 pub(crate) use crate::parse::forms::session::{command as prompted_command, host_in_prompt};
 pub use crate::parse::forms::unevaluated::is_whole_configuration;

@@ -86,12 +86,20 @@ const WRITTEN_FILES: [&str; 8] =
 
 const ENVIRONMENT: &str = "a file of environment variables (give it with --env-file)";
 
-/// Whether a file can hold what a program printed. Configurations, source code and documentation do not.
+/// Whether a file can hold what a program printed. Source code, documentation and most configurations do not.
 pub fn may_be_output(file: FileName<'_>) -> bool {
     let extension = file.name.rsplit_once('.').map(|(_, extension)| extension);
     let is_written = extension != Some("csv") && EXTENSIONS.iter().any(|(known, _)| extension == Some(*known));
+    let is_written = is_written && !is_of_proxy(file);
     let is_known = WRITTEN_FILES.iter().any(|start| file.name.starts_with(start));
     !(is_written || is_known || file.is_yaml() || file.is_template() || file.is_source_code() || file.is_old_copy())
+}
+
+/// Whether a file is named as the configuration of a proxy that patrolint reads, so that it must not be passed over.
+pub fn is_of_proxy(file: FileName<'_>) -> bool {
+    [("haproxy", ".cfg"), ("pgbouncer", ".ini")]
+        .iter()
+        .any(|(name, end)| file.name.contains(name) && file.name.ends_with(end))
 }
 
 /// Whether a text is from a saved report, plan or baseline of patrolint.
