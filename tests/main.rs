@@ -75,4 +75,5 @@ mod readings;
 #[path = "../examples/access.rs"]
 #[allow(dead_code, reason = "the example's own main is not called")]
 mod access_lines;
+mod history;
 mod whole_input;

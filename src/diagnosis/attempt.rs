@@ -47,6 +47,8 @@ pub struct Attempt<'m> {
     pub leader_went_on: bool,
     /// Whether a member has logged that it leads since the leader stepped down.
     pub is_settled: bool,
+    /// Whether the former leader has followed another member since, so that its next promotion is another change.
+    pub is_followed: bool,
     /// When the leader was last seen with its key after it had begun to step down.
     pub held_key_until: Option<Stamp>,
     /// The leader in a table that was pasted after the request.
@@ -155,6 +157,7 @@ impl<'m> Attempt<'m> {
                 let pause = last.and_then(|last| Some(entry.time?.seconds() - last.time?.seconds()));
                 let is_changing = !self.is_settled && pause.is_some_and(|seconds| seconds <= SAME_SECONDS);
                 match entry.sign {
+                    Sign::Promoted if self.is_followed && entry.node.as_deref() == self.leader() => false,
                     Sign::Promoted => self.last_promotion().is_none() || is_changing && self.has_failed_promotion(),
                     Sign::Released | Sign::WatchdogRequired => is_changing && entry.node.as_deref() != self.leader(),
                     _ => false,
@@ -258,6 +261,15 @@ impl<'m> Finder<'m> {
                 }
                 if let Some(last) = self.found.last_mut().filter(|_| entry.sign == Sign::Leads) {
                     last.is_settled |= last.progress() == Progress::Done;
+                }
+                if let Some(last) = self
+                    .found
+                    .last_mut()
+                    .filter(|last| entry.sign == Sign::Follows && entry.node.as_deref() == last.leader())
+                {
+                    let seconds =
+                        entry.time.zip(entry.until).map_or(0.0, |(first, last)| last.seconds() - first.seconds());
+                    last.is_followed |= last.progress() == Progress::Done && SAME_SECONDS < seconds;
                 }
                 let waiting = self.found.iter_mut().rev().take(MAX_WAITING);
                 for attempt in waiting.take_while(|it| it.progress() == Progress::Requested) {

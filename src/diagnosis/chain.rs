@@ -2,6 +2,7 @@
 
 use crate::decision::refusal::Refusal;
 use crate::diagnosis::Evidence;
+use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::parse::log::Stamp;
 
 /// What the cause pages add to an incident.
@@ -12,6 +13,10 @@ pub struct Explanation {
     pub chain: Vec<ChainLink>,
     /// Whether the input shows no end of it.
     pub is_ongoing: bool,
+    /// Whether the logs go on, but show neither that it lasts nor that it has ended.
+    pub(crate) is_unconfirmed: bool,
+    /// For how long no member accepted writes.
+    pub(crate) writes_down: Option<WritesDown>,
     /// Whether a leader was replaced because somebody stopped it, which is no failure.
     pub is_routine: bool,
     /// What it cost: downtime, data loss, split-brain, lost redundancy.
@@ -30,6 +35,14 @@ pub struct Explanation {
     pub(crate) refusal: Option<Box<Refusal>>,
     /// The leader in a list of members, where the logs end without one. The list can be older or newer than they are.
     pub(crate) listed_leader: Option<String>,
+}
+
+/// The bounds of an outage.
+#[derive(Clone, Copy, Debug, serde::Serialize)]
+pub(crate) struct WritesDown {
+    pub min_seconds: i64,
+    /// `None` if the logs show no end.
+    pub max_seconds: Option<i64>,
 }
 
 /// One cause or effect.
@@ -98,6 +111,13 @@ impl Explanation {
     /// Whether something is broken now.
     pub(crate) fn is_harming(&self) -> bool {
         self.is_ongoing && (self.chain.is_empty() || self.chain.iter().any(|link| !link.is_advisory))
+    }
+
+    /// The gap if it may still go on.
+    pub(crate) fn unconfirmed_end(&self) -> Option<CoverageGap> {
+        let code = &self.chain.first().filter(|_| self.is_unconfirmed)?.code;
+        let reason = format!("they do not show whether {code} has ended; add the PostgreSQL log of each standby");
+        Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
     }
 
     /// Whether the chain begins with a cause, and not with a symptom.

@@ -18,6 +18,9 @@ use crate::parse::log::Stamp;
 /// A race is over after so many seconds; what follows a promotion in this time belongs to it.
 const RACE_SECONDS: f64 = 30.0;
 
+/// A member that loses the race more often than this in a row shows that nobody wins it.
+const RACE_LOOPS: usize = 3;
+
 /// So long the leader key may be free while it changes in a paused cluster, in seconds.
 const PAUSED_SECONDS: f64 = 10.0;
 
@@ -39,6 +42,8 @@ pub fn incidents(material: &Material, attempts: &[Attempt<'_>], facts: &Facts<'_
         Some((it.time()?.seconds(), last))
     });
     let mut watch = Watch { events: &material.timeline.events, changes: changes.collect(), ..Watch::new(facts) };
+    let promotions = material.entries.iter().filter(|entry| entry.sign == Sign::Promoted);
+    watch.promotions = promotions.filter_map(|entry| entry.time).map(Stamp::seconds).collect();
     for entry in &material.entries {
         if !requested.contains(&std::ptr::from_ref(entry)) {
             watch.take(entry);
@@ -63,6 +68,8 @@ struct Watch<'m> {
     race: Vec<(Option<Cause>, &'m Entry)>,
     /// Why the watchdog of each node does not work.
     watchdogs: BTreeMap<&'m Option<String>, &'m Entry>,
+    /// The times of all logged promotions, in order.
+    promotions: Vec<f64>,
     promoted: Option<Stamp>,
     last_winner: Option<String>,
 }
@@ -78,6 +85,7 @@ impl<'m> Watch<'m> {
             loss: Vec::new(),
             race: Vec::new(),
             watchdogs: BTreeMap::new(),
+            promotions: Vec::new(),
             promoted: None,
             last_winner: None,
         }
@@ -251,14 +259,31 @@ impl<'m> Watch<'m> {
         let is_paused = self.race.iter().any(|(cause, _)| *cause == Some(Cause::Paused));
         let allowed = if is_paused { PAUSED_SECONDS } else { RACE_SECONDS };
         let is_over = begun.zip(entry.time).is_some_and(|(begun, now)| allowed < now.seconds() - begun.seconds());
-        match is_over {
+        // A race that has a winner is over after a loop or two.
+        let is_repeated = |line: &Entry| {
+            line.sign != Sign::NotReady
+                && self.events.get(line.event).is_some_and(|it| RACE_LOOPS < it.count)
+                && line
+                    .time
+                    .zip(line.until)
+                    .is_some_and(|(first, last)| PAUSED_SECONDS < last.seconds() - first.seconds())
+        };
+        match is_over || self.race.iter().any(|(_, line)| is_repeated(line)) {
             true => self.end_race(entry.time),
             false => self.race.clear(),
         }
         // The leader goes on, or another one leads for whom the log has no promotion.
-        if entry.sign == Sign::Leads {
+        if entry.sign == Sign::Leads || self.follows_unlogged_leader(entry) {
             self.end_loss();
         }
+    }
+
+    /// Whether a member that has seen the loss of the leader follows one whose promotion is not in the logs.
+    fn follows_unlogged_leader(&self, entry: &Entry) -> bool {
+        let Some(now) = entry.time.map(Stamp::seconds).filter(|_| entry.sign == Sign::Follows) else { return false };
+        let next = self.promotions.get(self.promotions.partition_point(|time| *time < now));
+        self.loss.last().is_some_and(|(_, line)| line.node == entry.node)
+            && next.is_none_or(|time| RACE_SECONDS / 2.0 < time - now)
     }
 
     /// Nobody has taken over.

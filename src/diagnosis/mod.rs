@@ -4,7 +4,7 @@
 //! joins a request with what the leader did and what the caller got; `leadership` finds lost leaders and races without a winner.
 //! `rules::causes` finds all other incidents, and the `chain` of each. `cause` goes from message to cause as Patroni's code does,
 //! and `refusal` asks the decision model where there is no such message.
-//! Absent: sentences (`report/words`), and any cause that the input does not prove.
+//! Absent: sentences (`words`), and any cause that the input does not prove.
 
 #![deny(clippy::disallowed_methods)]
 
@@ -13,6 +13,7 @@ pub mod cause;
 pub mod chain;
 pub(crate) mod disk_usage;
 pub mod facts;
+pub(crate) mod history;
 pub mod leadership;
 mod primaries;
 pub(crate) mod refusal;

@@ -102,6 +102,7 @@ pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {
     match incident.outcome {
         _ if explanation.listed_leader.is_some() => "FAILED",
         _ if explanation.is_ongoing => "ONGOING",
+        _ if explanation.is_unconfirmed => "UNDETERMINED",
         Outcome::Accepted if !incident.is_requested() && !explanation.is_routine => "UNPLANNED",
         Outcome::Accepted if !explanation.chain.is_empty() && !explanation.is_routine => "RECOVERED",
         Outcome::Accepted if incident.winner.is_some() => "DONE",
@@ -586,6 +587,9 @@ pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
     let is_change = incident.winner.is_some() || incident.gate.is_some() || incident.is_requested();
     match seen {
         Some(link) if !is_change && explanation.is_ongoing => state(link),
+        Some(link) if !is_change && explanation.is_unconfirmed => {
+            format!("{} The logs do not show whether this has ended.", state(link))
+        }
         Some(link) if !is_change => format!("{} This problem has since ended.", state(link)),
         Some(link) if link.is_ongoing && !is_race_first(incident) => {
             format!("{} {}", state(link), change(incident, explanation))

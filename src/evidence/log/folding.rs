@@ -86,7 +86,11 @@ fn goes_on(run: &Run, pause_before: i64, occurrence: Occurrence) -> bool {
         EventClass::State => {
             MIN_STALL_MICROS.max(2 * (last.micros() - first.micros()) / (run.count as i64 - 1) + SECOND)
         }
-        _ => PAUSE_MICROS,
+        // A failure that breaks its rhythm may have been repaired in between.
+        _ if run.count == 1 && (pause - pause_before).abs() <= pause_before / 10 => PAUSE_MICROS,
+        _ => {
+            (3 * (last.micros() - first.micros()) / (run.count as i64 - 1).max(1)).clamp(MIN_STALL_MICROS, PAUSE_MICROS)
+        }
     };
     pause <= longest && run.clock == occurrence.clock && first.offset_seconds() == now.offset_seconds()
 }

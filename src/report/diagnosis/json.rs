@@ -7,6 +7,7 @@ use serde::Serialize;
 use crate::decision::prediction::Gate;
 use crate::decision::refusal::Refusal;
 use crate::decision::refusal::blocker::Blocker;
+use crate::diagnosis::chain::WritesDown;
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation};
 use crate::diagnosis::{Evidence, Incident};
 use crate::evidence::key_changes::KeyChange;
@@ -140,6 +141,7 @@ struct IncidentDocument<'a> {
     ongoing: bool,
     chain: Vec<LinkDocument<'a>>,
     impact: &'a [String],
+    writes_down: Option<WritesDown>,
     fixes: Vec<AdviceDocument<'a>>,
     commands: &'a [String],
 }
@@ -330,6 +332,7 @@ fn incident_document<'a>(
         ongoing: explanation.is_ongoing,
         chain: explanation.chain.iter().map(link).collect(),
         impact: &explanation.impact,
+        writes_down: explanation.writes_down,
         fixes: explanation.fixes.iter().map(|it| AdviceDocument { text: &it.text, run: it.run.as_deref() }).collect(),
         commands: &explanation.commands,
     }

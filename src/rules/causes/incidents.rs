@@ -112,7 +112,9 @@ impl<'p> Maker<'_, 'p> {
             (incident.outcome, incident.winner) = (Outcome::Failed, None);
             explanation.impact.insert(0, "The logs show no member accepting writes.".to_owned());
         } else {
-            explanation.impact.splice(..0, downtime::impact(&incident, self.observations).filter(|_| has_stepped_down));
+            let (text, bounds) = downtime::impact(&incident, self.observations).filter(|_| has_stepped_down).unzip();
+            explanation.impact.splice(..0, text);
+            explanation.writes_down = bounds.flatten();
         }
         if !incident.is_requested() && incident.outcome == Outcome::Failed && !has_no_primary {
             let resumed = downtime::resumption(&incident, self.observations);
@@ -274,6 +276,7 @@ impl<'p> Maker<'_, 'p> {
         let is_ongoing = chain.iter().any(|(it, _)| it.is_ongoing());
         let links = chain.iter().take(MAX_LINKS).map(|(occurrence, strength)| self.link(occurrence, *strength));
         let mut explanation = Explanation { chain: links.collect(), is_ongoing, ..Explanation::default() };
+        explanation.is_unconfirmed = !is_ongoing && chain.iter().any(|(it, _)| it.is_failure() && it.is_unconfirmed);
         let has_root_cause = explanation.has_root_cause();
         for (occurrence, strength) in chain.iter().take(MAX_LINKS) {
             let (front, subject) = (&occurrence.page.front, &occurrence.subject);

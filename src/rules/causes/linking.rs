@@ -18,6 +18,9 @@ const DISORDER_MICROS: i64 = 5 * SECOND;
 /// What fails on a member this soon after something else there is taken to follow from it.
 const NEARBY_MICROS: i64 = 60 * SECOND;
 
+/// A page that allows this long before an effect describes a state, such as a setting that waits for a restart.
+const WAITING_SECONDS: i64 = 3600;
+
 /// So many nodes are looked at on each side of a time.
 const MAX_NEIGHBOURS: usize = 30;
 
@@ -90,10 +93,19 @@ struct Linker<'l, 'p> {
 
 impl Linker<'_, '_> {
     fn link(&mut self, cause: usize, effect: usize, strength: LinkStrength) {
-        if cause != effect && !self.causes[cause].contains_key(&effect) {
+        if cause != effect && !self.are_separate(cause, effect) && !self.causes[cause].contains_key(&effect) {
             let known = self.causes[effect].entry(cause).or_insert(strength);
             *known = strength.min(*known);
         }
+    }
+
+    /// Whether a healthy stretch lies between two nodes. Only a cause that has not ended, and can wait, acts across one.
+    fn are_separate(&self, cause: usize, effect: usize) -> bool {
+        let (own, other, occurrence) = (self.nodes[cause].period, self.nodes[effect].period, &self.occurrences[cause]);
+        let slug = self.occurrences.get(effect).map(|it| &it.page.front.slug);
+        let mut effects = occurrence.page.front.explains.iter().filter(|it| Some(&it.effect) == slug);
+        let can_wait = !occurrence.subject.is_ended && effects.any(|it| WAITING_SECONDS <= it.within_seconds());
+        self.observations.is_calm_between(other, own) || !can_wait && self.observations.is_calm_between(own, other)
     }
 
     fn link_declared(&mut self, cause: usize, pages: &CausePages) {

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use smol_str::{SmolStr, format_smolstr};
 
+use crate::diagnosis::history::History;
 use crate::diagnosis::ticket::{Ticket, setting_names};
 use crate::diagnosis::{Action, Diagnosis, Evidence, Incident, Outcome};
 use crate::evidence::log::timeline::{LogEvent, Place};
@@ -38,6 +39,7 @@ pub(super) struct Observation {
 /// The events of the timeline at their own indexes, and then the others.
 #[derive(Debug, Default)]
 pub(super) struct Observations {
+    pub history: History,
     pub all: Vec<Observation>,
     by_id: HashMap<SmolStr, Vec<usize>>,
     /// When each writer, and anybody, last logged.
@@ -103,10 +105,18 @@ impl Observations {
     ) -> Self {
         let (mut observations, events) = (Self::default(), &diagnosis.material.timeline.events);
         events.iter().for_each(|event| observations.add_logged(event));
+        observations.history = History::of(events);
         observations.add_gaps(events);
         diagnosis.incidents.iter().for_each(|incident| observations.add_episode(incident));
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
         cluster.into_iter().for_each(|cluster| observations.add_rows(cluster));
+        // A table or a dump shows better than a silent log whether a member is down.
+        if cluster
+            .and_then(|it| it.dcs.as_ref())
+            .is_none_or(|dcs| dcs.read_from.iter().all(|it| *it == ReadFrom::View(ViewKind::Log)))
+        {
+            observations.add_silent_members(events);
+        }
         let members = cluster.map(ClusterSnapshot::member_names).unwrap_or_default();
         let in_prose = ticket.in_prose.iter().map(|name| if name == "pg_hba" { "hba_file" } else { name });
         for parameter in in_prose.filter_map(|name| Parameter::definitions(name).last()) {
@@ -182,6 +192,14 @@ impl Observations {
             .map(|index| (*index, &self.all[*index].event))
     }
 
+    /// Whether the cluster was healthy for a while after one period and before another.
+    pub(super) fn is_calm_between(&self, earlier: Period, later: Period) -> bool {
+        earlier
+            .last
+            .zip(later.first)
+            .is_some_and(|(from, until)| self.history.is_calm_between(from.micros(), until.micros()))
+    }
+
     /// When a member last logged anything; for an unknown one, when anybody did.
     pub(super) fn last_logged(&self, member: Option<&str>) -> Option<i64> {
         self.last_logged.get(&member.map(str::to_owned)).copied()
@@ -206,6 +224,7 @@ impl Observations {
             );
         }
         ids.extend((!event.exceptions.is_empty() || !event.functions.is_empty()).then(|| "exception".into()));
+        ids.extend(is_burst(event).then(|| "burst".into()));
         if let Some(until) = event.until.map(Stamp::micros) {
             let raise = |last: &mut i64| *last = until.max(*last);
             for writer in [None, event.writer().map(str::to_owned)] {
@@ -276,6 +295,22 @@ impl Observations {
                 self.add("gap.patroni".into(), Some(member), Period { first: Some(first), last: Some(last) }, fields);
             (gap.event.place, gap.event.text, gap.has_line) =
                 (place, format!("(after this run of lines Patroni logged nothing for {seconds} s)"), true);
+        }
+    }
+
+    fn add_silent_members(&mut self, events: &[LogEvent]) {
+        let mut silent = std::mem::take(&mut self.history.silent_since);
+        for event in events.iter().filter(|event| event.program == Some(Program::Patroni)) {
+            let Some((member, last)) = event.writer().zip(event.until) else { continue };
+            if silent.get(member) != Some(&last.micros()) {
+                continue;
+            }
+            silent.remove(member);
+            let seconds = self.last_logged(None).map_or(0, |end| (end - last.micros()) / SECOND);
+            let period = Period { first: Some(last), last: Some(last) };
+            let gap = self.add("gap.member".into(), Some(member), period, [("seconds", Some(seconds.to_string()))]);
+            (gap.event.place, gap.event.text, gap.has_line) =
+                (event.place, "(Patroni's log ends with this run of lines)".to_owned(), true);
         }
     }
 
@@ -352,4 +387,10 @@ pub(super) fn state(row: &Node) -> Option<String> {
 
 fn yes_or_no(is_so: bool) -> String {
     if is_so { "yes" } else { "no" }.to_owned()
+}
+
+/// Whether an error is repeated as fast as an application retries. Monitoring probes are slower.
+fn is_burst(event: &LogEvent) -> bool {
+    let micros = event.time.zip(event.until).map(|(first, last)| last.micros() - first.micros());
+    event.is_error() && 5 <= event.count && micros.is_some_and(|micros| micros <= 2 * SECOND * (event.count as i64 - 1))
 }

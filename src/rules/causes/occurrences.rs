@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use crate::diagnosis::Action;
 use crate::evidence::log::timeline::LogEvent;
 use crate::model::message::catalogue::EventClass;
 use crate::parse::log::stamp::SECOND;
@@ -20,6 +21,9 @@ const SAME_LOOP_MICROS: i64 = 3 * SECOND;
 /// Excerpts of the logs of a client and its server show one failure if they are this close.
 const OTHER_SIDE_MICROS: i64 = 120 * SECOND;
 
+/// A standby that cannot stream tries again at least twice in this time.
+const RETRY_MICROS: i64 = 15 * SECOND;
+
 /// A page that matches.
 #[derive(Debug)]
 pub(super) struct Occurrence<'p> {
@@ -31,6 +35,8 @@ pub(super) struct Occurrence<'p> {
     pub members: BTreeSet<String>,
     pub ended_at: Option<Stamp>,
     pub is_harmless: bool,
+    /// Whether the logs go on, but can show neither that it lasts nor that it has ended.
+    pub is_unconfirmed: bool,
 }
 
 pub(super) fn find<'p>(pages: &'p CausePages, observations: &Observations, context: &Context) -> Vec<Occurrence<'p>> {
@@ -120,6 +126,7 @@ fn of_page<'p>(
                     members,
                     ended_at: None,
                     is_harmless: false,
+                    is_unconfirmed: false,
                 });
             }
         }
@@ -136,7 +143,16 @@ fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations
         .end(observations)
         .flatten()
         .is_some_and(|end| Some(end.micros()) < next.period.first.map(Stamp::micros));
-    !has_ended && (pause <= longest || !earlier.page.front.ends.is_empty() && earlier.page.front.quiet.is_none())
+    // A standby retries every few seconds, and Patroni in every loop. What happens once has no end to wait for.
+    let front = &earlier.page.front;
+    let is_prompt = front.incident.is_none()
+        || !front.ends.is_empty() && front.quiet.is_none_or(|it| it <= 60)
+        || earlier.is_about_streaming();
+    let is_interrupted =
+        is_prompt && RETRY_MICROS < pause && observations.is_calm_between(earlier.subject.period, next.period);
+    !has_ended
+        && !is_interrupted
+        && (pause <= longest || !earlier.page.front.ends.is_empty() && earlier.page.front.quiet.is_none())
 }
 
 impl Occurrence<'_> {
@@ -147,7 +163,7 @@ impl Occurrence<'_> {
 
     /// Whether it can end, and has not. A crash happens once.
     pub(super) fn is_ongoing(&self) -> bool {
-        self.is_failure() && !self.subject.is_ended
+        self.is_failure() && !self.subject.is_ended && !self.is_unconfirmed
     }
 
     fn conclude(&mut self, observations: &Observations, context: &Context) {
@@ -160,13 +176,48 @@ impl Occurrence<'_> {
             };
             period.last.filter(|last| last_logged.is_some_and(|end| quiet * SECOND <= end - last.micros()))
         };
-        let end = self.end(observations).or_else(|| self.page.front.quiet.and_then(went_on).map(Some));
+        let end = self
+            .end(observations)
+            .or_else(|| self.recovery(observations).map(Some))
+            .or_else(|| self.page.front.quiet.and_then(went_on).map(Some));
         (self.subject.is_ended, self.ended_at) = (end.is_some(), end.flatten());
+        self.is_unconfirmed = end.is_none() && self.lacks_witness(observations);
         let length =
             period.first.zip(self.ended_at.or(period.last)).map_or(0, |(first, last)| last.micros() - first.micros());
         self.subject.seconds = (length + SECOND / 2) / SECOND;
         self.is_harmless =
             self.page.front.harmless.as_ref().is_some_and(|harmless| context.holds(self.page, harmless, &self.subject));
+    }
+
+    fn is_about_streaming(&self) -> bool {
+        self.page.front.ends.iter().any(|name| matches!(name.as_str(), "streams" | "postgres.streaming_started"))
+    }
+
+    /// Its last line, if the history shows that the member has worked since.
+    fn recovery(&self, observations: &Observations) -> Option<Stamp> {
+        let (front, first, last) = (&self.page.front, self.subject.period.first?, self.subject.period.last?);
+        let interval = (last.micros() - first.micros()) / (self.subject.count as i64 - 1).max(1);
+        let healthy_since =
+            observations.history.healthy_after(self.subject.member.as_deref()?, last.micros() + interval)?;
+        // Healthy loops say nothing about replication, or about a setting that waits for a restart.
+        let is_about_start =
+            front.ends.iter().any(|name| matches!(name.as_str(), "starts" | "postgres.listening" | "postgres.ready"));
+        let was_down = first.micros() < healthy_since;
+        (was_down && (is_about_start || front.incident == Some(Action::Loop))).then_some(last)
+    }
+
+    /// Whether a replication failure was last seen some time ago, in a log that would not show the standby's recovery.
+    fn lacks_witness(&self, observations: &Observations) -> bool {
+        let is_of_standby = |index: &usize| {
+            let event = &observations.all[*index].event;
+            event.program == Some(Program::Postgres)
+                && self.subject.member.is_some()
+                && !event.has("postgres.sender_timeout")
+        };
+        let quiet_from = self.subject.period.last.map(|last| last.micros() + RETRY_MICROS / 2);
+        self.is_about_streaming()
+            && !self.observations.iter().any(is_of_standby)
+            && quiet_from.is_some_and(|from| observations.history.is_calm_between(from, i64::MAX))
     }
 
     /// Whether an event shows that it is over, and when.
@@ -193,7 +244,10 @@ impl Occurrence<'_> {
         // What all members suffer is over when the one that failed last works again.
         let is_of_another = last.program == Some(Program::Patroni)
             && last.member.as_ref().zip(event.member.as_ref()).is_some_and(|(one, other)| one != other);
-        let is_of_member = self.page.front.shared && !is_of_another
+        // The primary does not name the standby that timed out, so the next one that streams is taken for it.
+        let is_of_standby = last.has("postgres.sender_timeout") && event.has("postgres.streaming_started");
+        let is_of_member = is_of_standby
+            || self.page.front.shared && !is_of_another
             || self.subject.member.as_deref().zip(event.writer()).map_or(is_same_file, |(one, other)| one == other);
         let (Period { first: Some(first), last: Some(now) }, Some(until)) = (self.subject.period, event.until) else {
             return is_of_member && is_same_file && last.place < event.place && (last.count == 1 || event.count == 1);

@@ -179,7 +179,9 @@ impl CausePage {
 
     /// What is wrong with the page by itself: events that do not exist, and Jinja that does not compile.
     pub fn mistakes(&self) -> Vec<String> {
-        const NO_LINES: [&str; 10] = [
+        const NO_LINES: [&str; 12] = [
+            "burst",
+            "gap.member",
             "dcs.setting_changed",
             "ticket.mistake",
             "ticket.parameter",

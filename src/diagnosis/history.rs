@@ -1,0 +1,157 @@
+//! When each member, and the whole cluster, had healthy HA loops. It needs no cause page, and silence counts as unknown.
+
+use std::collections::BTreeMap;
+
+use crate::evidence::log::timeline::LogEvent;
+use crate::parse::log::Program;
+use crate::parse::log::stamp::SECOND;
+
+/// Patroni can report one or two healthy loops while PostgreSQL is failing.
+const MIN_LOOPS: i64 = 3;
+
+/// Patroni's default `loop_wait`.
+const DEFAULT_LOOP_MICROS: i64 = 10 * SECOND;
+
+/// Patroni's lowest `ttl`. The replicas follow a dead leader for about that long.
+const MIN_TTL_MICROS: i64 = 20 * SECOND;
+
+/// A time span, in microseconds since 1970.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Interval {
+    from: i64,
+    until: i64,
+}
+
+/// The healthy times in the logs of one cluster. Each list is sorted, and its intervals do not overlap.
+#[derive(Debug, Default)]
+pub(crate) struct History {
+    loop_micros: i64,
+    healthy: BTreeMap<String, Vec<Interval>>,
+    /// When every member whose log covers that time was healthy.
+    calm: Vec<Interval>,
+    /// The members whose log breaks off in healthy loops, at least `ttl` before that of another member ends, each with that time.
+    pub silent_since: BTreeMap<String, i64>,
+}
+
+/// What the Patroni log of one member shows.
+struct MemberLog<'e> {
+    extent: Interval,
+    /// The runs of healthy loops, each with its leader.
+    healthy: Vec<(Interval, Option<&'e str>)>,
+}
+
+impl History {
+    pub(crate) fn of(events: &[LogEvent]) -> Self {
+        let loop_micros = loop_length(events);
+        let logs = member_logs(events, loop_micros);
+        let healthy = logs.iter().map(|(name, log)| ((*name).to_owned(), log.healthy.iter().map(|it| it.0).collect()));
+        let end = logs.values().map(|log| log.extent.until).max().unwrap_or_default();
+        let breaks_off = |log: &MemberLog<'_>| {
+            ttl(loop_micros) <= end - log.extent.until
+                && log.healthy.last().is_some_and(|(run, _)| log.extent.until - run.until <= loop_micros)
+        };
+        let silent_since = logs
+            .iter()
+            .filter(|(_, log)| breaks_off(log))
+            .map(|(name, log)| ((*name).to_owned(), log.extent.until))
+            .collect();
+        Self { silent_since, loop_micros, healthy: healthy.collect(), calm: calm(&logs, loop_micros) }
+    }
+
+    /// Whether the cluster was healthy for several loops between two times.
+    pub(crate) fn is_calm_between(&self, from: i64, until: i64) -> bool {
+        self.first_within(&self.calm, Interval { from, until }).is_some()
+    }
+
+    /// The start of the first run in which a member has several healthy loops after this time. The run can have begun earlier.
+    pub(crate) fn healthy_after(&self, member: &str, from: i64) -> Option<i64> {
+        Some(self.first_within(self.healthy.get(member)?, Interval { from, until: i64::MAX })?.from)
+    }
+
+    fn first_within(&self, intervals: &[Interval], span: Interval) -> Option<Interval> {
+        let later = &intervals[intervals.partition_point(|it| it.until < span.from)..];
+        // Three loops have two pauses between them, and none takes exactly loop_wait.
+        let least = (MIN_LOOPS - 1) * self.loop_micros + SECOND;
+        let mut overlapping = later.iter().take_while(|it| it.from < span.until);
+        overlapping.find(|it| least <= it.until.min(span.until) - it.from.max(span.from)).copied()
+    }
+}
+
+/// The logs do not state it. By default it is three loops.
+fn ttl(loop_micros: i64) -> i64 {
+    MIN_TTL_MICROS.max(MIN_LOOPS * loop_micros)
+}
+
+fn interval(event: &LogEvent) -> Option<Interval> {
+    let from = event.time.filter(|_| !event.is_time_borrowed)?.micros();
+    Some(Interval { from, until: event.until.map_or(from, |time| time.micros().max(from)) })
+}
+
+fn is_healthy_loop(event: &LogEvent) -> bool {
+    matches!(event.id, Some("patroni.leads" | "patroni.leads_standby_cluster" | "patroni.follows"))
+}
+
+/// `loop_wait`, as the longest run of healthy loops shows it.
+fn loop_length(events: &[LogEvent]) -> i64 {
+    let longest = events.iter().filter(|it| is_healthy_loop(it) && it.count > 2).max_by_key(|it| it.count);
+    let measured = longest.and_then(|run| interval(run).map(|it| (it.until - it.from) / (run.count as i64 - 1)));
+    measured.map_or(DEFAULT_LOOP_MICROS, |micros| micros.max(SECOND))
+}
+
+fn member_logs(events: &[LogEvent], loop_micros: i64) -> BTreeMap<&str, MemberLog<'_>> {
+    let mut logs = BTreeMap::new();
+    for event in events.iter().filter(|event| event.program == Some(Program::Patroni)) {
+        let (Some(member), Some(run)) = (event.writer(), interval(event)) else { continue };
+        let log = logs.entry(member).or_insert(MemberLog { extent: run, healthy: Vec::new() });
+        log.extent.until = log.extent.until.max(run.until);
+        if !is_healthy_loop(event) {
+            continue;
+        }
+        let leader = if event.has("patroni.follows") { event.field("leader") } else { Some(member) };
+        match log.healthy.last_mut() {
+            Some((last, same))
+                if run.from <= last.until || *same == leader && run.from - last.until <= loop_micros * 3 / 2 =>
+            {
+                last.until = last.until.max(run.until);
+            }
+            _ => log.healthy.push((run, leader)),
+        }
+    }
+    logs
+}
+
+fn calm(logs: &BTreeMap<&str, MemberLog<'_>>, loop_micros: i64) -> Vec<Interval> {
+    // At each of these times, the number of logs and the number of healthy members change.
+    let mut changes: BTreeMap<i64, (i32, i32)> = BTreeMap::new();
+    let mut add = |span: Interval, logs: i32, healthy: i32| {
+        for (time, sign) in [(span.from, 1), (span.until.max(span.from), -1)] {
+            let change = changes.entry(time).or_default();
+            *change = (change.0 + sign * logs, change.1 + sign * healthy);
+        }
+    };
+    for (member, log) in logs {
+        add(log.extent, 1, 0);
+        for (index, &(mut run, leader)) in log.healthy.iter().enumerate() {
+            let loses_leader = log.healthy.get(index + 1).map_or(run.until < log.extent.until, |next| next.1 != leader);
+            match leader.and_then(|name| logs.get(name)) {
+                _ if leader == Some(member) => {}
+                Some(own) if loses_leader || own.extent.until + loop_micros < run.until => {
+                    run.until = run.until.min(own.extent.until)
+                }
+                None if loses_leader => run.until -= ttl(loop_micros),
+                _ => {}
+            }
+            add(run, 0, 1);
+        }
+    }
+    let (mut calm, mut since, mut counts) = (Vec::new(), None, (0, 0));
+    for (time, change) in changes {
+        counts = (counts.0 + change.0, counts.1 + change.1);
+        if 0 < counts.1 && counts.0 == counts.1 {
+            since.get_or_insert(time);
+        } else {
+            calm.extend(since.take().map(|from| Interval { from, until: time }));
+        }
+    }
+    calm
+}
