@@ -44,9 +44,11 @@ impl Survey {
     pub(crate) fn new(analysis: Analysis, mut diagnosis: diagnosis::Report) -> Self {
         diagnosis.has_timeline = true;
         let has_incidents = !diagnosis.diagnosis.incidents.is_empty();
+        let has_own_gaps =
+            diagnosis.coverage.has(GapKind::Unexplained) || !diagnosis.diagnosis.material.gaps().is_empty();
         Self {
             analysis: (!has_incidents || !analysis.snapshot().has_no_facts()).then_some(analysis),
-            diagnosis: (has_incidents || diagnosis.coverage.has(GapKind::Unexplained)).then_some(diagnosis),
+            diagnosis: (has_incidents || has_own_gaps).then_some(diagnosis),
         }
     }
 

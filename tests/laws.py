@@ -36,6 +36,7 @@ FORMATS = {
 GREEN = {'OK', 'GO', 'FAILOVER', 'LEADER STAYS', 'ACCEPTED'}
 RED = {'CRITICAL', 'NO-GO', 'UNSAFE', 'OUTAGE', 'REFUSED'}
 WORD = re.compile(r'\b(' + '|'.join([*GREEN, *RED, 'WARNING', 'UNDETERMINED']) + r')\b')
+GUARD = re.compile(r'do not [\w ]+ yet|before you [\w ]+, fix ')
 UNRELATED = {
     'web/access.log': '203.0.113.9 - - [23/Nov/2026:03:00:01 +0000] "GET /shop HTTP/1.1" 500 17\n' * 20,
     'web/package.json': '{"name": "storefront", "version": "1.0.0"}\n',
@@ -91,6 +92,8 @@ def formats_agree(trial, command, text, document):
     has_gap = not document.get('coverage', {}).get('is_complete')
     exits = [0] if word in GREEN else [1, 2] if word in RED else [0, 1, 2, 3] if word == 'WARNING' else [2, 3]
     states = [0] if word in GREEN else [2] if word in RED else [1, 3 if has_gap else 1] if word == 'WARNING' else [3]
+    if word == 'SKIPPED':
+        exits = [0]
     if text.returncode not in exits:
         yield f'{command} says {word} and exits with {text.returncode}'
     for form in ['markdown', 'html', *FORMATS[command]]:
@@ -99,9 +102,9 @@ def formats_agree(trial, command, text, document):
             yield f'{command} says {word} and exits with {text.returncode}, but with {result.returncode} as {form}'
         if form == 'prometheus' and int(re.search(r'(?m)^patrolint_state.* (\d)$', result.stdout)[1]) not in states:
             yield f'{command} says {word}, and its metric does not'
-        if form in ('markdown', 'html', 'sh') and command != 'check' and first_word(text.stdout):
-            if (shown := WORD.search(result.stdout)[1]) != first_word(text.stdout) and command != 'diagnose':
-                yield f'{command} says {word}, and {shown} as {form}'
+        has_word = form in ('markdown', 'html', 'sh') and command not in ('check', 'diagnose') and first_word(text.stdout)
+        if has_word and (shown := WORD.search(result.stdout)[1]) != word:
+            yield f'{command} says {word}, and {shown} as {form}'
 
 
 def agreement(trial):
@@ -181,7 +184,7 @@ def wording(trial):
     """Rewording every page changes no verdict, no guard and no match with a baseline."""
     def guarded(*arguments):
         findings = trial.json('check', *arguments).get('findings', [])
-        return sorted(finding['code'] for finding in findings if re.match(r'do not [\w ]+ yet|before you [\w ]+, fix ', finding['help'] or ''))
+        return sorted(finding['code'] for finding in findings if GUARD.match(finding['help'] or ''))
 
     rules, baseline = ['--rules', trial.options.reworded], trial.folder.with_name('baseline.json')
     yield from differences(trial.verdicts(), trial.verdicts(*rules), 'with other words')

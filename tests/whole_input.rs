@@ -246,6 +246,7 @@ fn unknown_output_is_either_unrelated_or_not_understood() {
         ),
         ("postgresql.conf", "default_transaction_read_only = on\n".to_owned(), 3),
         ("report.md", patrolint(&["report", "--format", "markdown", HEALTHY]).stdout, 0),
+        ("report.json", patrolint(&["report", "--json", HEALTHY]).stdout, 0),
         ("disk.txt", disk.to_owned(), 3),
         ("session.txt", format!("$ patronictl list\n{table}$ df -h\n{disk}"), 3),
         (

@@ -8,7 +8,7 @@ use crate::diagnosis::facts::Facts;
 use crate::diagnosis::refusal;
 use crate::diagnosis::session::Session;
 use crate::diagnosis::state::Symptom;
-use crate::diagnosis::ticket::{Ticket, has_description};
+use crate::diagnosis::ticket::{Ticket, has_description, has_prose_outside_readme};
 use crate::evidence::LoadOptions;
 use crate::evidence::WholeLogs;
 use crate::evidence::assumed::Assumed;
@@ -117,6 +117,7 @@ impl Analysis {
         let material = std::mem::take(&mut self.snapshot.material);
         let lines = std::mem::take(&mut self.snapshot.other_lines);
         let mut ticket = Ticket::of(&lines);
+        ticket.has_prose &= has_prose_outside_readme(&lines, &material.files);
         let is_described = has_description(&lines, &material.files);
         let session = Session::of(lines);
         let (snapshot, additions, registry) = (&self.snapshot, &self.snapshot.additions, self.registry());

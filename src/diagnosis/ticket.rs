@@ -114,6 +114,17 @@ pub(crate) fn has_description(lines: &[(Place, RawValue)], files: &[String]) -> 
     })
 }
 
+/// Whether there is a sentence, apart from those in a README that only describes the directory.
+pub(crate) fn has_prose_outside_readme(lines: &[(Place, RawValue)], files: &[String]) -> bool {
+    lines.chunk_by(|one, next| one.0.file == next.0.file).any(|lines| {
+        let is_readme =
+            files.len() > 1 && files[lines[0].0.file].rsplit('/').next().is_some_and(|name| name.starts_with("README"));
+        let mut texts = lines.iter().map(|(_, line)| line.0.as_str());
+        (!is_readme || texts.clone().any(|text| text.starts_with("```")))
+            && texts.any(|text| !is_yaml(text) && is_sentence(text))
+    })
+}
+
 fn is_about_wal_growth(sentence: &str) -> bool {
     const GROWTH: [&str; 8] =
         ["grow", "pile", "piling", "accumulat", "fill", "not deleted", "not removed", "not recycled"];

@@ -33,17 +33,17 @@ pub fn typed_command(line: &str) -> Option<&str> {
     (is_prompt && command.chars().next().is_none_or(char::is_whitespace)).then(|| command.trim())
 }
 
+/// Whether a line is a prompt with a command that prints a file unchanged.
+pub fn prints_file(line: &str) -> bool {
+    let command = typed_command(line).unwrap_or_default().trim_start_matches("sudo ");
+    ["cat ", "less ", "more "].iter().any(|pager| command.starts_with(pager)) && !command.contains('|')
+}
+
 /// `None` if nothing is around the content, or if the text has several parts.
 fn content(text: &str, name: FileName<'_>) -> Option<String> {
     let is_frame = |line: &str| line.trim().is_empty() || line.starts_with("```") || typed_command(line) == Some("");
     // Any other command, and one above a log, can show which member the output is from.
-    let prints_file = |line: &str| {
-        typed_command(line).is_some_and(|it| {
-            name.is_json()
-                || ["cat ", "less ", "more "].iter().any(|pager| it.trim_start_matches("sudo ").starts_with(pager))
-                    && !it.contains('|')
-        })
-    };
+    let prints_file = |line: &str| prints_file(line) || name.is_json() && typed_command(line).is_some();
     let header = mail_header_length(text);
     let above: usize =
         text[header..].split_inclusive('\n').take_while(|line| is_frame(line) || prints_file(line)).map(str::len).sum();

@@ -19,6 +19,7 @@ use crate::model::message::catalogue::EventClass;
 use crate::model::message::matcher::{KnownMessage, Writer};
 use crate::parse::encoding;
 use crate::parse::log::{self, Host, Line, Obstacles, Program};
+use crate::parse::wrapping::prints_file;
 
 /// The runs of one file, and those of all files, may take this much memory.
 pub(super) const MAX_RUNS_BYTES: usize = 48 << 20;
@@ -258,6 +259,11 @@ impl Reader {
     /// Keeps a line without a level for the readers of sessions and tables, and begins a new section at prose.
     fn take_other(&mut self, line: &Line, is_known: bool) {
         let text = line.text.trim();
+        // The command that printed a log can name its member, and does not make it a ticket.
+        if line.number == 1 && prints_file(text) {
+            self.heading = Some(cut(text));
+            return;
+        }
         let is_ellipsis = text.len() < 12 && (text.contains("...") || text.contains('…'));
         let is_marked = text.starts_with(['`', '$', '#', '|', '+', '='])
             || text.ends_with([':', '{'])

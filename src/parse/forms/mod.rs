@@ -267,7 +267,8 @@ pub fn identify(file: RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, D
     }
     let file = FileName::of(&name, named);
     let not_evaluated = |bytes: &[u8]| {
-        let key = unevaluated::setting(&name, bytes).filter(|_| !file.is_documentation())?;
+        let key = unevaluated::setting(&name, bytes)
+            .filter(|_| !file.is_documentation() && !is_own_output(&String::from_utf8_lossy(bytes)))?;
         Some(fail(Problem::NotEvaluated(key.to_owned()), true))
     };
     let templates = mustache::configurations(&name, &bytes, vocabulary);

@@ -104,7 +104,9 @@ pub fn is_of_proxy(file: FileName<'_>) -> bool {
 
 /// Whether a text is from a saved report, plan or baseline of patrolint.
 pub fn is_own_output(text: &str) -> bool {
-    ["\nPTL", "\"PTL", "\"schema_version\"", "Checked: the ", "patrolint_state"].iter().any(|mark| text.contains(mark))
+    let is_json = text.contains("\"schema_version\"")
+        && ["\"cluster\"", "\"findings\"", "\"incidents\""].iter().any(|it| text.contains(it));
+    is_json || ["\nPTL", "Checked: the ", "patrolint_state"].iter().any(|mark| text.contains(mark))
 }
 
 /// The tool that a document belongs to, if its names show it.

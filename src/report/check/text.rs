@@ -248,7 +248,7 @@ mod tests {
     use crate::report::terminal::Look;
     use crate::rules::Judgement;
     use crate::rules::finding::Cause;
-    use crate::rules::problem::{DescribedProblem, Outcome};
+    use crate::rules::problem::Outcome;
     use crate::rules::suppression::Suppressed;
 
     const CONFIGURATION: &str = "scope: demo\npostgresql:\n  synchronous_mode: quorum\n";

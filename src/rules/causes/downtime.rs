@@ -48,6 +48,10 @@ fn followed_successor(episode: &Incident, observations: &Observations) -> Option
         .filter_map(|event| event.time)
         .filter(|time| begun.micros() < time.micros())
         .min_by_key(|time| time.micros())?;
+    let mut promotions = observations.around("patroni.promoted", Some(begun)).filter_map(|(_, event)| event.time);
+    if promotions.any(|time| (begun.micros()..=first.micros()).contains(&time.micros())) {
+        return None;
+    }
     logged_resumption(episode, observations)
         .is_none_or(|own| first.micros() + PROMOTION_MICROS < own.micros())
         .then_some(first)
