@@ -370,3 +370,14 @@ fn an_application_that_is_locked_out_gets_no_all_clear() {
         }
     }
 }
+
+#[test]
+fn a_readme_and_a_script_do_not_hide_the_output_beside_them() {
+    let root = folder("ticket-with-script");
+    write(&root, "README.md", "# Case\n");
+    write(&root, "collect.sh", "patronictl list\n");
+    let status = || patrolint(&["status", HEALTHY, &root.display().to_string()]);
+    status().exits(0);
+    write(&root, "stats.csv", "# pxname,svname,status\nprimary,pg1,DOWN\n");
+    status().exits(3);
+}

@@ -43,7 +43,7 @@ impl Assembly {
         let lost_probes = self.snapshot.clusters.iter().flat_map(|cluster| &cluster.probes.incomplete);
         let lost_probes: HashSet<&String> = lost_probes.map(|probe| &probe.file).collect();
         unknown.retain(|(file, sample)| {
-            !lost_probes.contains(file) && !self.projects.is_in_project(file) && may_be_related(file, sample, &names)
+            !lost_probes.contains(file) && self.projects.can_be_evidence(file) && may_be_related(file, sample, &names)
         });
         let files: HashSet<&String> = unknown.iter().map(|(file, _)| file).collect();
         self.snapshot.skipped.retain(|file| !files.contains(&file.name));
