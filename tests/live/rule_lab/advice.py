@@ -13,7 +13,7 @@ from servers import binary, wait_for
 
 FINDING_SECONDS = 20
 WORD = r"(?:'[^']*'|[^\s,;'`)…])+"
-EDIT_CONFIG = rf'patronictl\s+(edit-config(?:\s+[^\s,;-]{WORD})?(?:\s+-[sp]\s+{WORD})+)'
+EDIT_CONFIG = rf'patronictl\s+(?:-c\s+{WORD}\s+)?(edit-config(?:\s+[^\s,;-]{WORD})?(?:\s+-[sp]\s+{WORD})+)'
 
 
 def check(scene, node, *arguments):
