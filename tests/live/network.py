@@ -49,6 +49,15 @@ class Host:
     def mend(self):
         run('ip', 'link', 'set', self.name, 'up')
 
+    def separate(self, other):
+        """Drops the packets between these two hosts without an error. Each sends them to a hardware address that nobody has."""
+        for source, target in ((self, other), (other, self)):
+            run('ip', '-n', source.name, 'neighbour', 'replace', target.address, 'lladdr', '02:00:00:00:00:00', 'dev', 'eth0')
+
+    def rejoin(self, other):
+        for source, target in ((self, other), (other, self)):
+            run('ip', '-n', source.name, 'neighbour', 'delete', target.address, 'dev', 'eth0')
+
 
 class Loopback:
     """This machine as a host that cannot be cut off."""

@@ -259,16 +259,19 @@ def respond(connection, status, body, *headers):
 
 class Etcd(Store):
     """A cluster of etcd with so many servers. `programs` is a folder with another etcd than the system's; `options` gives further
-    arguments for the server with a client URL."""
+    arguments for the server with a client URL. With `namespaces`, each server runs on one of these hosts of a `Network`."""
 
-    def __init__(self, servers, count=1, certificates=None, quota_bytes=None, host=HOST, programs=None, options=lambda url: []):
+    def __init__(self, servers, count=1, certificates=None, quota_bytes=None, host=HOST, programs=None, options=lambda url: [],
+                 namespaces=()):
         self.servers, self.certificates, self.programs = servers, certificates, programs or pathlib.Path()
         # Of etcdctl; and the further settings of Patroni.
         self.user, self.login = None, {}
         scheme = 'https' if certificates else 'http'
         names = [f'etcd{number}' for number in range(1, count + 1)]
-        self.endpoints = [f'{scheme}://{host}:{servers.free_port()}' for _ in names]
-        peers = [f'http://{host}:{servers.free_port()}' for _ in names]
+        self.namespaces = namespaces
+        addresses = [namespace.address for namespace in namespaces] or [host] * count
+        self.endpoints = [f'{scheme}://{address}:{servers.free_port()}' for address in addresses]
+        peers = [f'http://{address}:{servers.free_port()}' for address in addresses]
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=servers.folder, prefix='etcd-'))
         self.commands = []
         for name, endpoint, peer in zip(names, self.endpoints, peers):
@@ -294,7 +297,8 @@ class Etcd(Store):
 
     def start(self, number):
         log = self.folder / f'{number}.log'
-        self.processes[number] = self.servers.start(self.commands[number], log)
+        inside = self.namespaces[number].inside('root') if self.namespaces else ()
+        self.processes[number] = self.servers.start([*inside, *self.commands[number]], log)
 
     def stop(self, number):
         end(self.processes[number])

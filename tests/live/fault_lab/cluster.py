@@ -20,6 +20,8 @@ DISK = '1g'
 SETTINGS = {'ttl': 20, 'loop_wait': 2, 'retry_timeout': 5, 'maximum_lag_on_failover': 1 << 20,
             'postgresql': {'use_pg_rewind': True, 'use_slots': True, 'parameters': {'max_connections': 40, 'shared_buffers': '16MB'}}}
 HBA = ['local all all trust', 'host replication replicator all md5', 'host all all all md5']
+# With the defaults, a busy machine causes elections in etcd.
+ETCD_TIMEOUTS = ['--heartbeat-interval', 250, '--election-timeout', 2000]
 QUIET_LOOP = r'no action\. I am'
 
 
@@ -66,14 +68,18 @@ class Cluster:
     # The names of the programs that may stream from a healthy leader, beside the members.
     subscribers = frozenset()
 
-    def __init__(self, setup, members):
+    def __init__(self, setup, members, etcd_on_members=False):
         self.setup, self.servers = setup, Servers()
         self.environment, self.programs = environment(setup[0]), programs(setup)
         self.folder = self.servers.folder
         self.folder.chmod(0o755)
         self.network = Network(self.servers)
-        self.etcd = Etcd(self.servers, host=self.network.address)
-        self.members = [Member(self, f'pg{number + 1}') for number in range(members)]
+        hosts = [self.network.host() for _ in range(members)]
+        if etcd_on_members:
+            self.etcd = Etcd(self.servers, members, namespaces=hosts, options=lambda _: ETCD_TIMEOUTS)
+        else:
+            self.etcd = Etcd(self.servers, host=self.network.address)
+        self.members = [Member(self, f'pg{number}', host) for number, host in enumerate(hosts, 1)]
         self.primary, self.replica = self.members[0], self.members[-1]
         self.ctl_section, self.is_reusable = self.etcd.section, True
         self.forget()
@@ -206,8 +212,8 @@ class Cluster:
 class Member:
     """Patroni with its PostgreSQL. The logs are on another file system than the data."""
 
-    def __init__(self, cluster, name):
-        self.cluster, self.name, self.host = cluster, name, cluster.network.host()
+    def __init__(self, cluster, name, host):
+        self.cluster, self.name, self.host = cluster, name, host
         self.address, self.process, self.user, self.variables = self.host.address, None, 'postgres', {}
         self.disk, self.etc = self.make(cluster.folder / f'{name}-disk'), self.make(cluster.folder / f'{name}-etc')
         run('mount', '-t', 'tmpfs', '-o', f'size={DISK},mode=755,uid={owner()["user"]}', 'tmpfs', self.disk)
@@ -349,9 +355,11 @@ class Member:
     def kill(self):
         """Ends every process on its host, as a power cut does."""
         pids = subprocess.run(['ip', 'netns', 'pids', self.host.name], capture_output=True, text=True).stdout.split()
-        for pid in pids:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(int(pid), signal.SIGKILL)
+        # All are stopped first, so that no process logs the death of another.
+        for number in (signal.SIGSTOP, signal.SIGKILL):
+            for pid in pids:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(int(pid), number)
         if self.process:
             self.process.wait()
 
