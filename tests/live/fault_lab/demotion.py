@@ -2,13 +2,12 @@
 import os
 import signal
 
-from fault import MIDDLE, NEW, OLD, both, faults_of
+from fault import MIDDLE, NEW, OLD, faults_of
+from roots import CLUSTER, PRIMARY, REPLICA, Root
 from servers import SECRET
 
-fault = faults_of('demotion', member='primary')
+fault = faults_of('demotion')
 DEMOTED = r'(?i)demoted self|demoting self'
-DCS_IS_DOWN = both(r'etcd|DCS', r'refus|down|reach|answer|respond|timed? ?out|unavailable|not accessible|no route|lost|stopped')
-CRASH = r'crash|killed|signal 9|died|not running|stopped unexpectedly|went down'
 
 
 def has_healed(cluster):
@@ -18,7 +17,7 @@ def has_healed(cluster):
     return condition
 
 
-@fault(DCS_IS_DOWN, r'(start|restore|bring).*(etcd|DCS)', member=None)
+@fault(Root('PTD436', CLUSTER), r'(start|restore|bring).*(etcd|DCS)')
 def etcd_stopped(cluster):
     """etcd is stopped, so the primary cannot renew its lock and demotes itself."""
     cluster.send_etcd_log()
@@ -28,7 +27,7 @@ def etcd_stopped(cluster):
     cluster.etcd.start(0)
 
 
-@fault(DCS_IS_DOWN, None, member=None)
+@fault(Root('PTD423', CLUSTER), None)
 def etcd_frozen(cluster):
     """etcd does not answer for longer than retry_timeout, so the primary demotes itself until etcd is back."""
     cluster.send_etcd_log()
@@ -39,7 +38,7 @@ def etcd_frozen(cluster):
     yield has_healed(cluster)
 
 
-@fault(r'quota|space exceeded|NOSPACE|etcd.*full', r'compact|defrag|quota|alarm', member=None, fresh=True, setup=NEW)
+@fault(Root('PTD430', CLUSTER), r'compact|defrag|quota|alarm', fresh=True, setup=NEW)
 def etcd_quota_exceeded(cluster):
     """etcd reaches its space quota and refuses writes, so the members cannot update their keys."""
     etcd = cluster.etcd
@@ -58,7 +57,7 @@ def etcd_quota_exceeded(cluster):
         etcd.checked(*command.split())
 
 
-@fault(both(r'etcd|DCS', r'authenticat|user ?name|credential|password'), r'username|password|credential', member=None, setup=MIDDLE)
+@fault([Root('PTD318', PRIMARY), Root('PTD318', REPLICA)], r'username|password|credential', setup=MIDDLE)
 def etcd_authentication_turned_on(cluster):
     """Authentication is turned on in etcd, and Patroni has no user name for it."""
     for command in (f'user add root:{SECRET}', 'user grant-role root root', 'auth enable'):
@@ -71,7 +70,7 @@ def etcd_authentication_turned_on(cluster):
         member.restart()
 
 
-@fault(DCS_IS_DOWN, r'network|firewall|route|connection|reach')
+@fault(Root('PTD427', PRIMARY), r'network|firewall|route|connection|reach')
 def primary_cut_off(cluster):
     """The primary loses its network, demotes itself, and the replica is promoted."""
     cluster.primary.host.cut()
@@ -79,7 +78,7 @@ def primary_cut_off(cluster):
     cluster.primary.host.mend()
 
 
-@fault(DCS_IS_DOWN, None, setup=NEW)
+@fault(Root('PTD311', PRIMARY), None, setup=NEW)
 def primary_loses_etcd_briefly(cluster):
     """A firewall keeps the primary from etcd until it has demoted itself."""
     cluster.primary.route('add', cluster.network.address)
@@ -88,7 +87,7 @@ def primary_loses_etcd_briefly(cluster):
     yield has_healed(cluster)
 
 
-@fault(r'stall|frozen|froze|logged nothing|silent|hung|paused|suspend|did not run', None)
+@fault(Root('PTD403', PRIMARY), None)
 def patroni_frozen(cluster):
     """The primary's Patroni is frozen for longer than ttl, so its lock expires and the replica is promoted."""
     cluster.primary.process.send_signal(signal.SIGSTOP)
@@ -97,7 +96,7 @@ def patroni_frozen(cluster):
     yield has_healed(cluster)
 
 
-@fault(CRASH, None)
+@fault(Root('PTD102', PRIMARY), None)
 def postmaster_killed(cluster):
     """The primary's postmaster is killed, and Patroni starts it again in place."""
     os.kill(cluster.primary.postmaster(), signal.SIGKILL)
@@ -105,7 +104,7 @@ def postmaster_killed(cluster):
     yield has_healed(cluster)
 
 
-@fault(rf'{CRASH}|start_timeout', None, setup=OLD)
+@fault(Root('PTD102', PRIMARY), None, setup=OLD)
 def crash_with_start_timeout_zero(cluster):
     """The primary's postmaster is killed, and master_start_timeout is 0, so Patroni fails over at once."""
     cluster.set({'master_start_timeout': 0})
@@ -114,14 +113,15 @@ def crash_with_start_timeout_zero(cluster):
     yield has_healed(cluster)
 
 
-@fault(r'shutdown request|shut down|stopped|pg_ctl', None)
+@fault(Root('PTD137', PRIMARY), None)
 def postgresql_stopped_by_hand(cluster):
     """Somebody runs pg_ctl stop on the primary, and Patroni starts it again."""
     cluster.primary.tool('pg_ctl', 'stop', '-D', cluster.primary.data)
     yield has_healed(cluster)
 
 
-@fault(rf'{CRASH}|logs? (end|stop)|logged nothing|silent|is down|went down|disappear', r'start|bring.*back')
+# The ticket ends before the host is back, so no crash recovery shows how its processes ended (PTD405).
+@fault(Root('PTD404', PRIMARY), r'start|bring.*back')
 def primary_host_dies(cluster):
     """All processes on the primary's host die, and the replica is promoted when the lock expires."""
     cluster.primary.kill()

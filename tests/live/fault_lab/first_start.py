@@ -2,10 +2,11 @@
 import shutil
 
 from cluster import HBA
-from fault import MIDDLE, NEW, OLD, PORT_IN_USE, both, faults_of
+from fault import MIDDLE, NEW, OLD, faults_of
+from roots import PRIMARY, Root
 from servers import SECRET, end
 
-fault = faults_of('first-start', member='primary', fresh=True, members=1)
+fault = faults_of('first-start', fresh=True, members=1)
 
 
 def misconfigured(cluster, changes, symptom=None, times=1):
@@ -40,7 +41,7 @@ PathFinder.find_spec = lambda name, *rest: None if name in {modules} else find(n
     member.start()
 
 
-@fault(r'yaml|syntax|cannot (be )?(parse|read)|\btab\b', r'correct|fix|indent|\btab|edit')
+@fault(Root('PTD347', PRIMARY), r'correct|fix|indent|\btab|edit')
 def yaml_with_a_tab(cluster):
     """A line of patroni.yml is indented with a tab, so Patroni exits."""
     member = cluster.primary
@@ -51,19 +52,19 @@ def yaml_with_a_tab(cluster):
     member.start()
 
 
-@fault(both(r'etcd|DCS', r'refus|listen'), r'start etcd|address|port|hosts|listen')
+@fault(Root('PTD310', PRIMARY, '2397'), r'start etcd|address|port|hosts|listen')
 def etcd_wrong_port(cluster):
     """etcd3.hosts names a port on which nothing listens."""
     yield from misconfigured(cluster, {'etcd3.hosts': [f'{cluster.network.address}:2397']}, 'waiting on etcd')
 
 
-@fault(r'resolv|DNS|unknown host|name or service', r'DNS|resolv|hosts|name')
+@fault(Root('PTD312', PRIMARY, 'etcd.invalid'), r'DNS|resolv|hosts|name')
 def etcd_unknown_name(cluster):
     """The host name in etcd3.hosts does not resolve."""
     yield from misconfigured(cluster, {'etcd3.hosts': ['etcd.invalid:2379']}, 'waiting on etcd')
 
 
-@fault(r'v2|version 2', r'etcd3')
+@fault(Root('PTD313', PRIMARY), r'etcd3')
 def etcd_api_v2_is_off(cluster):
     """patroni.yml has the section etcd, but the server offers only the API v3."""
     etcd = cluster.etcd
@@ -74,13 +75,13 @@ def etcd_api_v2_is_off(cluster):
     yield from misconfigured(cluster, {'etcd3': None, 'etcd': {'hosts': etcd.hosts}}, 'waiting on etcd')
 
 
-@fault(r'TLS|SSL|https', r'protocol|http')
+@fault(Root('PTD317', PRIMARY), r'protocol|http')
 def etcd_without_tls(cluster):
     """etcd3.protocol is https, but etcd speaks plain HTTP."""
     yield from misconfigured(cluster, {'etcd3.protocol': 'https'}, 'waiting on etcd')
 
 
-@fault(both(r'etcd|DCS', r'password|authenticat|credential'), r'password|credential')
+@fault(Root('PTD318', PRIMARY), r'password|credential')
 def etcd_wrong_password(cluster):
     """etcd3.password is wrong."""
     member, etcd = cluster.primary, cluster.etcd
@@ -94,7 +95,7 @@ def etcd_wrong_password(cluster):
     member.start()
 
 
-@fault(both(r'REST|8008|restapi', PORT_IN_USE), r'stop|port|restapi\.listen')
+@fault(Root('PTD340', PRIMARY), r'stop|port|restapi\.listen')
 def rest_port_in_use(cluster):
     """Another program listens on the port of the REST API."""
     member = cluster.primary
@@ -105,19 +106,19 @@ def rest_port_in_use(cluster):
     member.start()
 
 
-@fault(r'cannot assign|not (an|a local) address|(does not|doesn.t) (have|belong|own)|no (such |network )?interface', r'listen')
+@fault(Root('PTD341', PRIMARY), r'listen')
 def rest_foreign_address(cluster):
     """restapi.listen names an address that the host does not have."""
     yield from misconfigured(cluster, {'restapi.listen': f'{cluster.network.prefix}.99:8008'})
 
 
-@fault(r'bin_dir|(pg_ctl|initdb|postgres|programs?|binar).*(not found|missing|not exist|no such)|cannot (find|run)', r'bin_dir|install')
+@fault(Root('PTD353', PRIMARY), r'bin_dir|install')
 def wrong_bin_dir(cluster):
     """postgresql.bin_dir names a folder that does not exist."""
     yield from misconfigured(cluster, {'postgresql.bin_dir': '/usr/pgsql-15/bin'})
 
 
-@fault(r'permission|not writable|cannot (write|create)', r'chown|owner|permission|writable')
+@fault(Root('PTD370', PRIMARY), r'chown|owner|permission|writable')
 def data_dir_belongs_to_root(cluster):
     """The parent of the data directory belongs to root."""
     member = cluster.primary
@@ -128,7 +129,7 @@ def data_dir_belongs_to_root(cluster):
     start_over(cluster)
 
 
-@fault(r'not empty|lost\+found', r'empty|subdirectory|remove|move|data_dir')
+@fault(Root('PTD373', PRIMARY), r'empty|subdirectory|remove|move|data_dir')
 def data_dir_not_empty(cluster):
     """The data directory contains lost+found, because it is the root of a file system."""
     member = cluster.primary
@@ -139,19 +140,19 @@ def data_dir_not_empty(cluster):
     start_over(cluster)
 
 
-@fault(r'locale', r'locale')
+@fault(Root('PTD372', PRIMARY), r'locale')
 def initdb_unknown_locale(cluster):
     """bootstrap.initdb names a locale that is not installed."""
     yield from misconfigured(cluster, {'bootstrap.initdb': [{'locale': 'nb_NO.UTF-8'}]})
 
 
-@fault(r'data-checksumms|(unknown|unrecognized|invalid) option|not know.*option', r'initdb|option')
+@fault(Root('PTD374', PRIMARY, 'data-checksumms'), r'initdb|option')
 def initdb_unknown_option(cluster):
     """An option in bootstrap.initdb is misspelled."""
     yield from misconfigured(cluster, {'bootstrap.initdb': ['data-checksumms']})
 
 
-@fault(r'\broot\b', r'user|postgres')
+@fault(Root('PTD371', PRIMARY), r'user|postgres')
 def patroni_runs_as_root(cluster):
     """Patroni is started as root, and initdb refuses that."""
     member = cluster.primary
@@ -164,32 +165,33 @@ def patroni_runs_as_root(cluster):
     start_over(cluster)
 
 
-@fault(r'post_(bootstrap|init)|create-users', r'script|post_(bootstrap|init)')
+@fault(Root('PTD375', PRIMARY), r'script|post_(bootstrap|init)')
 def post_bootstrap_fails(cluster):
     """The post_bootstrap script exits with an error, so Patroni cancels the bootstrap."""
     script = cluster.primary.script('create-users.sh', 'echo "create-users.sh: users.sql is missing" >&2; exit 1')
     yield from misconfigured(cluster, {'bootstrap.post_bootstrap': script})
 
 
-@fault(r'psycopg', r'install.*psycopg')
+@fault(Root('PTD346', PRIMARY), r'install.*psycopg')
 def psycopg_missing(cluster):
     """The Python module psycopg2 is not installed."""
     yield from without_modules(cluster, 'psycopg2', 'psycopg')
 
 
-@fault(both(r'etcd|DCS', r'module|package|library|import|install'), r'install', setup=MIDDLE)
+@fault(Root('PTD344', PRIMARY), r'install', setup=MIDDLE)
 def etcd_module_missing(cluster):
     """The Python module for etcd is not installed."""
     yield from without_modules(cluster, 'etcd')
 
 
-@fault(r'socket|lock file', r'unix_socket_directories|create|mkdir')
+# This release of Patroni tries to create the folder, and exits before PostgreSQL starts.
+@fault(Root('PTD351', PRIMARY, '/run/pgsql'), r'unix_socket_directories|create|mkdir')
 def socket_folder_missing(cluster):
     """The folder in unix_socket_directories does not exist."""
     yield from misconfigured(cluster, {'postgresql.parameters.unix_socket_directories': '/run/pgsql'})
 
 
-@fault(r'initialize|already (been )?(initialized|bootstrapped)|earlier cluster|old cluster', r'patronictl.*remove', member=None)
+@fault(Root('PTD508', PRIMARY), r'patronictl.*remove')
 def stale_initialize_key(cluster):
     """The DCS still has the initialize key of a cluster whose data is gone, so nobody bootstraps."""
     cluster.etcd.put('/service/demo/initialize', '7301234567890123456')
@@ -198,13 +200,13 @@ def stale_initialize_key(cluster):
     cluster.etcd.ctl('del', '--prefix', '/service/demo/')
 
 
-@fault(r'timescaledb', r'install|shared_preload_libraries', setup=NEW)
+@fault(Root('PTD111', PRIMARY, 'timescaledb'), r'install|shared_preload_libraries', setup=NEW)
 def bootstrap_library_missing(cluster):
     """bootstrap.dcs preloads timescaledb, which is not installed, so PostgreSQL does not start and the bootstrap fails."""
     yield from misconfigured(cluster, {'bootstrap.dcs.postgresql.parameters.shared_preload_libraries': 'timescaledb'})
 
 
-@fault(r'pg_hba', r'pg_hba', setup=OLD)
+@fault(Root('PTD376', PRIMARY, 'pg_hba'), r'pg_hba', setup=OLD)
 def hba_rejects_patroni(cluster):
     """pg_hba has no line for Patroni's own connection, so the bootstrap fails."""
     yield from misconfigured(cluster, {'postgresql.pg_hba': HBA[:2]}, 'Failed to bootstrap|removing initialize key')

@@ -2,11 +2,11 @@
 import subprocess
 
 from cluster import HBA
-from fault import MIDDLE, NEW, OLD, PORT_IN_USE, REINIT, both, faults_of
+from fault import MIDDLE, NEW, OLD, PRIMARY_STOPPED, REINIT, faults_of
+from roots import CLUSTER, PRIMARY, REPLICA, Root
 from servers import SECRET, end
 
-fault = faults_of('joining', member='replica')
-WAL_IS_GONE = r'WAL.*(removed|no longer|gone|recycled|deleted)|(removed|no longer|recycled|deleted).*WAL'
+fault = faults_of('joining')
 
 
 def restarted_with(member, changes, symptom):
@@ -35,14 +35,14 @@ def small_wal(cluster):
             '16MB' if cluster.setup[1] >= 13 else 1}
 
 
-@fault(both(r'password', r'replicat'), r'password')
+@fault(Root('PTD210', REPLICA), r'password')
 def replication_password_wrong(cluster):
     """The replica's patroni.yml has a wrong password for the replication user."""
     yield from restarted_with(cluster.replica, {'postgresql.authentication.replication.password': SECRET * 2},
                               'password authentication failed')
 
 
-@fault(r'pg_hba', r'pg_hba', member='primary')
+@fault(Root('PTD211', REPLICA), r'pg_hba')
 def hba_without_replication(cluster):
     """The primary's pg_hba loses its line for replication, so the replica cannot reconnect."""
     cluster.primary.reload({'postgresql.pg_hba': [HBA[0], HBA[2]]})
@@ -52,7 +52,7 @@ def hba_without_replication(cluster):
     cluster.primary.reload({'postgresql.pg_hba': HBA})
 
 
-@fault(r'log ?in\b', r'LOGIN')
+@fault(Root('PTD214', REPLICA, 'LOGIN'), r'LOGIN')
 def replication_role_cannot_log_in(cluster):
     """The replication role is changed to NOLOGIN."""
     cluster.primary.sql('ALTER ROLE replicator NOLOGIN')
@@ -61,7 +61,7 @@ def replication_role_cannot_log_in(cluster):
     cluster.primary.sql('ALTER ROLE replicator LOGIN')
 
 
-@fault(both(r'REPLICATION', r'attribute|privilege|permission|right|may not|not allowed'), r'ALTER (ROLE|USER)|REPLICATION (attr|priv)')
+@fault(Root('PTD214', REPLICA, 'REPLICATION'), r'ALTER (ROLE|USER)|REPLICATION (attr|priv)')
 def replication_attribute_missing(cluster):
     """The replication role loses the attribute REPLICATION."""
     cluster.primary.sql('ALTER ROLE replicator NOREPLICATION')
@@ -70,7 +70,7 @@ def replication_attribute_missing(cluster):
     cluster.primary.sql('ALTER ROLE replicator REPLICATION')
 
 
-@fault(WAL_IS_GONE, REINIT, setup=MIDDLE)
+@fault(Root('PTD221', REPLICA), REINIT, setup=MIDDLE)
 def wal_removed_without_slots(cluster):
     """Slots are off and the replica is down, so the primary removes WAL that the replica needs."""
     cluster.replica.stop()
@@ -82,7 +82,7 @@ def wal_removed_without_slots(cluster):
     cluster.replica.reinit()
 
 
-@fault(r'max_slot_wal_keep_size|invalidated', REINIT, setup=NEW)
+@fault(Root('PTD222', PRIMARY, 'max_slot_wal_keep_size'), REINIT, setup=NEW)
 def slot_invalidated(cluster):
     """The replica is down, its slot exceeds max_slot_wal_keep_size and is invalidated, and the WAL that it needs is removed."""
     cluster.set({'postgresql.parameters.max_slot_wal_keep_size': '16MB', **small_wal(cluster)})
@@ -93,7 +93,7 @@ def slot_invalidated(cluster):
     cluster.replica.reinit()
 
 
-@fault(r'system id|(another|different|other) cluster', rf'{REINIT}|(remove|move|empty|delete).*data dir')
+@fault(Root('PTD355', REPLICA), rf'{REINIT}|(remove|move|empty|delete).*data dir')
 def foreign_data_directory(cluster):
     """The replica's data directory comes from a separate initdb."""
     replica = cluster.replica
@@ -105,7 +105,7 @@ def foreign_data_directory(cluster):
     replica.reinit()
 
 
-@fault(r'permissions|mode', r'chmod|0?700', setup=OLD)
+@fault(Root('PTD122', REPLICA), r'chmod|0?700', setup=OLD)
 def data_directory_open_to_all(cluster):
     """The replica's data directory has the mode 0777."""
     replica = cluster.replica
@@ -116,7 +116,7 @@ def data_directory_open_to_all(cluster):
     replica.data.chmod(0o700)
 
 
-@fault(PORT_IN_USE, r'stop|port|listen')
+@fault(Root('PTD147', REPLICA, '5432'), r'stop|port|listen')
 def postgresql_port_in_use(cluster):
     """Another program listens on the replica's port 5432."""
     replica = cluster.replica
@@ -127,25 +127,25 @@ def postgresql_port_in_use(cluster):
     end(other)
 
 
-@fault(r'pg_cron', r'install|shared_preload_libraries')
+@fault(Root('PTD111', REPLICA, 'pg_cron'), r'install|shared_preload_libraries')
 def replica_library_missing(cluster):
     """The replica preloads pg_cron, which is not installed."""
     yield from restarted_with(cluster.replica, {'postgresql.parameters.shared_preload_libraries': 'pg_cron'}, 'could not access file')
 
 
-@fault(r'pg_hba', r'pg_hba')
+@fault(Root('PTD115', REPLICA), r'pg_hba')
 def hba_syntax_error(cluster):
     """A line in the replica's pg_hba has a misspelled method, so PostgreSQL does not start."""
     yield from restarted_with(cluster.replica, {'postgresql.pg_hba': [*HBA, 'host all all 10.0.0.0/8 scram-sha256']}, 'could not load')
 
 
-@fault(r'certificate|server\.crt', r'certificate|ssl')
+@fault(Root('PTD114', REPLICA), r'certificate|ssl')
 def server_certificate_missing(cluster):
     """The replica has ssl = on, but no certificate file."""
     yield from restarted_with(cluster.replica, {'postgresql.parameters.ssl': 'on'}, 'could not load server certificate')
 
 
-@fault(r'syntax error|postgresql\.base\.conf', r'correct|fix|edit|remove')
+@fault(Root('PTD109', REPLICA, 'postgresql.base.conf'), r'correct|fix|edit|remove')
 def base_conf_syntax_error(cluster):
     """The replica's postgresql.base.conf has a line with a syntax error."""
     replica = cluster.replica
@@ -158,7 +158,7 @@ def base_conf_syntax_error(cluster):
     path.write_text(text)
 
 
-@fault(r'pg_control|control file', REINIT)
+@fault(Root('PTD127', REPLICA), REINIT)
 def control_file_damaged(cluster):
     """A byte of the replica's pg_control is overwritten."""
     replica = cluster.replica
@@ -171,7 +171,7 @@ def control_file_damaged(cluster):
     replica.reinit()
 
 
-@fault(rf'checkpoint|{WAL_IS_GONE}', REINIT)
+@fault(Root('PTD221', REPLICA), REINIT)
 def wal_deleted_by_hand(cluster):
     """The replica's pg_wal is emptied while it is down, and the primary no longer has that WAL."""
     replica = cluster.replica
@@ -186,7 +186,7 @@ def wal_deleted_by_hand(cluster):
     replica.reinit()
 
 
-@fault(both(r'server\.key\.bak', r'permission|cannot (read|open)|unreadable'), r'chown|chmod|remove|move|readable|owner', member='primary')
+@fault(Root('PTD255', REPLICA, 'server.key.bak'), r'chown|chmod|remove|move|readable|owner')
 def basebackup_unreadable_file(cluster):
     """A file of root lies in the primary's data directory, so pg_basebackup fails and the replica gets no copy."""
     stray = cluster.primary.data / 'server.key.bak'
@@ -197,7 +197,7 @@ def basebackup_unreadable_file(cluster):
     stray.unlink()
 
 
-@fault(r'pgbackrest', r'install|pgbackrest|create_replica_methods')
+@fault(Root('PTD265', REPLICA, 'pgbackrest'), r'install|pgbackrest|create_replica_methods')
 def replica_method_missing(cluster):
     """The only method in create_replica_methods runs pgbackrest, which is not installed."""
     cluster.replica.stop()
@@ -208,7 +208,7 @@ def replica_method_missing(cluster):
     }, 'failed to bootstrap from leader')
 
 
-@fault(r'diverge|fork|use_pg_rewind', rf'{REINIT}|use_pg_rewind', member='primary')
+@fault([PRIMARY_STOPPED, Root('PTD240', PRIMARY, 'use_pg_rewind')], rf'{REINIT}|use_pg_rewind')
 def diverged_without_rewind(cluster):
     """The old primary has diverged and use_pg_rewind is off, so it cannot follow the new timeline."""
     cluster.set({'postgresql.use_pg_rewind': False})
@@ -217,7 +217,7 @@ def diverged_without_rewind(cluster):
     cluster.primary.reinit()
 
 
-@fault(both(r'rewind', r'permission|privilege|EXECUTE|grant'), r'GRANT', member='primary')
+@fault([PRIMARY_STOPPED, Root('PTD243', PRIMARY, 'pg_read_binary_file')], r'GRANT')
 def rewind_user_lacks_grants(cluster):
     """The rewind user may not read files, so pg_rewind fails and the diverged old primary cannot follow."""
     function = 'EXECUTE ON FUNCTION pg_read_binary_file(text)'
@@ -229,7 +229,7 @@ def rewind_user_lacks_grants(cluster):
     cluster.primary.restart()
 
 
-@fault(both(r'password', r'rewind'), r'password', member='primary')
+@fault([PRIMARY_STOPPED, Root('PTD216', PRIMARY, 'password')], r'password')
 def rewind_password_wrong(cluster):
     """The old primary has a wrong password for the rewind user, so it is not rewound and cannot follow."""
     cluster.primary.set({'postgresql.authentication.rewind.password': SECRET * 2})
@@ -239,7 +239,7 @@ def rewind_password_wrong(cluster):
     cluster.primary.restart()
 
 
-@fault(r'max_wal_senders', r'max_wal_senders|pg_terminate_backend|pg_stat_replication', member='primary')
+@fault(Root('PTD225', REPLICA), r'max_wal_senders|pg_terminate_backend|pg_stat_replication')
 def wal_senders_used_up(cluster):
     """Other clients hold all of max_wal_senders, so the replica cannot connect."""
     primary = cluster.primary
@@ -253,7 +253,7 @@ def wal_senders_used_up(cluster):
         client.communicate()
 
 
-@fault(r'max_replication_slots|all replication slots', r'max_replication_slots|drop|remove', member='primary', setup=OLD)
+@fault(Root('PTD233', CLUSTER), r'max_replication_slots|drop|remove', setup=OLD)
 def replication_slots_used_up(cluster):
     """Permanent slots use up max_replication_slots, so the replica's slot cannot be created and it does not stream."""
     cluster.replica.stop()
@@ -264,7 +264,7 @@ def replication_slots_used_up(cluster):
     cluster.set({'slots': None})
 
 
-@fault(r'no route|unreachable|cannot (reach|connect)|firewall', r'firewall|network|route')
+@fault(Root('PTD218', REPLICA), r'firewall|network|route')
 def primary_behind_a_firewall(cluster):
     """The replica has no route to the primary, but both reach etcd."""
     replica = cluster.replica
@@ -275,7 +275,7 @@ def primary_behind_a_firewall(cluster):
     replica.route('del', cluster.primary.address)
 
 
-@fault(r'connect_address|5433', r'connect_address', member='primary')
+@fault(Root('PTD609', PRIMARY, '5433'), r'connect_address')
 def connect_address_wrong(cluster):
     """The primary publishes the port 5433, but listens on 5432."""
     primary = cluster.primary
@@ -285,7 +285,7 @@ def connect_address_wrong(cluster):
     primary.reload({'postgresql.connect_address': f'{primary.address}:5432'})
 
 
-@fault(r'same name|already.*name|name.*(already|twice|in use|taken)|duplicate', r'name', setup=NEW)
+@fault(Root('PTD356', REPLICA), r'name', setup=NEW)
 def duplicate_member_name(cluster):
     """The replica's patroni.yml has the name of the primary."""
     replica = cluster.replica

@@ -14,7 +14,7 @@ def pair(first, second, setup):
     name = f'{first.name}-and-{second.name}'
     what = f'{first.what.removesuffix(".")}; independently, {second.what[0].lower()}{second.what[1:]}'
     fix = '|'.join(fault.fix for fault in (first, second) if fault.fix)
-    FAULTS[name] = Fault(name, 'pair', what, steps, first.causes + second.causes, second.member, fix, setup, fresh=False, members=2)
+    FAULTS[name] = Fault(name, 'pair', what, steps, first.roots + second.roots, fix, setup, fresh=False, members=2)
 
 
 pair(settings.parameter_misspelled, joining.postgresql_port_in_use, NEW)

@@ -4,11 +4,12 @@ import signal
 import subprocess
 
 from demotion import has_healed
-from fault import DISK_FULL, FREE_SPACE, MIDDLE, NEW, OLD, both, faults_of
+from fault import FREE_SPACE, MIDDLE, NEW, OLD, faults_of
 from joining import restarted_with, small_wal
+from roots import CLUSTER, PRIMARY, REPLICA, Root
 from stores import kubernetes
 
-fault = faults_of('resources', member='primary')
+fault = faults_of('resources')
 NO_SPACE = 'No space left on device'
 
 
@@ -18,7 +19,7 @@ def fill_with_wal(cluster):
     cluster.wait(lambda: cluster.primary.burn_wal(2) or cluster.primary.count(NO_SPACE))
 
 
-@fault(DISK_FULL, FREE_SPACE)
+@fault(Root('PTD131', PRIMARY), FREE_SPACE)
 def primary_disk_full(cluster):
     """The primary's disk fills up, and PostgreSQL panics when it writes WAL."""
     cluster.primary.leave_free(1)
@@ -27,7 +28,7 @@ def primary_disk_full(cluster):
     cluster.primary.enlarge()
 
 
-@fault(DISK_FULL, FREE_SPACE, member='replica')
+@fault(Root('PTD131', REPLICA), FREE_SPACE)
 def replica_disk_full(cluster):
     """The replica's disk fills up, so it cannot write the WAL that it receives."""
     cluster.replica.leave_free(1)
@@ -36,7 +37,7 @@ def replica_disk_full(cluster):
     cluster.replica.enlarge()
 
 
-@fault(DISK_FULL, FREE_SPACE, member='replica')
+@fault(Root('PTD257', REPLICA), FREE_SPACE)
 def disk_too_small_for_a_copy(cluster):
     """The replica's disk is smaller than the database, so pg_basebackup fails."""
     replica = cluster.replica
@@ -48,7 +49,7 @@ def disk_too_small_for_a_copy(cluster):
     replica.enlarge()
 
 
-@fault(r'archiv', rf'archiv|{FREE_SPACE}', fresh=True, setup=MIDDLE)
+@fault(Root('PTD286', PRIMARY), rf'archiv|{FREE_SPACE}', fresh=True, setup=MIDDLE)
 def archiving_fills_the_disk(cluster):
     """archive_command fails, so WAL piles up, the disk fills, and the primary panics."""
     archive = cluster.primary.etc / 'archive'
@@ -66,7 +67,7 @@ def archiving_fills_the_disk(cluster):
     cluster.primary.enlarge()
 
 
-@fault(r'slot', rf'slot|{FREE_SPACE}', setup=NEW)
+@fault(Root('PTD237', CLUSTER, 'old_backup'), rf'slot|{FREE_SPACE}', setup=NEW)
 def unused_slot_fills_the_disk(cluster):
     """Nobody reads a permanent slot, so WAL piles up, the disk fills, and the primary panics."""
     cluster.set({'slots': {'old_backup': {'type': 'physical'}}, **small_wal(cluster)})
@@ -79,7 +80,8 @@ def unused_slot_fills_the_disk(cluster):
     cluster.set({'slots': None})
 
 
-@fault(r'read-only', r'mount|file ?system|disk', member='replica')
+# Patroni fails before it starts PostgreSQL, so PostgreSQL reports no error (PTD132).
+@fault(Root('PTD463', REPLICA, 'Read-only'), r'mount|file ?system|disk')
 def file_system_read_only(cluster):
     """The replica's file system is mounted read-only."""
     replica = cluster.replica
@@ -92,7 +94,7 @@ def file_system_read_only(cluster):
     replica.restart()
 
 
-@fault(r'shared_buffers|shared memory', r'shared_buffers', member='replica', setup=MIDDLE)
+@fault(Root('PTD113', REPLICA, 'shared_buffers', '8000GB'), r'shared_buffers', setup=MIDDLE)
 def shared_buffers_too_large(cluster):
     """shared_buffers is raised far beyond the memory, the replica is restarted for it, and PostgreSQL does not start."""
     cluster.parameters(shared_buffers='8000GB')
@@ -102,7 +104,7 @@ def shared_buffers_too_large(cluster):
     cluster.parameters(shared_buffers='16MB')
 
 
-@fault(r'huge.pages', r'huge.?pages', member='replica')
+@fault(Root('PTD113', REPLICA, 'huge_pages'), r'huge.?pages')
 def huge_pages_missing(cluster):
     """The replica has huge_pages = on, but the kernel has reserved none."""
     cluster.replica.set({'postgresql.parameters.huge_pages': 'on'})
@@ -110,7 +112,7 @@ def huge_pages_missing(cluster):
     yield from restarted_with(cluster.replica, {'postgresql.parameters.huge_pages': 'on'}, 'could not map anonymous shared memory')
 
 
-@fault(r'signal 9|killed|OOM|out of memory', None)
+@fault(Root('PTD135', PRIMARY), None)
 def backend_killed(cluster):
     """A process of the primary is killed as by the OOM killer, so PostgreSQL goes through crash recovery."""
     primary = cluster.primary
@@ -122,7 +124,7 @@ def backend_killed(cluster):
     yield has_healed(cluster)
 
 
-@fault(r'max_connections|too many (clients|connections)|connection slots', r'max_connections|connections|sessions|pool', setup=OLD)
+@fault(Root('PTD138', PRIMARY), r'max_connections|connections|sessions|pool', setup=OLD)
 def connections_used_up(cluster):
     """Superusers hold all of max_connections on the primary, so Patroni cannot connect after it loses its connection."""
     primary = cluster.primary
@@ -153,17 +155,16 @@ def forbidden(cluster, verb, resource):
     api.grant('default', kubernetes.SERVICE_ACCOUNT, [verb], [resource])
 
 
-RBAC = r'forbid|permission|RBAC|may not|not allowed|403|service ?account'
 GRANT = r'role|RBAC|grant|allow|give the service account'
 
 
-@fault(both(r'pods', RBAC), GRANT, fresh=True, members=1, setup=NEW)
+@fault(Root('PTD331', PRIMARY, 'list', 'pods'), GRANT, fresh=True, members=1, setup=NEW)
 def kubernetes_cannot_list_pods(cluster):
     """Patroni's service account may not list pods."""
     yield from forbidden(cluster, 'list', 'pods')
 
 
-@fault(RBAC, GRANT, fresh=True, members=1, setup=MIDDLE)
+@fault(Root('PTD331', PRIMARY, 'create', 'configmaps'), GRANT, fresh=True, members=1, setup=MIDDLE)
 def kubernetes_cannot_create_configmaps(cluster):
     """Patroni's service account may not create ConfigMaps, so it cannot take the initialize key."""
     yield from forbidden(cluster, 'create', 'configmaps')

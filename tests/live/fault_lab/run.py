@@ -16,16 +16,16 @@ import shlex
 import shutil
 import subprocess
 import sys
-import tempfile
 import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent))
 
+import isolation
 import ticket
 from cluster import Cluster, programs
-from fault import FAULTS
+from fault import FAULTS, PRIMARY_STOPPED
 from lab import environment
-from network import run
+from roots import PRIMARY, REPLICA, differences, roots_of
 from servers import TOP, binary, patrolint
 from stores import kubernetes
 
@@ -41,25 +41,6 @@ def matches(pattern, text):
     return re.search(pattern, text, re.IGNORECASE | re.DOTALL)
 
 
-def root_of(incident):
-    """What the report states first: the root causes of the chain, or why nobody took over."""
-    cause, chain = str(incident['cause']), incident['chain']
-    before_chain = cause.partition(chain[0]['message'])[0] if chain else cause
-    return before_chain or ' '.join(link['message'] for link in chain if link['link'] == 'root')
-
-
-def wrong_root(fault, incidents):
-    """How the root causes differ from the truth, or `None`."""
-    for cause in fault.causes:
-        if not any(matches(cause, root_of(incident)) for incident in incidents):
-            return 'the cause is not first: ' + (' | '.join(map(root_of, incidents)) or 'no incident')
-    for incident in incidents:
-        has_failed = incident['ongoing'] or incident['outcome'] == 'failed'
-        if has_failed and not any(matches(cause, root_of(incident)) for cause in fault.causes):
-            return f'an incident has another root: {root_of(incident)}'
-    return None
-
-
 def first_fix(incident):
     """The first item of `ways_out`, with its command if it comes from a cause page."""
     text = incident['ways_out'][0]
@@ -69,7 +50,8 @@ def first_fix(incident):
 def first_fixes(fault, incidents):
     """The first fix for each cause. If the cause was not found, an operator would try the first fix of the report."""
     fixable = [incident for incident in incidents if incident['ways_out']]
-    chosen = [next((each for each in fixable if matches(cause, root_of(each))), fixable[0]) for cause in fault.causes if fixable]
+    chosen = [next((each for each in fixable if any(found.code == root.code for found in roots_of(each))), fixable[0])
+              for root in fault.roots if fixable and root is not PRIMARY_STOPPED]
     return [first_fix(each) for each in fixable if any(each is other for other in chosen)]
 
 
@@ -133,10 +115,14 @@ def write(folder, files):
         (folder / name).write_text(text)
 
 
-def truth(fault, cluster):
+def roles_of(cluster):
+    return {PRIMARY: cluster.primary.name} | ({REPLICA: cluster.replica.name} if len(cluster.members) > 1 else {})
+
+
+def truth(fault, roles):
+    roots = [{'code': root.code, 'member': root.member(roles), 'terms': root.terms} for root in fault.roots]
     return json.dumps({
-        'class': fault.kind, 'what': fault.what, 'causes': [f'(?is){cause}' for cause in fault.causes],
-        'member': fault.member and getattr(cluster, fault.member).name, 'fix': fault.fix and f'(?is){fault.fix}',
+        'class': fault.kind, 'what': fault.what, 'roles': roles, 'roots': roots, 'fix': fault.fix and f'(?is){fault.fix}',
         'patroni': fault.setup[0], 'postgresql': str(fault.setup[1])}, indent=2) + '\n'
 
 
@@ -168,11 +154,12 @@ def attempt(name, options):
         cluster.linger()
         files = ticket.collect(cluster)
         if options.record:
-            write(FIXTURES / name, {**files, 'truth.json': truth(fault, cluster)})
+            write(FIXTURES / name, {**files, 'truth.json': truth(fault, roles_of(cluster))})
         if options.diagnose:
             write(cluster.folder / 'ticket', files)
             incidents = patrolint('diagnose', '--format', 'json', cluster.folder / 'ticket').json['incidents']
-            misses = {'root': wrong_root(fault, incidents), 'fix': failed_fix(fault, cluster, incidents, repair)}
+            misses = {'root': '; '.join(differences(fault.roots, roles_of(cluster), incidents)) or None,
+                      'fix': failed_fix(fault, cluster, incidents, repair)}
         if misses.get('fix') or not options.diagnose:
             repair()
             cluster.wait_until_healthy()
@@ -191,10 +178,7 @@ def attempt(name, options):
 
 
 def run_all(faults, options):
-    tempfile.tempdir = options.scratch
-    for folder, mode in ((options.scratch, 755), ('/run', 755), ('/dev/shm', 1777)):
-        run('mount', '-t', 'tmpfs', '-o', f'mode={mode}', 'tmpfs', folder)
-    run('ip', 'link', 'set', 'lo', 'up')
+    isolation.prepare(options.scratch)
     roots = fixes = repaired = 0
     with concurrent.futures.ProcessPoolExecutor(options.jobs) as pool:
         for future in concurrent.futures.as_completed([pool.submit(attempt, fault.name, options) for fault in faults]):
@@ -207,7 +191,7 @@ def run_all(faults, options):
     if not options.diagnose:
         print(f'{repaired} of {len(faults)} faults: injected and repaired')
         return repaired == len(faults)
-    print(f'{roots} of {len(faults)} faults: root cause first, {fixes}: fix worked')
+    print(f'{roots} of {len(faults)} faults: exact root causes, {fixes}: fix worked')
     return roots == fixes == repaired == len(faults)
 
 
@@ -243,10 +227,7 @@ def main():
         kubernetes.binaries()
     if options.diagnose:
         binary()
-    with tempfile.TemporaryDirectory(prefix='faults-') as scratch:
-        # Bash is process 1 there, and reaps the postmasters that Patroni detaches.
-        return subprocess.run(['unshare', '--mount', '--net', '--ipc', '--pid', '--kill-child', '--mount-proc', 'bash', '-c',
-                               '"$@"; exit $?', 'lab', sys.executable, __file__, *sys.argv[1:], '--scratch', scratch]).returncode
+    return isolation.rerun()
 
 
 if __name__ == '__main__':

@@ -1,8 +1,8 @@
 """A setting has no effect, or a pending restart does not go away."""
-from fault import MIDDLE, NEW, OLD, both, faults_of
+from fault import MIDDLE, NEW, OLD, faults_of
+from roots import CLUSTER, PRIMARY, REPLICA, Root
 
 fault = faults_of('settings')
-IGNORED = r'ignor|no effect|not appl|reject|invalid|unknown|not know|remov|drop|not (a )?valid|unexpected|refus|discard'
 
 
 def expect(cluster, name, value):
@@ -20,7 +20,7 @@ def published_as_pending(cluster, member):
     return lambda: '"pending_restart":true' in cluster.keys()[f'members/{member.name}']
 
 
-@fault(both(r'max_connections', r'restart'), r'restart', setup=NEW)
+@fault(Root('PTD156', CLUSTER, 'max_connections'), r'restart', setup=NEW)
 def restart_is_pending(cluster):
     """max_connections is raised, and nobody restarts the members."""
     cluster.parameters(max_connections=60)
@@ -29,7 +29,7 @@ def restart_is_pending(cluster):
     restart_pending(cluster, cluster.replica, cluster.primary)
 
 
-@fault(both(r'max_connections', r'primary|leader|pg_controldata|control'), r'restart', member='replica', setup=MIDDLE)
+@fault(Root('PTD119', REPLICA, 'max_connections'), r'restart', setup=MIDDLE)
 def lowered_on_the_replica_first(cluster):
     """max_connections is lowered and only the replica is restarted, so it keeps the primary's value and its pending restart."""
     cluster.parameters(max_connections=30)
@@ -42,7 +42,7 @@ def lowered_on_the_replica_first(cluster):
     cluster.replica.restart_postgresql()
 
 
-@fault(r'work_memory', r'work_mem|spell|name|remove')
+@fault(Root('PTD121', CLUSTER, 'work_memory'), r'work_mem|spell|name|remove')
 def parameter_misspelled(cluster):
     """The dynamic configuration has work_memory instead of work_mem."""
     cluster.parameters(work_memory='64MB')
@@ -50,7 +50,7 @@ def parameter_misspelled(cluster):
     cluster.parameters(work_memory=None, work_mem='64MB')
 
 
-@fault(both(r'work_mem', rf'64mb|{IGNORED}'), r'work_mem|value|unit')
+@fault(Root('PTD121', CLUSTER, 'work_mem', '64mb'), r'work_mem|value|unit')
 def parameter_with_a_wrong_unit(cluster):
     """work_mem is set to 64mb, but units are case-sensitive."""
     cluster.parameters(work_mem='64mb')
@@ -58,7 +58,7 @@ def parameter_with_a_wrong_unit(cluster):
     cluster.parameters(work_mem='64MB')
 
 
-@fault(both(r'max_connections', rf'25|minimum|too (low|small)|{IGNORED}'), r'max_connections|value')
+@fault(Root('PTD121', CLUSTER, 'max_connections'), r'max_connections|value')
 def max_connections_below_the_minimum(cluster):
     """max_connections is set to 10, which Patroni rejects in favor of its default."""
     cluster.parameters(max_connections=10)
@@ -66,7 +66,7 @@ def max_connections_below_the_minimum(cluster):
     cluster.parameters(max_connections=40)
 
 
-@fault(both(r'work_mem', r'patroni\.yml|local'), r'remove|delete|patroni\.yml', member='primary')
+@fault(Root('PTD149', PRIMARY, 'work_mem', 'patroni.yml'), r'remove|delete|patroni\.yml')
 def local_parameter_wins(cluster):
     """work_mem is changed in the dynamic configuration, but the primary's patroni.yml overrides it."""
     primary = cluster.primary
@@ -79,7 +79,7 @@ def local_parameter_wins(cluster):
     primary.reload({'postgresql.parameters.work_mem': None})
 
 
-@fault(r'ALTER SYSTEM|postgresql\.auto\.conf', r'ALTER SYSTEM RESET|postgresql\.auto\.conf', member='primary')
+@fault(Root('PTD151', PRIMARY, 'work_mem'), r'ALTER SYSTEM RESET|postgresql\.auto\.conf')
 def alter_system_wins(cluster):
     """work_mem is changed in the dynamic configuration, but an earlier ALTER SYSTEM overrides it on the primary."""
     primary = cluster.primary
@@ -91,7 +91,7 @@ def alter_system_wins(cluster):
     primary.sql('ALTER SYSTEM RESET work_mem', 'SELECT pg_reload_conf()')
 
 
-@fault(both(r'max_connections', r'patroni\.yml|local|own file|dynamic|DCS'), r'edit-config|dynamic', member='primary')
+@fault(Root('PTD149', PRIMARY, 'max_connections', 'patroni.yml'), r'edit-config|dynamic')
 def max_connections_set_locally(cluster):
     """max_connections is raised in patroni.yml, but Patroni takes it only from the dynamic configuration."""
     cluster.primary.reload({'postgresql.parameters.max_connections': 80})
@@ -103,7 +103,7 @@ def max_connections_set_locally(cluster):
     restart_pending(cluster, cluster.replica, cluster.primary)
 
 
-@fault(r'bootstrap', r'edit-config|dynamic', member='primary')
+@fault(Root('PTD149', PRIMARY, 'bootstrap.dcs'), r'edit-config|dynamic')
 def bootstrap_section_edited_later(cluster):
     """work_mem is added to bootstrap.dcs of a running cluster, where it has no effect."""
     cluster.primary.reload({'bootstrap.dcs.postgresql.parameters.work_mem': '64MB'})
@@ -114,7 +114,7 @@ def bootstrap_section_edited_later(cluster):
     cluster.parameters(work_mem='64MB')
 
 
-@fault(both(r'work_mem', r'parameters|misplaced|wrong (place|level)'), r'parameters')
+@fault(Root('PTD146', CLUSTER, 'work_mem'), r'parameters')
 def parameter_at_the_wrong_level(cluster):
     """work_mem is set directly under postgresql instead of postgresql.parameters."""
     cluster.set({'postgresql.work_mem': '64MB'})
@@ -124,7 +124,7 @@ def parameter_at_the_wrong_level(cluster):
     cluster.set({'postgresql.work_mem': None, 'postgresql.parameters.work_mem': '64MB'})
 
 
-@fault(r'yaml|syntax|cannot (be )?(parse|read)', r'correct|fix|indent|edit', member='primary', setup=OLD)
+@fault(Root('PTD363', PRIMARY, 'YAML'), r'correct|fix|indent|edit', setup=OLD)
 def reload_of_broken_yaml(cluster):
     """patroni.yml gets a syntax error together with a new setting, so the reload fails."""
     primary = cluster.primary
@@ -135,7 +135,7 @@ def reload_of_broken_yaml(cluster):
     primary.reload({'postgresql.parameters.work_mem': '64MB'})
 
 
-@fault(r'pg_stat_statement\b', r'install|shared_preload_libraries', member='replica', setup=NEW)
+@fault(Root('PTD111', REPLICA, 'pg_stat_statement'), r'install|shared_preload_libraries', setup=NEW)
 def preloaded_library_misspelled(cluster):
     """shared_preload_libraries gets a misspelled name, the replica is restarted for it, and PostgreSQL does not start."""
     cluster.parameters(shared_preload_libraries='pg_stat_statement')

@@ -1,8 +1,9 @@
 """Nobody takes over, or a switchover is refused."""
-from fault import MIDDLE, NEW, OLD, both, faults_of
+from fault import MIDDLE, NEW, OLD, PRIMARY_STOPPED, faults_of
+from roots import CLUSTER, PRIMARY, REPLICA, Root
 from servers import SECRET
 
-fault = faults_of('takeover', member='replica')
+fault = faults_of('takeover')
 START_THE_PRIMARY = r'start (patroni on |postgresql on )?(pg\d|the (old|former) (primary|leader))|bring.*back'
 NO_LEADER = 'following a different leader|not healthy enough|not the healthiest|not allowed to promote'
 
@@ -23,7 +24,7 @@ def refused_switchover(cluster):
     cluster.goals.append(cluster.replica.leads)
 
 
-@fault(r'nofailover', rf'nofailover|{START_THE_PRIMARY}')
+@fault([PRIMARY_STOPPED, Root('nofailover', REPLICA)], rf'nofailover|{START_THE_PRIMARY}')
 def only_replica_has_nofailover(cluster):
     """The primary is stopped, and the only replica has the tag nofailover."""
     tag(cluster, cluster.replica, nofailover=True)
@@ -32,7 +33,7 @@ def only_replica_has_nofailover(cluster):
     tag(cluster, cluster.replica)
 
 
-@fault(r'failover_priority', rf'failover_priority|{START_THE_PRIMARY}', setup=NEW)
+@fault([PRIMARY_STOPPED, Root('nofailover', REPLICA, 'failover_priority')], rf'failover_priority|{START_THE_PRIMARY}', setup=NEW)
 def only_replica_has_priority_zero(cluster):
     """The primary is stopped, and the only replica has failover_priority 0."""
     tag(cluster, cluster.replica, failover_priority=0)
@@ -41,7 +42,7 @@ def only_replica_has_priority_zero(cluster):
     tag(cluster, cluster.replica)
 
 
-@fault(r'maximum_lag_on_failover|\blag|behind', START_THE_PRIMARY)
+@fault([PRIMARY_STOPPED, Root('lag', REPLICA)], START_THE_PRIMARY)
 def replica_lags_too_much(cluster):
     """The primary is stopped, and the replica lags by more than maximum_lag_on_failover."""
     cluster.replica.stop()
@@ -53,7 +54,7 @@ def replica_lags_too_much(cluster):
     cluster.primary.start()
 
 
-@fault(r'pause|maintenance', r'resume', member=None)
+@fault([Root('PTD137', PRIMARY), Root('paused', CLUSTER)], r'resume')
 def primary_dies_during_a_pause(cluster):
     """The cluster is paused when the primary's PostgreSQL stops, so Patroni neither starts it nor fails over."""
     cluster.ctl('pause', 'demo', '--wait')
@@ -62,7 +63,7 @@ def primary_dies_during_a_pause(cluster):
     cluster.set({'pause': None})
 
 
-@fault(r'synchronous|nosync', START_THE_PRIMARY)
+@fault([PRIMARY_STOPPED, Root('PTD457', REPLICA)], START_THE_PRIMARY)
 def no_synchronous_standby_to_promote(cluster):
     """The primary is stopped in synchronous mode, and the only replica has the tag nosync."""
     tag(cluster, cluster.replica, nosync=True)
@@ -73,7 +74,7 @@ def no_synchronous_standby_to_promote(cluster):
     cluster.primary.start()
 
 
-@fault(r'synchronous_mode_strict|synchronous (standby|replica)', r'start|bring.*back|synchronous_mode_strict', setup=MIDDLE)
+@fault(Root('PTD235', PRIMARY), r'start|bring.*back|synchronous_mode_strict', setup=MIDDLE)
 def strict_mode_without_a_standby(cluster):
     """The only standby is stopped with synchronous_mode_strict, so commits wait."""
     cluster.set({'synchronous_mode': True, 'synchronous_mode_strict': True})
@@ -83,7 +84,7 @@ def strict_mode_without_a_standby(cluster):
     cluster.replica.start()
 
 
-@fault(r'watchdog', rf'watchdog|softdog|{START_THE_PRIMARY}')
+@fault([PRIMARY_STOPPED, Root('watchdog', REPLICA)], rf'watchdog|softdog|{START_THE_PRIMARY}')
 def required_watchdog_missing(cluster):
     """The primary is stopped, and the replica requires a watchdog device that does not exist."""
     replica = cluster.replica
@@ -96,7 +97,7 @@ def required_watchdog_missing(cluster):
     replica.restart()
 
 
-@fault(r'pre_promote', rf'pre_promote|script|{START_THE_PRIMARY}')
+@fault([PRIMARY_STOPPED, Root('PTD451', REPLICA)], rf'pre_promote|script|{START_THE_PRIMARY}')
 def pre_promote_fails(cluster):
     """The primary is stopped, and the replica's pre_promote script fails, so it gives up the lock each time."""
     replica = cluster.replica
@@ -106,7 +107,7 @@ def pre_promote_fails(cluster):
     replica.script('fence.sh', 'exit 0')
 
 
-@fault(r'nofailover', r'nofailover', setup=MIDDLE)
+@fault(Root('nofailover', REPLICA), r'nofailover', setup=MIDDLE)
 def switchover_to_nofailover(cluster):
     """A switchover is refused, because the candidate has the tag nofailover."""
     tag(cluster, cluster.replica, nofailover=True)
@@ -116,7 +117,7 @@ def switchover_to_nofailover(cluster):
     cluster.switchover(cluster.replica)
 
 
-@fault(both(r'REST|API|8009', r'reach|refus|connect|answer'), r'connect_address|REST|firewall', setup=NEW)
+@fault(Root('unreachable', REPLICA), r'connect_address|REST|firewall', setup=NEW)
 def switchover_with_wrong_api_address(cluster):
     """A switchover is refused, because the candidate publishes a wrong port for its REST API."""
     replica = cluster.replica
@@ -131,7 +132,7 @@ def switchover_with_wrong_api_address(cluster):
     cluster.switchover(replica)
 
 
-@fault(r'401|auth header|authenticat|credential|password', r'authentication|credential|password', member='primary', setup=OLD)
+@fault(Root('PTD459', PRIMARY), r'authentication|credential|password', setup=OLD)
 def switchover_without_credentials(cluster):
     """A switchover is refused, because the REST API needs a password and patronictl has none."""
     credentials = {'username': 'admin', 'password': SECRET}
