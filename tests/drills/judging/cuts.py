@@ -1,0 +1,67 @@
+"""Chooses the instants at which a recording is cut, and the logs that are handed over."""
+
+import random
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from .truth import Event, Recording, Sample
+
+ALL = "all"
+
+
+@dataclass(frozen=True)
+class Cut:
+    recording: Recording
+    now: Sample
+    logs: tuple[str, ...]
+    subset: str = ALL
+    since: float = 0
+
+    @property
+    def event(self) -> Event | None:
+        return next((event for event in reversed(self.recording.events) if event.start <= self.now.time), None)
+
+    @property
+    def name(self) -> str:
+        phase = f"{'after' if self.now.healthy else 'during'}-{self.event.kind if self.event else 'start'}"
+        return f"{self.recording.name}/{self.now.time - self.recording.ready:03.0f}s-{phase}/{self.subset}"
+
+    def write(self, folder: Path) -> None:
+        for log in self.logs:
+            if text := self.recording.text(log, self.since, self.now.time):
+                (folder / log).parent.mkdir(parents=True, exist_ok=True)
+                (folder / log).write_bytes(text)
+
+
+def is_steady(recording: Recording, now: Sample, loops: int) -> bool:
+    """Nothing has changed for so many HA loops, and nothing changes in the next two seconds."""
+    around = recording.between(now.time - loops * recording.loop, now.time + 2)
+    return all((it.commit, it.primaries, it.broken) == (now.commit, now.primaries, now.broken) for it in around)
+
+
+def instants(recording: Recording, rng: random.Random) -> list[Sample]:
+    """One in each healthy stretch, and one in the last ten seconds of each fault that lasts."""
+    ends = [recording.ready, *(event.end for event in recording.events)]
+    starts = [*(event.start for event in recording.events), recording.samples[-1].time]
+    choices = []
+    for end, start in zip(ends, starts, strict=True):
+        stretch = recording.between(end + 3 * recording.loop + 1, start - 1)
+        choices.append([it for it in stretch if it.healthy and is_steady(recording, it, 3)])
+    for event in recording.events:
+        stretch = recording.between(max(event.start + 4 * recording.loop, event.repair - 10), event.repair - 0.5)
+        choices.append([it for it in stretch if not it.healthy and is_steady(recording, it, 2)])
+    return sorted((rng.choice(samples) for samples in choices if samples), key=lambda sample: sample.time)
+
+
+def cuts(recording: Recording, seed: int) -> Iterator[Cut]:
+    rng = random.Random(f"{seed} {recording.ready}")
+    chosen = instants(recording, rng)
+    for now in chosen:
+        whole = Cut(recording, now, tuple(recording.logs))
+        member = rng.choice(list(now.members))
+        yield whole
+        yield replace(whole, subset=member, logs=tuple(log for log in whole.logs if log.startswith(f"{member}/")))
+        yield replace(whole, subset="patroni", logs=tuple(log for log in whole.logs if log.endswith("patroni.log")))
+        if earlier := [it.time for it in chosen if it.time < now.time - recording.ttl]:
+            yield replace(whole, subset="late", since=rng.choice(earlier[-3:]))

@@ -1,0 +1,90 @@
+"""The false statements in one answer, each as its kind and a detail."""
+
+from collections.abc import Iterator
+from datetime import datetime, timezone
+
+from .answers import Answer, Downtime, Incident
+from .cuts import Cut
+from .truth import Event, Outage
+from .visible import failure_is_visible
+
+Falsehoods = Iterator[tuple[str, str]]
+UNNOTICED_SECONDS = 2  # The observer may miss an outage as short as this.
+
+
+def clock(time: float) -> str:
+    return f"{datetime.fromtimestamp(time, timezone.utc):%H:%M:%S}"
+
+
+def outages_of(cut: Cut, event: Event | None) -> list[Outage]:
+    outages = (it for it in cut.recording.outages if cut.recording.event_at(it.start) == event)
+    return [Outage(it.start, min(it.end, cut.now.time)) for it in outages if it.start < cut.now.time]
+
+
+def fits(cut: Cut, claim: Downtime, outage: Outage) -> bool:
+    """Commits can hang unseen before a primary stops, so the time without a primary is accepted as well."""
+    seen = Outage(max(outage.start, cut.since), outage.end)
+    shortest = cut.recording.seconds_without_primary(seen) or seen.seconds
+    tolerance = max(cut.recording.loop + 2, 0.2 * outage.seconds)
+    return claim.at_least <= outage.seconds + tolerance and claim.at_most >= shortest - tolerance
+
+
+def about_now(cut: Cut, answer: Answer) -> Falsehoods:
+    said = f"{answer.word}, exit {answer.code}"
+    if cut.now.healthy:
+        if answer.word in ("ONGOING", "CRITICAL") or any(incident.ongoing for incident in answer.incidents):
+            yield "alarm after recovery", said
+        if answer.leader not in (None, *cut.now.primaries):
+            yield "wrong leader", f"{answer.leader}, but {cut.now.primaries[0]} leads"
+    elif failure_is_visible(cut):
+        is_hedged = answer.word == "UNDETERMINED" or (answer.word == "WARNING" and cut.now.commit)
+        if answer.word == "OK" or (answer.code == 0 and not is_hedged):
+            yield "all-clear during a failure", f"{said}; commits: {cut.now.commit}; broken: {sorted(cut.now.broken)}"
+
+
+def about_downtime(cut: Cut, claim: Downtime, event: Event | None) -> Falsehoods:
+    said = f"writes down for {claim.at_least:g} to {claim.at_most:g} s"
+    if outages := outages_of(cut, event):
+        if not any(fits(cut, claim, it) for it in (*outages, Outage(outages[0].start, outages[-1].end))):
+            yield "wrong downtime", f"{said}, in truth {' + '.join(f'{it.seconds:.0f}' for it in outages)} s"
+    elif claim.at_least > 0 and claim.at_most > UNNOTICED_SECONDS:
+        yield "invented outage", said
+
+
+def about_leader(cut: Cut, incident: Incident, event: Event | None) -> Falsehoods:
+    promotions = [it for it in cut.recording.promotions if cut.recording.event_at(it.time) == event]
+    promotions = [it for it in promotions if it.time <= cut.now.time]
+    if incident.winner not in (None, incident.leader):
+        won = any(it.new == incident.winner for it in promotions)
+        if not won or incident.leader not in (None, *(it.old for it in promotions)):
+            yield "invented leader change", f"{incident.leader} to {incident.winner}"
+    elif incident.action in ("failover", "demotion") and incident.outcome != "unknown" and not promotions and not outages_of(cut, event):
+        yield "invented leader change", "the leader never stopped"
+    if incident.action == "switchover" and incident.outcome in ("failed", "refused"):
+        is_invented = not event or "switchover" not in event.kind or event.answer.startswith("Successfully")
+        if is_invented:
+            yield "invented failed switchover", incident.outcome
+
+
+def about_incident(cut: Cut, incident: Incident, event: Event | None) -> Falsehoods:
+    yield from about_leader(cut, incident, event)
+    if incident.downtime:
+        yield from about_downtime(cut, incident.downtime, event)
+    if incident.ongoing and not cut.now.healthy and event != cut.event:
+        yield "old incident reopened", "ongoing, but the cluster has been healthy since"
+    for code, time in incident.roots:
+        if (other := cut.recording.event_at(time)) and other != event:
+            yield "cause from another event", f"root {code} is from {other.kind} at {clock(time)}"
+
+
+def falsehoods(cut: Cut, answer: Answer) -> Falsehoods:
+    if answer.error:
+        yield "no answer", answer.error
+        return
+    yield from about_now(cut, answer)
+    for incident in answer.incidents:
+        time = incident.time or incident.last_seen or cut.now.time
+        if time >= cut.recording.ready:  # Nobody observed the bootstrap.
+            event = cut.recording.event_at(time)
+            for kind, detail in about_incident(cut, incident, event):
+                yield kind, f"{incident.action} at {clock(time)} ({event.kind if event else 'no event'}): {detail}"
