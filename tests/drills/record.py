@@ -1,0 +1,54 @@
+#!/usr/bin/env python3
+"""Record a drill: a real cluster of three, a seeded schedule of faults, its logs and the truth. Needs root."""
+
+import argparse
+import os
+import sys
+from pathlib import Path
+
+LIVE = Path(__file__).resolve().parent.parent / "live"
+sys.path += [str(LIVE), str(LIVE / "fault_lab")]
+
+import isolation  # noqa: E402
+from lab import environment  # noqa: E402
+from programs import postgresql  # noqa: E402
+
+OVERTIME_SECONDS = 300
+
+
+def arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seed", type=int, required=True, help="chooses the order of the events and their members")
+    parser.add_argument("--patroni", default="4.1.5", metavar="VERSION", help="default: %(default)s")
+    parser.add_argument("--postgresql", type=int, default=15, metavar="MAJOR", help="default: %(default)s")
+    parser.add_argument("--mode", choices=["off", "on", "quorum"], required=True, help="synchronous_mode")
+    parser.add_argument("--minutes", type=float, default=12, help="default: %(default)s")
+    parser.add_argument("--scratch", help=argparse.SUPPRESS)
+    parser.add_argument("out", type=Path, help="a new folder for the recording")
+    args = parser.parse_args()
+    if args.mode == "quorum" and args.patroni.startswith(("2.", "3.")):
+        parser.error("quorum mode needs Patroni 4")
+    if args.out.exists():
+        parser.error(f"{args.out} already exists")
+    if os.geteuid() != 0:
+        parser.error("the recorder needs root for its namespaces and mounts")
+    return args
+
+
+def main() -> int:
+    args = arguments()
+    if args.scratch:
+        from recorder.drill import run  # It needs psycopg2, which only Patroni's environment has.
+
+        isolation.prepare(args.scratch)
+        run(args)
+        return 0
+    # The judge reads a time without a zone as UTC.
+    os.environ["TZ"] = "UTC"
+    # There is no network inside, so everything is installed first.
+    postgresql(args.postgresql)
+    return isolation.rerun(f"{environment(args.patroni)}/bin/python", args.minutes * 60 + OVERTIME_SECONDS)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,88 @@
+"""Starts the fault lab's cluster and plays the schedule."""
+
+import random
+import time
+from argparse import Namespace
+from collections.abc import Callable
+from contextlib import closing
+from itertools import cycle
+from typing import Any
+
+from cluster import Cluster
+from servers import SECRET
+
+from . import noise, output
+from .clients import sql
+from .events import KINDS, Scene, Steps
+from .observer import Observer
+from .settings import TIMEOUTS, patroni_changes
+
+USUAL_EVENT_SECONDS = 50
+RECOVERY_SECONDS = 40
+SYNCHRONOUS = "select application_name from pg_stat_replication where sync_state in ('sync', 'quorum')"
+
+
+def run(args: Namespace) -> None:
+    """Saves after each event, so a drill that breaks off still leaves a valid, shorter recording."""
+    last_start = time.time() + args.minutes * 60 - USUAL_EVENT_SECONDS
+    rng = random.Random(args.seed)
+    with closing(Cluster((args.patroni, args.postgresql), members=3, etcd_on_members=True)) as cluster:
+        boot(cluster, args.mode)
+        observer = Observer(cluster)
+        cluster.wait(observer.healthy)
+        facts = {"seed": args.seed, "patroni": args.patroni, "mode": args.mode, **TIMEOUTS, "ready": time.time(), "events": []}
+        noise.start(cluster.members, args.seed)
+        time.sleep(15)
+        for kind in cycle(rng.sample(KINDS, len(KINDS))):
+            event = play(kind, set_scene(cluster, observer, random.Random(rng.random())), observer)
+            print(event["kind"], *event["victims"], f"{event['end'] - event['start']:.0f} s", event["answer"], flush=True)
+            facts["events"].append(event)
+            time.sleep(rng.uniform(16, 24))
+            output.save(args.out, facts, cluster, observer)
+            if time.time() > last_start:
+                break
+
+
+def boot(cluster: Cluster, mode: str) -> None:
+    for member in cluster.members:
+        member.set(patroni_changes(mode))
+        member.variables["TZ"] = "UTC"
+    cluster.boot()
+    users = [f"create user {user} password '{SECRET}'" for user in ("app", "monitor")]
+    sql(cluster.primary, *users, "create database shop owner app", database="postgres")
+    tables = ["create table orders (placed float8 primary key)", "create table stock (id int primary key, n int)"]
+    sql(cluster.primary, *tables, "insert into stock select generate_series(1, 50), 0", user="app")
+    # A replica would refuse the observer, and log that, until it has replayed these statements.
+    position = cluster.primary.sql("select pg_current_wal_lsn()")
+    cluster.wait(lambda: all(member.sql(f"select pg_last_wal_replay_lsn() >= '{position}'") == "t" for member in cluster.members[1:]))
+
+
+def set_scene(cluster: Cluster, observer: Observer, rng: random.Random) -> Scene:
+    leader = next(member for member in cluster.members if observer.states[member.name] == "primary")
+    replicas = rng.sample([member for member in cluster.members if member is not leader], 2)
+    synchronous = sql(leader, SYNCHRONOUS)
+    return Scene(cluster, leader, replicas, [member for member in replicas if (member.name,) in synchronous], rng)
+
+
+def play(kind: Callable[[Scene], Steps], scene: Scene, observer: Observer) -> dict[str, Any]:
+    event: dict[str, Any] = {"kind": kind.__name__, "leader": scene.leader.name, "start": time.time()}
+    for victims, seconds in kind(scene):
+        time.sleep(seconds * scene.rng.uniform(1, 1.15))
+        event.update(victims=[member.name for member in victims], repair=time.time(), answer=scene.answer)
+    time.sleep(2)
+    if not recovers(scene.cluster, observer):
+        broken = [member for member in scene.cluster.members if observer.states[member.name] in ("down", "detached")]
+        event["reinitialized"] = [member.name for member in broken]
+        for member in broken:
+            member.reinit()
+        if not recovers(scene.cluster, observer):
+            raise RuntimeError(f"the cluster did not recover from {kind.__name__}: {observer.states}")
+    return {**event, "end": time.time()}
+
+
+def recovers(cluster: Cluster, observer: Observer) -> bool:
+    try:
+        cluster.wait(observer.healthy, RECOVERY_SECONDS)
+    except TimeoutError:
+        return False
+    return True
