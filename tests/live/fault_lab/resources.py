@@ -56,6 +56,8 @@ def archiving_fills_the_disk(cluster):
     for member in cluster.members:
         member.set({'bootstrap.dcs.postgresql.parameters.archive_mode': 'on',
                     'bootstrap.dcs.postgresql.parameters.archive_command': 'true'})
+    # The replica is sometimes promoted. If its archiving failed too, that would be a second root cause.
+    cluster.replica.set({'postgresql.parameters.archive_command': 'true'})
     cluster.boot()
     cluster.begin()
     cluster.parameters(archive_command=f'cp %p {archive}/%f')
