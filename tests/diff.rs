@@ -268,7 +268,15 @@ fn findings_keep_their_identity_when_their_lines_move() {
     let text = std::fs::read_to_string(&file).expect("the fixture is there");
     let (above, tags) = text.split_once("tags:\n").expect("the last section");
     let moved = folder("diff", "moved", &[("pg1.yml", &format!("# moved\ntags:\n{tags}\n{above}"))]);
-    let (code, stdout, _) = diff(&["fixtures/config/nodes-and-dcs", &moved.display().to_string(), "--fail-on", "note"]);
+    // The list of expected findings is no input.
+    let before = folder("diff", "unmoved", &[]);
+    std::fs::create_dir_all(&before).expect("writable");
+    for entry in std::fs::read_dir("fixtures/config/nodes-and-dcs").expect("the fixture is there").flatten() {
+        if entry.file_name() != "expected.txt" {
+            std::fs::copy(entry.path(), before.join(entry.file_name())).expect("writable");
+        }
+    }
+    let (code, stdout, _) = diff(&[&before.display().to_string(), &moved.display().to_string(), "--fail-on", "note"]);
     assert_eq!(code, 0, "{stdout}");
     assert!(stdout.starts_with("NO CHANGES  The compared settings are the same.\n"), "{stdout}");
 }

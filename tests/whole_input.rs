@@ -381,3 +381,51 @@ fn a_readme_and_a_script_do_not_hide_the_output_beside_them() {
     write(&root, "stats.csv", "# pxname,svname,status\nprimary,pg1,DOWN\n");
     status().exits(3);
 }
+
+const FULL_DISK: &str =
+    "Filesystem  1K-blocks  Used Avail Use% Mounted on\n/dev/sdb     20480   20480     0 100% /data\n";
+
+/// Whether `status` or `report` is green for the healthy capture with one more file.
+fn is_green_with(test: &str, name: &str, text: &str) -> bool {
+    let root = folder(test);
+    write(&root, name, text);
+    ["status", "report"]
+        .iter()
+        .any(|command| patrolint(&[command, HEALTHY, &root.display().to_string()]).stdout.starts_with("OK"))
+}
+
+#[test]
+fn no_file_name_hides_output() {
+    let names =
+        ["ticket.md", "README", "README.md", "n.txt.old", "etc/disk", "a.conf", "a.yml", "a.py", "a.sql", "a.j2"];
+    for text in [FULL_DISK, "# pxname,svname,status\nprimary,pg1,DOWN\n", CRASH] {
+        let hiding = Vec::from_iter(names.into_iter().filter(|name| is_green_with("any-name", name, text)));
+        assert!(hiding.is_empty(), "{hiding:?} hide {text}");
+    }
+}
+
+#[test]
+fn no_harmless_text_hides_the_output_beside_it() {
+    let saved = |format| patrolint(&["status", "--format", format, HEALTHY]).stdout;
+    let mut harmless = ["text", "json", "markdown", "html", "prometheus"].map(saved).to_vec();
+    harmless.extend([
+        "\0\n".to_owned(),
+        "#!/bin/sh\n".to_owned(),
+        "lorem\n".repeat(20_000),
+        "2026-12-26 19:02:25,101 INFO: no action. I am (pg1), the leader with the lock\n".to_owned(),
+    ]);
+    for text in harmless {
+        assert!(is_green_with("beside", "saved.txt", &text), "{text:.200}");
+        for both in [format!("{text}{FULL_DISK}"), format!("{FULL_DISK}{text}")] {
+            assert!(!is_green_with("beside", "saved.txt", &both), "{both:.300}");
+        }
+    }
+}
+
+#[test]
+fn the_beginning_of_a_long_log_counts() {
+    let line = "2026-12-27 12:28:44.573 UTC [135] LOG:  checkpoint starting: time\n";
+    let log =
+        CRASH.replace("PANIC:  could not fsync", "FATAL:  could not frobnicate") + &line.repeat((5 << 20) / line.len());
+    assert!(!is_green_with("long-log", "pg3.log", &log));
+}

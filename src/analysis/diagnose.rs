@@ -1,5 +1,7 @@
 //! The way from files to a diagnosis.
 
+use std::collections::HashSet;
+
 use crate::analysis::ongoing_incidents;
 use crate::analysis::{Analysis, AnalysisError, File, Options};
 use crate::diagnosis::Action;
@@ -13,6 +15,7 @@ use crate::evidence::LoadOptions;
 use crate::evidence::WholeLogs;
 use crate::evidence::assumed::Assumed;
 use crate::evidence::coverage::{CoverageGap, GapKind};
+use crate::evidence::log::material::Material;
 use crate::evidence::log::options::LogOptions;
 use crate::evidence::log::timeline::LogEvent;
 use crate::evidence::node::Given;
@@ -70,27 +73,13 @@ impl Analysis {
         logs: LogOptions,
     ) -> Result<diagnosis::Report, AnalysisError> {
         let files = files.into_iter().map(|File(file)| file).collect();
-        Self::diagnose_with(
-            WholeLogs::new(logs),
-            (Registry::builtin(), &CausePages::builtin()),
-            files,
-            options,
-            &[],
-            Budget::default(),
-        )
+        Ok(Self::with_logs(files, WholeLogs::new(logs), &options, Budget::default())?.take_diagnosis(None, &[]))
     }
 
-    /// The same, where `logs` has the files that are too large to be kept.
-    pub(crate) fn diagnose_with(
-        logs: WholeLogs,
-        (registry, pages): (Registry, &CausePages),
-        files: Vec<RawFile>,
-        options: Options,
-        facts: &[Assumed],
-        budget: Budget,
-    ) -> Result<diagnosis::Report, AnalysisError> {
-        let mut analysis = Self::with_logs(files, logs, &options, budget)?.with_rules(registry).assuming(facts)?;
-        Ok(analysis.take_diagnosis(Some(pages), facts))
+    /// Makes the printed commands use this configuration, which is a word of the shell.
+    pub(crate) fn with_live_configuration(mut self, path: Option<String>) -> Self {
+        self.snapshot.live_configuration = path;
+        self
     }
 
     /// Loads an input with all lines of its logs.
@@ -114,7 +103,53 @@ impl Analysis {
     /// Uses up the logs, and keeps their ongoing incidents for the other questions. `facts` are those that the user has stated.
     pub(crate) fn take_diagnosis(&mut self, pages: Option<&CausePages>, facts: &[Assumed]) -> diagnosis::Report {
         let pages = &pages.cloned().unwrap_or_else(CausePages::builtin);
-        let material = std::mem::take(&mut self.snapshot.material);
+        let with_logs = self.snapshot.clusters.iter().filter(|cluster| cluster.logs.is_some()).count();
+        if 1 < self.snapshot.logs.len() + with_logs || 0 < with_logs && 1 < self.snapshot.clusters.len() {
+            return self.diagnose_each_cluster(pages, facts);
+        }
+        let own = self.snapshot.clusters.first_mut().and_then(|cluster| cluster.logs.take());
+        let material = own.map(|logs| *logs).or_else(|| self.snapshot.logs.pop());
+        let material = material.unwrap_or_else(|| Material::without_lines(self.snapshot.log_files.clone()));
+        self.diagnose_one(material, pages, facts)
+    }
+
+    /// Shows the engine one cluster at a time, so that no event of one explains or ends an incident of another.
+    fn diagnose_each_cluster(&mut self, pages: &CausePages, facts: &[Assumed]) -> diagnosis::Report {
+        let (registry, mut snapshot) =
+            (self.registry.get_or_init(|| Registry::builtin().into()).clone(), std::mem::take(&mut self.snapshot));
+        let (mut all, mut reports) = (Vec::new(), Vec::new());
+        let mut parts =
+            Vec::from_iter(snapshot.clusters.drain(..).map(|mut it| (it.logs.take().map(|logs| *logs), Some(it))));
+        parts.extend(snapshot.logs.drain(..).map(|logs| (Some(logs), None)));
+        let (configurations, mut lines) =
+            (std::mem::take(&mut snapshot.configurations), std::mem::take(&mut snapshot.other_lines));
+        let mut files = snapshot.log_files.clone();
+        // A pasted session goes with the log in its file, or else with the last part.
+        parts.sort_by_key(|(logs, _)| logs.is_none());
+        let count = parts.len();
+        for (logs, cluster) in parts {
+            let mut logs = logs.unwrap_or_default();
+            logs.files = files;
+            let own: HashSet<usize> = logs.timeline.events.iter().map(|event| event.place.file).collect();
+            snapshot.other_lines =
+                lines.extract_if(.., |(place, _)| reports.len() + 1 == count || own.contains(&place.file)).collect();
+            let scope = cluster.as_ref().map(|cluster| &cluster.scope);
+            snapshot.configurations =
+                configurations.iter().filter(|it| it.scope.is_none() || it.scope.as_ref() == scope).cloned().collect();
+            snapshot.clusters = Vec::from_iter(cluster);
+            let mut analysis =
+                Self { settings: self.settings.clone(), ..Self::on(snapshot, self.given) }.with_rules(registry.clone());
+            let mut report = analysis.diagnose_one(logs, pages, facts);
+            files = std::mem::take(&mut report.diagnosis.material.files);
+            reports.push(report);
+            snapshot = analysis.snapshot;
+            all.append(&mut snapshot.clusters);
+        }
+        self.snapshot = Snapshot { clusters: all, configurations, ..snapshot };
+        diagnosis::Report::of_clusters(reports, files)
+    }
+
+    fn diagnose_one(&mut self, material: Material, pages: &CausePages, facts: &[Assumed]) -> diagnosis::Report {
         let lines = std::mem::take(&mut self.snapshot.other_lines);
         let mut ticket = Ticket::of(&lines);
         ticket.has_prose &= has_prose_outside_readme(&lines, &material.files);

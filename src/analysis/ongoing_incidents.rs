@@ -1,4 +1,4 @@
-//! Searches the ends of the logs for incidents that have not ended, so that no answer is an all-clear beside one.
+//! Searches the logs for incidents that have not ended, so that no answer is an all-clear beside one.
 
 use std::cell::LazyCell;
 
@@ -20,8 +20,11 @@ use crate::words::diagnosis::subject;
 
 /// Replaces the logs of each cluster with the ongoing incidents in them.
 pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePages>) {
+    if snapshot.is_for_diagnosis {
+        return;
+    }
     for index in 0..snapshot.clusters.len() {
-        let Some(logs) = snapshot.clusters[index].log_ends.take() else { continue };
+        let Some(logs) = snapshot.clusters[index].logs.take() else { continue };
         let cluster = &snapshot.clusters[index];
         let facts = Facts::collect(Some(cluster), &logs.entries, &snapshot.mentioned_releases, given);
         let (mut diagnosis, _) = Diagnosis::of(*logs, Session::of(Vec::new()), &facts);

@@ -139,7 +139,9 @@ impl Picture {
 /// Why the file is not kept.
 fn text_of_log(file: RawFile) -> Result<String, String> {
     match file.unread {
-        Some(Unread::Skipped(reason) | Unread::Exceeds(reason) | Unread::Failed(reason)) => return Err(reason),
+        Some(
+            Unread::Skipped(reason) | Unread::Deselected(reason) | Unread::Exceeds(reason) | Unread::Failed(reason),
+        ) => return Err(reason),
         Some(Unread::Excluded(what)) => return Err(format!("it is {what}")),
         None => {}
     }

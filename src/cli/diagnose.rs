@@ -107,6 +107,11 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     if let (None, Some(path)) = (&captured, arguments.live.configuration_path()) {
         files.extend(offline::read_configuration(path)?);
     }
+    #[cfg(feature = "online")]
+    let live_configuration =
+        arguments.live.configuration_path().filter(|_| captured.is_some()).map(crate::parse::shell::quoted);
+    #[cfg(not(feature = "online"))]
+    let live_configuration = None;
     files.extend(captured.into_iter().flatten());
     let refused = |file: &RawFile| match &file.unread {
         Some(Unread::Failed(reason)) => Some(Failure::new(format!("cannot read {}: {reason}", one_line(&file.name)))),
@@ -117,14 +122,13 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let choice = &arguments.choice;
     let given = Given { postgres: arguments.postgres.postgres_version, now: arguments.time.now, ..choice.given()? };
     let options = choice.options(given);
-    let mut diagnosis = Analysis::diagnose_with(
-        logs,
-        (arguments.rules.registry()?, &arguments.rules.causes()?),
-        files,
-        options,
-        &[arguments.set.facts.clone(), choice.facts()].concat(),
-        choice.budget(),
-    )?;
+    let (registry, pages) = (arguments.rules.registry()?, arguments.rules.causes()?);
+    let facts = [arguments.set.facts.clone(), choice.facts()].concat();
+    let mut diagnosis = Analysis::with_logs(files, logs, &options, choice.budget())?
+        .with_rules(registry)
+        .with_live_configuration(live_configuration)
+        .assuming(&facts)?
+        .take_diagnosis(Some(&pages), &facts);
     diagnosis.has_timeline = arguments.timeline;
     diagnosis.left_out.iter().for_each(|reason| Failure::new(reason.clone()).print());
     let report = CoveredReport::without_snapshot(Report::Diagnosis(Box::new(diagnosis)));

@@ -98,7 +98,7 @@ impl Selection {
         let is_own = |file: &RawFile| settings.home.is_file(&file.name, name);
         let mut files: Vec<RawFile> = files.into_iter().filter(|file| !is_own(file)).collect();
         for file in files.iter_mut().filter(|file| settings.excludes(&file.name)) {
-            let unread = Some(Unread::Skipped(format!("{name} leaves it out")));
+            let unread = Some(Unread::Deselected(format!("{name} leaves it out")));
             *file = RawFile { name: std::mem::take(&mut file.name), unread, ..RawFile::default() };
         }
         files
@@ -511,7 +511,9 @@ impl ClusterChoice {
     /// Puts files together, and of several clusters keeps the selected one; `paths` are what the user named.
     fn assemble(&self, files: Vec<RawFile>, paths: &[String], options: LoadOptions<'_>) -> Result<Snapshot, Failure> {
         let skipped = |file: &RawFile| match &file.unread {
-            Some(Unread::Skipped(reason)) => Some(Skipped { name: file.name.clone(), reason: reason.clone() }),
+            Some(Unread::Skipped(reason) | Unread::Deselected(reason)) => {
+                Some(Skipped { name: file.name.clone(), reason: reason.clone() })
+            }
             _ => None,
         };
         if let Some(skipped @ [_, ..]) = files.iter().map(skipped).collect::<Option<Vec<_>>>().as_deref() {

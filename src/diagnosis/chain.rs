@@ -35,6 +35,17 @@ pub struct Explanation {
     pub(crate) refusal: Option<Box<Refusal>>,
     /// The leader in a list of members, where the logs end without one. The list can be older or newer than they are.
     pub(crate) listed_leader: Option<String>,
+    /// Its cluster, if the input has several.
+    pub(crate) cluster: Option<ClusterName>,
+}
+
+/// What tells one cluster from the others in an input.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+pub(crate) struct ClusterName {
+    pub scope: Option<String>,
+    pub group: Option<u32>,
+    /// The last leader that the input shows.
+    pub leader: Option<String>,
 }
 
 /// The bounds of an outage.

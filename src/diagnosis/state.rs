@@ -26,6 +26,8 @@ pub struct Symptom {
     pub is_broken_now: bool,
     /// The code of the rule.
     pub code: String,
+    /// What the problem is about. The first of these that is a member is the one concerned.
+    pub names: Vec<String>,
     /// The fact.
     pub message: String,
     /// What to do.
@@ -46,8 +48,8 @@ impl Diagnosis {
         let (count, first) = (symptoms.len(), self.incidents.len());
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
         let members = cluster.map(ClusterSnapshot::member_names).unwrap_or_default();
-        for Symptom { action, code, message, help, span, .. } in symptoms.into_iter().take(MAX_SYMPTOMS) {
-            let node = message.split([' ', ',', ':']).find(|word| members.contains(word)).map(str::to_owned);
+        for Symptom { action, code, message, help, span, names, .. } in symptoms.into_iter().take(MAX_SYMPTOMS) {
+            let node = names.into_iter().find(|name| members.contains(name.as_str()));
             // The logs explain it better.
             let is_explained = |known: &Incident| {
                 let concerns_node =

@@ -7,7 +7,8 @@ use crate::diagnosis::primaries;
 use crate::evidence::key_changes::KeyChange;
 use crate::evidence::log::material::Place;
 use crate::model::dcs_key::RawValue;
-use crate::parse::forms::{is_own_output, sql_rows_within};
+use crate::parse::forms::sql_rows_within;
+use crate::parse::own_output;
 use crate::parse::wrapping::typed_command;
 
 const MAX_NAMES: usize = 1_000;
@@ -100,17 +101,22 @@ fn is_sentence(line: &str) -> bool {
 
 /// Whether somebody describes something in these files. The output of a command is no description, nor is a README or a saved report beside other files.
 pub(crate) fn has_description(lines: &[(Place, RawValue)], files: &[String]) -> bool {
-    let reports: BTreeSet<usize> =
-        lines.iter().filter(|(_, line)| is_own_output(&line.0)).map(|(place, _)| place.file).collect();
+    let in_reports = lines.chunk_by(|one, next| one.0.file == next.0.file).flat_map(|lines| {
+        let texts = Vec::from_iter(lines.iter().map(|(_, line)| line.0.as_str()));
+        own_output::reports(&texts).into_iter().flatten().map(|index| lines[index].0)
+    });
+    let in_reports: BTreeSet<Place> = in_reports.filter(|_| files.len() > 1).collect();
     let mut paragraphs = lines.chunk_by(|(one, _), (next, text)| {
         one.file == next.file && one.line + 1 == next.line && !text.0.starts_with("```")
     });
     paragraphs.any(|paragraph| {
         let name = files[paragraph[0].0.file].rsplit('/').next().unwrap_or_default();
-        let mut written =
-            paragraph.iter().map(|(_, line)| line.0.as_str()).take_while(|line| typed_command(line).is_none());
-        !(files.len() > 1 && (name.starts_with("README") || reports.contains(&paragraph[0].0.file)))
-            && written.any(|line| !is_yaml(line) && is_sentence(line))
+        let mut written = paragraph
+            .iter()
+            .filter(|(place, _)| !in_reports.contains(place))
+            .map(|(_, line)| line.0.as_str())
+            .take_while(|line| typed_command(line).is_none());
+        !(files.len() > 1 && name.starts_with("README")) && written.any(|line| !is_yaml(line) && is_sentence(line))
     })
 }
 

@@ -101,8 +101,12 @@ pub struct Snapshot {
     pub gaps: Vec<coverage::CoverageGap>,
     /// What a capture adds to its logs. Only a diagnosis has it.
     pub(crate) additions: std::sync::Arc<capture_additions::CaptureAdditions>,
-    /// The timeline of all logs. Only a diagnosis has it.
-    pub material: Material,
+    /// Whether a diagnosis will use the logs.
+    pub is_for_diagnosis: bool,
+    /// The timeline of each cluster that only logs show. Only a diagnosis has them.
+    pub logs: Vec<Material>,
+    /// The files that the places in all timelines point into.
+    pub log_files: Vec<String>,
     /// The lines beside these logs, which can hold the commands that somebody tried.
     pub other_lines: Vec<(Place, RawValue)>,
     /// The releases of Patroni that people's texts mention.
@@ -226,8 +230,8 @@ pub struct ClusterSnapshot {
     pub voided: Vec<VoidedGuarantee>,
     /// The conflicts between its inputs, and the errors in its logs that nothing explains.
     pub gaps: Vec<coverage::CoverageGap>,
-    /// The ends of its logs, until they have been searched for ongoing incidents.
-    pub log_ends: Option<Box<Material>>,
+    /// The timeline of its logs, until they are searched for incidents.
+    pub logs: Option<Box<Material>>,
     /// The incidents in those logs that have not ended.
     pub ongoing_incidents: Vec<VoidedGuarantee>,
     /// The releases that the repository pins, of a dynamic configuration by itself.

@@ -157,8 +157,8 @@ impl Budget {
     }
 }
 
-/// So much of the start of unknown output is searched for the names of a cluster, in bytes.
-pub const MAX_SAMPLE_BYTES: usize = 64 << 10;
-
-/// So much of the end of a log is evidence, in bytes: what it shows of the cluster is its last state.
+/// So much of the end of a log is read if the whole is too large for a command, in bytes.
 pub const MAX_TAIL_BYTES: usize = 4 << 20;
+
+/// The logs of so many clusters are used in one run.
+pub const MAX_LOGGED_CLUSTERS: usize = 200;

@@ -32,6 +32,8 @@ pub enum Unread {
     Excluded(&'static str),
     /// It is nothing that is read: too large, too deep, not a regular file.
     Skipped(String),
+    /// The user's settings leave it out.
+    Deselected(String),
     /// The user named it, and it reaches this one of the [`bounds`].
     Exceeds(String),
     /// The operating system refused, for this reason.

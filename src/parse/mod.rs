@@ -8,6 +8,7 @@ pub mod backups;
 pub mod capture_additions;
 pub mod charts;
 #[cfg(feature = "online")]
+pub mod columns;
 pub mod connection_string;
 pub mod dateutil;
 pub mod deployment;
@@ -25,6 +26,7 @@ pub mod json;
 pub mod key_layout;
 pub mod log;
 pub mod mail;
+pub mod own_output;
 pub mod pasted;
 pub mod pins;
 pub mod placeholder;

@@ -335,7 +335,7 @@ fn probes<'a>(name: &'a str, text: &str) -> Option<(&'a str, Vec<Probe>)> {
         "tool" => vec![Probe::of_tool(owner, facts())],
         "file" => {
             let file = RawFile { name: owner.to_owned(), bytes: text.into(), named: true, unread: None };
-            match identify(file, Vocabulary { local: &[], dynamic: &[], common: &[] }).map(|it| it.content) {
+            match identify(&file, Vocabulary { local: &[], dynamic: &[], common: &[] }).map(|it| it.content) {
                 Ok(Content::Probes(probes)) => probes,
                 _ => Vec::new(),
             }
@@ -361,7 +361,7 @@ pub(super) fn plain_json(node: &Node) -> serde_json::Value {
 /// What the commands of a session printed.
 fn observations(name: &str, text: &str) -> Vec<Observation> {
     let file = RawFile { name: name.to_owned(), bytes: text.into(), named: true, unread: None };
-    let document = identify(file, Vocabulary { local: &[], dynamic: &[], common: &[] });
+    let document = identify(&file, Vocabulary { local: &[], dynamic: &[], common: &[] });
     let Ok(Content::Passages(passages)) = document.map(|document| document.content) else { return Vec::new() };
     let found = passages.into_iter().flat_map(|passage| match passage.content {
         Content::Observations(observations) => observations,

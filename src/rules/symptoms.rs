@@ -23,6 +23,7 @@ pub fn symptoms(registry: &Registry, findings: Vec<DescribedProblem>) -> Vec<Sym
         Some(Symptom {
             action,
             is_broken_now: problem.is_broken_now(),
+            names: problem.member.iter().chain(&problem.subject).cloned().collect(),
             span: finding.span(),
             code: finding.code,
             message: finding.message,

@@ -4,6 +4,7 @@ use crate::decision::prediction::Gate;
 use crate::decision::prediction::measure::Measure;
 use crate::decision::prediction::ways::Way;
 use crate::diagnosis::cause::{Cause, UNNAMED_MEMBER};
+use crate::diagnosis::chain::ClusterName;
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation};
 use crate::diagnosis::{Action, Incident, Open, Outcome, Possible};
 use crate::evidence::UNNAMED;
@@ -92,6 +93,7 @@ pub fn is_same(one: (&Incident, &Explanation), other: (&Incident, &Explanation))
             causes(incident, explanation),
             codes,
             untimed,
+            explanation.cluster.clone(),
         )
     };
     read(one) == read(other)
@@ -741,5 +743,14 @@ pub fn action(action: Action) -> &'static str {
         Action::Loop => "loop",
         Action::Outage => "outage",
         Action::Write => "write",
+    }
+}
+
+/// The name of one among several clusters. Logs do not state it, so the leader may have to stand for it.
+pub(crate) fn cluster(name: &ClusterName) -> Option<String> {
+    match (&name.scope, name.group) {
+        (Some(scope), Some(group)) => Some(format!("{scope} (group {group})")),
+        (Some(scope), None) => Some(scope.clone()),
+        (None, _) => name.leader.as_ref().map(|leader| format!("the one last led by {leader}")),
     }
 }

@@ -1,16 +1,18 @@
-//! Accounts for the input that no reader has used. Beside the state of a cluster, it is either unrelated or not understood.
+//! Accounts for the input that no reader has used. Beside the state of a cluster, it is not understood, unless
+//! its whole content shows that it is unrelated. No name or mark exempts a file from that test.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 
 use crate::evidence::assemble::Assembly;
 use crate::evidence::coverage::{CoverageGap, GapKind};
+use crate::evidence::log::unknown_lines::has_failure_mark;
 use crate::evidence::{ClusterSnapshot, Dcs};
-use crate::input::RawFile;
-use crate::input::bounds::MAX_SAMPLE_BYTES;
-use crate::input::has_timed_lines;
 use crate::input::offline::archive::is_archive;
-use crate::parse::encoding;
-use crate::parse::forms::{FileName, is_of_proxy, is_own_output, may_be_output};
+use crate::input::{RawFile, Unread, has_timed_lines};
+use crate::parse::forms::{FileName, is_of_proxy, may_be_output, tool_of_yaml};
+use crate::parse::wrapping::typed_command;
+use crate::parse::{columns, encoding, own_output};
 
 /// How the names of the programs begin on which a cluster depends.
 const PROGRAMS: [&str; 12] = [
@@ -29,12 +31,13 @@ const PROGRAMS: [&str; 12] = [
 ];
 
 const UNKNOWN_OUTPUT: &str = "it may be about the cluster, but patrolint cannot read this kind of output";
+const BINARY: &str = "it is not text, so patrolint cannot tell whether it is about the cluster";
 const PACKED: &str = "it is an archive inside a directory; name it to have it read";
 
 impl Assembly {
     /// Makes a gap of each unknown output that can be about a running cluster.
     pub(super) fn account_for_unknown_output(&mut self) {
-        let mut unknown = std::mem::take(&mut self.unknown_output);
+        let unknown = std::mem::take(&mut self.unknown_output);
         let has_state = |cluster: &ClusterSnapshot| cluster.dcs.as_ref().is_some_and(Dcs::settles_state);
         if unknown.is_empty() || !self.snapshot.clusters.iter().any(has_state) {
             return;
@@ -42,16 +45,36 @@ impl Assembly {
         let names: HashSet<String> = self.snapshot.clusters.iter().flat_map(names_of).collect();
         let lost_probes = self.snapshot.clusters.iter().flat_map(|cluster| &cluster.probes.incomplete);
         let lost_probes: HashSet<&String> = lost_probes.map(|probe| &probe.file).collect();
-        unknown.retain(|(file, sample)| {
-            !lost_probes.contains(file) && self.projects.can_be_evidence(file) && may_be_related(file, sample, &names)
-        });
-        let files: HashSet<&String> = unknown.iter().map(|(file, _)| file).collect();
+        let gap = |file: RawFile| {
+            let counts = !lost_probes.contains(&file.name) && !self.projects.is_only_deployment(&file.name);
+            let reason = if counts { self.doubt(&file, &names)? } else { return None };
+            Some(CoverageGap::new(&file.name, GapKind::UnknownOutput, reason))
+        };
+        let gaps: Vec<CoverageGap> = unknown.into_iter().filter_map(gap).collect();
+        let files: HashSet<&String> = gaps.iter().map(|gap| &gap.input).collect();
         self.snapshot.skipped.retain(|file| !files.contains(&file.name));
         self.snapshot.read.retain(|file| !files.contains(&file.name));
-        for (file, sample) in unknown {
-            let reason = if is_archive(&sample) { PACKED } else { UNKNOWN_OUTPUT };
-            self.snapshot.gaps.push(CoverageGap::new(file, GapKind::UnknownOutput, reason));
+        self.snapshot.gaps.extend(gaps);
+    }
+
+    /// Why a file cannot be called unrelated to the clusters that have these names.
+    fn doubt<'f>(&self, file: &'f RawFile, names: &HashSet<String>) -> Option<&'f str> {
+        if let Some(Unread::Skipped(reason)) = &file.unread {
+            return Some(reason);
         }
+        let (name, is_in_project) = (FileName::of(&file.name, false), self.projects.is_in_project(&file.name));
+        let Some(text) = text_of(&file.bytes) else {
+            return if is_archive(&file.bytes) { Some(PACKED) } else { (!is_in_project).then_some(BINARY) };
+        };
+        let lines = own_output::other_lines(&text);
+        let has_table = || lines.windows(2).any(|pair| columns::begins_table(pair[0], pair[1]));
+        let is_source = is_in_project && !may_be_output(name) && !name.is_ticket();
+        let may_be_related = if is_source || self.read_as_logs.contains(&file.name) {
+            has_table()
+        } else {
+            has_table() || !is_written(&file.name, &text, &lines) && may_be_about(names, &file.name, &lines)
+        };
+        may_be_related.then_some(UNKNOWN_OUTPUT)
     }
 
     /// For output that was understood, but could be of any of several clusters.
@@ -61,14 +84,35 @@ impl Assembly {
     }
 }
 
-/// The start of what a program may have printed in a file. In documentation, that is the text between fences.
-pub(super) fn sample(file: &RawFile) -> Option<Vec<u8>> {
-    let (name, start) = (FileName::of(&file.name, file.named), &file.bytes[..file.bytes.len().min(MAX_SAMPLE_BYTES)]);
-    if name.is_documentation() && file.named {
-        let text = Some(String::from_utf8_lossy(start)).filter(|text| !is_own_output(text))?;
-        return Some(text.split("```").skip(1).step_by(2).collect::<String>().into_bytes());
-    }
-    may_be_output(name).then(|| start.to_vec())
+/// The text in a file; `None` if it is binary. A crash can leave zeros in a text.
+fn text_of(bytes: &[u8]) -> Option<Cow<'_, str>> {
+    let text = match (encoding::utf16(bytes), str::from_utf8(bytes)) {
+        (Some(decoded), _) => Cow::Owned(decoded.text),
+        (None, Ok(text)) => Cow::Borrowed(text),
+        (None, Err(_)) => Cow::Owned(encoding::utf8_or_latin1(bytes)),
+    };
+    let text = if text.contains('\0') { Cow::Owned(text.replace('\0', "")) } else { text };
+    let control_bytes = text.bytes().filter(|byte| matches!(byte, 1..=6 | 14..=26)).count();
+    (100 * control_bytes <= text.len() && !is_archive(bytes)).then_some(text)
+}
+
+/// Whether both the name and the content are those of a script, a configuration or a manual. Such a file names a cluster without reporting on it.
+fn is_written(path: &str, text: &str, lines: &[&str]) -> bool {
+    let name = FileName::of(path, false);
+    let is_in_etc = path.split('/').rev().skip(1).any(|folder| folder == "etc");
+    let is_named_so = if name.is_yaml() {
+        // Programs print YAML, too.
+        (is_in_etc || tool_of_yaml(text).is_some()) && !lines.iter().any(|line| line.trim() == "status:")
+    } else {
+        (is_in_etc || text.starts_with("#!") || !may_be_output(name)) && !is_of_proxy(name) && !name.is_ticket()
+    };
+    let is_printed = |line: &&str| {
+        let is_record = 2 <= line.matches([',', '|']).count() && !line.contains([' ', '\t', '=', ':']);
+        let is_logged = line.starts_with(|first: char| first.is_ascii_digit() || first.is_uppercase() || first == '[')
+            && (has_timed_lines(line.as_bytes()) || has_failure_mark(line));
+        is_record || is_logged || line.contains("-+-") || line.starts_with("```") || typed_command(line).is_some()
+    };
+    is_named_so && !lines.iter().any(is_printed)
 }
 
 /// The scope, the members and their hosts, in lower case.
@@ -79,26 +123,21 @@ fn names_of(cluster: &ClusterSnapshot) -> Vec<String> {
     members.iter().copied().chain([cluster.name()]).map(str::to_lowercase).chain(hosts).collect()
 }
 
-/// Whether a file names the cluster or one of its programs, or is a table of figures, which can be about anything.
-fn may_be_related(path: &str, sample: &[u8], names: &HashSet<String>) -> bool {
-    let text = encoding::utf16(sample).map_or_else(|| encoding::utf8_or_latin1(sample), |decoded| decoded.text);
-    if text.contains('\0') {
-        return is_archive(sample);
-    }
-    let is_configuration = path.split('/').rev().skip(1).any(|folder| folder == "etc") || text.starts_with("#!");
-    if is_configuration && !is_of_proxy(FileName::of(path, false))
-        || is_own_output(&text)
-        || text.trim().is_empty()
-        || names.contains(text.trim())
-    {
-        return false;
-    }
-    let searched = format!("{} {text}", path.rsplit('/').next().unwrap_or(path)).to_lowercase();
-    let words = searched.split(|letter: char| !letter.is_alphanumeric() && !"_-.".contains(letter));
-    let mut words = words.flat_map(|word| word.split('.').chain(word.split(['.', '-', '_'])).chain([word]));
-    let is_row = |line: &&str| {
-        line.contains(|it: char| it.is_ascii_digit()) && (line.trim().contains("  ") || line.contains('|'))
+/// Whether a text names the cluster or one of its programs. A failure and a row of figures can be about anything.
+fn may_be_about(names: &HashSet<String>, path: &str, lines: &[&str]) -> bool {
+    let mut lines =
+        lines.iter().map(|line| line.trim()).filter(|line| !line.is_empty() && !names.contains(*line)).peekable();
+    let has_name = |text: &str| {
+        let text = text.to_lowercase();
+        let words = text.split(|letter: char| !letter.is_alphanumeric() && !"_-.".contains(letter));
+        let mut words = words.flat_map(|word| word.split('.').chain(word.split(['.', '-', '_'])).chain([word]));
+        words.any(|word| names.contains(word) || PROGRAMS.iter().any(|program| word.starts_with(program)))
     };
-    words.any(|word| names.contains(word) || PROGRAMS.iter().any(|program| word.starts_with(program)))
-        || !has_timed_lines(sample) && text.lines().any(|line| is_row(&line) || line.starts_with("---"))
+    let is_row = |line: &str| {
+        let has_figures =
+            line.contains(|it: char| it.is_ascii_digit()) && (line.contains("  ") || line.contains(['|', '%']));
+        (has_figures || line.starts_with("----")) && !has_timed_lines(line.as_bytes())
+    };
+    lines.peek().is_some() && has_name(FileName::of(path, false).name)
+        || lines.any(|line| has_name(line) || is_row(line) || has_failure_mark(line))
 }

@@ -3,10 +3,10 @@
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use tracing::debug;
 
-use crate::evidence::assemble::{Assembly, MAX_PROGRAM_BYTES, account};
+use crate::evidence::assemble::{Assembly, MAX_PROGRAM_BYTES};
 use crate::evidence::node_files::ConfigurationFile;
 use crate::evidence::{MANY, ReadFile, views};
-use crate::input::RawFile;
+use crate::input::{RawFile, Unread};
 use crate::parse::deployment::{directory, image};
 use crate::parse::environment;
 use crate::parse::forms::content::{Content, Document, Passage};
@@ -19,7 +19,7 @@ impl Assembly {
     pub(super) fn read_all(&mut self, files: Vec<RawFile>, vocabulary: Vocabulary<'_>) {
         const AT_ONCE_BYTES: usize = 1 << 20;
         const MAX_REFUSED: usize = 3;
-        let identify_one = |file: RawFile| (account::sample(&file), identify(file, vocabulary));
+        let identify_one = |file: RawFile| (identify(&file, vocabulary), file);
         let (mut files, mut refused) = (files.into_iter(), Vec::new());
         while 0 < files.len() && refused.len() < MAX_REFUSED {
             let (mut some, mut bytes) = (Vec::new(), 0);
@@ -33,13 +33,14 @@ impl Assembly {
                 true => some.into_iter().map(identify_one).collect(),
                 false => some.into_par_iter().map(identify_one).collect(),
             };
-            for (sample, identified) in identified {
+            for (identified, file) in identified {
                 let named = identified.as_ref().is_err_and(|error| self.named.contains(&error.name));
-                if let (Some(sample), Err(DocumentError { name, is_known_form: false, .. })) = (sample, &identified)
-                    && !self.read_as_logs.contains(name)
-                {
-                    self.unknown_output.push((name.clone(), sample));
-                }
+                let is_unknown = match file.unread {
+                    None => identified.as_ref().is_err_and(|error| !error.is_known_form),
+                    Some(Unread::Skipped(_)) => true,
+                    Some(_) => false,
+                };
+                self.unknown_output.extend(is_unknown.then_some(file));
                 match self.projects.without_saved_output(identified) {
                     Ok(document) if !self.budget.admits(document.content.load()) => refused.push(document.name),
                     identified => self.take(identified, |error| named || error.is_known_form),
@@ -161,7 +162,11 @@ impl Assembly {
                 self.files.deployments.insert(name, deployment);
             }
             Content::Unknown(output) => {
-                self.unknown_output.push((name.clone(), output.text.into_bytes()));
+                self.unknown_output.push(RawFile {
+                    name: name.clone(),
+                    bytes: output.text.into_bytes(),
+                    ..RawFile::default()
+                });
                 self.skip(name, "it is the output of another program");
             }
             Content::Unused(what) => self.skip(name, format!("it is {what}")),

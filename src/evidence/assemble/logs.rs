@@ -1,6 +1,6 @@
 //! Takes the logs into the snapshot: their timeline, and the state that they show at their end.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
@@ -8,14 +8,15 @@ use crate::evidence::assemble::{Assembly, DEFAULT_NAMESPACE};
 use crate::evidence::coverage::GapKind;
 use crate::evidence::log::Ending;
 use crate::evidence::log::attribution::KnownMembers;
+use crate::evidence::log::clusters::{self, Source};
 use crate::evidence::log::file::FileLog;
 use crate::evidence::log::material::{Material, Place};
 use crate::evidence::log::merging::LogContext;
 use crate::evidence::log::moment::Sync;
 use crate::evidence::log::options::LogOptions;
-use crate::evidence::{ClusterSnapshot, Dcs, ReadFile};
+use crate::evidence::{ClusterSnapshot, ReadFile};
 use crate::input::RawFile;
-use crate::input::bounds::MAX_TAIL_BYTES;
+use crate::input::bounds::{MAX_LOGGED_CLUSTERS, MAX_TAIL_BYTES};
 use crate::model::dcs_key::RawValue;
 use crate::model::disclosure::{self, Origin};
 use crate::model::message::masking::Masker;
@@ -94,83 +95,112 @@ impl Assembly {
 
     /// Adds what logs show at their end and nothing else settles; gives back what the leaders wrote to `/sync`, by cluster.
     pub(super) fn add_logs(&mut self) -> HashMap<usize, Sync> {
-        let Some(WholeLogs { options, mut material, other_lines, .. }) = self.whole_logs.take() else {
-            return self.add_ends_of_logs();
-        };
-        material.finish_in(self.log_context(options));
-        // Logs do not name their cluster.
-        let cluster = (self.snapshot.clusters.len() == 1).then_some(0);
-        let has_state = self.snapshot.clusters.len() < 2 && !Ending::of(&material).has_nothing();
-        let logged = has_state.then(|| self.add_ending(cluster, &material)).flatten();
-        (self.snapshot.material, self.snapshot.other_lines) = (material, other_lines);
-        logged.into_iter().collect()
-    }
-
-    /// For the state of a cluster the last lines of its logs are enough.
-    fn add_ends_of_logs(&mut self) -> HashMap<usize, Sync> {
-        let mut by_cluster: BTreeMap<Option<usize>, Material> = BTreeMap::new();
-        for (file, LoggedText { text, is_tail }) in std::mem::take(&mut self.logs) {
-            let cluster = match self.nearest(&file).as_slice() {
-                [] => None,
-                [only] => Some(*only),
-                _ => {
-                    self.cannot_place(file);
-                    continue;
-                }
-            };
-            if is_tail && self.rests_on_logs(cluster) {
-                self.exceeds(
-                    &file,
-                    format!("only its last {} MiB are used; add a dump of the DCS", MAX_TAIL_BYTES >> 20),
-                );
-            }
-            by_cluster.entry(cluster).or_default().add(FileLog::of_bytes(
-                &file,
-                text.as_bytes(),
-                LogOptions::default(),
-            ));
-        }
         let mut logged = HashMap::new();
-        if by_cluster.is_empty() {
-            return logged;
-        }
-        let masker = self.log_context(LogOptions::default()).masker;
-        for (cluster, mut material) in by_cluster {
-            let members = known_members(cluster.map(|index| &self.snapshot.clusters[index]));
-            material.finish_in(LogContext { members, masker: masker.clone(), ..LogContext::default() });
-            if self.rests_on_logs(cluster) {
-                let limits = material.gaps().into_iter().filter(|gap| gap.kind == GapKind::LimitReached);
-                limits.for_each(|gap| self.exceeds(&gap.input, gap.reason));
+        if let Some(WholeLogs { options, material, other_lines, .. }) = self.whole_logs.take() {
+            (self.snapshot.other_lines, self.snapshot.is_for_diagnosis) = (other_lines, true);
+            self.snapshot.log_files.clone_from(&material.files);
+            self.add_by_cluster(material, &self.log_context(options), &mut logged);
+        } else if !self.logs.is_empty() {
+            let mut material = Material::default();
+            for (file, LoggedText { text }) in std::mem::take(&mut self.logs) {
+                material.add(FileLog::of_bytes(&file, text.as_bytes(), LogOptions::default()));
             }
-            let count = self.snapshot.clusters.len();
-            if !Ending::of(&material).has_nothing() {
-                logged.extend(self.add_ending(cluster, &material));
-            } else if cluster.is_none() {
-                let reason = "it shows no state of a cluster; patrolint diagnose reads what happened";
-                material.files.iter().for_each(|file| self.skip(file.clone(), reason));
-            }
-            // Logs that belong to no known cluster may have added one.
-            if let Some(cluster) = self.snapshot.clusters.get_mut(cluster.unwrap_or(count)) {
-                cluster.log_ends = Some(Box::new(material));
-            }
+            self.add_by_cluster(material, &self.log_context(LogOptions::default()), &mut logged);
         }
         logged
     }
 
-    /// Whether no other input shows the state of this cluster.
-    fn rests_on_logs(&self, cluster: Option<usize>) -> bool {
-        cluster.is_none_or(|index| !self.snapshot.clusters[index].dcs.as_ref().is_some_and(Dcs::settles_state))
+    /// Makes one timeline for each cluster.
+    fn add_by_cluster(&mut self, mut all: Material, context: &LogContext, logged: &mut HashMap<usize, Sync>) {
+        let sources = all.sources();
+        let mut groups = self.by_cluster(&sources, &all.files);
+        if groups.is_empty() {
+            groups.push(((self.snapshot.clusters.len() == 1).then_some(0), Vec::new()));
+        }
+        if MAX_LOGGED_CLUSTERS < groups.len() {
+            self.exceeds("the logs", format!("only those of the first {MAX_LOGGED_CLUSTERS} clusters are used"));
+            groups.truncate(MAX_LOGGED_CLUSTERS);
+        }
+        let is_one = groups.len() == 1;
+        let is_only_state = is_one && self.snapshot.clusters.is_empty();
+        for (mut cluster, sources) in groups {
+            let mut material = if is_one { std::mem::take(&mut all) } else { all.part(&sources) };
+            let files: BTreeSet<String> = match is_one {
+                true => material.files.iter().cloned().collect(),
+                false => sources.iter().map(|source| material.files[source.file].clone()).collect(),
+            };
+            let own = cluster.filter(|_| !is_one).map(|index| known_members([&self.snapshot.clusters[index]]));
+            material
+                .finish_in(LogContext { members: own.unwrap_or_else(|| context.members.clone()), ..context.clone() });
+            if (cluster.is_some() || is_only_state) && !Ending::of(&material).has_nothing() {
+                logged.extend(self.add_ending(cluster, &material, &files));
+                cluster = cluster.or(Some(0));
+            }
+            // A diagnosis has its own account of the logs, and needs no cluster for them.
+            if !self.snapshot.is_for_diagnosis {
+                self.account_for_logs(&material, files.into_iter().filter(|_| cluster.is_none()), is_only_state);
+            }
+            match cluster {
+                Some(index) => self.snapshot.clusters[index].logs = Some(Box::new(material)),
+                None if self.snapshot.is_for_diagnosis => self.snapshot.logs.push(material),
+                None => {}
+            }
+        }
+    }
+
+    fn account_for_logs(&mut self, material: &Material, unplaced: impl Iterator<Item = String>, is_only_state: bool) {
+        for gap in material.gaps() {
+            match gap.kind {
+                GapKind::LimitReached => self.exceeds(&gap.input, gap.reason),
+                _ => self.snapshot.gaps.push(gap),
+            }
+        }
+        for file in unplaced {
+            if is_only_state {
+                self.skip(file, "it shows no state of a cluster; patrolint diagnose reads what happened");
+            } else if self.snapshot.clusters.is_empty() {
+                self.skip(file, "the logs are of several clusters; name those of one");
+            } else {
+                self.cannot_place(file);
+            }
+        }
+    }
+
+    /// The sources of each cluster, with that cluster if another input shows it.
+    fn by_cluster<'s>(&self, sources: &'s [Source], files: &[String]) -> Vec<(Option<usize>, Vec<&'s Source>)> {
+        let mut by_place: BTreeMap<Vec<usize>, Vec<&Source>> = BTreeMap::new();
+        for source in sources {
+            let nearest = self.nearest(&files[source.file]);
+            let named = source.members.iter().find_map(|name| self.with_member(&nearest, name));
+            let in_path = || files[source.file].rsplit(['/', '.']).find_map(|name| self.with_member(&nearest, name));
+            by_place.entry(named.or_else(in_path).map_or(nearest.clone(), |it| vec![it])).or_default().push(source);
+        }
+        let mut groups = Vec::new();
+        for (nearest, sources) in by_place {
+            let mut cluster = nearest.first().copied().filter(|_| nearest.len() == 1);
+            let known = cluster.map(|index| self.snapshot.clusters[index].member_names()).unwrap_or_default();
+            let found = clusters::grouped(&sources, &known);
+            let has_member = found[0].iter().flat_map(|it| &it.members).any(|name| known.contains(name.as_str()));
+            cluster.take_if(|_| found.len() > 1 && !has_member);
+            groups.extend(found.into_iter().map(|group| (cluster.take(), group)));
+        }
+        groups
     }
 
     /// Adds the state at the end of the logs to a cluster, or as a new one; returns the cluster with what its leader wrote to `/sync`.
-    fn add_ending(&mut self, cluster: Option<usize>, material: &Material) -> Option<(usize, Sync)> {
+    fn add_ending(
+        &mut self,
+        cluster: Option<usize>,
+        material: &Material,
+        files: &BTreeSet<String>,
+    ) -> Option<(usize, Sync)> {
         let ending = Ending::of(material);
         let scope = || ending.answers().find_map(|(_, answer)| answer.scope()).unwrap_or_default().to_owned();
         let cluster = cluster.unwrap_or_else(|| self.add_cluster((DEFAULT_NAMESPACE.to_owned(), scope(), None), None));
-        material.files.iter().for_each(|file| self.place(file, cluster));
+        files.iter().for_each(|file| self.place(file, cluster));
         self.snapshot.clusters[cluster].take_log(&ending, &mut self.snapshot.sources);
         // What a member reports elsewhere is newer.
-        self.releases.extend(material.files.first().map(|file| (file.clone(), ending.releases())));
+        self.releases.extend(files.first().map(|file| (file.clone(), ending.releases())));
         ending.sync.map(|(sync, _)| (cluster, sync))
     }
 

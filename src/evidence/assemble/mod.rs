@@ -88,7 +88,7 @@ pub struct LoadOptions<'a> {
     pub budget: Budget,
     /// Of a dump, this scope comes first.
     pub wanted: Option<String>,
-    /// With it, the logs are read from their first line on, and make [`Snapshot::material`]. Without it, only their ends are read.
+    /// With it, the logs are read from their first line on, whatever their size, for a diagnosis.
     pub whole_logs: Option<WholeLogs>,
     /// The folders in which projects are looked for.
     pub walked: &'a [String],
@@ -167,7 +167,8 @@ impl Snapshot {
                 true => assembly.read_all(vec![RawFile { named: true, ..file }], vocabulary),
                 false => {
                     assembly.foreign += 1;
-                    assembly.skip(file.name, "it is documentation; name it to have it read");
+                    assembly.skip(file.name.clone(), "it is documentation; name it to have it read");
+                    assembly.unknown_output.push(file);
                 }
             }
         }
@@ -243,8 +244,8 @@ struct Assembly {
     standbys: Vec<(String, Vec<Standby>)>,
     observations: Vec<(String, Vec<Observation>)>,
     probes: Vec<(String, Probe)>,
-    /// The name and the start of each output that no reader understands.
-    unknown_output: Vec<(String, Vec<u8>)>,
+    /// The files, and the parts of files, that no reader understands.
+    unknown_output: Vec<RawFile>,
     /// The files in which the reader of whole logs has found messages.
     read_as_logs: HashSet<String>,
     /// The files that the user named one by one.
@@ -315,7 +316,11 @@ impl Assembly {
         snapshot.read.retain(|file| !unused.contains(file.name.as_str()));
         // A folder in which there is nothing for patrolint is no error.
         let is_foreign = 0 < self.foreign && self.foreign + self.unread == snapshot.skipped.len();
-        if is_foreign || !snapshot.has_nothing() || !snapshot.material.is_empty() || !snapshot.other_lines.is_empty() {
+        if is_foreign
+            || !snapshot.has_nothing()
+            || snapshot.logs.iter().any(|logs| !logs.is_empty())
+            || !snapshot.other_lines.is_empty()
+        {
             return Ok(snapshot);
         }
         let seen: Vec<String> =

@@ -132,13 +132,9 @@ impl Projects {
         !self.only_deployed && !self.folders(path).is_empty() && !self.is_in_project(path)
     }
 
-    /// Whether unknown output counts. The folder of a ticket looks like a project if it has a README and a script.
-    pub fn can_be_evidence(&self, path: &str) -> bool {
-        // A part of a file has its line behind a colon.
-        let file = path.rsplit_once(':').map_or(path, |(file, _)| file);
-        let is_saved_output =
-            [".csv", ".log", ".out", ".txt"].iter().any(|end| file.ends_with(end) || path.ends_with(end));
-        !self.is_in_project(path) || !self.only_deployed && is_saved_output
+    /// Whether a file is of a project of which only the deployment is checked, so that saved output in it does not count.
+    pub fn is_only_deployment(&self, path: &str) -> bool {
+        self.only_deployed && self.is_in_project(path)
     }
 
     /// Whether a walk found the file at this path.

@@ -61,7 +61,8 @@ impl Assembly {
         // A folder of its own keeps it from being merged with the files beside the template.
         let name = format!("{}#{}/{}", rendering.template, self.renderings.by_name.len(), rendering.file_name);
         let bytes = std::mem::take(&mut rendering.text).into_bytes();
-        let mut content = match identify(RawFile { name: name.clone(), bytes, named: true, unread: None }, vocabulary) {
+        let mut content = match identify(&RawFile { name: name.clone(), bytes, named: true, unread: None }, vocabulary)
+        {
             Ok(document) => document.content,
             Err(error) => {
                 let is_new = self.snapshot.problems.iter().all(|problem| problem.name != rendering.template);

@@ -17,9 +17,9 @@ use crate::input::bounds::MAX_LINES;
 use crate::model::message::application;
 use crate::model::message::catalogue::EventClass;
 use crate::model::message::matcher::{KnownMessage, Writer};
-use crate::parse::encoding;
 use crate::parse::log::{self, Host, Line, Obstacles, Program};
 use crate::parse::wrapping::prints_file;
+use crate::parse::{columns, encoding};
 
 /// The runs of one file, and those of all files, may take this much memory.
 pub(super) const MAX_RUNS_BYTES: usize = 48 << 20;
@@ -268,7 +268,8 @@ impl Reader {
         let is_marked = text.starts_with(['`', '$', '#', '|', '+', '='])
             || text.ends_with([':', '{'])
             || text.contains("$ ")
-            || text.contains("# ");
+            || text.contains("# ")
+            || columns::is_header(text);
         let is_ansible = line.host.is_some() && text.contains("rc=") && text.ends_with(">>");
         if !line.is_logged()
             && !is_known

@@ -5,6 +5,7 @@ use std::io::{self, BufRead, Read};
 
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::log::answers::LoggedAnswer;
+use crate::evidence::log::clusters::Source;
 use crate::evidence::log::file::FileLog;
 use crate::evidence::log::merging::{LogContext, Merged, Merger};
 use crate::evidence::log::options::LogOptions;
@@ -130,6 +131,36 @@ impl Material {
         self.is_from_kubernetes |= log.is_from_kubectl();
         self.files.push(log.name.clone());
         self.merger.add(log);
+    }
+
+    pub(crate) fn without_lines(files: Vec<String>) -> Self {
+        Self { files, ..Self::default() }
+    }
+
+    /// Who wrote the lines that were read so far.
+    pub(crate) fn sources(&self) -> Vec<Source> {
+        self.merger.sources(&self.files)
+    }
+
+    /// The lines of these sources, before they are put in order. It keeps the list of all files, so a place means the same in every part.
+    pub(crate) fn part(&self, sources: &[&Source]) -> Self {
+        Self {
+            files: self.files.clone(),
+            obstacles: self.obstacles.clone(),
+            is_from_kubernetes: self.is_from_kubernetes,
+            merger: self.merger.part(sources),
+            ..Self::default()
+        }
+    }
+
+    /// Adds the finished part of another cluster behind this one.
+    pub(crate) fn append(&mut self, other: Self) {
+        let offset = self.timeline.events.len();
+        self.timeline.events.extend(other.timeline.events);
+        self.timeline.clock_notes.extend(other.timeline.clock_notes);
+        self.entries.extend(other.entries.into_iter().map(|entry| Entry { event: entry.event + offset, ..entry }));
+        self.unexplained.extend(other.unexplained.iter().map(|index| index + offset));
+        self.errors.extend(other.errors);
     }
 
     /// Whether no line read so far counts.

@@ -7,6 +7,7 @@ use crate::evidence::log::attribution::{self, KnownMembers};
 use crate::evidence::log::clocks::reading::Clock;
 use crate::evidence::log::clocks::zones::{Votes, Zones};
 use crate::evidence::log::clocks::{dates, skew};
+use crate::evidence::log::clusters::{self, Source};
 use crate::evidence::log::file::{FileLog, MAX_RUNS_BYTES, Stream};
 use crate::evidence::log::options::LogOptions;
 use crate::evidence::log::run::{Run, cut};
@@ -93,6 +94,28 @@ impl Merger {
         while MAX_RUNS_BYTES < self.runs_bytes {
             self.dropped += folding::drop_oldest(&mut self.runs);
             self.runs_bytes = self.runs.iter().map(Run::bytes).sum();
+        }
+    }
+
+    pub(super) fn sources(&self, files: &[String]) -> Vec<Source> {
+        clusters::sources(&self.runs, &self.streams, files)
+    }
+
+    /// The runs of these sources alone.
+    pub(super) fn part(&self, sources: &[&Source]) -> Self {
+        let own = sources.iter().flat_map(|source| &source.streams).copied();
+        let indexes: BTreeMap<usize, usize> = own.clone().zip(0..).collect();
+        Self {
+            runs: self
+                .runs
+                .iter()
+                .filter_map(|run| Some(Run { stream: *indexes.get(&run.stream)?, ..run.clone() }))
+                .collect(),
+            streams: own.map(|index| self.streams[index].clone()).collect(),
+            clocks: self.clocks.clone(),
+            votes: self.votes.clone(),
+            day_first: self.day_first.clone(),
+            ..*self
         }
     }
 

@@ -7,6 +7,7 @@
 mod answers;
 pub mod attribution;
 mod clocks;
+pub(crate) mod clusters;
 mod copies;
 pub mod file;
 mod folding;
@@ -18,7 +19,7 @@ mod run;
 pub mod sign;
 pub mod timeline;
 pub mod unexplained;
-mod unknown_lines;
+pub(crate) mod unknown_lines;
 
 use std::collections::{BTreeMap, BTreeSet};
 

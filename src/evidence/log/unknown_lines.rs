@@ -28,7 +28,7 @@ const FAILURE_MARKS: [&str; 10] = [
 const QUOTES: [(&str, &str); 6] = [("**", "**"), ("`", "`"), ("\"", "\""), ("'", "'"), ("“", "”"), ("«", "»")];
 
 /// Whether a line without a head shows a failure.
-pub(super) fn has_failure_mark(text: &str) -> bool {
+pub(crate) fn has_failure_mark(text: &str) -> bool {
     static MARKS: LazyLock<Regex> = LazyLock::new(|| compiled(&format!("(?-u:{})", FAILURE_MARKS.join("|"))));
     MARKS.is_match(text)
 }

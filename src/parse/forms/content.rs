@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use crate::input::bounds::Load;
-use crate::input::bounds::MAX_SAMPLE_BYTES;
 use crate::parse::deployment::Deployment;
 use crate::parse::dump::{DcsKind, DcsServer, KeyDump};
 use crate::parse::probe::Probe;
@@ -217,8 +216,6 @@ impl Configuration {
 pub struct LoggedText {
     /// The lines.
     pub text: String,
-    /// Whether earlier lines were left out.
-    pub is_tail: bool,
 }
 
 /// A file that decides who may connect.
@@ -392,9 +389,6 @@ pub struct Lease {
 
 impl Content {
     pub(super) fn unknown(text: &str) -> Self {
-        Self::Unknown(LoggedText {
-            text: text[..text.floor_char_boundary(MAX_SAMPLE_BYTES)].to_owned(),
-            is_tail: false,
-        })
+        Self::Unknown(LoggedText { text: text.to_owned() })
     }
 }

@@ -1,11 +1,12 @@
 //! A log of Patroni, with whatever a service or a terminal put before its lines.
 
-use crate::input::bounds::MAX_TAIL_BYTES;
+use std::collections::BTreeSet;
+
 use crate::input::has_timed_lines;
 use crate::parse::forms::content::{Content, LoggedText, Passage};
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, Shape, Text};
-use crate::parse::log::{Line, end_of, read_text, start_of};
+use crate::parse::forms::{Form, Shape, Text, unread_output};
+use crate::parse::log::{Line, read_text, start_of};
 
 pub(super) const FORM: Form = Form {
     name: "a log of Patroni",
@@ -28,17 +29,21 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     is_log.then(|| Ok(whole(passage(text.text, FORM.name))))
 }
 
-/// What a file holds that is nothing but a log.
+/// What a file holds that is a log. Somebody can have appended the output of a command to it.
 pub(super) fn whole(lines: Passage) -> Content {
-    if lines.first_line == 1 { lines.content } else { Content::Passages(vec![lines]) }
+    let Content::Log(LoggedText { text }) = &lines.content else { return lines.content };
+    let others = unread_output::find(text, &BTreeSet::new(), has_logged_lines);
+    if others.is_empty() { lines.content } else { Content::Passages([lines].into_iter().chain(others).collect()) }
 }
 
 /// The lines that Patroni logged in a text, which may contain others; `None`: there are none.
 pub(super) fn lines_in(text: &str, form: &'static str) -> Option<Passage> {
-    let passage = passage(text, form);
-    let Content::Log(LoggedText { text: tail, .. }) = &passage.content else { return None };
-    has_level(tail).then_some(())?;
-    has_patronis(tail).then_some(passage)
+    has_logged_lines(text).then(|| passage(text, form))
+}
+
+pub(super) fn has_logged_lines(text: &str) -> bool {
+    let begins_with_log = || START_BYTES < text.len() && has_patronis(start_of(text, START_BYTES));
+    has_level(text) && (begins_with_log() || has_patronis(text))
 }
 
 /// The same for records of JSON, which can have their level as a number, or none.
@@ -56,15 +61,8 @@ fn has_level(text: &str) -> bool {
     LEVELS.iter().any(|level| text.contains(level)) || has_timed_lines(text.as_bytes())
 }
 
-/// The end of a log, from the beginning of a line on.
 pub(super) fn passage(text: &str, form: &'static str) -> Passage {
-    let start = text.len() - end_of(text, MAX_TAIL_BYTES).len();
-    let first_line = text.as_bytes()[..start].iter().filter(|byte| **byte == b'\n').count() + 1;
-    Passage {
-        first_line,
-        form,
-        content: Content::Log(LoggedText { text: text[start..].to_owned(), is_tail: 0 < start }),
-    }
+    Passage { first_line: 1, form, content: Content::Log(LoggedText { text: text.to_owned() }) }
 }
 
 fn has_patronis(text: &str) -> bool {

@@ -90,10 +90,10 @@ use crate::parse::forms::names::Names;
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::grave;
 use crate::parse::tree::{Mapping, Node, Value, size_of_json};
-use crate::parse::{pasted, yaml};
+use crate::parse::{own_output, pasted, yaml};
 
 pub use crate::parse::forms::names::{FileName, Vocabulary};
-pub use crate::parse::forms::other_tools::{is_of_proxy, is_own_output, may_be_output};
+pub use crate::parse::forms::other_tools::{is_of_proxy, may_be_output, of_lines as tool_of_yaml};
 pub(crate) use crate::parse::forms::psql_table::rows_within as sql_rows_within;
 pub(crate) use crate::parse::forms::session::{command as prompted_command, host_in_prompt};
 pub use crate::parse::forms::unevaluated::is_whole_configuration;
@@ -250,62 +250,62 @@ impl Text<'_> {
 /// # Errors
 ///
 /// The file is none of the known forms, or a broken one.
-pub fn identify(file: RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, DocumentError> {
-    let RawFile { name, bytes, named, unread } = file;
+pub fn identify(file: &RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, DocumentError> {
+    let (name, bytes, named) = (file.name.clone(), file.bytes.as_slice(), file.named);
     let fail = |problem, is_known_form| DocumentError { name: name.clone(), problem, is_known_form };
-    match unread {
+    match file.unread.clone() {
         Some(Unread::Excluded(what)) => return Err(fail(Problem::Unknown(what), false)),
-        Some(Unread::Skipped(reason)) => {
+        Some(Unread::Skipped(reason) | Unread::Deselected(reason)) => {
             return Ok(Document { name, form: "".into(), content: Content::Unread(reason) });
         }
         Some(Unread::Failed(reason)) => return Err(fail(Problem::Unreadable(reason), true)),
         Some(Unread::Exceeds(reason)) => return Err(fail(Problem::Exceeds(reason), true)),
-        None if has_too_many_lines(&bytes) => {
-            return Err(fail(Problem::Exceeds(format!("it has more than {MAX_LINES} lines")), may_matter(&bytes)));
+        None if has_too_many_lines(bytes) => {
+            return Err(fail(Problem::Exceeds(format!("it has more than {MAX_LINES} lines")), may_matter(bytes)));
         }
         None => {}
     }
     let file = FileName::of(&name, named);
     let not_evaluated = |bytes: &[u8]| {
-        let key = unevaluated::setting(&name, bytes)
-            .filter(|_| !file.is_documentation() && !is_own_output(&String::from_utf8_lossy(bytes)))?;
+        let key = unevaluated::setting(&name, bytes).filter(|key| {
+            !file.is_documentation()
+                && own_output::other_lines(&String::from_utf8_lossy(bytes)).iter().any(|line| line.contains(key))
+        })?;
         Some(fail(Problem::NotEvaluated(key.to_owned()), true))
     };
-    let templates = mustache::configurations(&name, &bytes, vocabulary);
+    let templates = mustache::configurations(&name, bytes, vocabulary);
     if !templates.is_empty() {
         return Ok(Document { form: mustache::NAME.into(), content: Content::Unfinished(templates), name });
     }
     if file.is_source_code() && !named {
-        return Err(not_evaluated(&bytes).unwrap_or_else(|| fail(Problem::Unknown("source code"), false)));
+        return Err(not_evaluated(bytes).unwrap_or_else(|| fail(Problem::Unknown("source code"), false)));
     }
     if file.is_documentation() && !named {
         return Err(fail(Problem::Unknown("documentation"), false));
     }
-    let magic = magic::magic(&bytes);
-    let utf16 = encoding::utf16(&bytes).filter(|_| magic.is_none_or(|kind| kind == magic::BINARY));
+    let magic = magic::magic(bytes);
+    let utf16 = encoding::utf16(bytes).filter(|_| magic.is_none_or(|kind| kind == magic::BINARY));
     if let Some(kind) = magic.filter(|_| utf16.is_none()) {
         return Err(fail(Problem::Binary(kind), file.is_of_a_form()));
     }
-    let text = match (utf16, String::from_utf8(bytes)) {
+    let text = match (utf16, str::from_utf8(bytes)) {
         (Some(decoded), _) => {
             return match of_other_encoding(file, &decoded, vocabulary) {
                 Ok((form, content)) => Ok(Document { form, content, name }),
                 Err(problem) => Err(fail(problem, file.is_of_a_form())),
             };
         }
-        (None, Ok(text)) => text,
+        (None, Ok(text)) => Cow::Borrowed(text),
         // PostgreSQL reads comments in any encoding.
-        (None, Err(error)) if access::is_ident(file, "").is_some() => {
-            String::from_utf8_lossy(error.as_bytes()).into_owned()
-        }
+        (None, Err(_)) if access::is_ident(file, "").is_some() => String::from_utf8_lossy(bytes),
         (None, Err(error)) => {
-            let offset = error.utf8_error().valid_up_to();
-            let lossy = String::from_utf8_lossy(error.as_bytes());
-            if let Some(configuration) = not_utf8_configuration(file, &lossy, error.as_bytes(), vocabulary) {
+            let offset = error.valid_up_to();
+            let lossy = String::from_utf8_lossy(bytes);
+            if let Some(configuration) = not_utf8_configuration(file, &lossy, bytes, vocabulary) {
                 let content = Content::Configuration(configuration);
                 return Ok(Document { form: configuration::FORM.name.into(), content, name });
             }
-            let decoded = encoding::latin1(error.as_bytes());
+            let decoded = encoding::latin1(bytes);
             return match of_other_encoding(file, &decoded, vocabulary) {
                 Ok((form, content)) => Ok(Document { form, content, name }),
                 Err(_) => Err(fail(Problem::NotUtf8(offset), file.is_of_a_form())),
@@ -563,7 +563,7 @@ mod tests {
 
     /// What a file is taken for, in one word, or why it is not understood.
     fn kind(file: RawFile) -> String {
-        match identify(file, VOCABULARY) {
+        match identify(&file, VOCABULARY) {
             Err(error) => error.problem.to_string(),
             Ok(document) => match document.content {
                 Content::Keys(dump) => format!("{:?} {:?} {}", dump.kind, dump.form, dump.keys.len()),
@@ -720,7 +720,7 @@ mod tests {
         {
             for named in [true, false] {
                 let found = |path: &str| {
-                    let error = identify(file(path, text.as_bytes(), named), VOCABULARY).err();
+                    let error = identify(&file(path, text.as_bytes(), named), VOCABULARY).err();
                     (kind(file(path, text.as_bytes(), named)), error.map(|error| error.is_known_form))
                 };
                 for above in ["patroni", "dcs", "rest/pg1", "etcd"] {
@@ -734,7 +734,7 @@ mod tests {
     fn files_of_other_tools() {
         let check = |name: &str, text: &str, tool: &str| {
             check(name, text, &format!("it is {tool}, which is not a supported form"));
-            let found = identify(file(name, text.as_bytes(), false), VOCABULARY).expect_err("it is another tool's");
+            let found = identify(&file(name, text.as_bytes(), false), VOCABULARY).expect_err("it is another tool's");
             assert!(!found.is_known_form, "{name}");
         };
         check("docker-compose-patroni.yml", "name: shop\nservices: {}\n", "a Compose file");
@@ -785,7 +785,7 @@ mod tests {
     #[test]
     fn broken_forms_tell_what_and_where() {
         let check_known = |name: &str, text: &str, is_known_form: bool, expect: &str| {
-            let error = identify(file(name, text.as_bytes(), false), VOCABULARY).expect_err("it is broken");
+            let error = identify(&file(name, text.as_bytes(), false), VOCABULARY).expect_err("it is broken");
             assert_eq!((error.to_string().as_str(), error.is_known_form), (expect, is_known_form), "{text:?}");
         };
         check_known("dump", &RANGE[..60], true, "cannot understand dump: its JSON is cut off at line 1, column 61");

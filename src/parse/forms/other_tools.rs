@@ -86,13 +86,15 @@ const WRITTEN_FILES: [&str; 8] =
 
 const ENVIRONMENT: &str = "a file of environment variables (give it with --env-file)";
 
-/// Whether a file can hold what a program printed. Source code, documentation and most configurations do not.
+/// Whether the name of a file suggests the output of a program, and not source code, documentation or a configuration.
 pub fn may_be_output(file: FileName<'_>) -> bool {
+    let original = file.name.strip_suffix('~').or_else(|| Some(file.name.rsplit_once('.')?.0));
+    let file = FileName { name: original.filter(|_| file.is_old_copy()).unwrap_or(file.name), ..file };
     let extension = file.name.rsplit_once('.').map(|(_, extension)| extension);
     let is_written = extension != Some("csv") && EXTENSIONS.iter().any(|(known, _)| extension == Some(*known));
     let is_written = is_written && !is_of_proxy(file);
     let is_known = WRITTEN_FILES.iter().any(|start| file.name.starts_with(start));
-    !(is_written || is_known || file.is_yaml() || file.is_template() || file.is_source_code() || file.is_old_copy())
+    !(is_written || is_known || file.is_yaml() || file.is_template() || file.is_source_code())
 }
 
 /// Whether a file is named as the configuration of a proxy that patrolint reads, so that it must not be passed over.
@@ -100,13 +102,6 @@ pub fn is_of_proxy(file: FileName<'_>) -> bool {
     [("haproxy", ".cfg"), ("pgbouncer", ".ini")]
         .iter()
         .any(|(name, end)| file.name.contains(name) && file.name.ends_with(end))
-}
-
-/// Whether a text is from a saved report, plan or baseline of patrolint.
-pub fn is_own_output(text: &str) -> bool {
-    let is_json = text.contains("\"schema_version\"")
-        && ["\"cluster\"", "\"findings\"", "\"incidents\""].iter().any(|it| text.contains(it));
-    is_json || ["\nPTL", "Checked: the ", "patrolint_state"].iter().any(|mark| text.contains(mark))
 }
 
 /// The tool that a document belongs to, if its names show it.

@@ -57,7 +57,7 @@ pub(super) fn read(text: &str, vocabulary: Vocabulary<'_>) -> Option<Recognised>
     if parts.is_empty() {
         return None;
     }
-    parts.extend(unread_output::find(text, &understood));
+    parts.extend(unread_output::find(text, &understood, log::has_logged_lines));
     let mut content = Content::Passages(parts).within(MAX_PARTS, blocks.found.len(), "parts");
     if let Some(line) = too_large {
         let size = MAX_PARTS_BYTES >> 20;

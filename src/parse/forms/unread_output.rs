@@ -3,29 +3,34 @@
 use std::collections::BTreeSet;
 
 use crate::input::bounds::MAX_PARTS;
+use crate::input::has_timed_lines;
 use crate::parse::forms::content::{Content, Passage};
-use crate::parse::forms::{log, psql_table};
-use crate::parse::grave;
+use crate::parse::forms::psql_table;
 use crate::parse::wrapping::typed_command;
+use crate::parse::{columns, grave};
 
 const FORM: &str = "the output of a command";
 
-/// The output of each command, and each result of psql, that has none of the lines at which an understood part begins.
-pub(super) fn find(text: &str, understood: &BTreeSet<usize>) -> Vec<Passage> {
+/// The output of each command, and each table, that has none of the lines at which an understood part begins.
+pub(super) fn find(text: &str, understood: &BTreeSet<usize>, is_log: impl Fn(&str) -> bool) -> Vec<Passage> {
     let lines: Vec<&str> = text.lines().collect();
     let (mut found, mut index) = (Vec::new(), 0);
     while index < lines.len() && found.len() < MAX_PARTS {
         let (start, command) = (index, typed_command(lines[index].trim_start()));
         index += 1;
         let is_result = psql_table::is_record(lines[start])
+            || lines.get(index).is_some_and(|row| columns::begins_table(lines[start], row))
             || lines[start].starts_with(' ') && lines.get(index).is_some_and(|line| psql_table::is_underline(line));
         if !is_result && command.is_none_or(|command| command.is_empty() || has_own_reader(command)) {
             continue;
         }
-        let goes_on = |line: &&&str| {
+        let goes_on = |line: &str| {
             !line.trim().is_empty() && !line.starts_with("```") && typed_command(line.trim_start()).is_none()
         };
-        index += lines[index..].iter().take_while(goes_on).count();
+        // Another table ends it, so that an understood one does not hide what was pasted directly below it.
+        let is_next_table =
+            |at: usize| start + 2 < at && lines.get(at + 1).is_some_and(|row| columns::begins_table(lines[at], row));
+        index += (index..lines.len()).take_while(|at| goes_on(lines[*at]) && !is_next_table(*at)).count();
         // A blank line separates the headers of an HTTP response from its body.
         let last = if lines[start..index].iter().any(|line| line.trim_start_matches("< ").starts_with("HTTP/")) {
             index + 2
@@ -36,8 +41,13 @@ pub(super) fn find(text: &str, understood: &BTreeSet<usize>) -> Vec<Passage> {
             && understood.range(start + 1..=last).next().is_none()
             && !shows_harmless_setting(&lines[start - usize::from(is_result && start > 0)..index])
         {
-            let output = lines[start..index].join("\n");
-            if log::lines_in(&output, FORM).is_none() {
+            // A log can go on directly below a table.
+            let own = lines[start..index]
+                .iter()
+                .enumerate()
+                .take_while(|(at, line)| !is_result || *at < 3 || !has_timed_lines(line.as_bytes()));
+            let output = Vec::from_iter(own.map(|(_, line)| *line)).join("\n");
+            if is_result || !is_log(&output) {
                 found.push(Passage { first_line: start + 1, form: FORM, content: Content::unknown(&output) });
             }
         }

@@ -7,6 +7,7 @@ use serde::Serialize;
 use crate::decision::prediction::Gate;
 use crate::decision::refusal::Refusal;
 use crate::decision::refusal::blocker::Blocker;
+use crate::diagnosis::chain::ClusterName;
 use crate::diagnosis::chain::WritesDown;
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation};
 use crate::diagnosis::{Evidence, Incident};
@@ -35,6 +36,7 @@ pub fn write(report: &Report, out: &mut impl Write) -> io::Result<()> {
         assumed: report.assumed.clone(),
         cluster: diagnosis.scope.as_deref(),
         leader: diagnosis.leader.as_deref(),
+        clusters: &report.clusters,
         incidents: report
             .explained()
             .map(|(incident, explanation)| incident_document(report, incident, explanation))
@@ -63,6 +65,8 @@ struct Document<'a> {
     assumed: Vec<String>,
     cluster: Option<&'a str>,
     leader: Option<&'a str>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    clusters: &'a [ClusterName],
     incidents: Vec<IncidentDocument<'a>>,
     unexplained: Vec<EventDocument<'a>>,
     findings: Vec<FindingDocument<'a>>,
@@ -142,6 +146,7 @@ struct IncidentDocument<'a> {
     chain: Vec<LinkDocument<'a>>,
     impact: &'a [String],
     writes_down: Option<WritesDown>,
+    cluster: Option<&'a str>,
     fixes: Vec<AdviceDocument<'a>>,
     commands: &'a [String],
 }
@@ -272,7 +277,7 @@ fn incident_document<'a>(
     explanation: &'a Explanation,
 ) -> IncidentDocument<'a> {
     let diagnosis = &report.diagnosis;
-    let scope = diagnosis.scope.as_deref();
+    let scope = report.scope_of(explanation);
     let evidence = |Evidence { place, time, node, text }: &'a Evidence| EvidenceDocument {
         file: &diagnosis.material.files[place.file],
         line: place.line,
@@ -300,7 +305,7 @@ fn incident_document<'a>(
     }
     // When it is over, all that is left to do is to prevent it.
     let advice = explanation.fixes.iter().chain(explanation.prevention.iter().filter(|_| !explanation.is_ongoing));
-    let ways = words::ways_out(incident, explanation, scope, report.group).into_iter();
+    let ways = words::ways_out(incident, explanation, scope, report.group_of(explanation)).into_iter();
     let advice = advice.map(Advice::in_one_line);
     let ways_out =
         if words::is_race_first(incident) { ways.chain(advice).collect() } else { advice.chain(ways).collect() };
@@ -332,6 +337,7 @@ fn incident_document<'a>(
         ongoing: explanation.is_ongoing,
         chain: explanation.chain.iter().map(link).collect(),
         impact: &explanation.impact,
+        cluster: scope,
         writes_down: explanation.writes_down,
         fixes: explanation.fixes.iter().map(|it| AdviceDocument { text: &it.text, run: it.run.as_deref() }).collect(),
         commands: &explanation.commands,

@@ -12,7 +12,7 @@ use std::sync::LazyLock;
 use crate::assessment::{Answer, IncidentFacts};
 use crate::decision::prediction::KnownBug;
 use crate::diagnosis::cause::Cause;
-use crate::diagnosis::chain::{Advice, Explanation};
+use crate::diagnosis::chain::{Advice, ClusterName, Explanation};
 use crate::diagnosis::{Action, Diagnosis, Incident, Outcome};
 use crate::evidence::Snapshot;
 use crate::evidence::assumed::Assumed;
@@ -43,6 +43,8 @@ pub struct Report {
     pub(crate) key_changes: Vec<KeyChange>,
     /// Whether the rules find something broken in the state of the cluster.
     pub(crate) is_state_broken: bool,
+    /// The clusters, if the input has several.
+    clusters: Vec<ClusterName>,
     /// The Citus group, if the input is of one.
     group: Option<u32>,
     /// What the user stated.
@@ -66,12 +68,47 @@ impl Report {
             explanations: Vec::new(),
             key_changes: Vec::new(),
             is_state_broken: false,
+            clusters: Vec::new(),
             group: None,
             assumed: assumed.iter().map(ToString::to_string).collect(),
             bug,
         };
         report.cover(&Snapshot::default());
         report
+    }
+
+    /// One report with the incidents of several clusters, whose places point into `files`.
+    pub(crate) fn of_clusters(reports: Vec<Self>, files: Vec<String>) -> Self {
+        let mut all = Self::new(Diagnosis::default(), &[]);
+        all.diagnosis.material.files = files;
+        all.coverage = reports.first().map_or(all.coverage, |first| first.coverage.clone());
+        for mut report in reports {
+            let Diagnosis { scope, leader, .. } = &report.diagnosis;
+            let cluster = ClusterName { scope: scope.clone(), group: report.group, leader: leader.clone() };
+            all.explanations
+                .extend(report.explained().map(|(_, it)| Explanation { cluster: Some(cluster.clone()), ..it.clone() }));
+            all.clusters.extend((scope.is_some() || leader.is_some()).then_some(cluster));
+            all.diagnosis.incidents.extend(report.diagnosis.incidents);
+            all.diagnosis.material.append(report.diagnosis.material);
+            report.coverage.gaps.retain(|gap| !all.coverage.gaps.contains(gap));
+            all.coverage.add_gaps(report.coverage.gaps);
+            report.left_out.retain(|reason| !all.left_out.contains(reason));
+            all.left_out.extend(report.left_out);
+            all.findings.extend(report.findings);
+            all.key_changes.extend(report.key_changes);
+            all.is_state_broken |= report.is_state_broken;
+            (all.assumed, all.bug) = (report.assumed, all.bug.or(report.bug));
+        }
+        all
+    }
+
+    /// The name of the cluster that an incident is of.
+    pub(super) fn scope_of<'a>(&'a self, explanation: &'a Explanation) -> Option<&'a str> {
+        explanation.cluster.as_ref().map_or(&self.diagnosis.scope, |cluster| &cluster.scope).as_deref()
+    }
+
+    fn group_of(&self, explanation: &Explanation) -> Option<u32> {
+        explanation.cluster.as_ref().map_or(self.group, |cluster| cluster.group)
     }
 
     /// Sets the coverage, where `snapshot` holds what was given beside the logs.
@@ -148,7 +185,7 @@ impl Report {
 
     /// What to do about an incident, starting with the remedy for its root cause.
     pub(super) fn fixes(&self, incident: &Incident, explanation: &Explanation) -> Vec<Advice> {
-        let remedies = words::remedies(incident, explanation, self.diagnosis.scope.as_deref(), self.group);
+        let remedies = words::remedies(incident, explanation, self.scope_of(explanation), self.group_of(explanation));
         let fixes = explanation.fixes.clone();
         if words::is_race_first(incident) { [remedies, fixes].concat() } else { [fixes, remedies].concat() }
     }

@@ -112,6 +112,7 @@ impl Text<'_> {
             return;
         }
         self.out.gap();
+        self.section("Cluster", explanation.cluster.as_ref().and_then(words::cluster).as_slice());
         self.section("When", period(*first, others).as_slice());
         let status = incident.http_status.map(|status| format!("HTTP {status} ")).unwrap_or_default();
         let body = incident.answer.as_ref().map(|answer| format!("\"{answer}\"")).unwrap_or_default();
@@ -204,7 +205,7 @@ impl Text<'_> {
         let is_listed = |cause: &Possible| {
             !explanation.commands.is_empty() && matches!(cause, Possible::Origin | Possible::LeaderLost)
         };
-        let mut open = words::open_questions(incident, explanation, self.report.diagnosis.scope.as_deref());
+        let mut open = words::open_questions(incident, explanation, self.report.scope_of(explanation));
         let mut could_be =
             Vec::from_iter(explanation.candidates.iter().map(|it| format!("{} ({})", it.title, it.code)));
         if explanation.refusal.is_none() {
@@ -355,6 +356,9 @@ impl Text<'_> {
     fn summary(&mut self) {
         let diagnosis = &self.report.diagnosis;
         let leader = diagnosis.leader.as_ref().map(|leader| format!(" The last leader seen is {leader}."));
+        let clusters = Vec::from_iter(self.report.clusters.iter().filter_map(words::cluster));
+        let leader = leader.or((clusters.len() > 1)
+            .then(|| format!(" The input has {} clusters: {}.", clusters.len(), clusters.join(", "))));
         let found = match diagnosis.incidents.len() {
             0 if !self.report.coverage.is_complete() => "The rest of the input shows no failure.".to_owned(),
             0 => "To check the cluster's current state, run patrolint status.".to_owned(),
