@@ -34,6 +34,7 @@ jobs:
         rounds:
           - features oracle ansible stores clusters clients
           - faults
+          - drills
           - hazards
           - rules release
           - healthy

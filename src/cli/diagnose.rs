@@ -23,6 +23,7 @@ use crate::input::{RawFile, Unread};
 use crate::model::message::masking::Redaction;
 use crate::report::covered::CoveredReport;
 use crate::report::format::Report;
+use crate::words::phrase::counted;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -35,6 +36,10 @@ pub struct Arguments {
     /// Also list the events of all members in order
     #[arg(long)]
     timeline: bool,
+
+    /// Show only the incident with this number, in full
+    #[arg(long, value_name = "N")]
+    incident: Option<usize>,
 
     /// Start at this time: '2026-11-23 02:59', or 2h.
     ///
@@ -129,6 +134,12 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         .with_live_configuration(live_configuration)
         .assuming(&facts)?
         .take_diagnosis(Some(&pages), &facts);
+    let count = diagnosis.diagnosis.incidents.len();
+    if let Some(number) = arguments.incident.filter(|number| !(1..=count).contains(number)) {
+        return Err(Failure::new(format!("there is no incident {number}"))
+            .with_help(format!("the input has {}", counted(count, "incident"))));
+    }
+    diagnosis.opened = arguments.incident;
     diagnosis.has_timeline = arguments.timeline;
     diagnosis.left_out.iter().for_each(|reason| Failure::new(reason.clone()).print());
     let report = CoveredReport::without_snapshot(Report::Diagnosis(Box::new(diagnosis)));

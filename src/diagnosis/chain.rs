@@ -4,6 +4,7 @@ use crate::decision::refusal::Refusal;
 use crate::diagnosis::Evidence;
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::parse::log::Stamp;
+use crate::parse::log::stamp::SECOND;
 
 /// What the cause pages add to an incident.
 #[derive(Clone, Debug, Default)]
@@ -35,6 +36,13 @@ pub struct Explanation {
     pub(crate) refusal: Option<Box<Refusal>>,
     /// The leader in a list of members, where the logs end without one. The list can be older or newer than they are.
     pub(crate) listed_leader: Option<String>,
+    /// At most this much WAL of the former primary never reached its successor.
+    pub(crate) lost_wal_bytes: Option<u64>,
+    /// If the cause is not known: the messages that are new at its onset, and the last change before it.
+    pub(crate) leads: Vec<Evidence>,
+    pub(crate) last_change: Option<Evidence>,
+    /// Whether no healthy stretch follows its last line.
+    pub(crate) is_latest: bool,
     /// Its cluster, if the input has several.
     pub(crate) cluster: Option<ClusterName>,
 }
@@ -54,6 +62,14 @@ pub(crate) struct WritesDown {
     pub min_seconds: i64,
     /// `None` if the logs show no end.
     pub max_seconds: Option<i64>,
+}
+
+impl WritesDown {
+    /// From bounds in microseconds.
+    pub(crate) fn between(shortest: i64, longest: i64) -> Self {
+        let seconds = |micros: i64| (micros + SECOND / 2) / SECOND;
+        Self { min_seconds: seconds(shortest), max_seconds: Some(seconds(longest)) }
+    }
 }
 
 /// One cause or effect.
@@ -124,10 +140,20 @@ impl Explanation {
         self.is_ongoing && (self.chain.is_empty() || self.chain.iter().any(|link| !link.is_advisory))
     }
 
+    /// Puts the sentence on an outage before the rest of the impact.
+    pub(crate) fn add_downtime(&mut self, downtime: Option<(String, Option<WritesDown>)>) {
+        if let Some((sentence, bounds)) = downtime {
+            self.impact.insert(0, sentence);
+            self.writes_down = bounds;
+        }
+    }
+
     /// The gap if it may still go on.
     pub(crate) fn unconfirmed_end(&self) -> Option<CoverageGap> {
         let code = &self.chain.first().filter(|_| self.is_unconfirmed)?.code;
-        let reason = format!("they do not show whether {code} has ended; add the PostgreSQL log of each standby");
+        let reason = format!(
+            "they do not show whether {code} has ended; add later lines, and the PostgreSQL log of each member"
+        );
         Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
     }
 

@@ -19,7 +19,7 @@ use crate::parse::log::Stamp;
 const RACE_SECONDS: f64 = 30.0;
 
 /// A member that loses the race more often than this in a row shows that nobody wins it.
-const RACE_LOOPS: usize = 3;
+const RACE_LOOPS: usize = 2;
 
 /// So long the leader key may be free while it changes in a paused cluster, in seconds.
 const PAUSED_SECONDS: f64 = 10.0;
@@ -302,7 +302,16 @@ impl<'m> Watch<'m> {
         (incident.outcome, incident.gate, incident.until) = (Outcome::Failed, Some(Gate::Race), until);
         incident.add(std::mem::take(&mut self.loss));
         let causes = race.iter().filter_map(|(cause, line)| Some((cause.clone()?, *line)));
-        let causes: Vec<_> = causes.collect();
+        let mut causes: Vec<_> = causes.collect();
+        // A member that has raced since was only briefly not ready.
+        let raced: BTreeMap<_, _> = race
+            .iter()
+            .filter(|(_, it)| it.sign != Sign::NotReady)
+            .map(|(_, it)| (&it.node, it.until.map(Stamp::micros)))
+            .collect();
+        causes.retain(|(_, it)| {
+            it.sign != Sign::NotReady || raced.get(&it.node).is_none_or(|last| *last <= it.until.map(Stamp::micros))
+        });
         incident.evidence.extend(race.iter().map(|(_, line)| (*line).into()));
         let without_watchdog = race.iter().filter(|(_, line)| line.sign == Sign::MyWatchdog);
         let reasons = without_watchdog.filter_map(|(_, line)| self.watchdogs.get(&line.node));

@@ -19,7 +19,6 @@ mod primaries;
 pub(crate) mod refusal;
 pub mod released_causes;
 pub mod rest_api;
-pub(crate) mod roles;
 pub mod session;
 pub mod state;
 pub mod ticket;

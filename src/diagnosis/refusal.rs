@@ -12,7 +12,7 @@ use crate::diagnosis::attempt::{Attempt, Progress};
 use crate::diagnosis::cause::{Cause, UNNAMED_MEMBER};
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::{Action, Check, Diagnosis, Incident, Open, Outcome, Possible};
-use crate::evidence::log::material::Place;
+use crate::evidence::log::material::{Entry, Material, Place};
 use crate::evidence::log::moment::Sync;
 use crate::evidence::log::sign::Sign;
 use crate::evidence::node::{Given, Origin};
@@ -292,6 +292,50 @@ fn forget_sketched_names(blockers: &mut Vec<Blocker>, candidate: Option<&str>) {
             blockers.push(blocker);
         }
     }
+}
+
+/// The kind and the member of a reason that Patroni logged or answered, in the terms of the decision model.
+pub(crate) fn stated_reason<'a>(
+    cause: &'a Cause,
+    incident: &'a Incident,
+    material: &'a Material,
+) -> Option<(&'static str, Option<&'a str>)> {
+    let (kind, member) = match cause {
+        Cause::NotAllowed(_) => return Some(("access-denied", None)),
+        Cause::DcsRefusesRequest => return Some(("dcs-write-failed", None)),
+        Cause::Request(_) => (BlockerKind::Request, None),
+        Cause::OtherLeader { .. } => (BlockerKind::WrongLeader, None),
+        Cause::AlreadyLeader(member) => (BlockerKind::AlreadyLeader, member.as_ref()),
+        Cause::Paused | Cause::PausedWithoutCandidate => (BlockerKind::Paused, None),
+        Cause::NoSuchMember(member) => (BlockerKind::NoSuchMember, member.as_ref()),
+        Cause::NotSync { candidate, .. } => (BlockerKind::NotSync, candidate.as_ref()),
+        Cause::NoSyncStandby => (BlockerKind::NoSyncStandby, None),
+        Cause::NoOtherMember => (BlockerKind::NoOtherMember, None),
+        Cause::Limited { member, limitation: Limitation::NotReachable } => (BlockerKind::Unreachable, member.as_ref()),
+        Cause::Limited { member, limitation: Limitation::NotWatchdogCapable } => {
+            (BlockerKind::Watchdog, member.as_ref())
+        }
+        Cause::Limited { member, limitation: Limitation::NotAllowedToPromote } => {
+            (BlockerKind::NoFailover, member.as_ref())
+        }
+        Cause::AddressLeadsElsewhere { member, .. } => (BlockerKind::Address, Some(member)),
+        Cause::TimelineBehind { member, .. } => (BlockerKind::Timeline, Some(member)),
+        Cause::Lags { member, .. } => (BlockerKind::Lag, Some(member)),
+        Cause::CheckpointInNextSegment(_) | Cause::NamedCandidateInQuorumMode(_) => (BlockerKind::KnownBug, None),
+        Cause::QuorumMissed(_) => (BlockerKind::Quorum, None),
+        Cause::SlowShutdown { leader, .. } => (BlockerKind::SlowShutdown, leader.as_ref()),
+        Cause::Watchdog(_) => {
+            let is_own = |it: &&Entry| {
+                it.sign == Sign::MyWatchdog && incident.evidence.iter().any(|line| line.place == it.place)
+            };
+            (BlockerKind::Watchdog, material.entries.iter().find(is_own).and_then(|it| it.node.as_ref()))
+        }
+        Cause::OtherAhead(_) => (BlockerKind::Outranked, None),
+        Cause::PrimaryAlive(member) => (BlockerKind::PrimaryAlive, Some(member)),
+        Cause::NotReady(member) => (BlockerKind::NotRunning, member.as_ref()),
+        _ => return None,
+    };
+    Some((kind.name(), member.map(String::as_str).filter(|name| *name != UNNAMED_MEMBER)))
 }
 
 /// Whether the model finds the very reasons that were logged. A table can be of another moment, and then the log counts.

@@ -7,7 +7,7 @@ use crate::diagnosis::primaries;
 use crate::evidence::key_changes::KeyChange;
 use crate::evidence::log::material::Place;
 use crate::model::dcs_key::RawValue;
-use crate::parse::forms::sql_rows_within;
+use crate::parse::forms::{host_in_prompt, sql_rows_within};
 use crate::parse::own_output;
 use crate::parse::wrapping::typed_command;
 
@@ -30,6 +30,8 @@ const COLUMNS: [&str; 12] = [
     "last_failed_wal",
 ];
 
+type SqlRow = Vec<(&'static str, String)>;
+
 /// The facts in the lines that no program logged.
 #[derive(Debug, Default)]
 pub struct Ticket {
@@ -51,8 +53,8 @@ pub struct Ticket {
     pub(crate) shows_failure: bool,
     /// What `df` printed.
     pub(crate) disk_usage: Option<DiskUsage>,
-    /// The rows that psql printed, each as its columns.
-    pub(crate) sql_rows: Vec<Vec<(&'static str, String)>>,
+    /// The rows that psql printed, each with the host in its prompt.
+    pub(crate) sql_rows: Vec<(Option<String>, SqlRow)>,
 }
 
 impl Ticket {
@@ -62,11 +64,14 @@ impl Ticket {
         // A line of YAML sets a value and asks nothing.
         let asking = lines.iter().copied().filter(|line| !is_yaml(line));
         let is_plain = |text: &&str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" _-./".contains(&byte));
-        let rows = sql_rows_within(&lines).into_iter().take(MAX_ROWS).map(|row| {
-            COLUMNS
+        let outputs = lines.chunk_by(|_, next| typed_command(next).is_none());
+        let rows =
+            outputs.flat_map(|output| sql_rows_within(output).into_iter().map(|row| (host_in_prompt(output[0]), row)));
+        let rows = rows.take(MAX_ROWS).map(|(host, row)| {
+            let columns = COLUMNS
                 .into_iter()
-                .filter_map(|name| Some((name, row.get(name).map(|cell| &**cell).filter(is_plain)?.to_owned())))
-                .collect()
+                .filter_map(|name| Some((name, row.get(name).map(|cell| &**cell).filter(is_plain)?.to_owned())));
+            (host.map(str::to_owned), columns.collect())
         });
         let names = |lines: &mut dyn Iterator<Item = &str>| {
             lines.flat_map(setting_names).take(MAX_NAMES).map(str::to_owned).collect()

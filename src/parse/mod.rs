@@ -7,8 +7,8 @@ pub mod ansible;
 pub mod backups;
 pub mod capture_additions;
 pub mod charts;
-#[cfg(feature = "online")]
 pub mod columns;
+#[cfg(feature = "online")]
 pub mod connection_string;
 pub mod dateutil;
 pub mod deployment;

@@ -99,12 +99,14 @@ pub fn is_same(one: (&Incident, &Explanation), other: (&Incident, &Explanation))
     read(one) == read(other)
 }
 
+pub(crate) const UNKNOWN_OUTCOME: &str = "UNDETERMINED";
+
 /// How it ended, in a word.
 pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {
     match incident.outcome {
         _ if explanation.listed_leader.is_some() => "FAILED",
         _ if explanation.is_ongoing => "ONGOING",
-        _ if explanation.is_unconfirmed => "UNDETERMINED",
+        _ if explanation.is_unconfirmed => UNKNOWN_OUTCOME,
         Outcome::Accepted if !incident.is_requested() && !explanation.is_routine => "UNPLANNED",
         Outcome::Accepted if !explanation.chain.is_empty() && !explanation.is_routine => "RECOVERED",
         Outcome::Accepted if incident.winner.is_some() => "DONE",
@@ -112,7 +114,7 @@ pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {
         Outcome::Refused => "REFUSED",
         Outcome::Failed if incident.is_requested() => "FAILED",
         Outcome::Failed => "RECOVERED",
-        Outcome::Unknown => "UNDETERMINED",
+        Outcome::Unknown => UNKNOWN_OUTCOME,
     }
 }
 
@@ -598,6 +600,25 @@ pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
         }
         _ => change(incident, explanation),
     }
+}
+
+/// A past incident with its downtime.
+pub(crate) fn in_one_line(incident: &Incident, explanation: &Explanation) -> String {
+    let what = match (explanation.chain.first(), &incident.leader, &incident.winner) {
+        (_, Some(from), Some(to)) if !incident.is_requested() => format!("Failover {from} → {to}"),
+        (Some(root), ..) if incident.gate.is_none() && !incident.is_requested() => state(root),
+        _ => change(incident, explanation),
+    };
+    let downtime = explanation.writes_down.and_then(|it| {
+        let longest = it.max_seconds?;
+        Some(format!(
+            ", {}{} of downtime",
+            if it.min_seconds < longest { "up to " } else { "" },
+            duration(1000 * longest)
+        ))
+    });
+    let end = if explanation.is_unconfirmed { ", may not have ended" } else { "" };
+    format!("{}{}{end}", what.trim_end_matches('.'), downtime.unwrap_or_default())
 }
 
 /// The title of a cause page, with the member that it is about.

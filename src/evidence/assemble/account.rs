@@ -11,24 +11,9 @@ use crate::evidence::{ClusterSnapshot, Dcs};
 use crate::input::offline::archive::is_archive;
 use crate::input::{RawFile, Unread, has_timed_lines};
 use crate::parse::forms::{FileName, is_of_proxy, may_be_output, tool_of_yaml};
+use crate::parse::log::names_cluster_program;
 use crate::parse::wrapping::typed_command;
 use crate::parse::{columns, encoding, own_output};
-
-/// How the names of the programs begin on which a cluster depends.
-const PROGRAMS: [&str; 12] = [
-    "consul",
-    "etcd",
-    "haproxy",
-    "keepalived",
-    "patroni",
-    "pg_",
-    "pgbackrest",
-    "pgbouncer",
-    "pgsql",
-    "postgres",
-    "psql",
-    "zookeeper",
-];
 
 const UNKNOWN_OUTPUT: &str = "it may be about the cluster, but patrolint cannot read this kind of output";
 const BINARY: &str = "it is not text, so patrolint cannot tell whether it is about the cluster";
@@ -131,7 +116,7 @@ fn may_be_about(names: &HashSet<String>, path: &str, lines: &[&str]) -> bool {
         let text = text.to_lowercase();
         let words = text.split(|letter: char| !letter.is_alphanumeric() && !"_-.".contains(letter));
         let mut words = words.flat_map(|word| word.split('.').chain(word.split(['.', '-', '_'])).chain([word]));
-        words.any(|word| names.contains(word) || PROGRAMS.iter().any(|program| word.starts_with(program)))
+        words.any(|word| names.contains(word)) || names_cluster_program(&text)
     };
     let is_row = |line: &str| {
         let has_figures =

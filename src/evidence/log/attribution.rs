@@ -76,6 +76,11 @@ pub(super) fn attribute(runs: &mut [Run], streams: &mut [Stream], files: &[Strin
     for stream in streams.iter_mut().filter(|stream| stream.host.is_none()) {
         stream.host = stream.heading.as_deref().and_then(host_in_command).map(Host::named);
     }
+    if members.names.is_empty() {
+        for stream in streams.iter_mut().filter(|stream| stream.host.is_none()) {
+            stream.host = host_in_file_name(&files[stream.file]).map(Host::named);
+        }
+    }
     members.add_listeners(runs);
     let writers = writers(streams, files, &members);
     let by_place: Vec<Option<SmolStr>> = streams
@@ -148,7 +153,31 @@ fn writers(streams: &[Stream], files: &[String], members: &Members) -> Vec<Optio
             *writer = examples.find_map(|(file, member)| by_analogy(&files[stream.file], &files[*file], member));
         }
     }
+    // A support bundle has a folder for each host, whose name need not be that of the member.
+    let folders = Aliases::of(
+        examples.iter().flat_map(|(file, member)| folders_of(&files[*file]).map(|it| (it, member.clone()))),
+    );
+    for (stream, writer) in streams.iter().zip(&mut writers).filter(|(it, writer)| writer.is_none() && !is_certain(it))
+    {
+        let path = &files[stream.file];
+        let mut known = folders_of(path).filter_map(|folder| folders.0.get(folder));
+        let is_plain =
+            !has_sections.contains(&stream.file) && origin(path.rsplit('/').next().unwrap_or_default()).is_empty();
+        *writer = known.next().cloned().flatten().filter(|_| is_plain && known.any(Option::is_none));
+    }
     streams.iter().zip(writers).map(|(stream, writer)| writer.filter(|_| !stream.is_mixed)).collect()
+}
+
+/// The folders above a file, from the nearest one to the top.
+fn folders_of(path: &str) -> impl Iterator<Item = &str> {
+    path.rmatch_indices('/').map(|(at, _)| &path[..at]).chain([""])
+}
+
+/// `pg1` in `pg1-patroni.log`. A Patroni that fails before it reaches the DCS does not log its name.
+fn host_in_file_name(path: &str) -> Option<&str> {
+    let (host, program) = path.rsplit('/').next()?.strip_suffix(".log")?.rsplit_once(['-', '_'])?;
+    let is_numbered = host.starts_with(char::is_alphabetic) && host.ends_with(|last: char| last.is_ascii_digit());
+    (is_numbered && matches!(program, "patroni" | "postgres" | "postgresql")).then_some(host)
 }
 
 /// If `pg1-patroni.log` is the log of pg1, then `pg2-patroni.log` is that of pg2. Only the number at the end of the name may differ.
@@ -271,7 +300,7 @@ impl Members {
 
     /// The member in a file's name, or else in that of the nearest folder.
     fn in_path(&self, path: &str) -> Option<SmolStr> {
-        path.rsplit('/').take(4).find_map(|part| self.within(part))
+        path.rsplit('/').find_map(|part| self.on_host(part))
     }
 
     /// A heading such as `The log of pg2:` or `==> pg2.log <==`. A longer sentence can name a member for any reason.

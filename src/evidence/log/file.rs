@@ -1,9 +1,10 @@
 //! Reads one file into runs of events. Files are independent of each other here, so they can be read in parallel.
 
 use std::collections::{BTreeSet, HashMap};
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::io::{self, BufRead};
 
+use foldhash::quality::RandomState;
 use smol_str::SmolStr;
 
 use crate::evidence::log::answers::LastAnswers;
@@ -96,7 +97,9 @@ struct Reader {
     section: usize,
     heading: Option<String>,
     follows_blank: bool,
-    remembered: HashMap<u64, Recognised>,
+    remembered: foldhash::HashMap<u64, Recognised>,
+    /// The last text of PostgreSQL, with a zero for each digit.
+    shape: Vec<u8>,
     hasher: RandomState,
     runs_bytes: usize,
     other_bytes: usize,
@@ -181,8 +184,9 @@ impl Reader {
             section: 0,
             heading: None,
             follows_blank: true,
-            remembered: HashMap::new(),
-            hasher: RandomState::new(),
+            remembered: HashMap::default(),
+            shape: Vec::new(),
+            hasher: RandomState::default(),
             runs_bytes: 0,
             other_bytes: 0,
         }
@@ -238,7 +242,12 @@ impl Reader {
 
     /// Most lines of a long log have been there before, and are not matched again.
     fn recognise(&mut self, hash: u64, line: &Line) -> (Recognised, Option<KnownMessage>) {
-        if let Some(known) = self.remembered.get(&hash) {
+        let shape = (line.program == Some(Program::Postgres)).then(|| {
+            self.shape.clear();
+            self.shape.extend(line.text.bytes().map(|byte| if byte.is_ascii_digit() { b'0' } else { byte }));
+            self.hasher.hash_one((&self.shape, line.level))
+        });
+        if let Some(known) = shape.into_iter().chain([hash]).find_map(|key| self.remembered.get(&key)) {
             return (known.clone(), None);
         }
         let message = KnownMessage::of_line(line);
@@ -252,7 +261,12 @@ impl Reader {
         if self.remembered.len() == MAX_REMEMBERED {
             self.remembered.clear();
         }
-        self.remembered.insert(hash, recognised.clone());
+        // A routine message is the same with other numbers, unless its wording has one.
+        let is_routine = message.as_ref().is_some_and(|it| {
+            it.definition().is_some_and(|it| matches!(it.class, EventClass::Routine | EventClass::Client))
+                && !it.entry.wording.source.contains(|letter: char| letter.is_ascii_digit())
+        });
+        self.remembered.insert(shape.filter(|_| is_routine).unwrap_or(hash), recognised.clone());
         (recognised, message)
     }
 

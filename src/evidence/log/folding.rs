@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use crate::evidence::log::options::Side;
-use crate::evidence::log::run::{Kind, Run};
+use crate::evidence::log::run::{Kind, Run, SLOW_STATEMENT};
 use crate::model::message::catalogue::EventClass;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
@@ -17,7 +17,7 @@ const MIN_STALL_MICROS: i64 = 15 * SECOND;
 /// The runs of one stream that a repetition can still extend.
 #[derive(Clone, Debug, Default)]
 pub(super) struct OpenRuns {
-    by_key: HashMap<u64, OpenRun>,
+    by_key: foldhash::HashMap<u64, OpenRun>,
     /// Grows whenever something new happens.
     generation: usize,
 }
@@ -48,6 +48,10 @@ impl OpenRuns {
             self.by_key.clear();
             return false;
         }
+        // A reload is what releases waiting commits.
+        if kind.id == Some("postgres.reloading") {
+            self.by_key.remove(&SLOW_STATEMENT);
+        }
         let open = self
             .by_key
             .get(&kind.key)
@@ -70,7 +74,7 @@ impl OpenRuns {
     }
 
     pub(super) fn close_all(&mut self) {
-        self.by_key = HashMap::new();
+        self.by_key = HashMap::default();
     }
 }
 
@@ -81,7 +85,8 @@ fn goes_on(run: &Run, pause_before: i64, occurrence: Occurrence) -> bool {
     };
     let pause = now.micros() - last.micros();
     let longest = match run.kind.class {
-        EventClass::Routine | EventClass::Client => i64::MAX,
+        // Refused sessions and writes are ordinary, but the history needs to know when they began and ended.
+        EventClass::Routine | EventClass::Client if !run.is_refusal() => i64::MAX,
         EventClass::State if run.count == 1 => MIN_STALL_MICROS.max(2 * pause_before.min(PAUSE_MICROS) + SECOND),
         EventClass::State => {
             MIN_STALL_MICROS.max(2 * (last.micros() - first.micros()) / (run.count as i64 - 1) + SECOND)

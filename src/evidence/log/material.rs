@@ -80,6 +80,10 @@ pub struct Material {
     pub(crate) answers: BTreeMap<String, LoggedAnswer>,
     /// The indexes of the errors in the timeline that nothing explains.
     pub(crate) unexplained: Vec<usize>,
+    /// The indexes of the last unusual messages that are no errors and belong to no incident.
+    pub(crate) notices: Vec<usize>,
+    /// How many errors of other programs have no bearing on the cluster.
+    pub(crate) unrelated_errors: usize,
     /// Whether a log was printed with kubectl.
     pub(crate) is_from_kubernetes: bool,
     /// What could not be read.
@@ -160,6 +164,8 @@ impl Material {
         self.timeline.clock_notes.extend(other.timeline.clock_notes);
         self.entries.extend(other.entries.into_iter().map(|entry| Entry { event: entry.event + offset, ..entry }));
         self.unexplained.extend(other.unexplained.iter().map(|index| index + offset));
+        self.notices.extend(other.notices.iter().map(|index| index + offset));
+        self.unrelated_errors += other.unrelated_errors;
         self.errors.extend(other.errors);
     }
 

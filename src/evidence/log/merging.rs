@@ -261,6 +261,7 @@ fn event(run: &Run, parts: &[MessageParts], masker: &Masker, redaction: Redactio
     LogEvent {
         unmasked,
         id: run.kind.id,
+        kind: run.kind.key,
         quoted_ids: parts.iter().flat_map(|parts| &parts.ids).skip(run.kind.id.iter().count()).copied().collect(),
         is_known: run.message.is_some(),
         class: run.kind.class,

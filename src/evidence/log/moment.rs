@@ -84,6 +84,9 @@ impl Moment {
         entry.node.as_deref().into_iter().for_each(&mut see);
         match (entry.sign, fields.as_slice()) {
             (Sign::Owner, ["None" | "", _]) | (Sign::LeaderChanged, [.., "None" | ""]) => self.set_leader(None),
+            // A leader that is cut off from the DCS goes on naming itself.
+            (Sign::Owner, [owner, me])
+                if owner == me && self.led_since.is_some() && self.former_leader.as_deref() == Some(me) => {}
             (Sign::Owner, [owner, _]) | (Sign::LeaderChanged, [.., owner]) => self.set_leader(Some(owner)),
             (Sign::Promoted | Sign::Initialized, _) => {
                 self.set_leader(entry.node.as_deref());

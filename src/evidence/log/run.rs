@@ -15,6 +15,10 @@ use crate::parse::log::{Line, LogLevel, Program, Stamp};
 /// Of a message, a detail or an exception so much is kept, in bytes.
 const MAX_TEXT_BYTES: usize = 2_000;
 
+/// The key of statements that took long. They are folded apart from the others, because they show for how long commits waited.
+pub(super) const SLOW_STATEMENT: u64 = 1;
+const SLOW_MILLISECONDS: f64 = 10_000.0;
+
 /// A message with its repetitions.
 #[derive(Clone)]
 pub(super) struct Run {
@@ -50,6 +54,11 @@ impl Run {
         self.kind.id == Some(id)
     }
 
+    pub(super) fn is_refusal(&self) -> bool {
+        self.kind.class == EventClass::Routine && self.line.level == Some(LogLevel::Fatal)
+            || self.is("postgres.read_only")
+    }
+
     pub(super) fn field(&self, name: &str) -> Option<&str> {
         self.message.as_ref()?.field(name)
     }
@@ -77,6 +86,10 @@ impl Kind {
     pub(super) fn of(line: &Line, message: Option<&KnownMessage>) -> Option<Self> {
         let definition = message.and_then(KnownMessage::definition);
         let class = definition.map(|it| it.class).or_else(|| class_by_level(line, message))?;
+        let milliseconds = || message?.field("duration")?.parse::<f64>().ok();
+        if definition.is_some_and(|it| it.id == "postgres.duration") && milliseconds() >= Some(SLOW_MILLISECONDS) {
+            return Some(Self { id: Some("postgres.duration"), class, key: SLOW_STATEMENT });
+        }
         let mut hasher = DefaultHasher::new();
         (line.program, class, message.map(|it| (it.entry.wording.source, it.is_paused))).hash(&mut hasher);
         // An application and a busy server write these with ever new names.

@@ -2,6 +2,7 @@
 
 use crate::model::dcs_key::RawValue;
 use crate::model::message::catalogue::EventClass;
+use crate::model::message::reason::reason_in;
 use crate::parse::log::{LogLevel, Program, Stamp};
 
 /// What the logs of all programs and members show, in order of time.
@@ -73,6 +74,8 @@ pub struct LogEvent {
     pub(crate) unmasked: Option<Box<[RawValue; 3]>>,
     /// The innermost functions in its traceback. They are matched, and never shown.
     pub(crate) functions: Vec<smol_str::SmolStr>,
+    /// Equal for messages that differ only in numbers.
+    pub(crate) kind: u64,
     /// Whether Patroni wrote it while the cluster was paused.
     pub is_paused: bool,
     /// What it means, if that is written down.
@@ -168,8 +171,26 @@ impl LogEvent {
             frame: None,
             unmasked: None,
             functions: Vec::new(),
+            kind: 0,
             is_paused: false,
             meaning: None,
+        }
+    }
+
+    /// When it was first and last written, in microseconds since 1970.
+    pub(crate) fn span(&self) -> Option<(i64, i64)> {
+        let first = self.time?.micros();
+        Some((first, self.until.map_or(first, |last| last.micros().max(first))))
+    }
+
+    /// The name of the system's reason for this error, such as `no_space`.
+    pub(crate) fn system_reason(&self) -> Option<&'static str> {
+        match self.unmasked.as_deref() {
+            _ if !self.is_error() => None,
+            Some(texts) => texts.iter().find_map(|RawValue(text)| reason_in(text)),
+            None => {
+                [&self.text].into_iter().chain(&self.details).chain(self.exceptions.last()).find_map(|it| reason_in(it))
+            }
         }
     }
 

@@ -8,6 +8,7 @@ pub mod application;
 pub mod catalogue;
 pub mod masking;
 pub mod matcher;
+pub(crate) mod reason;
 pub mod vocabulary;
 pub mod wording;
 

@@ -15,9 +15,10 @@ const MAX_OTHER_WORDS: usize = 5;
 
 /// Moves the head of a text into `line`, and returns the rest: a message, a JSON record, or a row of csvlog.
 pub(super) fn split<'t>(line: &mut Line, text: &'t str, prefixes: &mut KnownPrefixes) -> &'t str {
-    if let Some(message) = usual(line, text) {
-        return message;
-    }
+    usual(line, text).or_else(|| usual_of_postgres(line, text)).unwrap_or_else(|| scan(line, text, prefixes))
+}
+
+fn scan<'t>(line: &mut Line, text: &'t str, prefixes: &mut KnownPrefixes) -> &'t str {
     let text = prefixes.strip(line, text);
     let mut scanner =
         Scanner { line, prefixes, text, message: 0, at: 0, pending: Pending::default(), has_own_time: false };
@@ -35,6 +36,24 @@ fn usual<'t>(line: &mut Line, text: &'t str) -> Option<&'t str> {
     line.set_time(time);
     (line.level, line.has_patroni_format) = (Some(level), true);
     Some(message.trim_start())
+}
+
+/// Splits a line with the default prefix of PostgreSQL or of Debian: `2026-11-23 02:59:11.597 UTC [812] app@shop LOG:  message`.
+fn usual_of_postgres<'t>(line: &mut Line, text: &'t str) -> Option<&'t str> {
+    if text.as_bytes().get(19) != Some(&b'.') || line.program.is_some() {
+        return None;
+    }
+    let (time, length) = Stamp::read(text)?;
+    let rest = text[length..].strip_prefix(" [")?;
+    let (pid, rest) = rest.split_at(rest.bytes().take_while(u8::is_ascii_digit).count());
+    let (pid, rest) = (pid.parse().ok().filter(|pid| 0 < *pid)?, rest.strip_prefix("] ")?);
+    let session =
+        rest.bytes().take_while(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_' | b'@' | b'[' | b']')).count();
+    let message = rest[session..].strip_prefix(if session == 0 { "LOG:  " } else { " LOG:  " })?;
+    line.set_time(time);
+    (line.level, line.pid, line.program, line.process) =
+        (LogLevel::named("LOG"), Some(pid), Some(Program::Postgres), None);
+    Some(style::without_sqlstate(message.trim_start()))
 }
 
 struct Scanner<'t, 'l> {
@@ -248,4 +267,21 @@ fn is_separator(byte: u8) -> bool {
 /// Whether a word shows that the message has begun, so that a level after it is quoted.
 fn is_of_message(word: &str) -> bool {
     matches!(word, "failed" | "error" | "fatal" | "File") || word.ends_with("Error") || word.ends_with("Exception")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_shortcut_reads_a_line_as_the_scanner_does() {
+        for session in ["", "app@shop ", "[unknown]@[unknown] ", "u1@db_2 "] {
+            for (zone, message) in [("UTC", "checkpoint starting: time"), ("+03", "00000: statement: ERROR:  x")] {
+                let text = format!("2026-11-23 02:59:11.597 {zone} [812] {session}LOG:  {message}");
+                let (mut quick, mut scanned) = (Line::default(), Line::default());
+                let message = scan(&mut scanned, &text, &mut KnownPrefixes::default());
+                assert_eq!((usual_of_postgres(&mut quick, &text), quick), (Some(message), scanned));
+            }
+        }
+    }
 }

@@ -29,7 +29,7 @@ use crate::parse::log::export::Export;
 use crate::parse::log::joining::Joiner;
 
 pub use crate::parse::log::level::{LogLevel, Supplement};
-pub use crate::parse::log::program::Program;
+pub use crate::parse::log::program::{Program, names_cluster_program};
 pub use crate::parse::log::stamp::Stamp;
 
 /// A line is read up to this length, in bytes; the rest of it is passed over.

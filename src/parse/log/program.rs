@@ -86,3 +86,29 @@ impl Program {
         })
     }
 }
+
+/// How the names of the programs begin on which a cluster depends.
+const PROGRAMS: [&str; 15] = [
+    "consul",
+    "etcd",
+    "haproxy",
+    "keepalived",
+    "patroni",
+    "pg_",
+    "postmaster",
+    "vip-manager",
+    "wal-g",
+    "pgbackrest",
+    "pgbouncer",
+    "pgsql",
+    "postgres",
+    "psql",
+    "zookeeper",
+];
+
+/// Whether a word of a text begins with the name of such a program.
+pub fn names_cluster_program(text: &str) -> bool {
+    let text = text.to_ascii_lowercase();
+    let begins_word = |(at, _): (usize, &str)| !text[..at].ends_with(char::is_alphanumeric);
+    PROGRAMS.iter().any(|program| text.match_indices(program).any(begins_word))
+}

@@ -10,6 +10,7 @@ use crate::decision::refusal::blocker::Blocker;
 use crate::diagnosis::chain::ClusterName;
 use crate::diagnosis::chain::WritesDown;
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation};
+use crate::diagnosis::refusal::stated_reason;
 use crate::diagnosis::{Evidence, Incident};
 use crate::evidence::key_changes::KeyChange;
 use crate::evidence::log::material::{Material, RepeatedError};
@@ -42,6 +43,7 @@ pub fn write(report: &Report, out: &mut impl Write) -> io::Result<()> {
             .map(|(incident, explanation)| incident_document(report, incident, explanation))
             .collect(),
         unexplained: report.unexplained().map(|event| event_document(material, event)).collect(),
+        notices: report.notices().map(|event| event_document(material, event)).collect(),
         findings: report
             .findings
             .iter()
@@ -69,6 +71,7 @@ struct Document<'a> {
     clusters: &'a [ClusterName],
     incidents: Vec<IncidentDocument<'a>>,
     unexplained: Vec<EventDocument<'a>>,
+    notices: Vec<EventDocument<'a>>,
     findings: Vec<FindingDocument<'a>>,
     errors: Vec<ErrorDocument<'a>>,
     clocks: Vec<String>,
@@ -142,10 +145,14 @@ struct IncidentDocument<'a> {
     prevention: Vec<String>,
     open: Vec<OpenDocument>,
     refusal: Option<RefusalDocument<'a>>,
+    reasons: Vec<BlockerDocument<'a>>,
     ongoing: bool,
     chain: Vec<LinkDocument<'a>>,
     impact: &'a [String],
     writes_down: Option<WritesDown>,
+    lost_wal_bytes: Option<u64>,
+    leads: Vec<EvidenceDocument<'a>>,
+    last_change: Option<EvidenceDocument<'a>>,
     cluster: Option<&'a str>,
     fixes: Vec<AdviceDocument<'a>>,
     commands: &'a [String],
@@ -334,10 +341,19 @@ fn incident_document<'a>(
         prevention: explanation.prevention.iter().map(Advice::in_one_line).chain(words::prevention(incident)).collect(),
         open: candidates.chain(open).collect(),
         refusal: explanation.refusal.as_deref().map(RefusalDocument::of),
+        reasons: incident
+            .causes
+            .iter()
+            .filter_map(|cause| stated_reason(cause, incident, &diagnosis.material))
+            .map(|(kind, member)| BlockerDocument { kind, member })
+            .collect(),
         ongoing: explanation.is_ongoing,
         chain: explanation.chain.iter().map(link).collect(),
         impact: &explanation.impact,
         cluster: scope,
+        lost_wal_bytes: explanation.lost_wal_bytes,
+        leads: explanation.leads.iter().map(evidence).collect(),
+        last_change: explanation.last_change.as_ref().map(evidence),
         writes_down: explanation.writes_down,
         fixes: explanation.fixes.iter().map(|it| AdviceDocument { text: &it.text, run: it.run.as_deref() }).collect(),
         commands: &explanation.commands,

@@ -2,6 +2,7 @@
 
 pub mod json;
 mod key_changes;
+mod order;
 mod quotation;
 pub mod text;
 mod timeline;
@@ -43,6 +44,8 @@ pub struct Report {
     pub(crate) key_changes: Vec<KeyChange>,
     /// Whether the rules find something broken in the state of the cluster.
     pub(crate) is_state_broken: bool,
+    /// The number of the one incident that the text shows, from 1.
+    pub(crate) opened: Option<usize>,
     /// The clusters, if the input has several.
     clusters: Vec<ClusterName>,
     /// The Citus group, if the input is of one.
@@ -69,6 +72,7 @@ impl Report {
             key_changes: Vec::new(),
             is_state_broken: false,
             clusters: Vec::new(),
+            opened: None,
             group: None,
             assumed: assumed.iter().map(ToString::to_string).collect(),
             bug,
@@ -155,6 +159,11 @@ impl Report {
     pub fn unexplained(&self) -> impl Iterator<Item = &LogEvent> {
         let material = &self.diagnosis.material;
         material.unexplained.iter().filter_map(|index| material.timeline.events.get(*index))
+    }
+
+    fn notices(&self) -> impl Iterator<Item = &LogEvent> {
+        let material = &self.diagnosis.material;
+        material.notices.iter().filter_map(|index| material.timeline.events.get(*index))
     }
 
     /// Whether anything failed of which the cause is found.

@@ -3,9 +3,11 @@
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
 use crate::diagnosis::{Evidence, Incident, Outcome, Possible};
 use crate::evidence::coverage::GapKind;
+use crate::evidence::log::timeline::LogEvent;
 use crate::report::check::help::add_help;
+use crate::report::diagnosis::order::RankedFailure;
 use crate::report::diagnosis::quotation::cut;
-use crate::report::diagnosis::{Report, is_decided, is_success, key_changes, timeline};
+use crate::report::diagnosis::{Report, is_success, key_changes, timeline};
 use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::Detail;
@@ -20,21 +22,48 @@ const TITLE_WIDTH: usize = 11;
 /// The usual report has so many lines that prove an incident, successes, unexplained errors and findings.
 const USUAL_LINES: usize = 5;
 
+/// With more failures than this, those of the past get one line each.
+const MAX_OPEN_FAILURES: usize = 2;
+
 type Explained<'r> = (&'r Incident, &'r Explanation);
 
 /// The diagnosis for people.
 pub fn document(report: &Report, detail: Detail) -> Document<'static> {
     let mut text = Text { report, detail, out: Document::default(), commands: Vec::new() };
+    if let Some(opened) = report.opened.and_then(|number| report.explained().nth(number.checked_sub(1)?)) {
+        text.incident(&[opened]);
+        return text.out;
+    }
     text.overall_verdict();
-    let (successes, mut failures): (Vec<Explained<'_>>, Vec<Explained<'_>>) =
-        report.explained().partition(|(incident, explanation)| is_success(incident, explanation));
-    // What is still going on comes first, and of that what has a known cause.
-    failures.sort_by_key(|failure| (!failure.1.is_ongoing, failure.1.is_ongoing && !is_decided(*failure)));
+    let has_newer_errors = detail != Detail::Brief && report.has_newer_errors();
+    if has_newer_errors {
+        text.out.verdict(Tone::Open.of(words::UNKNOWN_OUTCOME), "New errors were logged after the last incident.");
+        text.out.gap();
+        text.unexplained_errors();
+    }
+    let successes: Vec<Explained<'_>> = report.explained().filter(|(incident, it)| is_success(incident, it)).collect();
     // Whoever is refused tries again.
     let is_same = |one: &Explained<'_>, other: &Explained<'_>| detail != Detail::Full && words::is_same(*one, *other);
-    for same in failures.chunk_by(is_same) {
-        text.incident(same);
+    let mut failures = report.ranked_failures();
+    let is_repetition = |one: &RankedFailure<'_>, other: &RankedFailure<'_>| {
+        one.explanation.writes_down.is_none()
+            && is_same(&(one.incident, one.explanation), &(other.incident, other.explanation))
+    };
+    failures.chunk_by_mut(is_repetition).for_each(|same| same.sort_by_key(|it| it.number));
+    let kinds: Vec<&[RankedFailure<'_>]> = failures.chunk_by(is_repetition).collect();
+    let mut past = Vec::new();
+    for (index, same) in kinds.iter().enumerate() {
+        if detail != Detail::Usual
+            || kinds.len() <= MAX_OPEN_FAILURES
+            || index == 0
+            || same.iter().any(|it| it.is_present)
+        {
+            text.incident(&Vec::from_iter(same.iter().map(|it| (it.incident, it.explanation))));
+        } else {
+            past.push(*same);
+        }
     }
+    text.past_incidents(&past);
     let folded = if detail == Detail::Full { 0 } else { successes.len().saturating_sub(USUAL_LINES) };
     if 0 < folded {
         text.out.paragraph(0, 2, format!("{} succeeded; -v lists all.", counted(folded, "earlier leader change")));
@@ -50,7 +79,11 @@ pub fn document(report: &Report, detail: Detail) -> Document<'static> {
     if !report.has_timeline {
         key_changes::add(&mut text.out, report);
     }
-    text.beside_incidents();
+    text.mistakes();
+    if !has_newer_errors {
+        text.unexplained_errors();
+    }
+    text.notices();
     text.what_to_fetch();
     text.summary();
     text.assumptions();
@@ -99,9 +132,24 @@ impl Text<'_> {
     /// Whether the headline of an incident holds all that matters: it was requested, and done.
     fn is_short(&self, (incident, explanation): Explained<'_>) -> bool {
         self.detail != Detail::Full
+            && self.report.opened.is_none()
             && is_success(incident, explanation)
             && incident.causes.is_empty()
             && incident.open.is_empty()
+    }
+
+    fn past_incidents(&mut self, past: &[&[RankedFailure<'_>]]) {
+        if past.is_empty() {
+            return;
+        }
+        self.out.heading(0, "Other incidents, the worst first (diagnose --incident N shows one, -v all)");
+        for same in past {
+            let RankedFailure { number, incident, explanation, .. } = same[0];
+            let count = if same.len() > 1 { format!(" ({} times)", same.len()) } else { String::new() };
+            let head = format!("{number:>2}  {}  ", incident.time.map(|time| time.to_string()).unwrap_or_default());
+            self.out.line(Role::Field, 2, head, Some(6), words::in_one_line(incident, explanation) + &count);
+        }
+        self.out.gap();
     }
 
     /// Writes the first of some equal incidents.
@@ -139,6 +187,11 @@ impl Text<'_> {
         if is_open {
             self.open(incident, explanation);
         }
+        self.section("Leads", &Vec::from_iter(explanation.leads.iter().map(|line| self.quoted(line, true))));
+        self.section(
+            "Last change",
+            &Vec::from_iter(explanation.last_change.iter().map(|line| self.quoted(line, true))),
+        );
         self.section("Impact", &words::impact(incident, explanation));
         let fixes = self.report.fixes(incident, explanation);
         self.advice("What to do", fixes);
@@ -285,8 +338,8 @@ impl Text<'_> {
         column
     }
 
-    /// The mistakes in settings, and the errors that nothing explains.
-    fn beside_incidents(&mut self) {
+    /// The mistakes in settings.
+    fn mistakes(&mut self) {
         let (report, most) = (self.report, if self.detail == Detail::Full { usize::MAX } else { USUAL_LINES });
         let mut known = std::collections::HashSet::new();
         let findings = report.findings.iter().filter(|it| known.insert((&it.code, &it.message, &it.help)));
@@ -301,29 +354,21 @@ impl Text<'_> {
         if !report.findings.is_empty() {
             self.out.gap();
         }
+    }
+
+    fn unexplained_errors(&mut self) {
+        let (report, most) = (self.report, if self.detail == Detail::Full { usize::MAX } else { USUAL_LINES });
         let mut errors: Vec<_> = report.unexplained().collect();
+        let newer_since = report.last_failure_time();
         let mut seen = std::collections::HashSet::new();
         errors.retain(|error| most == usize::MAX || seen.insert((error.place.file, error.id.unwrap_or(&error.text))));
-        errors.sort_by_key(|error| std::cmp::Reverse(error.level));
+        errors
+            .sort_by_key(|error| std::cmp::Reverse((error.span().map(|(first, _)| first) > newer_since, error.level)));
         for (index, error) in errors.iter().take(most).enumerate() {
             if index == 0 {
                 self.out.heading(0, "Errors that patrolint cannot explain");
             }
-            let exception = error
-                .exceptions
-                .last()
-                .filter(|it| **it != error.text)
-                .map(|it| format!(" ({it})"))
-                .unwrap_or_default();
-            let line = Evidence {
-                place: error.place,
-                time: error.time,
-                node: error.writer().map(str::to_owned),
-                text: format!("{}{exception}", error.text),
-            };
-            let count = if 1 < error.count { format!(" [{} times]", error.count) } else { String::new() };
-            self.out.line(Role::Field, 2, "- ", Some(4), format!("{}{count}", self.quoted(&line, true)));
-            error.meaning.iter().for_each(|meaning| self.out.paragraph(4, 4, meaning.replace("{}", "…")));
+            self.event(error);
         }
         if most < errors.len() {
             self.out.paragraph(2, 2, format!("-v lists {} more.", errors.len() - most));
@@ -331,6 +376,39 @@ impl Text<'_> {
         if !errors.is_empty() {
             self.out.gap();
         }
+    }
+
+    /// The unusual messages that are no errors, and how many errors of other programs are left out.
+    fn notices(&mut self) {
+        let report = self.report;
+        if report.notices().next().is_some() {
+            self.out.heading(0, "Also in the logs");
+            report.notices().for_each(|notice| self.event(notice));
+            self.out.gap();
+        }
+        let count = report.diagnosis.material.unrelated_errors;
+        if 0 < count {
+            let errors = counted(count, "error");
+            self.out.paragraph(
+                0,
+                0,
+                format!("Left out {errors} of other programs, after which the cluster was healthy (see --timeline)."),
+            );
+        }
+    }
+
+    fn event(&mut self, event: &LogEvent) {
+        let exception =
+            event.exceptions.last().filter(|it| **it != event.text).map(|it| format!(" ({it})")).unwrap_or_default();
+        let line = Evidence {
+            place: event.place,
+            time: event.time,
+            node: event.writer().map(str::to_owned),
+            text: format!("{}{exception}", event.text),
+        };
+        let count = if 1 < event.count { format!(" [{} times]", event.count) } else { String::new() };
+        self.out.line(Role::Field, 2, "- ", Some(4), format!("{}{count}", self.quoted(&line, true)));
+        event.meaning.iter().for_each(|meaning| self.out.paragraph(4, 4, meaning.replace("{}", "…")));
     }
 
     /// The commands for an input in which something is wrong that no page knows.
@@ -370,7 +448,7 @@ impl Text<'_> {
 }
 
 /// When an incident began, how often it was repeated, and when it ended or was last seen.
-fn period((incident, explanation): Explained<'_>, others: &[Explained<'_>]) -> Option<String> {
+pub(crate) fn period((incident, explanation): Explained<'_>, others: &[Explained<'_>]) -> Option<String> {
     let count = (!others.is_empty()).then(|| format!("{} times", others.len() + 1));
     let Some(start) = incident.time.map(|time| time.to_string()) else { return count };
     let end = others.last().map_or(incident.until, |(last, _)| last.time).map(|end| end.to_string());

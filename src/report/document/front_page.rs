@@ -78,8 +78,8 @@ pub struct IncidentCard {
     pub outcome: Cell,
     /// What happened.
     pub title: String,
-    /// What it cost.
-    pub impact: String,
+    /// When it happened, what it cost and why, each with its title.
+    pub facts: Vec<(&'static str, String)>,
     /// One for each member; none if the input has no times.
     pub lanes: Vec<MemberLane>,
     /// The times at the start, in the middle and at the end of the lanes.

@@ -9,6 +9,10 @@ use crate::report::terminal::printable;
 pub(super) fn front_page(page: &FrontPage, chapters: &[&str]) -> String {
     let tiles: String = page.tiles.iter().map(|it| tile(it, chapters)).collect();
     let actions: String = page.actions.iter().map(|it| action(it, chapters)).collect();
+    // A diagnosis has no tiles, and its reader asks first what happened.
+    let incidents =
+        section("What happened", &page.incidents.iter().map(|it| incident(it, chapters)).collect::<String>());
+    let (first, last) = if page.tiles.is_empty() { (incidents, String::new()) } else { (String::new(), incidents) };
     let verdict = [
         text("p", "word", page.assessment.word()),
         text("p", "sentence", &page.verdict),
@@ -17,11 +21,12 @@ pub(super) fn front_page(page: &FrontPage, chapters: &[&str]) -> String {
     [
         text("p", "time", &page.time),
         element("div", &format!("banner {}", class(page.assessment.tone())), &verdict.concat()),
+        first,
         element("div", "tiles", &tiles),
         text("p", "small", &page.coverage),
         section("What to do", &(element("ol", "actions", &actions) + &text("p", "rest", &page.after_actions))),
         section("Topology", &element("div", "topology", &followers(&page.members, None))),
-        section("What happened", &page.incidents.iter().map(|it| incident(it, chapters)).collect::<String>()),
+        last,
     ]
     .concat()
 }
@@ -70,7 +75,11 @@ fn incident(incident: &IncidentCard, chapters: &[&str]) -> String {
     };
     let parts = [
         element("h3", "problem", &(badge(&incident.outcome) + &plain(&incident.title))),
-        text("p", "impact", &incident.impact),
+        incident
+            .facts
+            .iter()
+            .map(|(title, fact)| element("p", "impact", &format!("<b>{title}:</b> {}", plain(fact))))
+            .collect(),
         element("figure", "lanes", &lanes(incident)),
         element("ol", "chain", &incident.chain.iter().map(link_of_chain).collect::<String>()),
         element("p", "more", &link("Incidents", "Evidence", chapters).unwrap_or_default()),

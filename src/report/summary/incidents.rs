@@ -1,9 +1,8 @@
 //! What the first page of a report says about an incident.
 
-use std::cmp::Reverse;
-
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
 use crate::diagnosis::{Incident, Outcome};
+use crate::report::diagnosis::text::period;
 use crate::report::diagnosis::{Report, repeats_a_finding};
 use crate::report::document::front_page::{ActionItem, IncidentCard};
 use crate::report::palette::Tone;
@@ -18,17 +17,11 @@ pub(super) struct FailedIncident<'a> {
 }
 
 impl<'a> FailedIncident<'a> {
-    /// What still does harm comes first. Of the incidents that have ended, the latest comes first.
+    /// In the order in which `diagnose` tells them.
     pub fn all(report: &'a Report) -> Vec<Self> {
-        let mut failed: Vec<_> = report.failed().collect();
+        let mut failed: Vec<_> = report.ranked_failures().iter().map(|it| (it.incident, it.explanation)).collect();
         failed.dedup_by(|one, other| words::is_same(*one, *other));
-        let mut all: Vec<Self> =
-            failed.into_iter().map(|(incident, explanation)| Self { report, incident, explanation }).collect();
-        all.sort_by_cached_key(|it| {
-            let ended = if it.is_ongoing() { None } else { it.incident.time.map(|time| time.micros()) };
-            Reverse((it.is_harming(), it.is_ongoing(), ended, it.root_cause().is_some()))
-        });
-        all
+        failed.into_iter().map(|(incident, explanation)| Self { report, incident, explanation }).collect()
     }
 
     pub fn is_ongoing(&self) -> bool {
@@ -89,7 +82,7 @@ impl<'a> FailedIncident<'a> {
             let text = format!("To find the cause, run this on {member}, and add the output to the input:");
             advice.push(Advice { text, run: Some(explanation.commands.join("\n")) });
         } else if self.root_cause().is_none() {
-            let scope = self.report.diagnosis.scope.as_deref();
+            let scope = self.report.scope_of(explanation);
             advice.extend(words::open_questions(incident, explanation, scope).into_iter().map(|(_, inquiry)| inquiry));
         }
         advice.dedup();
@@ -115,7 +108,15 @@ impl<'a> FailedIncident<'a> {
         IncidentCard {
             outcome: self.tone().of(words::outcome(self.incident, self.explanation)),
             title: self.title(),
-            impact: self.impact(),
+            facts: [
+                ("When", period((self.incident, self.explanation), &[])),
+                ("Impact", Some(self.impact()).filter(|text| !text.is_empty())),
+                ("Cause", self.root_cause().or_else(|| Some("The input does not show it.".to_owned()))),
+                ("Lead", self.explanation.leads.first().map(|line| line.text.clone())),
+            ]
+            .into_iter()
+            .filter_map(|(title, text)| Some((title, text?)))
+            .collect(),
             lanes,
             axis,
             chain: steps.into_iter().map(link).collect(),

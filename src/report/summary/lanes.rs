@@ -1,7 +1,7 @@
 //! The picture of an incident: a lane for each member, with its roles and the links of the causal chain.
 
 use crate::diagnosis::Incident;
-use crate::diagnosis::roles::{LoggedRole, role_changes};
+use crate::diagnosis::history::roles::{LoggedRole, role_changes};
 use crate::evidence::log::material::Material;
 use crate::evidence::log::sign::Sign;
 use crate::evidence::log::timeline::Timeline;

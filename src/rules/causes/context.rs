@@ -402,6 +402,7 @@ impl Object for Event {
             "functions" => event.functions.iter().map(|name| Value::from(name.as_str())).collect(),
             "writer" => event.writer().into(),
             "count" => self.count.unwrap_or(event.count).into(),
+            "system_reason" => event.system_reason().into(),
             "paused" => event.is_paused.into(),
             name => event.field(name).into(),
         })

@@ -1,164 +1,96 @@
-//! What a change of the leader cost: how long writes were down, and whether there were two primaries.
+//! What an incident cost, as the history shows it: how long writes were down, whether there were two primaries, and how much WAL was lost.
 
-use crate::decision::prediction::Gate;
 use crate::diagnosis::chain::WritesDown;
-use crate::diagnosis::{Action, Incident, Outcome};
+use crate::diagnosis::history::outages::Outage;
+use crate::diagnosis::{Incident, Outcome};
 use crate::evidence::log::timeline::LogEvent;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
 use crate::rules::causes::observations::{Observations, Period};
 use crate::words::diagnosis::duration;
 
-/// What shows that a primary has stopped taking writes.
-const STOPS: [&str; 8] = [
-    "patroni.demotes",
-    "patroni.demoted_without_dcs",
-    "patroni.postgres_not_running",
-    "postgres.shutdown_requested",
-    "postgres.shut_down",
-    "postgres.terminating_after_crash",
-    "postgres.postmaster_died",
-    "kernel.boot",
-];
+/// A primary can stop this long after the last line of its incident.
+const DELAY_MICROS: i64 = 5 * SECOND;
 
-/// What shows that a member takes writes.
-const RESUMPTIONS: [&str; 3] = ["patroni.promoted", "patroni.promoted_with_lock", "patroni.leads"];
-
-/// So long before an episode is noticed the leader can have stopped.
-const LOOKBACK_MICROS: i64 = 120 * SECOND;
-
-/// A replica can log that it follows a new leader so long before that leader logs its promotion.
-const PROMOTION_MICROS: i64 = 15 * SECOND;
+/// The outage that an incident is part of.
+pub(super) fn outage_of(incident: &Incident, observations: &Observations) -> Option<Outage> {
+    let latest = Period::of_incident(incident).last?.micros() + DELAY_MICROS;
+    let mut outages =
+        observations.history.outages.since(incident.time?.micros()).iter().take_while(|it| it.noticed <= latest);
+    let first = outages.next()?.clone();
+    // A candidate can log its promotion and then give the leader key back.
+    let winner = incident.winner.as_ref().filter(|winner| **winner != first.successor);
+    Some(match outages.find(|it| Some(&it.successor) == winner) {
+        Some(last) if incident.outcome == Outcome::Failed => Outage { resumed: last.resumed, ..first },
+        Some(last) => last.clone(),
+        None => first,
+    })
+}
 
 /// When the cluster first has a leader after an episode has begun, at the latest.
 pub(super) fn resumption(episode: &Incident, observations: &Observations) -> Option<Stamp> {
-    followed_successor(episode, observations).or_else(|| logged_resumption(episode, observations))
-}
-
-/// When a member first follows a new leader whose promotion is not in the logs.
-fn followed_successor(episode: &Incident, observations: &Observations) -> Option<Stamp> {
-    let (begun, former) = (episode.time?, episode.leader.as_deref());
-    let events = observations.around("patroni.follows", Some(begun)).map(|(_, event)| event);
-    let new = events.filter(|event| {
-        episode.gate == Some(Gate::Race) && !episode.is_requested()
-            || former.is_some()
-                && (event.writer() == former || event.field("leader").is_some_and(|it| Some(it) != former))
-    });
-    let first = new
-        .filter_map(|event| event.time)
-        .filter(|time| begun.micros() < time.micros())
-        .min_by_key(|time| time.micros())?;
-    let mut promotions = observations.around("patroni.promoted", Some(begun)).filter_map(|(_, event)| event.time);
-    if promotions.any(|time| (begun.micros()..=first.micros()).contains(&time.micros())) {
-        return None;
-    }
-    logged_resumption(episode, observations)
-        .is_none_or(|own| first.micros() + PROMOTION_MICROS < own.micros())
-        .then_some(first)
-}
-
-/// When a member first logs that it leads after an episode has begun.
-fn logged_resumption(episode: &Incident, observations: &Observations) -> Option<Stamp> {
     let begun = episode.time?;
-    // A candidate can log its promotion and then give the leader key back.
-    let winner = episode.winner.as_deref().filter(|_| episode.outcome == Outcome::Failed);
-    let events = RESUMPTIONS.iter().flat_map(|id| observations.around(id, Some(begun))).map(|(_, event)| event);
-    let later = events
-        .filter(|event| !is_cancelled(event, observations))
-        .filter(|event| winner.is_none() || event.writer() == winner)
-        .filter_map(|event| event.time);
-    later.filter(|time| begun.micros() <= time.micros()).min_by_key(|time| time.micros())
+    let resumed = match outage_of(episode, observations) {
+        Some(outage) => outage.split_brain_until.or(outage.resumed),
+        None => observations.history.outages.led_after(begun.micros()),
+    };
+    Some(begun.moved_to(resumed?))
 }
 
-/// Patroni logs a promotion before it runs `pre_promote`, which can prevent it.
-fn is_cancelled(promotion: &LogEvent, observations: &Observations) -> bool {
-    let next = |id| {
-        let own = observations.around(id, promotion.time).filter(|(_, event)| event.writer() == promotion.writer());
-        own.filter_map(|(_, event)| event.time)
-            .map(Stamp::micros)
-            .find(|time| promotion.time.map(Stamp::micros) <= Some(*time))
+/// The sentence on an outage, and its bounds. `clock` is any time of the same logs.
+pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<WritesDown>)> {
+    let Some(resumed) = outage.resumed else {
+        let text = format!("The logs show no member accepting writes after {}.", clock.moved_to(outage.onset()));
+        return Some((text, Some(WritesDown { min_seconds: 0, max_seconds: None })));
     };
-    next("patroni.pre_promote_failed").is_some_and(|failed| next("patroni.leads").is_none_or(|led| failed < led))
+    if let Some(stopped) =
+        outage.split_brain_until.filter(|stopped| outage.is_end_inferred || resumed + SECOND < *stopped)
+    {
+        let (old, new, both) = (&outage.former, &outage.successor, duration((stopped - resumed) / 1000));
+        let text = format!(
+            "Split-brain: {old} and {new} were both primaries for {both}. Any commits that {old} accepted in that time are lost."
+        );
+        return (!outage.is_end_inferred && !old.is_empty() && !new.is_empty()).then_some((text, None));
+    }
+    let longest = resumed - outage.stopped.filter(|_| !outage.is_end_inferred).or(outage.last_led).or(outage.stopped)?;
+    let shortest =
+        outage.stopped.or(outage.found_down).filter(|_| !outage.is_end_inferred).map_or(0, |it| resumed - it);
+    let text =
+        format!("Writes were down for {}{}.", if shortest < longest { "up to " } else { "" }, duration(longest / 1000));
+    Some((text, Some(WritesDown::between(shortest, longest))))
 }
 
-/// The impact of an episode in which the leader stepped down or was lost.
-pub(super) fn impact(episode: &Incident, observations: &Observations) -> Option<(String, Option<WritesDown>)> {
-    let (leader, begun) = (episode.leader.as_deref(), episode.time?);
-    let resumed = resumption(episode, observations);
-    let of_leader = |id: &'static str| {
-        observations
-            .around(id, Some(begun))
-            .map(|(_, event)| event)
-            .filter(move |event| leader.is_some() && event.writer() == leader)
+/// The same for commits that waited for a stalled standby during an incident.
+pub(super) fn blocked_commits(
+    incident: &Incident,
+    observations: &Observations,
+) -> Option<(String, Option<WritesDown>)> {
+    let (first, last) = Period::of_incident(incident).micros()?;
+    let dropped = &observations.history.dropped_standbys;
+    let next = dropped.get(dropped.partition_point(|it| it.time < first))?;
+    let ((from, until), (_, timeout)) = (next.blocked?, next.timeout.filter(|(_, time)| *time <= last + SECOND)?);
+    let text = format!("Commits waited for a synchronous standby for up to {}.", duration((until - from) / 1000));
+    Some((text, Some(WritesDown::between((next.time - timeout).max(0), until - from))))
+}
+
+/// How many bytes of WAL the former primary had beyond the point at which its successor was promoted.
+pub(super) fn lost_wal(outage: &Outage, clock: Stamp, observations: &Observations) -> Option<u64> {
+    let resumed = outage.resumed?;
+    let mut later = observations.history.outages.since(resumed).iter();
+    let next_change = later.find(|it| resumed < it.noticed).map_or(i64::MAX, |it| it.noticed);
+    let first = |id| {
+        observations.around(id, Some(clock.moved_to(resumed))).map(|(_, event)| event).find(|event| {
+            event.writer() == Some(&outage.former)
+                && event.span().is_some_and(|(time, _)| (resumed..next_change).contains(&time))
+        })
     };
-    let is_before = |time: &Stamp| (begun.micros() - LOOKBACK_MICROS..=begun.micros()).contains(&time.micros());
-    let last_led =
-        of_leader("patroni.leads").filter_map(|event| event.until).filter(is_before).max_by_key(|time| time.micros());
-    // PostgreSQL can stop a loop before Patroni notices it.
-    let earliest = last_led.map_or(begun.micros() - LOOKBACK_MICROS, |time| time.micros() - SECOND);
-    let latest = Period::of_incident(episode).last.unwrap_or(begun).micros() + 5 * SECOND;
-    let stops = STOPS.into_iter().flat_map(of_leader).filter_map(|event| Some((event.time?, event.id)));
-    // A member that returns after the race has begun finds PostgreSQL stopped, which does not tell since when.
-    let is_found_later = |(time, id): &(Stamp, _)| {
-        !episode.is_requested()
-            && begun.micros() < time.micros()
-            && matches!(id, Some("patroni.postgres_not_running" | "kernel.boot"))
-    };
-    let stops = stops.filter(|stop| !is_found_later(stop));
-    let stopped =
-        stops.filter(|(time, _)| (earliest..=latest).contains(&time.micros())).min_by_key(|(time, _)| time.micros());
-    let between = |first: Stamp, last: Stamp| duration((last.micros() - first.micros()) / 1000);
-    let seconds = |first: Stamp, last: Stamp| (last.micros() - first.micros() + SECOND / 2) / SECOND;
-    let at_most = |first, last| {
-        (
-            format!("Writes were down for up to {}.", between(first, last)),
-            Some(WritesDown { min_seconds: 0, max_seconds: Some(seconds(first, last)) }),
-        )
-    };
-    // A leader that finds another one in its place stops no writes by stepping down.
-    let was_replaced = episode.winner.is_none()
-        && of_leader("patroni.lock_owner").any(|event| {
-            event.time.is_some_and(|time| (0..=PROMOTION_MICROS).contains(&(begun.micros() - time.micros())))
-                && event.field("leader").is_some_and(|owner| owner != "None" && Some(owner) != leader)
-        });
-    let has_rival = episode.action == Action::Demotion
-        && observations.around("patroni.leads", Some(begun)).any(|(_, event)| {
-            let is_recent = event.time.zip(event.until).is_some_and(|(first, last)| {
-                first.micros() <= begun.micros() && begun.micros() - last.micros() <= 5 * SECOND
-            });
-            is_recent && event.writer().zip(leader).is_some_and(|(other, own)| other != own)
-        });
-    Some(match (stopped, resumed) {
-        _ if (was_replaced || has_rival) && episode.gate.is_none() => return None,
-        (stopped, Some(resumed)) if followed_successor(episode, observations).is_some() => {
-            at_most(last_led.or(stopped.map(|(time, _)| time))?, resumed)
-        }
-        (Some((stopped, id)), Some(resumed))
-            if resumed.micros() + SECOND < stopped.micros()
-                && matches!(id, Some("patroni.demotes" | "postgres.shutdown_requested")) =>
-        {
-            let (old, new) = (leader?, episode.winner.as_deref()?);
-            (
-                format!(
-                    "Split-brain: {old} and {new} were both primaries for {}. Any commits that {old} accepted in that time are lost.",
-                    between(resumed, stopped)
-                ),
-                None,
-            )
-        }
-        (Some((stopped, _)), Some(resumed)) if stopped.micros() <= resumed.micros() => {
-            let bounds =
-                WritesDown { min_seconds: seconds(stopped, resumed), max_seconds: Some(seconds(stopped, resumed)) };
-            (format!("Writes were down for {}.", between(stopped, resumed)), Some(bounds))
-        }
-        (_, Some(resumed)) => at_most(last_led?, resumed),
-        (stopped, None) if episode.outcome == Outcome::Failed => {
-            let since = stopped.map_or(begun, |(time, _)| time);
-            (
-                format!("The logs show no member accepting writes after {since}."),
-                Some(WritesDown { min_seconds: 0, max_seconds: None }),
-            )
-        }
-        _ => return None,
-    })
+    let (own, fork) = (first("patroni.local_timeline")?, first("rewind.diverged")?);
+    position(own)?
+        .checked_sub(position(fork)?)
+        .filter(|bytes| 0 < *bytes && own.field("timeline") == fork.field("timeline"))
+}
+
+fn position(event: &LogEvent) -> Option<u64> {
+    let (high, low) = event.field("lsn")?.split_once('/')?;
+    Some(u64::from(u32::from_str_radix(high, 16).ok()?) << 32 | u64::from(u32::from_str_radix(low, 16).ok()?))
 }

@@ -5,17 +5,21 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::chain::{Advice, CandidateCause, ChainLink, Explanation, LinkStrength};
+use crate::diagnosis::history::outages::Outage;
 use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::{Action, Check, Diagnosis, Incident, Open, Outcome, Possible, released_causes};
 use crate::evidence::log::material::{Entry, in_order_of_time};
+use crate::parse::log::LogLevel;
 use crate::rules::causes::context::Context;
-use crate::rules::causes::downtime;
 use crate::rules::causes::linking::Graph;
 use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::occurrences::Occurrence;
 use crate::rules::causes::other_errors::keep_other_errors;
 use crate::rules::causes::page::{AdviceTemplate, CausePage};
 use crate::rules::causes::pages::CausePages;
+use crate::rules::causes::reported::Reported;
+use crate::rules::causes::{downtime, intervals, leads};
+use crate::words::phrase::size;
 
 /// A chain shows so many links, a list of possible causes so many pages, and a block so many commands.
 const MAX_LINKS: usize = 12;
@@ -38,19 +42,30 @@ pub(super) fn make(
     let maker = Maker { graph, pages, observations, context, entries };
     let episodes = std::mem::take(&mut diagnosis.incidents);
     let (of_episodes, groups) = groups(graph, episodes.len());
+    let is_interval = |node: &usize| observations.all[graph.occurrences[*node].subject.observation].interval.is_some();
+    let (intervals, groups): (Vec<_>, Vec<_>) = groups
+        .iter()
+        .partition(|nodes| nodes.iter().filter(|node| graph.occurrences[**node].is_failure()).all(is_interval));
     let (last_resorts, mut groups): (Vec<_>, Vec<_>) =
-        groups.iter().partition(|nodes| nodes.iter().all(|node| graph.occurrences[*node].page.front.last_resort));
+        groups.into_iter().partition(|nodes| nodes.iter().all(|node| graph.occurrences[*node].page.front.last_resort));
     let mut found: Vec<(Incident, Explanation)> =
         episodes.into_iter().zip(&of_episodes).map(|(episode, nodes)| maker.of_episode(episode, nodes)).collect();
+    found.extend(maker.joined(&groups).iter().filter_map(|nodes| maker.of_group(nodes)));
     let has_line = |node: &usize| observations.all[graph.occurrences[*node].subject.observation].has_line;
-    let (logged, mut guessed): (Vec<_>, Vec<_>) =
+    let (mut logged, mut guessed): (Vec<_>, Vec<_>) =
         last_resorts.into_iter().partition(|nodes| nodes.iter().any(has_line));
     let is_accepted = |(incident, _): &(Incident, Explanation)| incident.outcome == Outcome::Accepted;
-    if groups.is_empty() && found.iter().all(is_accepted) {
-        groups = logged;
-    }
-    let in_incidents = of_episodes.iter().chain(groups.iter().copied()).flatten().copied().collect();
-    found.extend(maker.joined(groups).iter().filter_map(|nodes| maker.of_group(nodes)));
+    let failures = Reported::of(found.iter().filter(|it| !is_accepted(it)));
+    logged.retain(|nodes| {
+        !nodes.iter().any(|node| failures.has_any_near(graph.occurrences[*node].subject.period, observations))
+    });
+    found.extend(maker.joined(&logged).iter().filter_map(|nodes| maker.of_group(nodes)));
+    groups.extend(logged);
+    let told = of_episodes.iter().chain(groups.iter().copied()).flatten().copied().collect();
+    groups.extend(maker.add_intervals(intervals, &told, &mut found));
+    add_downtimes(&mut found, of_episodes.len(), observations);
+    let in_incidents = of_episodes.iter().chain(groups).flatten().copied().collect();
+    leads::add(&mut found, &mut diagnosis.material, observations);
     keep_other_errors(&mut diagnosis.material, graph, observations, in_incidents, &found);
     if found.iter().all(is_accepted) && diagnosis.material.unexplained.is_empty() && !ticket.shows_failure {
         guessed.truncate(MAX_CANDIDATES);
@@ -60,6 +75,31 @@ pub(super) fn make(
     let explanations;
     (diagnosis.incidents, explanations) = in_order_of_time(found, |(incident, _)| incident.time).into_iter().unzip();
     explanations
+}
+
+/// Gives each outage that is no change of the leader to the first incident of the member that was the primary.
+fn add_downtimes(found: &mut [(Incident, Explanation)], episodes: usize, observations: &Observations) {
+    let mut taken = BTreeSet::new();
+    for (index, (incident, explanation)) in found.iter_mut().enumerate() {
+        let outage = downtime::outage_of(incident, observations);
+        if index < episodes {
+            taken.extend(outage.map(|it| it.noticed));
+            continue;
+        }
+        let is_own = |it: &Outage| {
+            incident.nodes.contains(&it.former)
+                && incident
+                    .time
+                    .is_some_and(|time| !observations.history.loops.is_calm_between(time.micros(), it.noticed))
+                && it.stopped.or(it.found_down).is_some()
+                && (it.resumed.is_some() || explanation.is_ongoing)
+                && explanation.chain.iter().any(|link| !link.is_advisory)
+        };
+        let impact = outage
+            .filter(|it| is_own(it) && taken.insert(it.noticed))
+            .and_then(|it| downtime::impact(&it, incident.time?));
+        explanation.add_downtime(impact.or_else(|| downtime::blocked_commits(incident, observations)));
+    }
 }
 
 /// The occurrences of each episode, and those of each incident without one. Failures with a common cause belong together.
@@ -112,9 +152,23 @@ impl<'p> Maker<'_, 'p> {
             (incident.outcome, incident.winner) = (Outcome::Failed, None);
             explanation.impact.insert(0, "The logs show no member accepting writes.".to_owned());
         } else {
-            let (text, bounds) = downtime::impact(&incident, self.observations).filter(|_| has_stepped_down).unzip();
-            explanation.impact.splice(..0, text);
-            explanation.writes_down = bounds.flatten();
+            let outage = downtime::outage_of(&incident, self.observations)
+                .filter(|it| has_stepped_down && (it.resumed.is_some() || incident.outcome == Outcome::Failed));
+            if let Some((outage, clock)) = outage.zip(incident.time) {
+                explanation.add_downtime(downtime::impact(&outage, clock));
+                let is_failover = incident.action == Action::Failover && incident.winner.is_some();
+                explanation.lost_wal_bytes =
+                    downtime::lost_wal(&outage, clock, self.observations).filter(|_| is_failover);
+                explanation.states_data_loss |= explanation.lost_wal_bytes.is_some();
+                explanation.impact.extend(explanation.lost_wal_bytes.map(|bytes| {
+                    format!(
+                        "Up to {} of WAL from {} never reached {}.",
+                        size(bytes as f64),
+                        outage.former,
+                        outage.successor
+                    )
+                }));
+            }
         }
         if !incident.is_requested() && incident.outcome == Outcome::Failed && !has_no_primary {
             let resumed = downtime::resumption(&incident, self.observations);
@@ -145,6 +199,41 @@ impl<'p> Maker<'_, 'p> {
         (incident, explanation)
     }
 
+    /// Makes an incident of each interval of the history that no other incident tells of, and returns the groups of those.
+    fn add_intervals<'g>(
+        &self,
+        groups: Vec<&'g BTreeSet<usize>>,
+        told: &BTreeSet<usize>,
+        found: &mut Vec<(Incident, Explanation)>,
+    ) -> Vec<&'g BTreeSet<usize>> {
+        let (occurrences, all) = (&self.graph.occurrences, &self.observations.all);
+        // One refused session is harmless, but a new series of them is not.
+        let harmless = occurrences.iter().filter(|it| it.is_harmless).flat_map(|it| &it.observations);
+        let harmless = harmless.filter(|index| all[**index].event.level != Some(LogLevel::Fatal));
+        let told: BTreeSet<&usize> =
+            told.iter().flat_map(|node| &occurrences[*node].observations).chain(harmless).collect();
+        let (mut reported, mut added) = (Reported::of(found.iter()), Vec::new());
+        for id in intervals::IDS {
+            for &nodes in &groups {
+                let is_new = |it: &Occurrence<'_>| {
+                    let observation = &all[it.subject.observation];
+                    let mut events = observation.interval.iter().flat_map(|(_, events)| events);
+                    observation.ids == [id]
+                        && !reported.covers(it)
+                        && !(id == intervals::NEW_ERROR && events.any(|it| told.contains(it)))
+                };
+                if nodes.iter().any(|node| is_new(&occurrences[*node]))
+                    && let Some(incident) = self.of_group(nodes)
+                {
+                    reported.add(&incident);
+                    found.push(incident);
+                    added.push(nodes);
+                }
+            }
+        }
+        added
+    }
+
     /// Whether nobody can write after a switchover, or nobody follows the new leader.
     fn leaves_cluster_broken(&self, incident: &Incident, chain: &[(&Occurrence<'p>, LinkStrength)]) -> bool {
         let failing =
@@ -159,9 +248,9 @@ impl<'p> Maker<'_, 'p> {
     }
 
     /// One mistake that stops several members in the same way is one incident.
-    fn joined(&self, groups: Vec<&BTreeSet<usize>>) -> Vec<BTreeSet<usize>> {
+    fn joined(&self, groups: &[&BTreeSet<usize>]) -> Vec<BTreeSet<usize>> {
         let (mut joined, mut places) = (Vec::<BTreeSet<usize>>::new(), HashMap::new());
-        for nodes in groups {
+        for &nodes in groups {
             let chain = self.ordered(nodes);
             let root = chain.first().filter(|_| chain.iter().any(|(it, _)| it.is_ongoing())).map(|(root, _)| root);
             let fact = root.and_then(|root| self.fact(root));
@@ -213,13 +302,21 @@ impl<'p> Maker<'_, 'p> {
         let mut chain: Vec<(&Occurrence<'p>, LinkStrength)> =
             nodes.iter().map(|node| (&occurrences[*node], strength(*node).unwrap_or(LinkStrength::Root))).collect();
         let is_cause = |it: &Occurrence<'_>| !it.page.front.symptom;
-        // What was done on purpose is no cause if something went wrong before it.
-        if chain
-            .iter()
-            .any(|(it, strength)| *strength == LinkStrength::Root && is_cause(it) && !it.page.is_always_harmless())
-        {
+        // What was done on purpose is no cause if something else took the leader away. Why nobody took over is another question.
+        let is_other_root = |(it, strength): &(&Occurrence<'_>, LinkStrength)| {
+            *strength == LinkStrength::Root
+                && is_cause(it)
+                && !it.page.is_always_harmless()
+                && !(it.page.front.incident == Some(Action::Failover) && it.is_ongoing())
+        };
+        if chain.iter().any(is_other_root) {
             chain.retain(|(it, _)| !it.page.is_always_harmless());
         }
+        // A general reason is the cause only if no page knows more.
+        let is_general = |it: &Occurrence<'_>| it.page.front.last_resort && it.page.front.incident.is_none();
+        let first_general = chain.iter().find(|(it, _)| is_general(it)).map(|(it, _)| it.subject.observation);
+        let kept = first_general.filter(|_| chain.iter().all(|(it, _)| !is_cause(it) || is_general(it)));
+        chain.retain(|(it, _)| !is_general(it) || Some(it.subject.observation) == kept);
         let has_root = chain.iter().any(|(it, strength)| *strength == LinkStrength::Root && is_cause(it));
         let first_cause = chain.iter().position(|(it, _)| is_cause(it)).filter(|_| !has_root);
         first_cause.into_iter().for_each(|at| chain[at].1 = LinkStrength::Root);
@@ -233,6 +330,7 @@ impl<'p> Maker<'_, 'p> {
         chain.sort_by_key(|(it, strength)| {
             (
                 *strength != LinkStrength::Root,
+                *strength == LinkStrength::Root && it.page.is_always_harmless(),
                 *strength == LinkStrength::Root && (it.page.front.fallback || it.members.is_empty()),
             )
         });
@@ -306,15 +404,33 @@ impl<'p> Maker<'_, 'p> {
             slug: page.front.slug.clone(),
             title: page.title.clone(),
             message: self.message(occurrence),
-            member: subject.member.clone().filter(|_| occurrence.members.len() == 1),
+            member: subject.member.clone().filter(|_| occurrence.members.len() == 1 && !self.is_common(occurrence)),
             time: subject.period.first,
             until: subject.period.last,
             strength,
             is_symptom: page.front.symptom,
             is_advisory: page.front.advisory,
             is_ongoing: occurrence.is_ongoing(),
-            evidence: self.observations.all[subject.observation].evidence(),
+            evidence: self.observations.evidence(subject.observation),
         }
+    }
+
+    /// Whether another member has the same trouble with the DCS at that time.
+    fn is_common(&self, own: &Occurrence<'_>) -> bool {
+        let all = &self.graph.occurrences;
+        let start = |it: &Occurrence<'_>| it.subject.period.first.map(|time| time.micros());
+        let mut near = all
+            .iter()
+            .skip(all.partition_point(|it| start(it) < start(own)).saturating_sub(MAX_LINKS))
+            .take(2 * MAX_LINKS);
+        own.page.front.incident == Some(Action::Outage)
+            && near.any(|other| {
+                other.page.front.code == own.page.front.code
+                    && other.subject.member.is_some()
+                    && other.subject.member != own.subject.member
+                    && own.subject.period.distance(other.subject.period) == Some(0)
+                    && self.message(other) == self.message(own)
+            })
     }
 
     fn advice(&self, Occurrence { page, subject, .. }: &Occurrence<'_>, templates: &[AdviceTemplate]) -> Vec<Advice> {
@@ -365,6 +481,7 @@ impl<'p> Maker<'_, 'p> {
         incident.causes.splice(..0, findings);
         let entries = chain.iter().take(MAX_LINKS).filter_map(|(it, _)| self.entries.get(&it.subject.observation));
         add_new(&mut incident.causes, entries.filter_map(|entry| released_causes::of(entry)));
+        incident.nodes.dedup();
         add_new(&mut incident.nodes, chain.iter().flat_map(|(it, _)| &it.members).take(100).cloned());
         for line in explanation.chain.iter().filter_map(|link| link.evidence.clone()) {
             incident.evidence.retain(|known| {

@@ -139,6 +139,7 @@ impl Linker<'_, '_> {
         let within = effect.within_seconds() * SECOND;
         let disorder = match effect.effect.as_str() {
             SWITCHOVER_INCOMPLETE => within,
+            LEADER_LOST if self.occurrences[cause].page.front.incident == Some(Action::Join) => SECOND,
             // What a former leader logs when it comes back is not why it was lost.
             _ if effect.is_indirect => 0,
             _ => DISORDER_MICROS,
@@ -246,8 +247,12 @@ impl Linker<'_, '_> {
 
     /// A switchover has not succeeded if the old leader does not come back, or the new one takes no writes.
     fn link_to_switchovers(&mut self, episodes: &[Incident]) {
-        let failures: Vec<usize> =
-            (0..self.occurrences.len()).filter(|index| self.occurrences[*index].is_ongoing()).collect();
+        let failures: Vec<usize> = (0..self.occurrences.len())
+            .filter(|index| {
+                let occurrence = &self.occurrences[*index];
+                occurrence.is_ongoing() && self.observations.all[occurrence.subject.observation].interval.is_none()
+            })
+            .collect();
         for (episode, node) in episodes
             .iter()
             .zip(self.occurrences.len()..)

@@ -1,11 +1,14 @@
 //! Cause pages: from the timeline to incidents with their causal chains. `docs/causes.md` describes the pages.
 //!
-//! `observations` adds what is no line to the timeline. `occurrences` tries each `page` on it, with the `context` of its expressions.
-//! `linking` joins the occurrences and the episodes of `diagnosis`, and `incidents` makes an incident of each group.
+//! `observations` adds what is no line to the timeline, such as the `intervals` of the history. `occurrences` tries each `page` on it, with the `context` of its expressions.
+//! `linking` joins the occurrences and the episodes of `diagnosis`, and `incidents` makes an incident of each group,
+//! with its `downtime` and its `leads`.
 
 mod context;
 mod downtime;
 mod incidents;
+mod intervals;
+mod leads;
 mod linking;
 mod observations;
 mod occurrences;
@@ -13,6 +16,7 @@ mod other_errors;
 pub mod page;
 pub mod pages;
 mod platform;
+mod reported;
 
 use std::sync::Arc;
 

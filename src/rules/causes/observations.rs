@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use smol_str::{SmolStr, format_smolstr};
 
-use crate::diagnosis::history::History;
+use crate::diagnosis::history::{History, partitions};
 use crate::diagnosis::ticket::{Ticket, setting_names};
 use crate::diagnosis::{Action, Diagnosis, Evidence, Incident, Outcome};
 use crate::evidence::log::timeline::{LogEvent, Place};
@@ -17,6 +17,7 @@ use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Program, Stamp};
 use crate::parse::python;
 use crate::parse::tree::Node;
+use crate::rules::causes::intervals::{self, Interval};
 use crate::rules::finding::Severity;
 use crate::rules::problem::DescribedProblem;
 use crate::rules::traits::Trait;
@@ -34,6 +35,8 @@ pub(super) struct Observation {
     pub ids: Vec<SmolStr>,
     /// Whether a line of the input shows it.
     pub has_line: bool,
+    /// For an interval of the history, whether it has ended, and the events that show it.
+    pub interval: Option<(bool, Vec<usize>)>,
 }
 
 /// The events of the timeline at their own indexes, and then the others.
@@ -63,6 +66,10 @@ impl Period {
     pub(super) fn of_incident(incident: &Incident) -> Self {
         let times = incident.evidence.iter().filter_map(|line| line.time).chain(incident.time).chain(incident.until);
         times.map(|time| Self { first: Some(time), last: Some(time) }).fold(Self::default(), Self::joined)
+    }
+
+    pub(super) fn micros(self) -> Option<(i64, i64)> {
+        Some((self.first?.micros(), self.last?.micros()))
     }
 
     pub(super) fn joined(self, other: Self) -> Self {
@@ -104,8 +111,9 @@ impl Observations {
         ticket: &Ticket,
     ) -> Self {
         let (mut observations, events) = (Self::default(), &diagnosis.material.timeline.events);
-        events.iter().for_each(|event| observations.add_logged(event));
-        observations.history = History::of(events);
+        let isolated = partitions::of_isolated_servers(events);
+        events.iter().zip(0..).for_each(|(event, index)| observations.add_logged(event, isolated.contains(&index)));
+        observations.history = History::of(&diagnosis.material.timeline);
         observations.add_gaps(events);
         diagnosis.incidents.iter().for_each(|incident| observations.add_episode(incident));
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
@@ -117,6 +125,7 @@ impl Observations {
         {
             observations.add_silent_members(events);
         }
+        observations.add_history(events, cluster);
         let members = cluster.map(ClusterSnapshot::member_names).unwrap_or_default();
         let in_prose = ticket.in_prose.iter().map(|name| if name == "pg_hba" { "hba_file" } else { name });
         for parameter in in_prose.filter_map(|name| Parameter::definitions(name).last()) {
@@ -147,9 +156,14 @@ impl Observations {
             let hosts = Vec::from_iter(ticket.primaries.iter().map(String::as_str)).join(" ");
             observations.add("ticket.primaries".into(), None, Period::default(), [("hosts", Some(hosts))]);
         }
-        for row in &ticket.sql_rows {
+        for (host, row) in &ticket.sql_rows {
             let fields = row.iter().map(|(name, text)| (*name, Some(text.clone())));
-            observations.add("sql.row".into(), None, Period::default(), fields);
+            observations.add(
+                "sql.row".into(),
+                host.as_deref().filter(|host| members.contains(host)),
+                Period::default(),
+                fields,
+            );
         }
         for finding in findings {
             let asked = setting_names(&finding.message).find(|name| ticket.mentioned.contains(*name));
@@ -163,6 +177,7 @@ impl Observations {
             let fields = [
                 ("message", Some(finding.message.clone())),
                 ("subject", Some(problem.subject.join(" "))),
+                ("node", problem.member.clone().filter(|name| members.contains(name.as_str()))),
                 ("help", finding.help.clone()),
                 ("asked", asked.map(str::to_owned)),
                 ("code", Some(finding.code.clone())),
@@ -197,7 +212,7 @@ impl Observations {
         earlier
             .last
             .zip(later.first)
-            .is_some_and(|(from, until)| self.history.is_calm_between(from.micros(), until.micros()))
+            .is_some_and(|(from, until)| self.history.loops.is_calm_between(from.micros(), until.micros()))
     }
 
     /// When a member last logged anything; for an unknown one, when anybody did.
@@ -211,7 +226,7 @@ impl Observations {
         self.last_in_file.get(&(event.place.file, event.program)).copied()
     }
 
-    fn add_logged(&mut self, event: &LogEvent) {
+    fn add_logged(&mut self, event: &LogEvent, is_isolated: bool) {
         let mut ids: Vec<SmolStr> =
             event.id.iter().chain(&event.quoted_ids).map(|id| SmolStr::new_static(id)).collect();
         if event.is_error() {
@@ -224,6 +239,8 @@ impl Observations {
             );
         }
         ids.extend((!event.exceptions.is_empty() || !event.functions.is_empty()).then(|| "exception".into()));
+        ids.extend(is_isolated.then(|| "history.etcd_isolated".into()));
+        ids.extend(event.system_reason().map(|_| "system_reason".into()));
         ids.extend(is_burst(event).then(|| "burst".into()));
         if let Some(until) = event.until.map(Stamp::micros) {
             let raise = |last: &mut i64| *last = until.max(*last);
@@ -232,7 +249,7 @@ impl Observations {
             }
             raise(self.last_in_file.entry((event.place.file, event.program)).or_insert(until));
         }
-        self.push(Observation { event: event.clone(), ids, has_line: true });
+        self.push(Observation { event: event.clone(), ids, has_line: true, interval: None });
     }
 
     fn push(&mut self, observation: Observation) {
@@ -253,7 +270,7 @@ impl Observations {
         let fields = fields.into_iter().filter_map(|(name, text)| Some((name, text?))).collect();
         let event = LogEvent::stated(member.map(str::to_owned), period.first, period.last, fields);
         let index = self.all.len();
-        self.push(Observation { event, ids: vec![id], has_line: false });
+        self.push(Observation { event, ids: vec![id], has_line: false, interval: None });
         &mut self.all[index]
     }
 
@@ -299,7 +316,7 @@ impl Observations {
     }
 
     fn add_silent_members(&mut self, events: &[LogEvent]) {
-        let mut silent = std::mem::take(&mut self.history.silent_since);
+        let mut silent = std::mem::take(&mut self.history.loops.silent_since);
         for event in events.iter().filter(|event| event.program == Some(Program::Patroni)) {
             let Some((member, last)) = event.writer().zip(event.until) else { continue };
             if silent.get(member) != Some(&last.micros()) {
@@ -308,10 +325,40 @@ impl Observations {
             silent.remove(member);
             let seconds = self.last_logged(None).map_or(0, |end| (end - last.micros()) / SECOND);
             let period = Period { first: Some(last), last: Some(last) };
-            let gap = self.add("gap.member".into(), Some(member), period, [("seconds", Some(seconds.to_string()))]);
+            let mut dropped = self.history.dropped_standbys.iter().rev().take_while(|it| last.micros() < it.time);
+            let host_logs_on = Some(last.micros() + MIN_GAP_SECONDS * SECOND / 4) < self.last_logged(Some(member));
+            let is_confirmed = dropped.any(|it| it.members.iter().any(|name| name == member))
+                || host_logs_on && self.history.loops.end_together();
+            let fields = [("seconds", Some(seconds.to_string())), ("confirmed", Some(yes_or_no(is_confirmed)))];
+            let gap = self.add("gap.member".into(), Some(member), period, fields);
             (gap.event.place, gap.event.text, gap.has_line) =
                 (event.place, "(Patroni's log ends with this run of lines)".to_owned(), true);
         }
+    }
+
+    fn add_history(&mut self, events: &[LogEvent], cluster: Option<&ClusterSnapshot>) {
+        for dropped in &self.history.dropped_standbys {
+            dropped
+                .timeout
+                .iter()
+                .for_each(|(index, _)| self.all[*index].event.fields.push(("standby", dropped.members[0].clone())));
+        }
+        let has_rows = cluster.is_some_and(|cluster| rows(cluster).next().is_some());
+        for Interval { id, member, from, until, has_ended, events: own } in intervals::of(&self.history, events) {
+            // A table or a dump shows the present state of a member better than a log that has not mentioned it again.
+            if has_rows && !has_ended && id != intervals::NEW_ERROR {
+                continue;
+            }
+            let (first, count) = (&events[own[0]], own.iter().map(|index| events[*index].count).sum());
+            let [time, until] = [from, until].map(|micros| first.time.map(|clock| clock.moved_to(micros)));
+            let event = LogEvent { member, time, until, count, ..first.clone() };
+            self.push(Observation { event, ids: vec![id.into()], has_line: true, interval: Some((has_ended, own)) });
+        }
+    }
+
+    /// The line that shows an observation.
+    pub(super) fn evidence(&self, index: usize) -> Option<Evidence> {
+        self.all[self.all[index].interval.as_ref().map_or(index, |(_, events)| events[0])].evidence()
     }
 
     fn add_episode(&mut self, incident: &Incident) {

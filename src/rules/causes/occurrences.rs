@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::Action;
+use crate::diagnosis::history::service::{Interruption, Lack};
 use crate::evidence::log::timeline::LogEvent;
 use crate::model::message::catalogue::EventClass;
 use crate::parse::log::stamp::SECOND;
@@ -23,6 +24,9 @@ const OTHER_SIDE_MICROS: i64 = 120 * SECOND;
 
 /// A standby that cannot stream tries again at least twice in this time.
 const RETRY_MICROS: i64 = 15 * SECOND;
+
+/// The archiver waits this long before it tries again.
+const SLOWEST_RETRY_MICROS: i64 = 60 * SECOND;
 
 /// A page that matches.
 #[derive(Debug)]
@@ -136,12 +140,16 @@ fn of_page<'p>(
 }
 
 fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations) -> bool {
+    if observations.all[next.observation].interval.is_some() {
+        return false;
+    }
     let Some(pause) = earlier.subject.period.until_start_of(next.period) else { return true };
     // An excerpt can leave out hours in which a member did not start. Nothing but an end shows that there were two failures then.
     let longest = earlier.page.front.quiet.map_or(PAUSE_MICROS, |seconds| seconds * SECOND);
     let has_ended = earlier
         .end(observations)
         .flatten()
+        .or_else(|| earlier.return_to_service(observations))
         .is_some_and(|end| Some(end.micros()) < next.period.first.map(Stamp::micros));
     // A standby retries every few seconds, and Patroni in every loop. What happens once has no end to wait for.
     let front = &earlier.page.front;
@@ -176,12 +184,21 @@ impl Occurrence<'_> {
             };
             period.last.filter(|last| last_logged.is_some_and(|end| quiet * SECOND <= end - last.micros()))
         };
-        let end = self
-            .end(observations)
-            .or_else(|| self.recovery(observations).map(Some))
-            .or_else(|| self.page.front.quiet.and_then(went_on).map(Some));
+        let interval = &observations.all[self.subject.observation].interval;
+        let is_out_of_service = self.interruptions(observations).any(|it| it.until.is_none());
+        let quiet = self.page.front.quiet.filter(|_| !is_out_of_service);
+        let end = match interval {
+            Some((has_ended, _)) => has_ended.then_some(period.last),
+            None => self.end(observations).or_else(|| {
+                let recovery = self.recovery(observations).or_else(|| self.return_to_service(observations));
+                recovery.or_else(|| quiet.and_then(went_on)).map(Some)
+            }),
+        };
         (self.subject.is_ended, self.ended_at) = (end.is_some(), end.flatten());
-        self.is_unconfirmed = end.is_none() && self.lacks_witness(observations);
+        self.is_unconfirmed = end.is_none()
+            && interval.is_none()
+            && !is_out_of_service
+            && (self.lacks_witness(observations) || self.has_fallen_silent(observations));
         let length =
             period.first.zip(self.ended_at.or(period.last)).map_or(0, |(first, last)| last.micros() - first.micros());
         self.subject.seconds = (length + SECOND / 2) / SECOND;
@@ -193,12 +210,51 @@ impl Occurrence<'_> {
         self.page.front.ends.iter().any(|name| matches!(name.as_str(), "streams" | "postgres.streaming_started"))
     }
 
+    /// The times out of service in which it was last seen, if it is a failure of one member.
+    fn interruptions<'a>(&'a self, observations: &'a Observations) -> impl Iterator<Item = Interruption> + 'a {
+        let front = &self.page.front;
+        let member = self
+            .subject
+            .member
+            .as_deref()
+            .filter(|_| front.incident == Some(Action::Join) && !front.advisory && !front.shared);
+        [Lack::Down, Lack::NotStreaming].into_iter().filter_map(move |lack| {
+            let last = self.subject.period.last?.micros();
+            observations.history.service.next(member?, lack, last).filter(|it| it.from <= last + SAME_LOOP_MICROS)
+        })
+    }
+
+    /// When the member came back, if it has worked for several loops since.
+    fn return_to_service(&self, observations: &Observations) -> Option<Stamp> {
+        let ends: Option<Vec<i64>> = self.interruptions(observations).map(|it| it.until).collect();
+        let (back, member, history) =
+            (ends?.into_iter().max()?, self.subject.member.as_deref()?, &observations.history);
+        let relapse = [Lack::Down, Lack::NotStreaming].map(|lack| history.service.next(member, lack, back + 1));
+        let has_witness = !self.is_about_streaming()
+            || history.service.next(member, Lack::NotStreaming, back - RETRY_MICROS).is_some();
+        let stays = relapse.iter().flatten().all(|it| back + RETRY_MICROS < it.from)
+            && history.loops.healthy_after(member, back).is_some();
+        self.subject.period.last.filter(|_| stays && has_witness).map(|clock| clock.moved_to(back))
+    }
+
+    /// Whether a failure that repeats while it lasts has missed its turn, in a cluster that has been healthy since.
+    fn has_fallen_silent(&self, observations: &Observations) -> bool {
+        const STEADY_COUNT: usize = 8;
+        let Some((first, last)) = self.subject.period.micros().filter(|_| self.page.front.quiet.is_some()) else {
+            return false;
+        };
+        let interval = (last - first) / (self.subject.count as i64 - 1).max(1);
+        let is_steady = STEADY_COUNT <= self.subject.count && RETRY_MICROS <= last - first;
+        let pause = (3 * interval).max(if is_steady { RETRY_MICROS } else { SLOWEST_RETRY_MICROS });
+        observations.history.loops.is_calm_between(last + pause, i64::MAX)
+    }
+
     /// Its last line, if the history shows that the member has worked since.
     fn recovery(&self, observations: &Observations) -> Option<Stamp> {
         let (front, first, last) = (&self.page.front, self.subject.period.first?, self.subject.period.last?);
         let interval = (last.micros() - first.micros()) / (self.subject.count as i64 - 1).max(1);
         let healthy_since =
-            observations.history.healthy_after(self.subject.member.as_deref()?, last.micros() + interval)?;
+            observations.history.loops.healthy_after(self.subject.member.as_deref()?, last.micros() + interval)?;
         // Healthy loops say nothing about replication, or about a setting that waits for a restart.
         let is_about_start =
             front.ends.iter().any(|name| matches!(name.as_str(), "starts" | "postgres.listening" | "postgres.ready"));
@@ -217,7 +273,7 @@ impl Occurrence<'_> {
         let quiet_from = self.subject.period.last.map(|last| last.micros() + RETRY_MICROS / 2);
         self.is_about_streaming()
             && !self.observations.iter().any(is_of_standby)
-            && quiet_from.is_some_and(|from| observations.history.is_calm_between(from, i64::MAX))
+            && quiet_from.is_some_and(|from| observations.history.loops.is_calm_between(from, i64::MAX))
     }
 
     /// Whether an event shows that it is over, and when.
@@ -245,7 +301,9 @@ impl Occurrence<'_> {
         let is_of_another = last.program == Some(Program::Patroni)
             && last.member.as_ref().zip(event.member.as_ref()).is_some_and(|(one, other)| one != other);
         // The primary does not name the standby that timed out, so the next one that streams is taken for it.
-        let is_of_standby = last.has("postgres.sender_timeout") && event.has("postgres.streaming_started");
+        let is_of_standby = last.has("postgres.sender_timeout")
+            && last.field("standby").is_none()
+            && event.has("postgres.streaming_started");
         let is_of_member = is_of_standby
             || self.page.front.shared && !is_of_another
             || self.subject.member.as_deref().zip(event.writer()).map_or(is_same_file, |(one, other)| one == other);

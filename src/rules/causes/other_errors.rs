@@ -7,11 +7,18 @@ use crate::diagnosis::chain::Explanation;
 use crate::evidence::log::material::{Material, Place};
 use crate::evidence::log::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
+use crate::parse::log::{Program, names_cluster_program};
 use crate::rules::causes::linking::Graph;
 use crate::rules::causes::observations::{Observations, Period};
+use crate::rules::causes::reported::Reported;
 
 /// Two programs log one failure within this time.
 const OTHER_SIDE_MICROS: i64 = 5 * SECOND;
+
+/// An error of the host can take this long to reach the cluster.
+const HOST_TROUBLE_MICROS: i64 = 3600 * SECOND;
+
+const AFTERMATH_MICROS: i64 = 35 * SECOND;
 
 /// `explained` has the occurrences that are in an incident.
 pub(super) fn keep_other_errors(
@@ -26,8 +33,15 @@ pub(super) fn keep_other_errors(
         let is_effect = graph.causes[index].keys().any(|cause| explained.contains(cause));
         explained.extend((occurrence.is_harmless || is_effect).then_some(index));
     }
-    let events: BTreeSet<usize> =
+    let mut events: BTreeSet<usize> =
         explained.iter().flat_map(|index| &graph.occurrences[*index].observations).copied().collect();
+    let intervals = explained.iter().map(|index| &graph.occurrences[*index]).filter(|it| !it.is_harmless);
+    let in_series: BTreeSet<usize> = intervals
+        .flat_map(|it| &observations.all[it.subject.observation].interval)
+        .flat_map(|(_, own)| own)
+        .copied()
+        .collect();
+    events.extend(&in_series);
     let lines: BTreeSet<(Place, &str)> = found
         .iter()
         .flat_map(|(incident, _)| &incident.evidence)
@@ -56,7 +70,7 @@ pub(super) fn keep_other_errors(
         distance.is_some_and(|distance| distance <= OTHER_SIDE_MICROS)
     };
     let harmless = graph.occurrences.iter().filter(|it| it.is_harmless).flat_map(|it| &it.observations);
-    let harmless: BTreeSet<usize> = harmless.copied().collect();
+    let harmless: BTreeSet<usize> = harmless.filter(|index| !in_series.contains(index)).copied().collect();
     let is_in_incident = |index: usize, event: &LogEvent| {
         events.contains(&index) && !harmless.contains(&index)
             || is_quoted(event.place, &event.text)
@@ -66,4 +80,33 @@ pub(super) fn keep_other_errors(
             || is_other_side(event)
     };
     material.keep_other_errors(is_in_incident, |index| harmless.contains(&index));
+    set_aside_other_programs(material, observations, found);
+}
+
+/// An error of another program has no bearing on a cluster that was healthy afterwards, unless it is about the cluster or its host.
+fn set_aside_other_programs(material: &mut Material, observations: &Observations, found: &[(Incident, Explanation)]) {
+    let failures = Reported::of(found.iter().filter(|(incident, _)| !incident.is_requested()));
+    let (events, history) = (&material.timeline.events, &observations.history);
+    let has_no_bearing = |index: &mut usize| {
+        let event = &events[*index];
+        let Some((_, last)) = event.span().filter(|(_, last)| history.loops.is_calm_between(*last, i64::MAX)) else {
+            return false;
+        };
+        let is_old = HOST_TROUBLE_MICROS <= history.end - last;
+        let names_program = event.process.iter().chain([&event.text]).any(|text| names_cluster_program(text));
+        match event.program {
+            // The servers of a DCS go on complaining for a while after a failure.
+            Some(program) if program.is_dcs() => {
+                let period = Period { first: event.time.map(|time| time.shifted(-AFTERMATH_MICROS)), last: event.time };
+                failures.has_any_near(period, observations)
+            }
+            Some(Program::Kernel) => is_old && !names_program,
+            Some(Program::Systemd | Program::Other) | None => {
+                event.process.is_some() && !names_program && (is_old || event.system_reason().is_none())
+            }
+            _ => false,
+        }
+    };
+    material.unrelated_errors =
+        material.unexplained.extract_if(.., has_no_bearing).map(|index| events[index].count).sum();
 }

@@ -179,7 +179,8 @@ impl CausePage {
 
     /// What is wrong with the page by itself: events that do not exist, and Jinja that does not compile.
     pub fn mistakes(&self) -> Vec<String> {
-        const NO_LINES: [&str; 12] = [
+        const NO_LINES: [&str; 13] = [
+            "system_reason",
             "burst",
             "gap.member",
             "dcs.setting_changed",
@@ -198,6 +199,7 @@ impl CausePage {
             id.ends_with('*')
                 || id == "exception"
                 || id.starts_with("finding.")
+                || id.starts_with("history.")
                 || NO_LINES.contains(&id)
                 || ENDINGS.iter().any(|(name, _)| *name == id)
                 || is_named(id)

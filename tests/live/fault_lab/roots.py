@@ -25,7 +25,7 @@ class ReportedRoot:
 class Root:
     """A root cause that `diagnose` has to report.
 
-    `code` is that of a cause page, or a `kind` in `refusal.causes`. `role` is the affected member, or `CLUSTER` if the cause belongs to
+    `code` is that of a cause page, or a `kind` in `reasons`. `role` is the affected member, or `CLUSTER` if the cause belongs to
     no single member. `terms` are names and values that the message has to contain. They tell apart the faults that share a page.
     """
 
@@ -65,7 +65,8 @@ def roots_of(incident: Incident) -> list[ReportedRoot]:
         roots += [ReportedRoot(*blocker, before_chain) for blocker in blockers if blocker != explained]
         roots += [ReportedRoot(f"possibly {guess['kind']}", guess["member"], before_chain) for guess in refusal["candidates"]]
     elif before_chain:
-        roots.append(ReportedRoot(NO_CODE, None, before_chain))
+        stated = [ReportedRoot(reason["kind"], reason["member"], before_chain) for reason in incident["reasons"]]
+        roots += stated or [ReportedRoot(NO_CODE, None, before_chain)]
     if not roots and (incident["ongoing"] or incident["outcome"] != "accepted"):
         roots.append(ReportedRoot(NO_CODE, None, f"{incident['action']} {incident['outcome']}"))
     return roots

@@ -132,7 +132,7 @@ def switchover_with_wrong_api_address(cluster):
     cluster.switchover(replica)
 
 
-@fault(Root('PTD459', PRIMARY), r'authentication|credential|password', setup=OLD)
+@fault(Root('access-denied', CLUSTER, 'password'), r'authentication|credential|password', setup=OLD)
 def switchover_without_credentials(cluster):
     """A switchover is refused, because the REST API needs a password and patronictl has none."""
     credentials = {'username': 'admin', 'password': SECRET}

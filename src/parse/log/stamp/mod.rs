@@ -108,6 +108,11 @@ impl Stamp {
         self.has_fraction
     }
 
+    /// Another time on the same clock, in microseconds since 1970.
+    pub(crate) fn moved_to(self, micros: i64) -> Self {
+        self.shifted(micros - self.micros())
+    }
+
     pub(crate) fn shifted(self, micros: i64) -> Self {
         Self { local_micros: self.local_micros.saturating_add(micros), ..self }
     }

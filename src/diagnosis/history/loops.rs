@@ -1,4 +1,4 @@
-//! When each member, and the whole cluster, had healthy HA loops. It needs no cause page, and silence counts as unknown.
+//! When each member, and the whole cluster, had healthy HA loops.
 
 use std::collections::BTreeMap;
 
@@ -24,9 +24,10 @@ struct Interval {
 
 /// The healthy times in the logs of one cluster. Each list is sorted, and its intervals do not overlap.
 #[derive(Debug, Default)]
-pub(crate) struct History {
+pub(crate) struct HealthyLoops {
     loop_micros: i64,
     healthy: BTreeMap<String, Vec<Interval>>,
+    extents: BTreeMap<String, Interval>,
     /// When every member whose log covers that time was healthy.
     calm: Vec<Interval>,
     /// The members whose log breaks off in healthy loops, at least `ttl` before that of another member ends, each with that time.
@@ -40,7 +41,7 @@ struct MemberLog<'e> {
     healthy: Vec<(Interval, Option<&'e str>)>,
 }
 
-impl History {
+impl HealthyLoops {
     pub(crate) fn of(events: &[LogEvent]) -> Self {
         let loop_micros = loop_length(events);
         let logs = member_logs(events, loop_micros);
@@ -55,12 +56,33 @@ impl History {
             .filter(|(_, log)| breaks_off(log))
             .map(|(name, log)| ((*name).to_owned(), log.extent.until))
             .collect();
-        Self { silent_since, loop_micros, healthy: healthy.collect(), calm: calm(&logs, loop_micros) }
+        let extents = logs.iter().map(|(name, log)| ((*name).to_owned(), log.extent)).collect();
+        Self { silent_since, extents, loop_micros, healthy: healthy.collect(), calm: calm(&logs, loop_micros) }
     }
 
     /// Whether the cluster was healthy for several loops between two times.
     pub(crate) fn is_calm_between(&self, from: i64, until: i64) -> bool {
         self.first_within(&self.calm, Interval { from, until }).is_some()
+    }
+
+    pub(crate) fn is_calm_at(&self, time: i64) -> bool {
+        self.calm.get(self.calm.partition_point(|it| it.until < time)).is_some_and(|it| it.from <= time)
+    }
+
+    /// Whether the input has a member's Patroni log of this time.
+    pub(super) fn has_log(&self, member: &str, time: i64) -> bool {
+        self.extents.get(member).is_some_and(|log| log.from - self.loop_micros <= time && time <= log.until)
+    }
+
+    /// The time of Patroni's last line.
+    pub(crate) fn end(&self) -> i64 {
+        self.extents.values().map(|log| log.until).max().unwrap_or_default()
+    }
+
+    /// Whether the logs of two members end in the same loop, which shows that they were collected at once.
+    pub(crate) fn end_together(&self) -> bool {
+        let end = self.end();
+        self.extents.values().filter(|log| end - log.until <= self.loop_micros).count() > 1
     }
 
     /// The start of the first run in which a member has several healthy loops after this time. The run can have begun earlier.

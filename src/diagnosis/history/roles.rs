@@ -57,7 +57,7 @@ pub fn role_changes(timeline: &Timeline) -> BTreeMap<&str, RoleChanges> {
     all.into_iter().map(|(member, sightings)| (member, changes(sightings))).collect()
 }
 
-fn role(event: &LogEvent) -> Option<LoggedRole> {
+pub(super) fn role(event: &LogEvent) -> Option<LoggedRole> {
     Some(match event.id? {
         "patroni.promoted" | "patroni.promoted_with_lock" if event.text.contains("standby") => {
             LoggedRole::StandbyLeader

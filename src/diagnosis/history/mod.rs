@@ -1,0 +1,42 @@
+//! What happened to one cluster over time. It is read off the timeline without any cause page, and silence counts as unknown.
+//!
+//! `loops` has the healthy times, `outages` the times without writes, and `service` the times in which a member was out of service.
+//! `background` tells new messages from the usual ones. All times are microseconds since 1970.
+
+pub(crate) mod background;
+pub(crate) mod loops;
+pub(crate) mod outages;
+pub(crate) mod partitions;
+pub(crate) mod roles;
+pub(crate) mod service;
+pub(crate) mod standbys;
+
+use crate::diagnosis::history::loops::HealthyLoops;
+use crate::diagnosis::history::outages::Outages;
+use crate::diagnosis::history::service::Service;
+use crate::diagnosis::history::standbys::DroppedStandbys;
+use crate::evidence::log::timeline::Timeline;
+
+#[derive(Debug, Default)]
+pub(crate) struct History {
+    pub loops: HealthyLoops,
+    pub outages: Outages,
+    pub service: Service,
+    pub dropped_standbys: Vec<DroppedStandbys>,
+    /// The time of the last line.
+    pub end: i64,
+}
+
+impl History {
+    pub(crate) fn of(timeline: &Timeline) -> Self {
+        let events = &timeline.events;
+        let (loops, dropped_standbys) = (HealthyLoops::of(events), standbys::dropped(events));
+        Self {
+            outages: Outages::of(events, &loops),
+            service: Service::of(timeline, &dropped_standbys),
+            end: events.iter().filter_map(|event| Some(event.span()?.1)).max().unwrap_or_default(),
+            loops,
+            dropped_standbys,
+        }
+    }
+}

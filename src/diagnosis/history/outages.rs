@@ -1,0 +1,241 @@
+//! Who was the primary, and the times in between.
+
+use std::collections::HashMap;
+
+use crate::diagnosis::history::loops::HealthyLoops;
+use crate::evidence::log::timeline::LogEvent;
+use crate::parse::log::stamp::SECOND;
+
+/// The members log one change of the leader within this time of each other.
+const CHANGE_MICROS: i64 = 5 * SECOND;
+
+/// An older sign of life does not tell when a leader was lost, because an excerpt can leave out what came after it.
+const LOOKBACK_MICROS: i64 = 120 * SECOND;
+
+/// The time between two primaries, or between two runs of one. A member without a known name is `""`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Outage {
+    pub former: String,
+    pub successor: String,
+    /// The event that shows it first, and its time.
+    pub event: usize,
+    pub noticed: i64,
+    /// The former primary's last healthy loop.
+    pub last_led: Option<i64>,
+    /// When it logged that it stops.
+    pub stopped: Option<i64>,
+    /// When it was found stopped, which does not tell since when.
+    pub found_down: Option<i64>,
+    pub resumed: Option<i64>,
+    /// Whether only a replica shows the end, which can then have been earlier.
+    pub is_end_inferred: bool,
+    /// When the former primary stopped, if it still ran beside its successor.
+    pub split_brain_until: Option<i64>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Outages {
+    /// In order of time.
+    pub all: Vec<Outage>,
+    /// The times at which a line shows that the cluster has a leader.
+    led: Vec<i64>,
+}
+
+/// What a line says about the primary.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sign<'e> {
+    Promoted,
+    /// A run of healthy loops of the leader, with its end.
+    Leads(i64),
+    AcceptsWrites,
+    Demotes,
+    ShutsDown,
+    Crashes,
+    FoundDown,
+    KeyIsFree,
+    KeyIsHeldBy(&'e str),
+    Follows(&'e str),
+}
+
+#[derive(Clone, Copy)]
+struct Point<'e> {
+    time: i64,
+    event: usize,
+    member: &'e str,
+    sign: Sign<'e>,
+}
+
+impl Outage {
+    /// The earliest time at which it can have begun.
+    pub(crate) fn onset(&self) -> i64 {
+        self.stopped.or(self.last_led).unwrap_or(self.noticed)
+    }
+}
+
+impl Outages {
+    pub(super) fn of(events: &[LogEvent], loops: &HealthyLoops) -> Self {
+        let mut tracker = Tracker::default();
+        for point in points(events) {
+            match point.sign {
+                // A leader's own log says more than what the others see of its key.
+                Sign::Follows(leader) | Sign::KeyIsHeldBy(leader) if loops.has_log(leader, point.time) => {
+                    tracker.primary.get_or_insert(leader);
+                }
+                _ => tracker.take(point),
+            }
+        }
+        tracker.found.all.extend(tracker.open);
+        tracker.found
+    }
+
+    /// Those that have not ended before this time.
+    pub(crate) fn since(&self, time: i64) -> &[Outage] {
+        &self.all[self.all.partition_point(|it| it.split_brain_until.or(it.resumed).is_some_and(|end| end < time))..]
+    }
+
+    /// When the cluster is next seen with a leader.
+    pub(crate) fn led_after(&self, time: i64) -> Option<i64> {
+        self.led.get(self.led.partition_point(|led| *led < time)).copied()
+    }
+}
+
+fn sign(event: &LogEvent) -> Option<Sign<'_>> {
+    let leader = event.field("leader").filter(|name| !matches!(*name, "" | "None"));
+    Some(match event.id? {
+        "patroni.promoted" | "patroni.promoted_with_lock" | "patroni.initialized" => Sign::Promoted,
+        "patroni.leads" | "patroni.leads_standby_cluster" => Sign::Leads(event.span()?.1),
+        "postgres.ready" => Sign::AcceptsWrites,
+        "patroni.demotes" | "patroni.demoted_without_dcs" => Sign::Demotes,
+        "postgres.shutdown_requested" => Sign::ShutsDown,
+        "postgres.shut_down" | "postgres.terminating_after_crash" | "postgres.postmaster_died" => Sign::Crashes,
+        "patroni.postgres_not_running"
+        | "patroni.postmaster_started"
+        | "patroni.leader_key_released"
+        | "postgres.starting"
+        | "kernel.boot" => Sign::FoundDown,
+        "patroni.not_healthiest"
+        | "patroni.not_allowed_to_promote"
+        | "patroni.not_ready_for_race"
+        | "patroni.own_lag"
+        | "patroni.own_timeline_behind"
+        | "patroni.demoted_key_not_renewed" => Sign::KeyIsFree,
+        "patroni.lock_owner" if leader.is_none() && !event.is_paused => Sign::KeyIsFree,
+        "patroni.lock_owner" => Sign::KeyIsHeldBy(leader?),
+        "patroni.follows" => Sign::Follows(leader.unwrap_or_default()),
+        _ => return None,
+    })
+}
+
+fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
+    // Patroni logs a promotion before it runs `pre_promote`, which can prevent it.
+    let (mut points, mut is_cancelled) = (Vec::new(), HashMap::new());
+    for (index, event) in events.iter().enumerate().rev() {
+        let member = event.writer().unwrap_or_default();
+        if matches!(event.id, Some("patroni.pre_promote_failed" | "patroni.leads")) {
+            is_cancelled.insert(member, event.has("patroni.pre_promote_failed"));
+        }
+        let (Some(sign), Some((first, last))) = (sign(event), event.span()) else { continue };
+        if sign != Sign::Promoted || is_cancelled.get(member) != Some(&true) {
+            let point = |time| Point { time, event: index, member, sign };
+            points.extend((first < last && matches!(sign, Sign::Leads(_) | Sign::KeyIsFree)).then(|| point(last)));
+            points.push(point(first));
+        }
+    }
+    points.sort_by_key(|point| (point.time, point.event));
+    points
+}
+
+#[derive(Default)]
+struct Tracker<'e> {
+    found: Outages,
+    open: Option<Outage>,
+    /// Whether the leader key was free during the open outage.
+    was_free: bool,
+    primary: Option<&'e str>,
+    /// Until when the primary's own log shows it healthy.
+    last_led: Option<i64>,
+}
+
+impl<'e> Tracker<'e> {
+    fn take(&mut self, point: Point<'e>) {
+        let Point { time, member, sign, .. } = point;
+        let is_primary = self.primary == Some(member);
+        let has_just_led = self.last_led.is_some_and(|led| time < led + CHANGE_MICROS);
+        match sign {
+            // A loop that began just before PostgreSQL died still reports the old role.
+            Sign::Leads(_)
+                if is_primary && self.open.as_ref().and_then(|it| it.stopped).is_some_and(|it| time < it + SECOND) => {}
+            Sign::Leads(until) => self.resume(point, member, Some(until)),
+            Sign::Promoted => self.resume(point, member, Some(time)),
+            Sign::AcceptsWrites if self.open.is_some() => self.resume(point, member, Some(time)),
+            Sign::Demotes if self.primary.is_none() => {
+                self.primary = Some(member);
+                self.stop(point);
+            }
+            Sign::Demotes | Sign::ShutsDown | Sign::Crashes | Sign::FoundDown if is_primary => self.stop(point),
+            Sign::Demotes | Sign::ShutsDown | Sign::Crashes | Sign::FoundDown => self.stop_former(point),
+            Sign::KeyIsFree if !has_just_led || self.open.is_some() => {
+                self.begin(point);
+                self.was_free = true;
+            }
+            Sign::KeyIsHeldBy(leader) if (self.open.is_some() || !has_just_led) && self.primary != Some(leader) => {
+                self.resume(point, leader, None);
+            }
+            // The replicas follow a dead leader until its key expires.
+            Sign::Follows(leader) if self.open.is_some() || !has_just_led => {
+                if self.was_free || is_primary || !leader.is_empty() && self.primary != Some(leader) {
+                    self.resume(point, leader, None);
+                } else if self.open.is_none() {
+                    self.found.led.push(time);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn begin(&mut self, point: Point<'e>) -> &mut Outage {
+        self.open.get_or_insert_with(|| Outage {
+            former: self.primary.unwrap_or_default().to_owned(),
+            event: point.event,
+            noticed: point.time,
+            last_led: self.last_led.map(|led| led.min(point.time)).filter(|led| point.time - led <= LOOKBACK_MICROS),
+            ..Outage::default()
+        })
+    }
+
+    fn stop(&mut self, point: Point<'e>) {
+        let outage = self.begin(point);
+        if outage.stopped.or(outage.found_down).is_none() {
+            *(if point.sign == Sign::FoundDown { &mut outage.found_down } else { &mut outage.stopped }) =
+                Some(point.time);
+        }
+    }
+
+    /// A primary that was replaced while it stalled stops only when it notices that.
+    fn stop_former(&mut self, point: Point<'e>) {
+        let Some(last) = self.found.all.last_mut().filter(|last| last.former == point.member) else { return };
+        if last.stopped.or(last.found_down).or(last.split_brain_until).is_some() {
+            return;
+        }
+        match point.sign {
+            Sign::Demotes | Sign::ShutsDown => last.split_brain_until = Some(point.time),
+            _ => last.found_down = last.resumed,
+        }
+    }
+
+    /// `own_until` is `None` if only another member shows the leader.
+    fn resume(&mut self, point: Point<'e>, leader: &'e str, own_until: Option<i64>) {
+        if self.primary.is_some_and(|primary| primary != leader) {
+            self.begin(point);
+        }
+        self.found.all.extend(self.open.take().map(|outage| Outage {
+            successor: leader.to_owned(),
+            resumed: Some(point.time),
+            is_end_inferred: own_until.is_none(),
+            ..outage
+        }));
+        self.found.led.push(point.time);
+        let earlier = self.last_led.filter(|_| self.primary == Some(leader));
+        (self.primary, self.last_led, self.was_free) = (Some(leader), own_until.max(earlier), false);
+    }
+}

@@ -1,0 +1,112 @@
+//! The times in which a member that had worked was down, or did not stream.
+
+use std::collections::BTreeMap;
+
+use crate::diagnosis::history::roles::{LoggedRole, role};
+use crate::diagnosis::history::standbys::DroppedStandbys;
+use crate::evidence::log::timeline::{LogEvent, Timeline};
+use crate::model::message::catalogue::EventClass;
+use crate::parse::log::stamp::SECOND;
+
+/// A member that fails again within this time has not recovered. A standby logs that it streams before the primary refuses it.
+const RELAPSE_MICROS: i64 = 2 * SECOND;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Lack {
+    /// PostgreSQL accepts no clients.
+    Down,
+    /// It is a standby that receives no WAL.
+    NotStreaming,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Interruption {
+    pub from: i64,
+    /// `None` if the logs show no end.
+    pub until: Option<i64>,
+    /// The event that shows its start.
+    pub event: usize,
+}
+
+/// The interruptions of each member, in order of time.
+#[derive(Debug, Default)]
+pub(crate) struct Service(pub BTreeMap<(String, Lack), Vec<Interruption>>);
+
+/// A time and an event that show whether a member works.
+type Point = (i64, usize, bool);
+
+impl Service {
+    pub(super) fn of(timeline: &Timeline, dropped: &[DroppedStandbys]) -> Self {
+        let mut points: BTreeMap<(&str, Lack), Vec<Point>> = BTreeMap::new();
+        for (index, event) in timeline.events.iter().enumerate() {
+            let (Some(member), Some((first, last))) = (event.member.as_deref(), event.span()) else { continue };
+            for (lack, works) in [(Lack::Down, runs(event)), (Lack::NotStreaming, streams(event))] {
+                let Some(works) = works else { continue };
+                points.entry((member, lack)).or_default().extend([(first, index, works), (last, index, works)]);
+            }
+        }
+        for standbys in dropped {
+            for member in &standbys.members {
+                let own = points.get_mut(&(member, Lack::NotStreaming));
+                own.into_iter().for_each(|own| own.extend(standbys.timeout.map(|(event, time)| (time, event, false))));
+            }
+        }
+        Self(
+            points
+                .into_iter()
+                .map(|((member, lack), own)| ((member.to_owned(), lack), interruptions(own, &timeline.events)))
+                .collect(),
+        )
+    }
+
+    /// The first interruption of this kind that has not ended before a time.
+    pub(crate) fn next(&self, member: &str, lack: Lack, time: i64) -> Option<Interruption> {
+        let own = self.0.get(&(member.to_owned(), lack))?;
+        own.get(own.partition_point(|it| it.until.is_some_and(|until| until < time))).copied()
+    }
+}
+
+fn runs(event: &LogEvent) -> Option<bool> {
+    match role(event)? {
+        LoggedRole::Primary | LoggedRole::StandbyLeader | LoggedRole::Replica => Some(true),
+        LoggedRole::Down => Some(false),
+        // Patroni can log a start after PostgreSQL has logged its success.
+        LoggedRole::Starting | LoggedRole::KeyHolder | LoggedRole::Unknown => None,
+    }
+}
+
+/// A primary needs no stream.
+fn streams(event: &LogEvent) -> Option<bool> {
+    match event.id? {
+        "postgres.streaming_started"
+        | "postgres.restored_from_archive"
+        | "postgres.promote_requested"
+        | "postgres.ready" => Some(true),
+        "postgres.standby_mode"
+        | "postgres.primary_connection_failed"
+        | "postgres.streaming_not_started"
+        | "postgres.streaming_interrupted"
+        | "postgres.receiver_timeout"
+        | "postgres.receiver_stopped"
+        | "postgres.waiting_for_wal" => Some(false),
+        _ => None,
+    }
+}
+
+fn interruptions(mut points: Vec<Point>, events: &[LogEvent]) -> Vec<Interruption> {
+    points.sort_unstable();
+    let mut found = Vec::<Interruption>::new();
+    let mut promoted_at = None;
+    for (time, event, works) in points.into_iter().skip_while(|(.., works)| !works) {
+        promoted_at = if events[event].has("postgres.promote_requested") { Some(time) } else { promoted_at };
+        match found.last_mut() {
+            // A loop that began just before PostgreSQL died still reports the old role.
+            Some(last) if works && events[event].class == EventClass::State && time < last.from + SECOND => {}
+            Some(last) if works => _ = last.until.get_or_insert(time),
+            _ if works || promoted_at.is_some_and(|at| time - at < RELAPSE_MICROS) => {}
+            Some(last) if last.until.is_none_or(|until| time - until < RELAPSE_MICROS) => last.until = None,
+            _ => found.push(Interruption { from: time, until: None, event }),
+        }
+    }
+    found
+}

@@ -1,0 +1,62 @@
+//! The times at which the leader gave up synchronous standbys. PostgreSQL does not name a standby that times out, but Patroni then drops it.
+
+use std::collections::BTreeSet;
+
+use crate::evidence::log::timeline::LogEvent;
+use crate::parse::log::stamp::SECOND;
+
+/// Patroni notices in its next loop that a standby is gone.
+const NOTICE_MICROS: i64 = 12 * SECOND;
+
+/// Waiting commits end this soon after Patroni has chosen other standbys.
+const RELEASE_MICROS: i64 = 3 * SECOND;
+
+#[derive(Clone, Debug)]
+pub(crate) struct DroppedStandbys {
+    pub time: i64,
+    pub members: Vec<String>,
+    /// The replication timeout just before, as its event and its time.
+    pub timeout: Option<(usize, i64)>,
+    /// From when until when a statement waited for them, if one was logged.
+    pub blocked: Option<(i64, i64)>,
+}
+
+pub(super) fn dropped(events: &[LogEvent]) -> Vec<DroppedStandbys> {
+    let (mut found, mut standbys, mut timeout) = (Vec::<DroppedStandbys>::new(), BTreeSet::new(), None::<(usize, i64)>);
+    let mut blocked_leader = None;
+    for (index, event) in events.iter().enumerate() {
+        let Some((time, until)) = event.span() else { continue };
+        match event.id.unwrap_or_default() {
+            "patroni.promoted" | "patroni.promoted_with_lock" => standbys.clear(),
+            "postgres.sender_timeout" => timeout = Some((index, until)),
+            id @ ("patroni.sync_assigned" | "patroni.sync_reduced" | "patroni.quorum_set") => {
+                let former = std::mem::replace(&mut standbys, names(event.field("standbys")));
+                let former = if id == "patroni.sync_reduced" { names(event.field("former")) } else { former };
+                let members = Vec::from_iter(former.difference(&standbys).map(|name| (*name).to_owned()));
+                if !members.is_empty() {
+                    let timeout = timeout
+                        .filter(|(at, last)| time - last <= NOTICE_MICROS && events[*at].writer() == event.writer());
+                    // The rest of a quorum can have acknowledged the commits.
+                    blocked_leader = event.writer().filter(|_| id != "patroni.quorum_set" || standbys.is_empty());
+                    found.push(DroppedStandbys { time, members, timeout, blocked: None });
+                }
+            }
+            "postgres.duration" if blocked_leader.is_some() && event.writer() == blocked_leader => {
+                let Some(last) = found.last_mut().filter(|last| time - last.time <= RELEASE_MICROS) else { continue };
+                let milliseconds = event.field("duration").and_then(|text| text.parse::<f64>().ok());
+                let begun = time.saturating_sub((1000.0 * milliseconds.unwrap_or_default()) as i64).max(0);
+                if last.timeout.is_some_and(|(_, timed_out)| begun + RELEASE_MICROS < timed_out) {
+                    last.blocked = Some((begun, time));
+                }
+            }
+            _ => {}
+        }
+    }
+    found
+}
+
+/// Reads `['pg2', 'pg3']` or `pg2, pg3`.
+fn names(list: Option<&str>) -> BTreeSet<&str> {
+    let names = list.unwrap_or_default().split(',').map(|name| name.trim_matches(['[', ']', '\'', ' ', '"', '{', '}']));
+    names.filter(|name| !matches!(*name, "" | "*")).collect()
+}

@@ -1,0 +1,81 @@
+//! The order of the failures in a diagnosis: the present first, and then the worst.
+
+use std::cmp::Reverse;
+
+use crate::diagnosis::chain::Explanation;
+use crate::diagnosis::{Action, Incident};
+use crate::parse::log::stamp::SECOND;
+use crate::report::diagnosis::{Report, is_decided, is_success};
+
+/// The last incident is what the user asks about if it ended within this time before the logs do.
+const RECENT_MICROS: i64 = 600 * SECOND;
+
+/// Incidents that are this close belong to one event.
+const SAME_EVENT_MICROS: i64 = 5 * SECOND;
+
+pub(crate) struct RankedFailure<'r> {
+    /// Its place among all incidents in order of time, from 1.
+    pub number: usize,
+    pub incident: &'r Incident,
+    pub explanation: &'r Explanation,
+    /// Whether it goes on, or is part of the last thing that happened.
+    pub is_present: bool,
+}
+
+fn span(incident: &Incident) -> Option<(i64, i64)> {
+    let times = incident.evidence.iter().filter_map(|line| line.time).chain(incident.time).chain(incident.until);
+    Some((incident.time?.micros(), times.map(|time| time.micros()).max()?))
+}
+
+impl Report {
+    pub(crate) fn ranked_failures(&self) -> Vec<RankedFailure<'_>> {
+        let end = self.diagnosis.material.timeline.events.iter().filter_map(|event| Some(event.span()?.1)).max();
+        let latest = self.failed().filter_map(|(incident, _)| span(incident)).max();
+        let latest = latest.filter(|(_, last)| end.is_some_and(|end| end - last <= RECENT_MICROS));
+        let is_recent = |incident| {
+            span(incident).is_none_or(|(_, last)| latest.is_some_and(|(first, _)| first - last <= SAME_EVENT_MICROS))
+        };
+        let failures = self.explained().zip(1..).filter(|((incident, it), _)| !is_success(incident, it));
+        let mut ranked = Vec::from_iter(failures.map(|((incident, explanation), number)| RankedFailure {
+            number,
+            incident,
+            explanation,
+            is_present: explanation.is_ongoing || is_recent(incident),
+        }));
+        ranked.sort_by_cached_key(|&RankedFailure { incident, explanation, .. }| {
+            let downtime = explanation.writes_down.map(|it| it.max_seconds.unwrap_or(i64::MAX));
+            let harm = explanation.is_harming().then(|| {
+                let stops_writes = downtime == Some(i64::MAX) || incident.action == Action::Write;
+                // A server of the DCS that is down does less harm than a member that is.
+                (
+                    stops_writes,
+                    explanation.is_latest || is_recent(incident),
+                    is_decided((incident, explanation)),
+                    incident.action != Action::Outage,
+                )
+            });
+            Reverse((
+                harm,
+                is_recent(incident),
+                explanation.is_ongoing,
+                explanation.is_unconfirmed,
+                explanation.lost_wal_bytes.is_some(),
+                downtime,
+                is_decided((incident, explanation)),
+            ))
+        });
+        ranked
+    }
+
+    pub(super) fn last_failure_time(&self) -> Option<i64> {
+        self.failed().map(|(incident, _)| span(incident).map_or(i64::MAX, |(_, last)| last)).max()
+    }
+
+    /// Whether nothing is known to be broken, but errors without an explanation have begun after the last failure.
+    pub(super) fn has_newer_errors(&self) -> bool {
+        let last = self.last_failure_time();
+        let is_newer = |first: i64| last.is_some_and(|last| last < first - 3 * SAME_EVENT_MICROS);
+        !self.failed().any(|(_, it)| it.is_harming())
+            && self.unexplained().any(|it| it.span().is_some_and(|(first, _)| is_newer(first)))
+    }
+}

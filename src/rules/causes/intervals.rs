@@ -1,0 +1,73 @@
+//! Makes an observation of each interval of the history in which something did not work, so that it is an incident even if no message is known.
+
+use crate::diagnosis::history::History;
+use crate::diagnosis::history::background::new_errors;
+use crate::diagnosis::history::service::Lack;
+use crate::evidence::log::timeline::LogEvent;
+use crate::parse::log::stamp::SECOND;
+
+const NO_PRIMARY: &str = "history.no_primary";
+const COMMITS_BLOCKED: &str = "history.commits_blocked";
+const DOWN: &str = "history.down";
+const NOT_STREAMING: &str = "history.not_streaming";
+pub(super) const NEW_ERROR: &str = "history.new_error";
+
+/// The gravest comes first.
+pub(super) const IDS: [&str; 5] = [NO_PRIMARY, COMMITS_BLOCKED, DOWN, NOT_STREAMING, NEW_ERROR];
+
+/// A restart of a replica, or its change to a new primary, can take this long.
+const MIN_LASTING_MICROS: i64 = 15 * SECOND;
+const MIN_PAST_MICROS: i64 = 30 * SECOND;
+
+/// A shorter outage without a known cause is an ordinary restart.
+const MIN_OUTAGE_MICROS: i64 = 5 * SECOND;
+
+pub(super) struct Interval {
+    pub id: &'static str,
+    pub member: Option<String>,
+    pub from: i64,
+    /// Its end, or when it was last seen.
+    pub until: i64,
+    pub has_ended: bool,
+    /// The events that show it. The first one is quoted.
+    pub events: Vec<usize>,
+}
+
+pub(super) fn of(history: &History, events: &[LogEvent]) -> Vec<Interval> {
+    let mut found = Vec::new();
+    let mut add = |id, member: &str, (from, until): (i64, Option<i64>), event, shortest| {
+        let (has_ended, until) = (until.is_some(), until.unwrap_or(history.end));
+        if until - from >= if has_ended { shortest } else { MIN_LASTING_MICROS } {
+            let member = Some(member.to_owned()).filter(|name| !name.is_empty());
+            found.push(Interval { id, member, from, until, has_ended, events: vec![event] });
+        }
+    };
+    // That the leader key was free does not prove that the primary had stopped.
+    for outage in history.outages.all.iter().filter(|it| it.stopped.or(it.found_down).is_some() && !it.is_end_inferred)
+    {
+        // Only a Patroni that goes on running would show a successor.
+        if outage.resumed.is_none() && history.loops.end() < outage.noticed + MIN_LASTING_MICROS {
+            continue;
+        }
+        add(NO_PRIMARY, &outage.former, (outage.onset(), outage.resumed), outage.event, MIN_OUTAGE_MICROS);
+    }
+    for dropped in &history.dropped_standbys {
+        if let Some(((from, until), (event, _))) = dropped.blocked.zip(dropped.timeout) {
+            add(COMMITS_BLOCKED, &dropped.members[0], (from, Some(until)), event, MIN_OUTAGE_MICROS);
+        }
+    }
+    for ((member, lack), interruptions) in &history.service.0 {
+        let id = if *lack == Lack::Down { DOWN } else { NOT_STREAMING };
+        interruptions.iter().for_each(|it| add(id, member, (it.from, it.until), it.event, MIN_PAST_MICROS));
+    }
+    found.extend(new_errors(events, history).into_iter().map(|series| Interval {
+        id: NEW_ERROR,
+        member: events[series.events[0]].writer().map(str::to_owned),
+        from: series.first,
+        until: series.last,
+        has_ended: series.has_ended,
+        events: series.events,
+    }));
+    found.sort_by_key(|interval| interval.from);
+    found
+}

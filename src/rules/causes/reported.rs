@@ -1,0 +1,78 @@
+//! When and where the incidents that are already found took place, so that nothing is told twice.
+
+use crate::diagnosis::chain::Explanation;
+use crate::diagnosis::{Action, Incident, Outcome};
+use crate::parse::log::stamp::SECOND;
+use crate::rules::causes::observations::{Observations, Period};
+use crate::rules::causes::occurrences::Occurrence;
+
+/// The lines of one failure are at most this far from its interval in the history.
+const MARGIN_MICROS: i64 = 10 * SECOND;
+
+/// So many incidents are looked at on each side of a time.
+const MAX_NEIGHBOURS: usize = 50;
+
+/// In order of time.
+pub(super) struct Reported(Vec<Entry>);
+
+struct Entry {
+    period: Period,
+    /// Empty if it concerns the whole cluster.
+    members: Vec<String>,
+    is_ongoing: bool,
+    /// Whether it can have taken anything out of service.
+    disturbs: bool,
+}
+
+impl Reported {
+    pub(super) fn of<'i>(incidents: impl Iterator<Item = &'i (Incident, Explanation)>) -> Self {
+        let mut entries: Vec<Entry> = incidents.map(Entry::of).collect();
+        entries.sort_by_key(|entry| entry.period.micros());
+        Self(entries)
+    }
+
+    pub(super) fn add(&mut self, incident: &(Incident, Explanation)) {
+        let entry = Entry::of(incident);
+        self.0.insert(self.position(entry.period), entry);
+    }
+
+    /// Whether there is an incident that no healthy stretch separates from a period.
+    pub(super) fn has_any_near(&self, period: Period, observations: &Observations) -> bool {
+        self.around(period).any(|it| {
+            !observations.is_calm_between(it.period, period) && !observations.is_calm_between(period, it.period)
+        })
+    }
+
+    /// Whether an incident already tells of an interval of the history. One that has ended cannot tell of what goes on.
+    pub(super) fn covers(&self, interval: &Occurrence<'_>) -> bool {
+        self.around(interval.subject.period).any(|it| {
+            it.disturbs
+                && (it.is_ongoing || !interval.is_ongoing())
+                && it.period.distance(interval.subject.period).is_none_or(|distance| distance <= MARGIN_MICROS)
+                && (it.members.is_empty()
+                    || interval.subject.member.as_ref().is_none_or(|name| it.members.contains(name)))
+        })
+    }
+
+    fn position(&self, period: Period) -> usize {
+        self.0.partition_point(|entry| entry.period.micros() < period.micros())
+    }
+
+    fn around(&self, period: Period) -> impl Iterator<Item = &Entry> {
+        self.0.iter().skip(self.position(period).saturating_sub(MAX_NEIGHBOURS)).take(2 * MAX_NEIGHBOURS)
+    }
+}
+
+impl Entry {
+    fn of((incident, explanation): &(Incident, Explanation)) -> Self {
+        let is_of_leader = incident.leader.as_ref().is_some_and(|leader| incident.nodes.contains(leader));
+        let is_of_cluster = is_of_leader || !matches!(incident.action, Action::Join | Action::Loop);
+        Self {
+            period: Period::of_incident(incident),
+            members: if is_of_cluster { Vec::new() } else { incident.nodes.clone() },
+            is_ongoing: explanation.is_ongoing,
+            disturbs: incident.outcome != Outcome::Refused
+                && (explanation.chain.is_empty() || explanation.chain.iter().any(|link| !link.is_advisory)),
+        }
+    }
+}

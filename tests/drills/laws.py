@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""Checks the laws on the history of logs. They need no truth, only the times at which a recorded cluster was healthy."""
+
+import argparse
+import json
+import re
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from judging.cuts import ALL, Cut, cuts
+from judging.truth import Recording
+
+Incident = dict[str, Any]
+FACTS = ["time", "until", "action", "outcome", "leader", "winner", "ongoing", "writes_down"]
+
+
+def incidents(patrolint: Path, cut: Cut, neighbour: Cut | None = None) -> list[Incident]:
+    with tempfile.TemporaryDirectory() as scratch:
+        cut.write(Path(scratch, "ours"))
+        for name in neighbour.logs if neighbour else []:
+            assert neighbour
+            path = Path(scratch, "theirs", f"far{name[2:]}")
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(re.sub(rb"\b(?:db|pg)(\d)\b", rb"far\1", neighbour.recording.text(name, 0, neighbour.now.time)))
+        done = subprocess.run([patrolint, "diagnose", "--json", "."], cwd=scratch, capture_output=True, check=False)
+    return [it for it in json.loads(done.stdout)["incidents"] if not any("theirs" in line["file"] for line in it["evidence"])]
+
+
+def facts(incident: Incident) -> str:
+    roots = sorted(link["code"] for link in incident["chain"] if link["link"] == "root")
+    return json.dumps([*(incident[name] for name in FACTS), roots])
+
+
+def violations(patrolint: Path, recording: Recording, seed: int) -> Iterator[str]:
+    whole = [cut for cut in cuts(recording, seed) if cut.subset == ALL]
+    final = {facts(it) for it in incidents(patrolint, whole[-1])}
+    reported = set()
+    for cut in whole:
+        own = {facts(it) for it in incidents(patrolint, cut)}
+        if cut.now.healthy:
+            yield from (f"{cut.name}: later events change {it}" for it in sorted(own - final - reported))
+            reported |= own
+        else:
+            beside = {facts(it) for it in incidents(patrolint, cut, whole[-1])}
+            yield from (f"{cut.name}: another cluster changes {it}" for it in sorted(own ^ beside))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("patrolint", type=Path)
+    parser.add_argument("recordings", type=Path, nargs="+")
+    parser.add_argument("--seed", type=int, default=1)
+    options = parser.parse_args()
+    found = [text for path in options.recordings for text in violations(options.patrolint.resolve(), Recording(path), options.seed)]
+    print(*found, f"{len(found)} violations in {len(options.recordings)} recordings", sep="\n")
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
