@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use patrolint::diagnoses::{Cause, Explanation, LinkStrength, Outcome, Report};
+use patrolint::diagnoses::{Cause, LinkStrength, Outcome, Report};
 use patrolint::rules::causes::pages::CausePages;
 use patrolint::{Analysis, File, Options};
 use serde_json::Value;

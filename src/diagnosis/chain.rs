@@ -36,6 +36,8 @@ pub struct Explanation {
     pub(crate) refusal: Option<Box<Refusal>>,
     /// The leader in a list of members, where the logs end without one. The list can be older or newer than they are.
     pub(crate) listed_leader: Option<String>,
+    /// Whether two members were primaries at the same time.
+    pub(crate) has_split_brain: bool,
     /// At most this much WAL of the former primary never reached its successor.
     pub(crate) lost_wal_bytes: Option<u64>,
     /// If the cause is not known: the messages that are new at its onset, and the last change before it.
@@ -140,11 +142,11 @@ impl Explanation {
         self.is_ongoing && (self.chain.is_empty() || self.chain.iter().any(|link| !link.is_advisory))
     }
 
-    /// Puts the sentence on an outage before the rest of the impact.
+    /// Puts the sentence on an outage before the rest of the impact. One without bounds is on a split-brain.
     pub(crate) fn add_downtime(&mut self, downtime: Option<(String, Option<WritesDown>)>) {
         if let Some((sentence, bounds)) = downtime {
             self.impact.insert(0, sentence);
-            self.writes_down = bounds;
+            (self.writes_down, self.has_split_brain) = (bounds, bounds.is_none());
         }
     }
 

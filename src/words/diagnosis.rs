@@ -617,7 +617,13 @@ pub(crate) fn in_one_line(incident: &Incident, explanation: &Explanation) -> Str
             duration(1000 * longest)
         ))
     });
-    let end = if explanation.is_unconfirmed { ", may not have ended" } else { "" };
+    let end = if explanation.is_unconfirmed {
+        ", may not have ended"
+    } else if explanation.has_split_brain {
+        ", split-brain"
+    } else {
+        ""
+    };
     format!("{}{}{end}", what.trim_end_matches('.'), downtime.unwrap_or_default())
 }
 

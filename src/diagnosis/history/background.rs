@@ -1,6 +1,6 @@
 //! Tells new messages from those that the cluster also logs while it is healthy.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use crate::diagnosis::history::History;
 use crate::evidence::log::timeline::LogEvent;
@@ -12,7 +12,7 @@ use crate::parse::log::{LogLevel, Program};
 const MIN_REPETITIONS: usize = 5;
 const MIN_SERIES_MICROS: i64 = 5 * SECOND;
 
-/// A series has ended after three of its intervals, and at least this long.
+/// A series has ended after two of its intervals, and at least this long.
 const MIN_PAUSE_MICROS: i64 = 6 * SECOND;
 
 /// The repetitions of an error that a member did not log while it was healthy just before.
@@ -25,30 +25,18 @@ pub(crate) struct ErrorSeries {
     pub has_ended: bool,
 }
 
-/// For each kind of message, the first time at which it was logged in good times.
-#[derive(Debug, Default)]
-pub(crate) struct Background(HashMap<u64, i64>);
-
-impl Background {
-    pub(crate) fn of(events: &[LogEvent], is_healthy_at: impl Fn(i64) -> bool) -> Self {
-        let mut since = HashMap::new();
-        for event in events {
-            if let Some((first, _)) = event.span().filter(|(first, _)| is_healthy_at(*first)) {
-                since.entry(event.kind).or_insert(first);
-            }
-        }
-        Self(since)
-    }
-
-    /// Whether such a message was usual before this time.
-    pub(crate) fn has(&self, event: &LogEvent, time: i64) -> bool {
-        self.0.get(&event.kind).is_some_and(|since| *since < time)
-    }
+/// The kinds of message that are logged in good times.
+pub(crate) fn usual_kinds(events: &[LogEvent], is_healthy_at: impl Fn(i64) -> bool) -> HashSet<u64> {
+    events
+        .iter()
+        .filter(|event| event.span().is_some_and(|(first, _)| is_healthy_at(first)))
+        .map(|event| event.kind)
+        .collect()
 }
 
 impl ErrorSeries {
     fn longest_pause(&self) -> i64 {
-        MIN_PAUSE_MICROS.max(3 * (self.last - self.first) / (self.count as i64 - 1).max(1))
+        MIN_PAUSE_MICROS.max(2 * (self.last - self.first) / (self.count as i64 - 1).max(1))
     }
 }
 
@@ -63,7 +51,9 @@ pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
     let (mut all, mut latest, mut starts) = (Vec::<(i64, ErrorSeries)>::new(), HashMap::new(), HashMap::new());
     for (index, event) in events.iter().enumerate() {
         let Some((first, last)) = event.span() else { continue };
-        let start = *starts.entry((event.writer(), event.program)).or_insert(first);
+        // Its log begins with the first line of its program or of its file.
+        let mut start_of = |program, file| *starts.entry((event.writer(), program, file)).or_insert(first);
+        let start = start_of(event.program, None).min(start_of(None, Some(event.place.file)));
         if !is_trouble(event) {
             continue;
         }
@@ -86,7 +76,8 @@ pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
     all.retain(|(absent_since, it)| {
         MIN_REPETITIONS <= it.count
             && MIN_SERIES_MICROS <= it.last - it.first
-            && history.loops.is_calm_between(*absent_since + 2 * it.longest_pause(), it.first)
+            && 3 * it.longest_pause() <= it.first - absent_since
+            && history.loops.is_calm_between(*absent_since, it.first)
     });
     all.into_iter().map(|(_, it)| ErrorSeries { has_ended: it.longest_pause() < history.end - it.last, ..it }).collect()
 }

@@ -25,7 +25,7 @@ struct Interval {
 /// The healthy times in the logs of one cluster. Each list is sorted, and its intervals do not overlap.
 #[derive(Debug, Default)]
 pub(crate) struct HealthyLoops {
-    loop_micros: i64,
+    pub loop_micros: i64,
     healthy: BTreeMap<String, Vec<Interval>>,
     extents: BTreeMap<String, Interval>,
     /// When every member whose log covers that time was healthy.
@@ -72,6 +72,30 @@ impl HealthyLoops {
     /// Whether the input has a member's Patroni log of this time.
     pub(super) fn has_log(&self, member: &str, time: i64) -> bool {
         self.extents.get(member).is_some_and(|log| log.from - self.loop_micros <= time && time <= log.until)
+    }
+
+    /// The times in which a replica's Patroni logged nothing for `ttl` or longer, while that of the leader went on.
+    /// Each is its start, and the index of the next line.
+    pub(crate) fn past_silences(&self, events: &[LogEvent]) -> Vec<(i64, usize)> {
+        let (mut found, mut last_of) = (Vec::new(), BTreeMap::<&str, (usize, i64)>::new());
+        for (index, event) in events.iter().enumerate().filter(|(_, it)| it.program == Some(Program::Patroni)) {
+            let (Some(member), Some(run)) = (event.writer(), interval(event)) else { continue };
+            let (before, from) = *last_of.entry(member).or_insert((index, run.until));
+            let leader = events[before]
+                .field("leader")
+                .filter(|_| events[before].has("patroni.follows") && events[before].count > 1);
+            let gap = Interval { from, until: run.from };
+            if ttl(self.loop_micros) <= run.from - from
+                && leader.and_then(|it| self.first_within(self.healthy.get(it)?, gap)).is_some()
+            {
+                found.push((from, index));
+            }
+            let until = if is_healthy_loop(event) { run.until } else { run.from };
+            if from <= until {
+                last_of.insert(member, (index, until));
+            }
+        }
+        found
     }
 
     /// The time of Patroni's last line.

@@ -8,6 +8,9 @@ use crate::parse::log::stamp::SECOND;
 /// Patroni notices in its next loop that a standby is gone.
 const NOTICE_MICROS: i64 = 12 * SECOND;
 
+/// A little more than the default of `wal_sender_timeout`.
+const SENDER_TIMEOUT_MICROS: i64 = 65 * SECOND;
+
 /// Waiting commits end this soon after Patroni has chosen other standbys.
 const RELEASE_MICROS: i64 = 3 * SECOND;
 
@@ -15,9 +18,9 @@ const RELEASE_MICROS: i64 = 3 * SECOND;
 pub(crate) struct DroppedStandbys {
     pub time: i64,
     pub members: Vec<String>,
-    /// The replication timeout just before, as its event and its time.
+    /// The replication timeout that belongs to it, as its event and its time.
     pub timeout: Option<(usize, i64)>,
-    /// From when until when a statement waited for them, if one was logged.
+    /// From when until when a slow statement ran that ended at that moment. With a timeout, it shows how long commits waited.
     pub blocked: Option<(i64, i64)>,
 }
 
@@ -28,7 +31,16 @@ pub(super) fn dropped(events: &[LogEvent]) -> Vec<DroppedStandbys> {
         let Some((time, until)) = event.span() else { continue };
         match event.id.unwrap_or_default() {
             "patroni.promoted" | "patroni.promoted_with_lock" => standbys.clear(),
-            "postgres.sender_timeout" => timeout = Some((index, until)),
+            "postgres.sender_timeout" => match found.last_mut() {
+                // The key of a standby that is cut off can expire before its connection does.
+                Some(last)
+                    if last.timeout.is_none()
+                        && last.blocked.is_some_and(|(begun, _)| time - begun <= SENDER_TIMEOUT_MICROS) =>
+                {
+                    last.timeout = Some((index, time));
+                }
+                _ => timeout = Some((index, until)),
+            },
             id @ ("patroni.sync_assigned" | "patroni.sync_reduced" | "patroni.quorum_set") => {
                 let former = std::mem::replace(&mut standbys, names(event.field("standbys")));
                 let former = if id == "patroni.sync_reduced" { names(event.field("former")) } else { former };
@@ -45,7 +57,7 @@ pub(super) fn dropped(events: &[LogEvent]) -> Vec<DroppedStandbys> {
                 let Some(last) = found.last_mut().filter(|last| time - last.time <= RELEASE_MICROS) else { continue };
                 let milliseconds = event.field("duration").and_then(|text| text.parse::<f64>().ok());
                 let begun = time.saturating_sub((1000.0 * milliseconds.unwrap_or_default()) as i64).max(0);
-                if last.timeout.is_some_and(|(_, timed_out)| begun + RELEASE_MICROS < timed_out) {
+                if begun + RELEASE_MICROS < last.timeout.map_or(last.time, |(_, timed_out)| timed_out) {
                     last.blocked = Some((begun, time));
                 }
             }

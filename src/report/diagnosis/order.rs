@@ -59,6 +59,7 @@ impl Report {
                 is_recent(incident),
                 explanation.is_ongoing,
                 explanation.is_unconfirmed,
+                explanation.has_split_brain,
                 explanation.lost_wal_bytes.is_some(),
                 downtime,
                 is_decided((incident, explanation)),

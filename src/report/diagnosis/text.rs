@@ -143,10 +143,15 @@ impl Text<'_> {
             return;
         }
         self.out.heading(0, "Other incidents, the worst first (diagnose --incident N shows one, -v all)");
+        // The date is left out if all incidents have the same.
+        let times = Vec::from_iter(self.report.diagnosis.incidents.iter().filter_map(|it| Some(it.time?.to_string())));
+        let day = times.first().and_then(|time| Some(&time[..=time.rfind(' ')?]));
+        let day = day.filter(|day| times.iter().all(|time| time.starts_with(day))).unwrap_or_default();
         for same in past {
             let RankedFailure { number, incident, explanation, .. } = same[0];
             let count = if same.len() > 1 { format!(" ({} times)", same.len()) } else { String::new() };
-            let head = format!("{number:>2}  {}  ", incident.time.map(|time| time.to_string()).unwrap_or_default());
+            let time = incident.time.map(|time| time.to_string()).unwrap_or_default();
+            let head = format!("{number:>2}  {}  ", time.strip_prefix(day).unwrap_or(&time));
             self.out.line(Role::Field, 2, head, Some(6), words::in_one_line(incident, explanation) + &count);
         }
         self.out.gap();
@@ -392,7 +397,7 @@ impl Text<'_> {
             self.out.paragraph(
                 0,
                 0,
-                format!("Left out {errors} of other programs, after which the cluster was healthy (see --timeline)."),
+                format!("Left out {errors} of other programs as unrelated; --timeline shows all."),
             );
         }
     }

@@ -65,10 +65,11 @@ pub(super) fn blocked_commits(
     incident: &Incident,
     observations: &Observations,
 ) -> Option<(String, Option<WritesDown>)> {
-    let (first, last) = Period::of_incident(incident).micros()?;
+    let (first, last) = (incident.time?.micros(), Period::of_incident(incident).last?.micros());
     let dropped = &observations.history.dropped_standbys;
-    let next = dropped.get(dropped.partition_point(|it| it.time < first))?;
-    let ((from, until), (_, timeout)) = (next.blocked?, next.timeout.filter(|(_, time)| *time <= last + SECOND)?);
+    let next = dropped.get(dropped.partition_point(|it| it.time < first - DELAY_MICROS))?;
+    let ((from, until), (_, timeout)) =
+        (next.blocked?, next.timeout.filter(|(_, time)| next.time.min(*time) <= last + SECOND)?);
     let text = format!("Commits waited for a synchronous standby for up to {}.", duration((until - from) / 1000));
     Some((text, Some(WritesDown::between((next.time - timeout).max(0), until - from))))
 }

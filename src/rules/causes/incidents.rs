@@ -56,8 +56,11 @@ pub(super) fn make(
         last_resorts.into_iter().partition(|nodes| nodes.iter().any(has_line));
     let is_accepted = |(incident, _): &(Incident, Explanation)| incident.outcome == Outcome::Accepted;
     let failures = Reported::of(found.iter().filter(|it| !is_accepted(it)));
+    let unplanned = Reported::of(found.iter().filter(|it| !is_accepted(it) || !it.0.is_requested()));
     logged.retain(|nodes| {
-        !nodes.iter().any(|node| failures.has_any_near(graph.occurrences[*node].subject.period, observations))
+        let mut own = nodes.iter().map(|node| &graph.occurrences[*node]);
+        let is_only_slow = own.clone().all(|it| it.page.front.symptom && it.page.front.incident == Some(Action::Loop));
+        !own.any(|it| if is_only_slow { &unplanned } else { &failures }.has_any_near(it.subject.period, observations))
     });
     found.extend(maker.joined(&logged).iter().filter_map(|nodes| maker.of_group(nodes)));
     groups.extend(logged);
@@ -219,7 +222,7 @@ impl<'p> Maker<'_, 'p> {
                     let observation = &all[it.subject.observation];
                     let mut events = observation.interval.iter().flat_map(|(_, events)| events);
                     observation.ids == [id]
-                        && !reported.covers(it)
+                        && !reported.covers(it, id)
                         && !(id == intervals::NEW_ERROR && events.any(|it| told.contains(it)))
                 };
                 if nodes.iter().any(|node| is_new(&occurrences[*node]))

@@ -7,13 +7,14 @@ use crate::evidence::log::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 
 const NO_PRIMARY: &str = "history.no_primary";
-const COMMITS_BLOCKED: &str = "history.commits_blocked";
+pub(super) const COMMITS_BLOCKED: &str = "history.commits_blocked";
 const DOWN: &str = "history.down";
+const SILENT: &str = "history.silent";
 const NOT_STREAMING: &str = "history.not_streaming";
 pub(super) const NEW_ERROR: &str = "history.new_error";
 
 /// The gravest comes first.
-pub(super) const IDS: [&str; 5] = [NO_PRIMARY, COMMITS_BLOCKED, DOWN, NOT_STREAMING, NEW_ERROR];
+pub(super) const IDS: [&str; 6] = [NO_PRIMARY, COMMITS_BLOCKED, DOWN, SILENT, NOT_STREAMING, NEW_ERROR];
 
 /// A restart of a replica, or its change to a new primary, can take this long.
 const MIN_LASTING_MICROS: i64 = 15 * SECOND;
@@ -59,6 +60,10 @@ pub(super) fn of(history: &History, events: &[LogEvent]) -> Vec<Interval> {
     for ((member, lack), interruptions) in &history.service.0 {
         let id = if *lack == Lack::Down { DOWN } else { NOT_STREAMING };
         interruptions.iter().for_each(|it| add(id, member, (it.from, it.until), it.event, MIN_PAST_MICROS));
+    }
+    for (from, index) in history.loops.past_silences(events) {
+        let until = events[index].span().map_or(from, |(first, _)| first);
+        add(SILENT, events[index].writer().unwrap_or_default(), (from, Some(until)), index, 0);
     }
     found.extend(new_errors(events, history).into_iter().map(|series| Interval {
         id: NEW_ERROR,

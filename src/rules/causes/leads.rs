@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use crate::diagnosis::Incident;
 use crate::diagnosis::chain::Explanation;
-use crate::diagnosis::history::background::Background;
+use crate::diagnosis::history::background::usual_kinds;
 use crate::evidence::log::material::Material;
 use crate::evidence::log::timeline::LogEvent;
 use crate::model::message::catalogue::EventClass;
@@ -20,6 +20,9 @@ const ONSET_MICROS: i64 = 12 * SECOND;
 
 /// A setting that takes effect at once is no lead after this time.
 const CHANGE_MICROS: i64 = 120 * SECOND;
+
+/// A client that fails for good tries again at least this often.
+const RETRY_MICROS: i64 = 5 * SECOND;
 
 /// So many events are searched on each side of a time.
 const MAX_EVENTS: usize = 2_000;
@@ -39,7 +42,7 @@ pub(super) fn add(found: &mut [(Incident, Explanation)], material: &mut Material
         let next = troubled.get(troubled.partition_point(|(_, last)| *last < time));
         loops.is_calm_at(time) && next.is_none_or(|(first, _)| time < *first)
     };
-    let background = Background::of(events, is_healthy_at);
+    let background = usual_kinds(events, is_healthy_at);
     for ((incident, explanation), period) in found.iter_mut().zip(periods) {
         let Some((onset, last)) = period else { continue };
         explanation.is_latest = !loops.is_calm_between(last + ONSET_MICROS, i64::MAX);
@@ -52,22 +55,26 @@ pub(super) fn add(found: &mut [(Incident, Explanation)], material: &mut Material
             explanation.last_change = last_change(onset, incident, events).and_then(evidence);
         }
     }
-    let mut kinds = HashSet::new();
-    let is_remarkable = |index: &usize| {
-        let event = &events[*index];
-        event.class == EventClass::Notice
-            && event.meaning.is_some()
-            && event.span().is_some_and(|(time, _)| {
-                is_healthy_at(time) && loops.is_calm_at(time - ONSET_MICROS / 2) && !background.has(event, time)
-            })
+    let since = troubled.last().map_or(i64::MIN, |(_, last)| *last);
+    material.notices =
+        notices(events, |time| since < time && loops.is_calm_at(time) && loops.is_calm_at(time - ONSET_MICROS / 2));
+}
+
+/// The last messages with a known meaning that come out of the blue. Those that also go with a start or a change of roles are ordinary.
+fn notices(events: &[LogEvent], is_quiet_at: impl Fn(i64) -> bool) -> Vec<usize> {
+    let is_change = |event: &&LogEvent| event.class == EventClass::Milestone || event.has("patroni.postmaster_started");
+    let changes = Vec::from_iter(events.iter().filter(is_change).filter_map(|event| Some(event.span()?.0)));
+    let is_alone = |time: i64| {
+        changes.get(changes.partition_point(|it| *it < time - ONSET_MICROS)).is_none_or(|it| time + ONSET_MICROS < *it)
     };
-    material.notices = (0..events.len())
-        .rev()
-        .filter(is_remarkable)
-        .filter(|it| kinds.insert(events[*it].id))
-        .take(MAX_LEADS)
-        .collect();
-    material.notices.reverse();
+    let mut kinds = usual_kinds(events, |time| !is_quiet_at(time) || !is_alone(time));
+    let is_notice =
+        |event: &LogEvent| event.class == EventClass::Notice && event.meaning.is_some() && event.time.is_some();
+    let latest =
+        (0..events.len()).rev().filter(|index| is_notice(&events[*index]) && kinds.insert(events[*index].kind));
+    let mut found: Vec<usize> = latest.take(MAX_LEADS).collect();
+    found.reverse();
+    found
 }
 
 fn merged(mut periods: Vec<(i64, i64)>) -> Vec<(i64, i64)> {
@@ -89,14 +96,21 @@ fn concerns(incident: &Incident, event: &LogEvent) -> bool {
 }
 
 /// Errors come first, those of the affected members before the others, and then the earlier ones.
-fn new_at(onset: i64, incident: &Incident, events: &[LogEvent], background: &Background) -> Vec<usize> {
+fn new_at(onset: i64, incident: &Incident, events: &[LogEvent], background: &HashSet<u64>) -> Vec<usize> {
     let is_lead = |index: &usize| {
         let event = &events[*index];
         let is_ordinary = event.id.is_some()
             && !event.is_error()
             && (event.class == EventClass::Routine || event.level < Some(LogLevel::Warning));
+        let is_of_client =
+            event.class == EventClass::Client || event.quoted_ids.is_empty() && event.field("user").is_some();
+        let is_slip = is_of_client
+            && event
+                .span()
+                .is_some_and(|(first, last)| event.count < 3 || RETRY_MICROS * (event.count as i64) < last - first);
         !is_ordinary
-            && !background.has(event, onset - ONSET_MICROS)
+            && !is_slip
+            && !background.contains(&event.kind)
             && incident.evidence.iter().all(|line| line.place != event.place)
     };
     let around = position(events, onset - ONSET_MICROS)..position(events, onset + ONSET_MICROS);

@@ -326,10 +326,18 @@ impl Observations {
             let seconds = self.last_logged(None).map_or(0, |end| (end - last.micros()) / SECOND);
             let period = Period { first: Some(last), last: Some(last) };
             let mut dropped = self.history.dropped_standbys.iter().rev().take_while(|it| last.micros() < it.time);
-            let host_logs_on = Some(last.micros() + MIN_GAP_SECONDS * SECOND / 4) < self.last_logged(Some(member));
+            let host_logs_on =
+                Some(last.micros() + self.history.loops.loop_micros + 2 * SECOND) < self.last_logged(Some(member));
+            let has_own_etcd =
+                self.with_id("etcd.peer_active").iter().any(|it| self.all[*it].event.writer() == Some(member));
+            let host = if host_logs_on { Some("running") } else { has_own_etcd.then_some("silent") };
             let is_confirmed = dropped.any(|it| it.members.iter().any(|name| name == member))
                 || host_logs_on && self.history.loops.end_together();
-            let fields = [("seconds", Some(seconds.to_string())), ("confirmed", Some(yes_or_no(is_confirmed)))];
+            let fields = [
+                ("seconds", Some(seconds.to_string())),
+                ("confirmed", Some(yes_or_no(is_confirmed))),
+                ("host", host.map(str::to_owned)),
+            ];
             let gap = self.add("gap.member".into(), Some(member), period, fields);
             (gap.event.place, gap.event.text, gap.has_line) =
                 (event.place, "(Patroni's log ends with this run of lines)".to_owned(), true);

@@ -156,8 +156,10 @@ fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations
     let is_prompt = front.incident.is_none()
         || !front.ends.is_empty() && front.quiet.is_none_or(|it| it <= 60)
         || earlier.is_about_streaming();
-    let is_interrupted =
-        is_prompt && RETRY_MICROS < pause && observations.is_calm_between(earlier.subject.period, next.period);
+    let is_prompt = is_prompt || front.incident == Some(Action::Loop) && front.symptom;
+    let is_interrupted = (is_prompt && RETRY_MICROS < pause
+        || front.quiet.is_some() && 2 * SLOWEST_RETRY_MICROS < pause)
+        && observations.is_calm_between(earlier.subject.period, next.period);
     !has_ended
         && !is_interrupted
         && (pause <= longest || !earlier.page.front.ends.is_empty() && earlier.page.front.quiet.is_none())

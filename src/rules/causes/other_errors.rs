@@ -89,17 +89,20 @@ fn set_aside_other_programs(material: &mut Material, observations: &Observations
     let (events, history) = (&material.timeline.events, &observations.history);
     let has_no_bearing = |index: &mut usize| {
         let event = &events[*index];
+        // The servers of a DCS go on complaining for a while after a failure.
+        if let Some((first, last)) = event.span().filter(|_| event.program.is_some_and(Program::is_dcs)) {
+            let period = Period { first: event.time.map(|time| time.shifted(-AFTERMATH_MICROS)), last: event.time };
+            let mut returns = observations.around("etcd.peer_active", event.time).filter_map(|(_, it)| it.span());
+            return event.has("etcd.peer_unreachable")
+                && returns.any(|(back, _)| back <= first && last - back <= AFTERMATH_MICROS)
+                || history.loops.is_calm_between(last, i64::MAX) && failures.has_any_near(period, observations);
+        }
         let Some((_, last)) = event.span().filter(|(_, last)| history.loops.is_calm_between(*last, i64::MAX)) else {
             return false;
         };
         let is_old = HOST_TROUBLE_MICROS <= history.end - last;
         let names_program = event.process.iter().chain([&event.text]).any(|text| names_cluster_program(text));
         match event.program {
-            // The servers of a DCS go on complaining for a while after a failure.
-            Some(program) if program.is_dcs() => {
-                let period = Period { first: event.time.map(|time| time.shifted(-AFTERMATH_MICROS)), last: event.time };
-                failures.has_any_near(period, observations)
-            }
             Some(Program::Kernel) => is_old && !names_program,
             Some(Program::Systemd | Program::Other) | None => {
                 event.process.is_some() && !names_program && (is_old || event.system_reason().is_none())

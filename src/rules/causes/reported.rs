@@ -3,6 +3,7 @@
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::{Action, Incident, Outcome};
 use crate::parse::log::stamp::SECOND;
+use crate::rules::causes::intervals::{COMMITS_BLOCKED, NEW_ERROR};
 use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::occurrences::Occurrence;
 
@@ -20,6 +21,8 @@ struct Entry {
     /// Empty if it concerns the whole cluster.
     members: Vec<String>,
     is_ongoing: bool,
+    /// An incident has room for only one outage.
+    has_other_outage: bool,
     /// Whether it can have taken anything out of service.
     disturbs: bool,
 }
@@ -44,12 +47,18 @@ impl Reported {
     }
 
     /// Whether an incident already tells of an interval of the history. One that has ended cannot tell of what goes on.
-    pub(super) fn covers(&self, interval: &Occurrence<'_>) -> bool {
+    /// An error on one member can be the other side of a failure on another.
+    pub(super) fn covers(&self, interval: &Occurrence<'_>, id: &str) -> bool {
         self.around(interval.subject.period).any(|it| {
+            let starts = it.period.first.zip(interval.subject.period.first);
+            let begins_with_it =
+                starts.is_some_and(|(one, other)| (one.micros() - other.micros()).abs() <= MARGIN_MICROS);
             it.disturbs
+                && !(id == COMMITS_BLOCKED && it.has_other_outage)
                 && (it.is_ongoing || !interval.is_ongoing())
                 && it.period.distance(interval.subject.period).is_none_or(|distance| distance <= MARGIN_MICROS)
-                && (it.members.is_empty()
+                && (id == NEW_ERROR && begins_with_it
+                    || it.members.is_empty()
                     || interval.subject.member.as_ref().is_none_or(|name| it.members.contains(name)))
         })
     }
@@ -70,6 +79,7 @@ impl Entry {
         Self {
             period: Period::of_incident(incident),
             members: if is_of_cluster { Vec::new() } else { incident.nodes.clone() },
+            has_other_outage: explanation.writes_down.is_some(),
             is_ongoing: explanation.is_ongoing,
             disturbs: incident.outcome != Outcome::Refused
                 && (explanation.chain.is_empty() || explanation.chain.iter().any(|link| !link.is_advisory)),

@@ -6,7 +6,7 @@ import subprocess
 from demotion import has_healed
 from fault import FREE_SPACE, MIDDLE, NEW, OLD, faults_of
 from joining import restarted_with, small_wal
-from roots import CLUSTER, PRIMARY, REPLICA, Root
+from roots import PRIMARY, REPLICA, Root
 from stores import kubernetes
 
 fault = faults_of('resources')
@@ -69,7 +69,7 @@ def archiving_fills_the_disk(cluster):
     cluster.primary.enlarge()
 
 
-@fault(Root('PTD237', CLUSTER, 'old_backup'), rf'slot|{FREE_SPACE}', setup=NEW)
+@fault(Root('PTD237', PRIMARY, 'old_backup'), rf'slot|{FREE_SPACE}', setup=NEW)
 def unused_slot_fills_the_disk(cluster):
     """Nobody reads a permanent slot, so WAL piles up, the disk fills, and the primary panics."""
     cluster.set({'slots': {'old_backup': {'type': 'physical'}}, **small_wal(cluster)})
