@@ -62,3 +62,98 @@ fn an_error_before_a_healthy_stretch_is_not_the_cause_of_a_later_fault() {
     let root = &found.last().expect("the demotion")["chain"][0];
     assert!(root["code"] == "PTD310" && root["time"].to_string().contains("10:01:40"), "{root}");
 }
+
+fn of_postgres(second: u32, message: &str) -> String {
+    format!("2026-05-19 10:{:02}:{:02}.500 UTC [411] {message}\n", second / 60, second % 60)
+}
+
+/// The output for logs whose lines are given in any order.
+fn diagnosed(test: &str, logs: &[(&str, &[String])], options: &[&str]) -> String {
+    let root = folder(test);
+    for (name, lines) in logs {
+        let mut lines: Vec<&str> = lines.iter().flat_map(|text| text.split_inclusive('\n')).collect();
+        lines.sort_unstable();
+        file(&root, name, lines.concat());
+    }
+    finish(&mut program(&[&["diagnose", &root.display().to_string()], options].concat())).output()
+}
+
+fn as_json(test: &str, logs: &[(&str, &[String])]) -> Value {
+    serde_json::from_str(&diagnosed(test, logs, &["--json"])).expect("JSON")
+}
+
+#[test]
+fn an_unknown_failure_gets_its_new_messages_and_the_last_change() {
+    let noise = (5..200).step_by(20).map(|second| of_postgres(second, "WARNING:  the usual grumble")).collect();
+    let pg2 = [
+        loops("pg2", 0..101, &following("pg1")),
+        noise,
+        of_postgres(95, "LOG:  parameter \"jit\" changed to \"off\""),
+        of_postgres(103, "WARNING:  the flux capacitor is cold"),
+        of_postgres(104, "LOG:  database system is shut down"),
+    ];
+    let found = as_json("history-leads", &[("pg1.log", &[loops("pg1", 0..200, LEADS)]), ("pg2.log", &pg2)]);
+    let incident = &found["incidents"][0];
+    assert_eq!((&incident["ongoing"], &incident["nodes"]), (&json!(true), &json!(["pg2"])), "{found}");
+    assert_eq!(
+        (&incident["leads"][0]["text"], &incident["leads"][1]),
+        (&json!("the flux capacitor is cold"), &Value::Null)
+    );
+    assert_eq!(incident["last_change"]["text"], "parameter \"jit\" changed to \"off\"");
+}
+
+#[test]
+fn advice_goes_by_the_present_leader() {
+    let corrupt = of_postgres(25, "ERROR:  invalid page in block 3 of relation base/5/16408");
+    let replica = [loops("pg2", 0..100, &following("pg1")), corrupt];
+    let promoted = [
+        replica.concat(),
+        line(105, "INFO: promoted self to leader by acquiring session lock"),
+        loops("pg2", 110..150, LEADS),
+    ];
+    assert!(diagnosed("history-replica", &[("pg2.log", &replica)], &[]).contains("patronictl reinit"));
+    assert!(!diagnosed("history-promoted", &[("pg2.log", &promoted)], &[]).contains("patronictl reinit"));
+}
+
+#[test]
+fn a_later_failover_does_not_complete_a_refused_switchover() {
+    let pg1 = [
+        loops("pg1", 0..60, LEADS),
+        line(15, "INFO: received switchover request with leader=pg1 candidate=pg2 scheduled_at=None"),
+        line(55, "INFO: Demoting self (offline)"),
+        line(56, "INFO: demoted self because DCS is not accessible and I was a leader"),
+    ];
+    let pg2 =
+        [loops("pg2", 0..70, &following("pg1")), line(72, "INFO: promoted self to leader by acquiring session lock")];
+    let found = &as_json("history-refused", &[("pg1.log", &pg1), ("pg2.log", &pg2)])["incidents"];
+    assert_eq!(
+        (&found[0]["winner"], &found[1]["action"], &found[1]["winner"]),
+        (&Value::Null, &json!("failover"), &json!("pg2"))
+    );
+}
+
+#[test]
+fn the_leader_of_another_cluster_ends_no_outage() {
+    let refusals = (40..90)
+        .step_by(10)
+        .map(|it| line(it, "INFO: following a different leader because I am not allowed to promote"));
+    let ours = [loops("a2", 0..40, &following("a1")), refusals.collect()];
+    let (leader, replica) = ([loops("b1", 50..120, LEADS)], [loops("b2", 50..120, &following("b1"))]);
+    let found = as_json("history-clusters", &[("a2.log", &ours), ("b1.log", &leader), ("b2.log", &replica)]);
+    assert_eq!((&found["incidents"][0]["leader"], &found["incidents"][0]["ongoing"]), (&json!("a1"), &json!(true)));
+    assert_eq!(found["clusters"][1]["leader"], "b1");
+}
+
+#[test]
+fn a_past_incident_takes_one_line_until_it_is_opened() {
+    let members = ["db1", "db2", "db3"].map(|name| format!("fixtures/drills/4.1.5-off-seed1/{name}"));
+    let run = |options: &[&str]| {
+        finish(&mut program(&[&["diagnose", &members[0], &members[1], &members[2]], options].concat()))
+    };
+    let all = run(&[]).stdout;
+    assert!(all.contains(" 1  13:27:50  Failover db1 → db3, 14 s of downtime\n") && !all.contains("of WAL"), "{all}");
+    // Patroni logged 0/10588A8 on db1, and pg_rewind found the fork at 0/1057078.
+    let first = run(&["--incident", "1"]).stdout;
+    assert!(first.contains("Up to 6 KiB of WAL from db1 never reached db3."), "{first}");
+    run(&["--incident", "99"]).exits(2);
+}

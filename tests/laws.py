@@ -135,9 +135,7 @@ def less_input(trial):
     for path in removed:
         path.unlink()
     yield from agreement(trial)
-    # A missing log can hold the end of an incident, and diagnose takes silence for a failure that goes on.
-    has_all_logs = not any('.log' in path.suffixes for path in removed)
-    if whole == 'OK' and has_all_logs and first_word(trial.run('report').stdout) == 'CRITICAL':
+    if whole == 'OK' and first_word(trial.run('report').stdout) == 'CRITICAL':
         yield 'the whole is OK, and a part is CRITICAL'
 
 

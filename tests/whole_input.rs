@@ -385,6 +385,13 @@ fn a_readme_and_a_script_do_not_hide_the_output_beside_them() {
 const FULL_DISK: &str =
     "Filesystem  1K-blocks  Used Avail Use% Mounted on\n/dev/sdb     20480   20480     0 100% /data\n";
 
+const UNKNOWN_OUTPUTS: [&str; 4] = [
+    FULL_DISK,
+    "# pxname,svname,status\nprimary,pg1,DOWN\n",
+    "× patroni.service - Patroni\n     Active: failed (Result: exit-code)\n",
+    "{\"alert\":\"PostgresDown\",\"instance\":\"pg2\"}\n",
+];
+
 /// Whether `status` or `report` is green for the healthy capture with one more file.
 fn is_green_with(test: &str, name: &str, text: &str) -> bool {
     let root = folder(test);
@@ -396,9 +403,20 @@ fn is_green_with(test: &str, name: &str, text: &str) -> bool {
 
 #[test]
 fn no_file_name_hides_output() {
-    let names =
-        ["ticket.md", "README", "README.md", "n.txt.old", "etc/disk", "a.conf", "a.yml", "a.py", "a.sql", "a.j2"];
-    for text in [FULL_DISK, "# pxname,svname,status\nprimary,pg1,DOWN\n", CRASH] {
+    let names = [
+        "ticket.md",
+        "README",
+        "README.md",
+        "n.txt.old",
+        "etc/disk",
+        "a.conf",
+        "a.yml",
+        "a.py",
+        "a.sql",
+        "a.j2",
+        ".a.txt",
+    ];
+    for text in UNKNOWN_OUTPUTS.into_iter().chain([CRASH]) {
         let hiding = Vec::from_iter(names.into_iter().filter(|name| is_green_with("any-name", name, text)));
         assert!(hiding.is_empty(), "{hiding:?} hide {text}");
     }
@@ -416,7 +434,8 @@ fn no_harmless_text_hides_the_output_beside_it() {
     ]);
     for text in harmless {
         assert!(is_green_with("beside", "saved.txt", &text), "{text:.200}");
-        for both in [format!("{text}{FULL_DISK}"), format!("{FULL_DISK}{text}")] {
+        for both in UNKNOWN_OUTPUTS.iter().map(|output| format!("{text}{output}")).chain([format!("{FULL_DISK}{text}")])
+        {
             assert!(!is_green_with("beside", "saved.txt", &both), "{both:.300}");
         }
     }

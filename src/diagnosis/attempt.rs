@@ -45,6 +45,8 @@ pub struct Attempt<'m> {
     pub dialogue: RawValue,
     /// Whether the leader went on with its loop afterwards.
     pub leader_went_on: bool,
+    /// Whether it did so for several loops, so that the request cannot have reached the DCS.
+    pub was_passed_over: bool,
     /// Whether a member has logged that it leads since the leader stepped down.
     pub is_settled: bool,
     /// Whether the former leader has followed another member since, so that its next promotion is another change.
@@ -149,7 +151,7 @@ impl<'m> Attempt<'m> {
         let progress = self.progress();
         let since = self.time().zip(entry.time).map(|(begun, now)| now.seconds() - begun.seconds());
         match progress {
-            Progress::Requested => since.is_none_or(|seconds| seconds <= MAX_DELAY_SECONDS),
+            Progress::Requested => !self.was_passed_over && since.is_none_or(|seconds| seconds <= MAX_DELAY_SECONDS),
             Progress::Refused => matches!(entry.sign, Sign::Dropped) && self.line(Sign::Dropped).is_none(),
             Progress::SteppingDown => true,
             Progress::Done => {
@@ -275,6 +277,9 @@ impl<'m> Finder<'m> {
                 for attempt in waiting.take_while(|it| it.progress() == Progress::Requested) {
                     // Of requests that come one upon the other the leader would have taken up the last one.
                     attempt.leader_went_on |= is_leader && entry.sign != Sign::Follows;
+                    let led = attempt.time().zip(entry.until).map(|(begun, last)| last.seconds() - begun.seconds());
+                    attempt.was_passed_over |=
+                        entry.sign == Sign::Leads && entry.time != entry.until && led > Some(SAME_SECONDS / 2.0);
                     let since = attempt.time().zip(entry.time).map(|(begun, now)| now.seconds() - begun.seconds());
                     if since.is_some_and(|seconds| seconds < SAME_SECONDS) {
                         attempt.moment.complete(entry);

@@ -142,11 +142,11 @@ impl Explanation {
         self.is_ongoing && (self.chain.is_empty() || self.chain.iter().any(|link| !link.is_advisory))
     }
 
-    /// Puts the sentence on an outage before the rest of the impact. One without bounds is on a split-brain.
+    /// Puts the sentence on an outage before the rest of the impact.
     pub(crate) fn add_downtime(&mut self, downtime: Option<(String, Option<WritesDown>)>) {
         if let Some((sentence, bounds)) = downtime {
             self.impact.insert(0, sentence);
-            (self.writes_down, self.has_split_brain) = (bounds, bounds.is_none());
+            self.writes_down = bounds;
         }
     }
 

@@ -72,6 +72,7 @@ struct Watch<'m> {
     promotions: Vec<f64>,
     promoted: Option<Stamp>,
     last_winner: Option<String>,
+    leader_before_race: Option<String>,
 }
 
 impl<'m> Watch<'m> {
@@ -88,6 +89,7 @@ impl<'m> Watch<'m> {
             promotions: Vec::new(),
             promoted: None,
             last_winner: None,
+            leader_before_race: None,
         }
     }
 
@@ -108,6 +110,10 @@ impl<'m> Watch<'m> {
                 } else if let Some(cause) = self.obstacle_in(entry)
                     && (entry.sign == Sign::Leaderless || !self.is_changing_at(entry.until))
                 {
+                    if self.race.is_empty() {
+                        self.leader_before_race =
+                            self.moment.leader.clone().or_else(|| self.moment.former_leader.clone());
+                    }
                     self.race.push((cause, entry));
                 }
             }
@@ -296,7 +302,7 @@ impl<'m> Watch<'m> {
         if is_short && race.iter().all(|(_, line)| line.sign == Sign::NotReady) {
             return;
         }
-        let leader = self.moment.leader.clone().or_else(|| self.moment.former_leader.clone());
+        let leader = self.leader_before_race.take();
         let leader = leader.or_else(|| self.facts.stopped_member().map(str::to_owned));
         let mut incident = incident(Action::Failover, first, leader);
         (incident.outcome, incident.gate, incident.until) = (Outcome::Failed, Some(Gate::Race), until);

@@ -15,6 +15,12 @@ const MIN_SERIES_MICROS: i64 = 5 * SECOND;
 /// A series has ended after two of its intervals, and at least this long.
 const MIN_PAUSE_MICROS: i64 = 6 * SECOND;
 
+/// The second line of a series can come one HA loop after the first.
+const FIRST_PAUSE_MICROS: i64 = 12 * SECOND;
+
+/// The error of a statement is background once it has come and gone so often.
+const MAX_RETURNS: usize = 3;
+
 /// The repetitions of an error that a member did not log while it was healthy just before.
 #[derive(Debug)]
 pub(crate) struct ErrorSeries {
@@ -36,7 +42,9 @@ pub(crate) fn usual_kinds(events: &[LogEvent], is_healthy_at: impl Fn(i64) -> bo
 
 impl ErrorSeries {
     fn longest_pause(&self) -> i64 {
-        MIN_PAUSE_MICROS.max(2 * (self.last - self.first) / (self.count as i64 - 1).max(1))
+        (2 * (self.last - self.first))
+            .checked_div(self.count as i64 - 1)
+            .map_or(FIRST_PAUSE_MICROS, |it| it.max(MIN_PAUSE_MICROS))
     }
 }
 
@@ -44,7 +52,14 @@ impl ErrorSeries {
 fn is_trouble(event: &LogEvent) -> bool {
     let is_own = matches!(event.program, Some(Program::Patroni | Program::Postgres));
     let ends_session = event.level == Some(LogLevel::Fatal) && event.class != EventClass::Client;
-    is_own && (event.is_error() || ends_session || event.id == Some("postgres.read_only"))
+    // A change of roles that is made again and again does not take effect.
+    let is_stuck =
+        matches!(event.id, Some("patroni.sync_assigning" | "patroni.quorum_set" | "patroni.promoted_with_lock"));
+    is_own
+        && (event.is_error()
+            || ends_session
+            || is_stuck
+            || matches!(event.id, Some("postgres.read_only" | "postgres.lock_not_available")))
 }
 
 pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSeries> {
@@ -73,8 +88,12 @@ pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
             }
         }
     }
+    let mut returns = HashMap::new();
     all.retain(|(absent_since, it)| {
-        MIN_REPETITIONS <= it.count
+        let event = &events[it.events[0]];
+        let count = returns.entry((event.writer(), event.kind)).and_modify(|count| *count += 1).or_insert(0);
+        (event.class != EventClass::Client || *count < MAX_RETURNS)
+            && MIN_REPETITIONS <= it.count
             && MIN_SERIES_MICROS <= it.last - it.first
             && 3 * it.longest_pause() <= it.first - absent_since
             && history.loops.is_calm_between(*absent_since, it.first)

@@ -1,9 +1,10 @@
 //! Who was the primary, and the times in between.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::history::loops::HealthyLoops;
 use crate::evidence::log::timeline::LogEvent;
+use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 
 /// The members log one change of the leader within this time of each other.
@@ -31,6 +32,10 @@ pub(crate) struct Outage {
     pub is_end_inferred: bool,
     /// When the former primary stopped, if it still ran beside its successor.
     pub split_brain_until: Option<i64>,
+    /// Whether its PostgreSQL logged anything while its Patroni stalled. Otherwise the whole host can have been frozen.
+    pub kept_running: bool,
+    /// When a synchronous standby was back after a restart. Commits wait for it.
+    pub standby_returned: Option<i64>,
 }
 
 #[derive(Debug, Default)]
@@ -48,6 +53,7 @@ enum Sign<'e> {
     /// A run of healthy loops of the leader, with its end.
     Leads(i64),
     AcceptsWrites,
+    HasStandby,
     Demotes,
     ShutsDown,
     Crashes,
@@ -66,6 +72,11 @@ struct Point<'e> {
 }
 
 impl Outage {
+    /// For how long the former primary was not stopped although its successor was promoted.
+    pub(crate) fn split_brain_micros(&self) -> Option<i64> {
+        Some(self.split_brain_until? - self.resumed?).filter(|micros| SECOND < *micros && !self.is_end_inferred)
+    }
+
     /// The earliest time at which it can have begun.
     pub(crate) fn onset(&self) -> i64 {
         self.stopped.or(self.last_led).unwrap_or(self.noticed)
@@ -85,6 +96,17 @@ impl Outages {
             }
         }
         tracker.found.all.extend(tracker.open);
+        let of_postgres = events.iter().filter(|event| event.program == Some(Program::Postgres));
+        let logged: BTreeSet<(&str, i64)> = of_postgres
+            .filter_map(|it| it.writer().zip(it.span()))
+            .flat_map(|(member, (first, last))| [(member, first), (member, last)])
+            .collect();
+        for outage in &mut tracker.found.all {
+            let next = logged.range((outage.former.as_str(), outage.onset() + 2 * CHANGE_MICROS)..).next();
+            outage.kept_running = next.is_some_and(|(member, time)| {
+                *member == outage.former && Some(time + SECOND) < outage.split_brain_until
+            });
+        }
         tracker.found
     }
 
@@ -104,6 +126,7 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
     Some(match event.id? {
         "patroni.promoted" | "patroni.promoted_with_lock" | "patroni.initialized" => Sign::Promoted,
         "patroni.leads" | "patroni.leads_standby_cluster" => Sign::Leads(event.span()?.1),
+        "postgres.standby_synchronous" => Sign::HasStandby,
         "postgres.ready" => Sign::AcceptsWrites,
         "patroni.demotes" | "patroni.demoted_without_dcs" => Sign::Demotes,
         "postgres.shutdown_requested" => Sign::ShutsDown,
@@ -168,6 +191,12 @@ impl<'e> Tracker<'e> {
             Sign::Leads(until) => self.resume(point, member, Some(until)),
             Sign::Promoted => self.resume(point, member, Some(time)),
             Sign::AcceptsWrites if self.open.is_some() => self.resume(point, member, Some(time)),
+            Sign::HasStandby => {
+                let is_restart = |it: &&mut Outage| {
+                    it.former == member && it.successor == member && it.resumed >= Some(time - 2 * CHANGE_MICROS)
+                };
+                self.found.all.last_mut().filter(is_restart).map(|last| last.standby_returned.get_or_insert(time));
+            }
             Sign::Demotes if self.primary.is_none() => {
                 self.primary = Some(member);
                 self.stop(point);

@@ -6,17 +6,21 @@ use std::collections::HashSet;
 
 use crate::evidence::assemble::Assembly;
 use crate::evidence::coverage::{CoverageGap, GapKind};
-use crate::evidence::log::unknown_lines::has_failure_mark;
+use crate::evidence::log::unknown_lines::{has_failure_mark, has_failure_word};
 use crate::evidence::{ClusterSnapshot, Dcs};
 use crate::input::offline::archive::is_archive;
 use crate::input::{RawFile, Unread, has_timed_lines};
+use crate::model::message::catalogue::EventClass;
+use crate::model::message::matcher::{KnownMessage, Writer};
 use crate::parse::forms::{FileName, is_of_proxy, may_be_output, tool_of_yaml};
 use crate::parse::log::names_cluster_program;
+use crate::parse::log::{Line, Program, read_line};
 use crate::parse::wrapping::typed_command;
 use crate::parse::{columns, encoding, own_output};
 
 const UNKNOWN_OUTPUT: &str = "it may be about the cluster, but patrolint cannot read this kind of output";
 const BINARY: &str = "it is not text, so patrolint cannot tell whether it is about the cluster";
+const UNKNOWN_PART: &str = "a part of it may be about the cluster, but patrolint cannot read that kind of output";
 const PACKED: &str = "it is an archive inside a directory; name it to have it read";
 
 impl Assembly {
@@ -24,7 +28,7 @@ impl Assembly {
     pub(super) fn account_for_unknown_output(&mut self) {
         let unknown = std::mem::take(&mut self.unknown_output);
         let has_state = |cluster: &ClusterSnapshot| cluster.dcs.as_ref().is_some_and(Dcs::settles_state);
-        if unknown.is_empty() || !self.snapshot.clusters.iter().any(has_state) {
+        if unknown.is_empty() && self.remainders.is_empty() || !self.snapshot.clusters.iter().any(has_state) {
             return;
         }
         let names: HashSet<String> = self.snapshot.clusters.iter().flat_map(names_of).collect();
@@ -40,6 +44,21 @@ impl Assembly {
         self.snapshot.skipped.retain(|file| !files.contains(&file.name));
         self.snapshot.read.retain(|file| !files.contains(&file.name));
         self.snapshot.gaps.extend(gaps);
+        let mut named: HashSet<String> =
+            self.snapshot.gaps.iter().map(|gap| self.snapshot.sources.file_of(&gap.input).0.to_owned()).collect();
+        for (file, rest) in std::mem::take(&mut self.remainders) {
+            let mut printed = printed_lines(&own_output::other_lines(&rest.text));
+            // The reader of requests takes what patronictl prints.
+            printed.retain(|line| {
+                KnownMessage::find(line.trim_start_matches("Error: "), Writer::Program(Program::Patronictl)).is_none()
+            });
+            if !self.projects.is_only_deployment(&file)
+                && may_be_about(&names, "", &printed)
+                && named.insert(file.clone())
+            {
+                self.snapshot.gaps.push(CoverageGap::new(file, GapKind::UnknownOutput, UNKNOWN_PART));
+            }
+        }
     }
 
     /// Why a file cannot be called unrelated to the clusters that have these names.
@@ -91,13 +110,45 @@ fn is_written(path: &str, text: &str, lines: &[&str]) -> bool {
     } else {
         (is_in_etc || text.starts_with("#!") || !may_be_output(name)) && !is_of_proxy(name) && !name.is_ticket()
     };
+    is_named_so && printed_lines(lines).is_empty()
+}
+
+/// The lines that a program printed, among those that a person wrote. Between fences, that is all but settings and commands.
+fn printed_lines<'t>(lines: &[&'t str]) -> Vec<&'t str> {
+    let mut is_fenced = false;
     let is_printed = |line: &&str| {
-        let is_record = 2 <= line.matches([',', '|']).count() && !line.contains([' ', '\t', '=', ':']);
-        let is_logged = line.starts_with(|first: char| first.is_ascii_digit() || first.is_uppercase() || first == '[')
-            && (has_timed_lines(line.as_bytes()) || has_failure_mark(line));
-        is_record || is_logged || line.contains("-+-") || line.starts_with("```") || typed_command(line).is_some()
+        let bare = line.trim();
+        is_fenced ^= bare.starts_with("```");
+        if bare.starts_with(['`', '#', ';']) {
+            return false;
+        }
+        let first = bare.split([' ', '\t']).next().unwrap_or_default();
+        let is_setting =
+            first == "-" || bare.contains('=') || first.ends_with(':') && first.starts_with(char::is_lowercase);
+        let is_record =
+            2 <= line.matches([',', '|']).count() && !line.contains([' ', '\t', '=', ':']) || line.starts_with("{\"");
+        let is_field = line.starts_with("  ")
+            && first.ends_with(':')
+            && first.starts_with(char::is_uppercase)
+            && first.contains(char::is_lowercase);
+        let is_logged =
+            line.starts_with(|it: char| it.is_ascii_digit() || it == '[') && has_timed_lines(line.as_bytes());
+        is_record
+            || is_field
+            || is_logged
+            || line.contains("-+-")
+            || typed_command(line).is_some()
+            || is_fenced && !is_setting && !first.ends_with("ctl")
+            || !line.starts_with([' ', '\t']) && is_failure(line)
     };
-    is_named_so && !lines.iter().any(is_printed)
+    lines.iter().copied().filter(is_printed).collect()
+}
+
+fn is_failure(text: &str) -> bool {
+    let is_known = |line: &Line| {
+        KnownMessage::of_line(line).and_then(|it| it.definition()).is_some_and(|it| it.class == EventClass::Failure)
+    };
+    has_failure_mark(text) || read_line(text).iter().any(is_known)
 }
 
 /// The scope, the members and their hosts, in lower case.
@@ -124,5 +175,5 @@ fn may_be_about(names: &HashSet<String>, path: &str, lines: &[&str]) -> bool {
         (has_figures || line.starts_with("----")) && !has_timed_lines(line.as_bytes())
     };
     lines.peek().is_some() && has_name(FileName::of(path, false).name)
-        || lines.any(|line| has_name(line) || is_row(line) || has_failure_mark(line))
+        || lines.any(|line| has_name(line) || is_row(line) || has_failure_word(line) || is_failure(line))
 }

@@ -141,6 +141,10 @@ impl Assembly {
             Content::DcsUnreachable(reason) => self.unreachable.push((name, reason)),
             Content::Passages(passages) => {
                 for Passage { first_line, form, content } in passages {
+                    if matches!(content, Content::Remainder(_)) {
+                        self.sort_in(name.clone(), content);
+                        continue;
+                    }
                     let name = self.snapshot.sources.name_part(&name, first_line);
                     debug!("{name} is read as {form}");
                     self.snapshot.read.push(ReadFile { name: name.clone(), form: form.into() });
@@ -169,6 +173,7 @@ impl Assembly {
                 });
                 self.skip(name, "it is the output of another program");
             }
+            Content::Remainder(rest) => self.remainders.push((name, rest)),
             Content::Unused(what) => self.skip(name, format!("it is {what}")),
             Content::Unread(reason) => {
                 self.unread += 1;

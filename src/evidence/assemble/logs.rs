@@ -80,6 +80,7 @@ impl Assembly {
                     self.read_as_logs.insert(file.name.clone());
                 }
                 if log.is_only_log() && log.has_messages() {
+                    self.remainders.push((file.name.clone(), LoggedText { text: log.appended_text() }));
                     self.snapshot.read.push(ReadFile { name: file.name, form: LOG_FORM.into() });
                 } else {
                     // Outside a project, a ticket can have any name, even README.md.

@@ -246,6 +246,8 @@ struct Assembly {
     probes: Vec<(String, Probe)>,
     /// The files, and the parts of files, that no reader understands.
     unknown_output: Vec<RawFile>,
+    /// What is left of the files that were understood in part.
+    remainders: Vec<(String, LoggedText)>,
     /// The files in which the reader of whole logs has found messages.
     read_as_logs: HashSet<String>,
     /// The files that the user named one by one.

@@ -56,6 +56,7 @@ pub struct FileLog {
     /// Whether there is text that is no output of a logging program.
     has_prose: bool,
     has_messages: bool,
+    last_logged_line: usize,
 }
 
 /// What one writer wrote without a break: a part of a file under one prefix.
@@ -145,6 +146,12 @@ impl FileLog {
         self.has_messages
     }
 
+    /// The unknown lines after the last logged one.
+    pub(crate) fn appended_text(&self) -> String {
+        let appended = self.other_lines.iter().filter(|(number, _)| self.last_logged_line < *number);
+        appended.flat_map(|(_, line)| [line, "\n"]).collect()
+    }
+
     /// Whether a command of Kubernetes printed a part of it.
     pub(super) fn is_from_kubectl(&self) -> bool {
         self.streams
@@ -209,6 +216,7 @@ impl Reader {
         }
         self.log.has_messages |= line.level.is_some() || recognised.program.is_some();
         self.follows_blank = false;
+        self.log.last_logged_line = line.number;
         self.log.logged_lines += usize::from(line.is_logged());
         let mut stream = self.stream(&line.host);
         let reading = self.log.clocks.read(&line, stream);

@@ -57,6 +57,7 @@ impl Run {
     pub(super) fn is_refusal(&self) -> bool {
         self.kind.class == EventClass::Routine && self.line.level == Some(LogLevel::Fatal)
             || self.is("postgres.read_only")
+            || self.is("postgres.lock_not_available")
     }
 
     pub(super) fn field(&self, name: &str) -> Option<&str> {

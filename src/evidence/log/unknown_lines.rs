@@ -34,7 +34,7 @@ pub(crate) fn has_failure_mark(text: &str) -> bool {
 }
 
 /// Whether a line that a program logged shows a failure. A person uses these words in any sentence.
-pub(super) fn has_failure_word(text: &str) -> bool {
+pub(crate) fn has_failure_word(text: &str) -> bool {
     static WORDS: LazyLock<Regex> = LazyLock::new(|| {
         compiled(
             r"(?i-u)\b(\w*error|failed|failure|unsuccessful|cannot|could not|unable to|timed out|refused|denied|expired|broken)\b",

@@ -60,7 +60,9 @@ impl Exclusions {
 
     /// Whether an entry is passed over without a word.
     pub fn pass_over(&self, name: &str) -> bool {
-        self.repository.is_none() && name.starts_with('.') && name != ENVIRONMENT
+        // macOS adds a file `._NAME` for each file that it copies.
+        let is_saved_output = !name.starts_with("._") && [".log", ".out", ".txt"].iter().any(|end| name.ends_with(end));
+        self.repository.is_none() && name.starts_with('.') && name != ENVIRONMENT && !is_saved_output
     }
 
     /// What an entry is that is left out; `None`: it is read.

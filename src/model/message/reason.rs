@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use regex::RegexSet;
 
 /// Each reason by its name in cause pages. The first that matches counts.
-const REASONS: [(&str, &str); 14] = [
+const REASONS: [(&str, &str); 15] = [
     ("no_space", "No space left on device|Disk quota exceeded"),
     ("file_too_large", "File too large|File size limit exceeded"),
     ("read_only", "Read-only file system"),
@@ -19,6 +19,7 @@ const REASONS: [(&str, &str); 14] = [
     ("crashed", r"(code|status)[ =:]+(-(4|6|7|11)|13[2459])\b|by signal (4|6|7|11)\b"),
     ("no_program", r"(code|status)[ =:]+12[67]\b|: (command )?not found$"),
     ("no_file", "No such file or directory"),
+    ("unknown_host", "Name or service not known|Temporary failure in name resolution|no such host"),
     ("tls", "certificate verify failed|certificate (has )?expired|(tlsv1[0-9]*|sslv3) alert|x509: "),
     ("option", "(unrecognized|invalid|unknown|illegal) (option|flag|arguments)"),
 ];

@@ -70,6 +70,8 @@ pub enum Content {
     Log(LoggedText),
     /// Output that no reader understands.
     Unknown(LoggedText),
+    /// What stands around the understood parts of a text. It is usually a person's words.
+    Remainder(LoggedText),
     /// Something known that holds no fact that is used; this is what it is.
     Unused(&'static str),
     /// Something that was not read, for this reason.

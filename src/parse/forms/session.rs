@@ -443,7 +443,11 @@ mod tests {
             Some((_, Content::Passages(parts))) => {
                 let what =
                     |part: &Passage| if matches!(part.content, Content::Unused(_)) { "unused" } else { part.form };
-                parts.iter().map(|part| format!("{}: {}", part.first_line, what(part))).collect()
+                parts
+                    .iter()
+                    .filter(|part| !matches!(part.content, Content::Remainder(_)))
+                    .map(|part| format!("{}: {}", part.first_line, what(part)))
+                    .collect()
             }
             _ => Vec::new(),
         }

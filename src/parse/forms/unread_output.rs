@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::input::bounds::MAX_PARTS;
 use crate::input::has_timed_lines;
-use crate::parse::forms::content::{Content, Passage};
+use crate::parse::forms::content::{Content, LoggedText, Passage};
 use crate::parse::forms::psql_table;
 use crate::parse::wrapping::typed_command;
 use crate::parse::{columns, grave};
@@ -14,7 +14,7 @@ const FORM: &str = "the output of a command";
 /// The output of each command, and each table, that has none of the lines at which an understood part begins.
 pub(super) fn find(text: &str, understood: &BTreeSet<usize>, is_log: impl Fn(&str) -> bool) -> Vec<Passage> {
     let lines: Vec<&str> = text.lines().collect();
-    let (mut found, mut index) = (Vec::new(), 0);
+    let (mut found, mut index) = (Vec::from_iter(remainder(&lines, understood)), 0);
     while index < lines.len() && found.len() < MAX_PARTS {
         let (start, command) = (index, typed_command(lines[index].trim_start()));
         index += 1;
@@ -53,6 +53,41 @@ pub(super) fn find(text: &str, understood: &BTreeSet<usize>, is_log: impl Fn(&st
         }
     }
     found
+}
+
+/// The lines that are neither understood, nor logged, nor the output of a shown command. Fences stay.
+fn remainder(lines: &[&str], understood: &BTreeSet<usize>) -> Option<Passage> {
+    let is_prompt = |line: &str| typed_command(line.trim_start()).is_some() || line.contains("=# ");
+    let is_break = |line: &str| line.trim().is_empty() || line.starts_with("```");
+    let is_border = |line: &str| line.trim_start().starts_with(['+', '|']);
+    let is_timed = |line: &&str| has_timed_lines(line.as_bytes());
+    let paragraphs = lines.chunk_by(|one, next| {
+        !is_break(one)
+            && !is_break(next)
+            && !is_prompt(next)
+            && (!is_border(one) || is_border(next) || next.starts_with("Error: unhealthy"))
+    });
+    // What stands between the lines of a log file is left to the reader of logs.
+    let log_end = if understood.is_empty() { lines.iter().rposition(is_timed).unwrap_or(0) } else { 0 };
+    let (mut rest, mut end) = (Vec::new(), 0);
+    for paragraph in paragraphs {
+        let start = end;
+        end += paragraph.len();
+        let is_read = understood.range(start + 1..=end).next().is_some() || is_prompt(paragraph[0]) || end <= log_end;
+        let own = &paragraph[paragraph.iter().rposition(is_timed).map_or(0, |last| last + 1)..];
+        let continues_message =
+            own.len() < paragraph.len() && own.first().is_some_and(|line| line.starts_with([' ', '\t']));
+        if is_break(paragraph[0])
+            || !is_read && !continues_message && !own.iter().any(|line| line.contains("Traceback (most"))
+        {
+            rest.extend(own.iter().filter(|line| !line.trim().is_empty()).copied());
+        }
+    }
+    (!rest.is_empty()).then(|| Passage {
+        first_line: 1,
+        form: FORM,
+        content: Content::Remainder(LoggedText { text: rest.join("\n") }),
+    })
 }
 
 /// Whether these lines are a `SHOW` command with a result that neither refuses writes nor gives up durability.

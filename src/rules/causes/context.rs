@@ -23,6 +23,8 @@ use crate::rules::causes::observations::{self, Observations, Period};
 use crate::rules::causes::page::{CausePage, OnMember};
 use crate::rules::causes::platform;
 
+const DEFAULT_NEAR_SECONDS: i64 = 120;
+
 /// Evaluates the expressions of pages, and remembers those that fail.
 pub(super) struct Context {
     known: Arc<Known>,
@@ -39,6 +41,8 @@ pub(super) struct Subject {
     pub count: usize,
     pub is_ended: bool,
     pub seconds: i64,
+    /// Advice is followed now, so its `leader` is the present one.
+    pub is_for_advice: bool,
 }
 
 /// What is the same for all pages.
@@ -261,6 +265,7 @@ impl Object for Names {
             "member" => member.into(),
             "who" => member.unwrap_or("the member").into(),
             "scope" => known.scope.as_str().into(),
+            "leader" if subject.is_for_advice && known.last_leader.is_some() => known.last_leader.clone().into(),
             "leader" => known.leader_at(subject.period.first).into(),
             "patroni" => known.releases.get(&subject.member).or(known.releases.get(&None)).cloned().into(),
             "row" => member.and_then(|member| known.rows.get(member).cloned()).into(),
@@ -322,10 +327,16 @@ impl Names {
                     || (direction == Direction::Before) == (other.place < own.event.place)
             }
         };
-        let longest = seconds.unwrap_or(120).saturating_mul(SECOND);
+        let longest = seconds.unwrap_or(DEFAULT_NEAR_SECONDS).saturating_mul(SECOND);
         let found = ids.iter().filter_map(Value::as_str).flat_map(|id| observations.around(id, subject.period.first));
         let found = found.filter(|(index, other)| {
+            // What lies on the other side of a healthy stretch is not near, unless a page searches that far on purpose.
+            let is_apart = (direction == Direction::Both && longest <= DEFAULT_NEAR_SECONDS * SECOND
+                || observations.all[*index].ids[0].starts_with("episode."))
+                && (observations.is_calm_between(Period::of(other), subject.period)
+                    || observations.is_calm_between(subject.period, Period::of(other)));
             *index != subject.observation
+                && !is_apart
                 && on.admits(subject.member.as_deref(), other.writer())
                 && is_in_direction(*index, other)
         });

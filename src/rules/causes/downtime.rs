@@ -43,16 +43,31 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
         let text = format!("The logs show no member accepting writes after {}.", clock.moved_to(outage.onset()));
         return Some((text, Some(WritesDown { min_seconds: 0, max_seconds: None })));
     };
-    if let Some(stopped) =
-        outage.split_brain_until.filter(|stopped| outage.is_end_inferred || resumed + SECOND < *stopped)
-    {
-        let (old, new, both) = (&outage.former, &outage.successor, duration((stopped - resumed) / 1000));
-        let text = format!(
-            "Split-brain: {old} and {new} were both primaries for {both}. Any commits that {old} accepted in that time are lost."
-        );
-        return (!outage.is_end_inferred && !old.is_empty() && !new.is_empty()).then_some((text, None));
+    if let Some(both) = outage.split_brain_micros() {
+        let (old, new, both) = (&outage.former, &outage.successor, duration(both / 1000));
+        let lost = format!("Any commits that {old} accepted in that time are lost.");
+        let text = if outage.kept_running {
+            format!("Split-brain: {old} and {new} were both primaries for {both}. {lost}")
+        } else {
+            let frozen = outage.last_led.map(|led| {
+                format!(
+                    " If its whole host was frozen, writes stopped for up to {} instead.",
+                    duration((resumed - led) / 1000)
+                )
+            });
+            format!(
+                "Split-brain is possible, because {old} stepped down only {both} after {new} was promoted. {lost}{}",
+                frozen.unwrap_or_default()
+            )
+        };
+        return (!old.is_empty() && !new.is_empty()).then_some((text, None));
     }
-    let longest = resumed - outage.stopped.filter(|_| !outage.is_end_inferred).or(outage.last_led).or(outage.stopped)?;
+    // A leader that finds another one in its place stops no writes by stepping down.
+    if outage.is_end_inferred && outage.split_brain_until.is_some() {
+        return None;
+    }
+    let longest = outage.standby_returned.unwrap_or(resumed)
+        - outage.stopped.filter(|_| !outage.is_end_inferred).or(outage.last_led).or(outage.stopped)?;
     let shortest =
         outage.stopped.or(outage.found_down).filter(|_| !outage.is_end_inferred).map_or(0, |it| resumed - it);
     let text =

@@ -9,8 +9,9 @@ use crate::diagnosis::history::outages::Outage;
 use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::{Action, Check, Diagnosis, Incident, Open, Outcome, Possible, released_causes};
 use crate::evidence::log::material::{Entry, in_order_of_time};
-use crate::parse::log::LogLevel;
-use crate::rules::causes::context::Context;
+use crate::parse::log::stamp::SECOND;
+use crate::parse::log::{LogLevel, Program};
+use crate::rules::causes::context::{Context, Subject};
 use crate::rules::causes::linking::Graph;
 use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::occurrences::Occurrence;
@@ -42,12 +43,8 @@ pub(super) fn make(
     let maker = Maker { graph, pages, observations, context, entries };
     let episodes = std::mem::take(&mut diagnosis.incidents);
     let (of_episodes, groups) = groups(graph, episodes.len());
-    let is_interval = |node: &usize| observations.all[graph.occurrences[*node].subject.observation].interval.is_some();
-    let (intervals, groups): (Vec<_>, Vec<_>) = groups
-        .iter()
-        .partition(|nodes| nodes.iter().filter(|node| graph.occurrences[**node].is_failure()).all(is_interval));
     let (last_resorts, mut groups): (Vec<_>, Vec<_>) =
-        groups.into_iter().partition(|nodes| nodes.iter().all(|node| graph.occurrences[*node].page.front.last_resort));
+        groups.iter().partition(|nodes| nodes.iter().all(|node| graph.occurrences[*node].page.front.last_resort));
     let mut found: Vec<(Incident, Explanation)> =
         episodes.into_iter().zip(&of_episodes).map(|(episode, nodes)| maker.of_episode(episode, nodes)).collect();
     found.extend(maker.joined(&groups).iter().filter_map(|nodes| maker.of_group(nodes)));
@@ -64,10 +61,9 @@ pub(super) fn make(
     });
     found.extend(maker.joined(&logged).iter().filter_map(|nodes| maker.of_group(nodes)));
     groups.extend(logged);
-    let told = of_episodes.iter().chain(groups.iter().copied()).flatten().copied().collect();
-    groups.extend(maker.add_intervals(intervals, &told, &mut found));
+    let mut in_incidents = of_episodes.iter().chain(groups).flatten().copied().collect();
+    maker.add_intervals(&mut in_incidents, &mut found);
     add_downtimes(&mut found, of_episodes.len(), observations);
-    let in_incidents = of_episodes.iter().chain(groups).flatten().copied().collect();
     leads::add(&mut found, &mut diagnosis.material, observations);
     keep_other_errors(&mut diagnosis.material, graph, observations, in_incidents, &found);
     if found.iter().all(is_accepted) && diagnosis.material.unexplained.is_empty() && !ticket.shows_failure {
@@ -86,7 +82,10 @@ fn add_downtimes(found: &mut [(Incident, Explanation)], episodes: usize, observa
     for (index, (incident, explanation)) in found.iter_mut().enumerate() {
         let outage = downtime::outage_of(incident, observations);
         if index < episodes {
-            taken.extend(outage.map(|it| it.noticed));
+            // A race without a winner and the failover that ends it share their outage.
+            if outage.is_some_and(|it| !taken.insert(it.noticed)) && explanation.writes_down.take().is_some() {
+                explanation.impact.remove(0);
+            }
             continue;
         }
         let is_own = |it: &Outage| {
@@ -112,7 +111,9 @@ fn groups(graph: &Graph<'_>, episodes: usize) -> (Vec<BTreeSet<usize>>, Vec<BTre
         (0..episodes).map(|episode| graph.ancestors([first_episode + episode])).collect();
     let mut owners: HashMap<usize, usize> =
         groups.iter().enumerate().flat_map(|(group, nodes)| nodes.iter().map(move |node| (*node, group))).collect();
-    for failure in (0..first_episode).filter(|index| graph.occurrences[*index].is_failure()) {
+    for failure in (0..first_episode)
+        .filter(|index| graph.occurrences[*index].is_failure() && !graph.occurrences[*index].is_interval)
+    {
         if owners.contains_key(&failure) {
             continue;
         }
@@ -159,6 +160,7 @@ impl<'p> Maker<'_, 'p> {
                 .filter(|it| has_stepped_down && (it.resumed.is_some() || incident.outcome == Outcome::Failed));
             if let Some((outage, clock)) = outage.zip(incident.time) {
                 explanation.add_downtime(downtime::impact(&outage, clock));
+                explanation.has_split_brain = outage.split_brain_micros().is_some() && outage.kept_running;
                 let is_failover = incident.action == Action::Failover && incident.winner.is_some();
                 explanation.lost_wal_bytes =
                     downtime::lost_wal(&outage, clock, self.observations).filter(|_| is_failover);
@@ -202,39 +204,28 @@ impl<'p> Maker<'_, 'p> {
         (incident, explanation)
     }
 
-    /// Makes an incident of each interval of the history that no other incident tells of, and returns the groups of those.
-    fn add_intervals<'g>(
-        &self,
-        groups: Vec<&'g BTreeSet<usize>>,
-        told: &BTreeSet<usize>,
-        found: &mut Vec<(Incident, Explanation)>,
-    ) -> Vec<&'g BTreeSet<usize>> {
+    /// Makes an incident of each interval of the history that no other incident tells of.
+    fn add_intervals(&self, in_incidents: &mut BTreeSet<usize>, found: &mut Vec<(Incident, Explanation)>) {
         let (occurrences, all) = (&self.graph.occurrences, &self.observations.all);
         // One refused session is harmless, but a new series of them is not.
         let harmless = occurrences.iter().filter(|it| it.is_harmless).flat_map(|it| &it.observations);
         let harmless = harmless.filter(|index| all[**index].event.level != Some(LogLevel::Fatal));
         let told: BTreeSet<&usize> =
-            told.iter().flat_map(|node| &occurrences[*node].observations).chain(harmless).collect();
-        let (mut reported, mut added) = (Reported::of(found.iter()), Vec::new());
+            in_incidents.iter().flat_map(|node| &occurrences[*node].observations).chain(harmless).collect();
+        let mut reported = Reported::of(found.iter());
         for id in intervals::IDS {
-            for &nodes in &groups {
-                let is_new = |it: &Occurrence<'_>| {
-                    let observation = &all[it.subject.observation];
-                    let mut events = observation.interval.iter().flat_map(|(_, events)| events);
-                    observation.ids == [id]
-                        && !reported.covers(it, id)
-                        && !(id == intervals::NEW_ERROR && events.any(|it| told.contains(it)))
-                };
-                if nodes.iter().any(|node| is_new(&occurrences[*node]))
-                    && let Some(incident) = self.of_group(nodes)
-                {
-                    reported.add(&incident);
-                    found.push(incident);
-                    added.push(nodes);
+            for (node, interval) in
+                occurrences.iter().enumerate().filter(|(_, it)| all[it.subject.observation].ids == [id])
+            {
+                let mut events = all[interval.subject.observation].interval.iter().flat_map(|(_, events)| events);
+                if reported.covers(interval, id) || id == intervals::NEW_ERROR && events.any(|it| told.contains(it)) {
+                    continue;
                 }
+                let nodes: BTreeSet<usize> = self.graph.causes[node].keys().copied().chain([node]).collect();
+                found.extend(self.of_group(&nodes).inspect(|incident| reported.add(incident)));
+                in_incidents.extend(nodes);
             }
         }
-        added
     }
 
     /// Whether nobody can write after a switchover, or nobody follows the new leader.
@@ -329,6 +320,7 @@ impl<'p> Maker<'_, 'p> {
                 .filter(|(it, strength)| !is_cause(it) && *strength == LinkStrength::Root)
                 .for_each(|link| link.1 = LinkStrength::Likely);
         }
+        self.demote_bystanders(&mut chain);
         // A line that names its member says more than the same failure as the other side logs it.
         chain.sort_by_key(|(it, strength)| {
             (
@@ -360,6 +352,26 @@ impl<'p> Maker<'_, 'p> {
         kept
     }
 
+    /// A leader steps down because of what it suffered itself before. The troubles of other members, and later ones, are no roots beside that.
+    fn demote_bystanders(&self, chain: &mut [(&Occurrence<'p>, LinkStrength)]) {
+        let Some(&(demotion, _)) = chain.iter().find(|(it, _)| it.page.front.incident == Some(Action::Demotion)) else {
+            return;
+        };
+        let is_bystander = |it: &Occurrence<'_>| {
+            let is_of_another = !it.members.is_empty() && it.members.is_disjoint(&demotion.members);
+            let is_later =
+                demotion.subject.period.until_start_of(it.subject.period).is_some_and(|pause| 5 * SECOND < pause);
+            it.page.front.incident.is_none_or(|action| action == Action::Outage)
+                && self.observations.all[it.subject.observation].event.program == Some(Program::Patroni)
+                && (is_of_another || is_later)
+        };
+        if chain.iter().any(|(it, strength)| *strength == LinkStrength::Root && !is_bystander(it)) {
+            let bystanders =
+                chain.iter_mut().filter(|(it, strength)| *strength == LinkStrength::Root && is_bystander(it));
+            bystanders.for_each(|link| link.1 = LinkStrength::Likely);
+        }
+    }
+
     /// The message without its member; `None`: it is about no member.
     fn fact(&self, occurrence: &Occurrence<'_>) -> Option<String> {
         const UNKNOWN: &str = "the member";
@@ -377,7 +389,12 @@ impl<'p> Maker<'_, 'p> {
         let is_ongoing = chain.iter().any(|(it, _)| it.is_ongoing());
         let links = chain.iter().take(MAX_LINKS).map(|(occurrence, strength)| self.link(occurrence, *strength));
         let mut explanation = Explanation { chain: links.collect(), is_ongoing, ..Explanation::default() };
-        explanation.is_unconfirmed = !is_ongoing && chain.iter().any(|(it, _)| it.is_failure() && it.is_unconfirmed);
+        // The end of a later effect confirms that of its cause.
+        let last_end = chain.iter().filter_map(|(it, _)| Some(it.ended_at?.micros())).max();
+        let is_open = |it: &Occurrence<'_>| {
+            it.is_failure() && it.is_unconfirmed && last_end < it.subject.period.last.map(|it| it.micros())
+        };
+        explanation.is_unconfirmed = !is_ongoing && chain.iter().any(|(it, _)| is_open(it));
         let has_root_cause = explanation.has_root_cause();
         for (occurrence, strength) in chain.iter().take(MAX_LINKS) {
             let (front, subject) = (&occurrence.page.front, &occurrence.subject);
@@ -387,7 +404,8 @@ impl<'p> Maker<'_, 'p> {
             add_new(&mut explanation.impact, impact);
             // A later link that goes on needs its own fix, unless it is only a symptom.
             let needs_fix = (*strength == LinkStrength::Root || !front.symptom && occurrence.is_ongoing())
-                && (!subject.is_ended || is_ongoing && !occurrence.is_failure());
+                && (!subject.is_ended && (is_ongoing || !occurrence.is_unconfirmed || explanation.is_unconfirmed)
+                    || is_ongoing && !occurrence.is_failure());
             add_new(&mut explanation.fixes, self.advice(occurrence, if needs_fix { &front.fix } else { &[] }));
             add_new(&mut explanation.prevention, self.advice(occurrence, &front.prevent));
         }
@@ -437,6 +455,7 @@ impl<'p> Maker<'_, 'p> {
     }
 
     fn advice(&self, Occurrence { page, subject, .. }: &Occurrence<'_>, templates: &[AdviceTemplate]) -> Vec<Advice> {
+        let subject = &Subject { is_for_advice: true, ..subject.clone() };
         let applies =
             |it: &&AdviceTemplate| it.when.as_ref().is_none_or(|when| self.context.holds(page, when, subject));
         let text = |template: &String| Some(self.context.text(page, template, subject)).filter(|text| !text.is_empty());

@@ -8,8 +8,8 @@ use crate::diagnosis::history::background::usual_kinds;
 use crate::evidence::log::material::Material;
 use crate::evidence::log::timeline::LogEvent;
 use crate::model::message::catalogue::EventClass;
-use crate::parse::log::LogLevel;
 use crate::parse::log::stamp::SECOND;
+use crate::parse::log::{LogLevel, Program};
 use crate::rules::causes::downtime;
 use crate::rules::causes::observations::{Observations, Period};
 
@@ -100,6 +100,7 @@ fn new_at(onset: i64, incident: &Incident, events: &[LogEvent], background: &Has
     let is_lead = |index: &usize| {
         let event = &events[*index];
         let is_ordinary = event.id.is_some()
+            && event.class != EventClass::Client
             && !event.is_error()
             && (event.class == EventClass::Routine || event.level < Some(LogLevel::Warning));
         let is_of_client =
@@ -124,13 +125,23 @@ fn new_at(onset: i64, incident: &Incident, events: &[LogEvent], background: &Has
     leads
 }
 
+/// Whether Patroni on the same member did anything in the second before an event.
+fn follows_patroni(earlier: &[LogEvent], event: &LogEvent) -> bool {
+    let since = event.span().map(|(time, _)| time - SECOND);
+    let mut recent = earlier.iter().rev().take_while(|it| since <= it.span().map(|(time, _)| time));
+    recent.any(|it| {
+        it.writer() == event.writer() && it.program == Some(Program::Patroni) && it.class != EventClass::State
+    })
+}
+
 /// A change that waits for a restart counts until the member has started with it. A reload counts if no setting is named.
 fn last_change(onset: i64, incident: &Incident, events: &[LogEvent]) -> Option<usize> {
     let (mut reload, mut has_started) = (None, false);
     for index in (0..position(events, onset + SECOND)).rev().take(MAX_EVENTS) {
         let event = &events[index];
         let Some((time, _)) = event.span().filter(|_| concerns(incident, event)) else { continue };
-        let is_managed = event.field("parameter").is_some_and(|name| MANAGED_SETTINGS.contains(&name));
+        let is_managed = event.field("parameter").is_some_and(|name| MANAGED_SETTINGS.contains(&name))
+            && follows_patroni(&events[..index], event);
         let is_last = reload.is_none_or(|(_, reloaded)| reloaded - time < ONSET_MICROS);
         match event.id.unwrap_or_default() {
             "postgres.ready" | "postgres.ready_read_only" => has_started |= ONSET_MICROS < onset - time,

@@ -149,7 +149,15 @@ impl Linker<'_, '_> {
             let other = &self.nodes[*index];
             let is_in_time = own.period.until_start_of(other.period).is_none_or(|pause| pause <= within)
                 && other.period.until_start_of(own.period).is_none_or(|late| late <= disorder);
-            is_in_time && are_on(effect.on, own, other) && !(is_harmless && effect.effect == SWITCHOVER_INCOMPLETE)
+            // The leader's own log shows whether it suffered what another member did.
+            let is_hearsay = effect.is_indirect
+                && effect.effect == LEADER_LOST
+                && self.observations.all[self.occurrences[cause].subject.observation].event.program
+                    == Some(Program::Patroni)
+                && other.members.iter().any(|leader| self.observations.last_logged(Some(leader)).is_some());
+            is_in_time
+                && are_on(if is_hearsay { OnMember::Same } else { effect.on }, own, other)
+                && !(is_harmless && effect.effect == SWITCHOVER_INCOMPLETE)
         };
         let candidates =
             self.around(self.by_name.get(effect.effect.as_str()).map(Vec::as_slice).unwrap_or_default(), own.period);
@@ -250,7 +258,7 @@ impl Linker<'_, '_> {
         let failures: Vec<usize> = (0..self.occurrences.len())
             .filter(|index| {
                 let occurrence = &self.occurrences[*index];
-                occurrence.is_ongoing() && self.observations.all[occurrence.subject.observation].interval.is_none()
+                occurrence.is_ongoing() && !occurrence.is_interval
             })
             .collect();
         for (episode, node) in episodes

@@ -25,8 +25,8 @@ const OTHER_SIDE_MICROS: i64 = 120 * SECOND;
 /// A standby that cannot stream tries again at least twice in this time.
 const RETRY_MICROS: i64 = 15 * SECOND;
 
-/// The archiver waits this long before it tries again.
-const SLOWEST_RETRY_MICROS: i64 = 60 * SECOND;
+/// The archiver tries again after a minute.
+const SLOWEST_RETRY_MICROS: i64 = 62 * SECOND;
 
 /// A page that matches.
 #[derive(Debug)]
@@ -39,6 +39,8 @@ pub(super) struct Occurrence<'p> {
     pub members: BTreeSet<String>,
     pub ended_at: Option<Stamp>,
     pub is_harmless: bool,
+    /// Whether it is an interval of the history.
+    pub is_interval: bool,
     /// Whether the logs go on, but can show neither that it lasts nor that it has ended.
     pub is_unconfirmed: bool,
 }
@@ -82,6 +84,7 @@ fn of_page<'p>(
             count: event.count,
             is_ended: false,
             seconds: 0,
+            is_for_advice: false,
         };
         if front.when.as_ref().is_some_and(|when| !context.holds(page, when, &subject)) {
             continue;
@@ -130,6 +133,7 @@ fn of_page<'p>(
                     members,
                     ended_at: None,
                     is_harmless: false,
+                    is_interval: observations.all[index].interval.is_some(),
                     is_unconfirmed: false,
                 });
             }
@@ -140,7 +144,7 @@ fn of_page<'p>(
 }
 
 fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations) -> bool {
-    if observations.all[next.observation].interval.is_some() {
+    if earlier.is_interval {
         return false;
     }
     let Some(pause) = earlier.subject.period.until_start_of(next.period) else { return true };
@@ -242,13 +246,16 @@ impl Occurrence<'_> {
     /// Whether a failure that repeats while it lasts has missed its turn, in a cluster that has been healthy since.
     fn has_fallen_silent(&self, observations: &Observations) -> bool {
         const STEADY_COUNT: usize = 8;
-        let Some((first, last)) = self.subject.period.micros().filter(|_| self.page.front.quiet.is_some()) else {
+        let Some((first, last)) = self.subject.period.micros().filter(|_| !self.page.front.advisory) else {
             return false;
         };
         let interval = (last - first) / (self.subject.count as i64 - 1).max(1);
         let is_steady = STEADY_COUNT <= self.subject.count && RETRY_MICROS <= last - first;
         let pause = (3 * interval).max(if is_steady { RETRY_MICROS } else { SLOWEST_RETRY_MICROS });
-        observations.history.loops.is_calm_between(last + pause, i64::MAX)
+        // A state such as paused replay is logged once, and lasts until the event that ends it.
+        let repeats =
+            is_steady || self.page.front.quiet.is_some() || self.page.front.ends.is_empty() && self.subject.count > 1;
+        repeats && last + pause < observations.history.end && observations.history.loops.is_calm_between(last, i64::MAX)
     }
 
     /// Its last line, if the history shows that the member has worked since.

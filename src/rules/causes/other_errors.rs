@@ -93,8 +93,8 @@ fn set_aside_other_programs(material: &mut Material, observations: &Observations
         if let Some((first, last)) = event.span().filter(|_| event.program.is_some_and(Program::is_dcs)) {
             let period = Period { first: event.time.map(|time| time.shifted(-AFTERMATH_MICROS)), last: event.time };
             let mut returns = observations.around("etcd.peer_active", event.time).filter_map(|(_, it)| it.span());
-            return event.has("etcd.peer_unreachable")
-                && returns.any(|(back, _)| back <= first && last - back <= AFTERMATH_MICROS)
+            return (event.has("etcd.peer_unreachable") || event.has("etcd.peer_stream_lost"))
+                && returns.any(|(back, _)| back <= first + SECOND && last - back <= AFTERMATH_MICROS)
                 || history.loops.is_calm_between(last, i64::MAX) && failures.has_any_near(period, observations);
         }
         let Some((_, last)) = event.span().filter(|(_, last)| history.loops.is_calm_between(*last, i64::MAX)) else {
