@@ -36,6 +36,8 @@ pub struct Explanation {
     pub(crate) refusal: Option<Box<Refusal>>,
     /// The leader in a list of members, where the logs end without one. The list can be older or newer than they are.
     pub(crate) listed_leader: Option<String>,
+    /// Whether it is a leader race without a winner, after which the logs show a leader.
+    pub(crate) has_leader_again: bool,
     /// Whether two members were primaries at the same time.
     pub(crate) has_split_brain: bool,
     /// At most this much WAL of the former primary never reached its successor.

@@ -293,6 +293,10 @@ pub fn remedies(
     scope: Option<&str>,
     group: Option<u32>,
 ) -> Vec<Advice> {
+    // Nobody should be promoted once the cluster has a leader again.
+    if explanation.has_leader_again {
+        return Vec::new();
+    }
     let scope = scope.unwrap_or(UNNAMED);
     let predicted = incident.prediction.as_ref().map_or(&[][..], |prediction| &prediction.ways);
     let (repairs, ways) = match explanation.refusal.as_deref() {

@@ -22,6 +22,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--patroni", default="4.1.5", metavar="VERSION", help="default: %(default)s")
     parser.add_argument("--postgresql", type=int, default=15, metavar="MAJOR", help="default: %(default)s")
     parser.add_argument("--mode", choices=["off", "on", "quorum"], required=True, help="synchronous_mode")
+    parser.add_argument("--rare", action="store_true", help="play the faults of rare_events.py instead of the usual ones")
     parser.add_argument("--minutes", type=float, default=12, help="default: %(default)s")
     parser.add_argument("--scratch", help=argparse.SUPPRESS)
     parser.add_argument("out", type=Path, help="a new folder for the recording")

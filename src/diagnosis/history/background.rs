@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use crate::diagnosis::history::History;
-use crate::evidence::log::timeline::LogEvent;
+use crate::evidence::log::timeline::{LogEvent, is_flood};
 use crate::model::message::catalogue::EventClass;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program};
@@ -62,6 +62,19 @@ fn is_trouble(event: &LogEvent) -> bool {
             || matches!(event.id, Some("postgres.read_only" | "postgres.lock_not_available")))
 }
 
+/// Whether a statement failed for a reason that can be the application's own.
+pub(crate) fn is_failed_statement(event: &LogEvent) -> bool {
+    event.class == EventClass::Client
+        && event.program == Some(Program::Postgres)
+        && event.level >= Some(LogLevel::Error)
+        && !is_trouble(event)
+}
+
+/// An application takes its usual errors along to a new primary.
+fn series_key(event: &LogEvent) -> (Option<&str>, u64) {
+    (event.writer().filter(|_| !is_failed_statement(event)), event.kind)
+}
+
 pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSeries> {
     let (mut all, mut latest, mut starts) = (Vec::<(i64, ErrorSeries)>::new(), HashMap::new(), HashMap::new());
     for (index, event) in events.iter().enumerate() {
@@ -69,10 +82,10 @@ pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
         // Its log begins with the first line of its program or of its file.
         let mut start_of = |program, file| *starts.entry((event.writer(), program, file)).or_insert(first);
         let start = start_of(event.program, None).min(start_of(None, Some(event.place.file)));
-        if !is_trouble(event) {
+        if !is_trouble(event) && !is_failed_statement(event) {
             continue;
         }
-        let key = (event.writer(), event.kind);
+        let key = series_key(event);
         match latest.get(&key).map(|at: &usize| &mut all[*at].1) {
             Some(series) if first - series.last <= series.longest_pause() => {
                 series.events.push(index);
@@ -91,8 +104,9 @@ pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
     let mut returns = HashMap::new();
     all.retain(|(absent_since, it)| {
         let event = &events[it.events[0]];
-        let count = returns.entry((event.writer(), event.kind)).and_modify(|count| *count += 1).or_insert(0);
+        let count = returns.entry(series_key(event)).and_modify(|count| *count += 1).or_insert(0);
         (event.class != EventClass::Client || *count < MAX_RETURNS)
+            && (!is_failed_statement(event) || is_flood(it.count, it.last - it.first))
             && MIN_REPETITIONS <= it.count
             && MIN_SERIES_MICROS <= it.last - it.first
             && 3 * it.longest_pause() <= it.first - absent_since

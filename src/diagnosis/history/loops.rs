@@ -65,12 +65,17 @@ impl HealthyLoops {
         self.first_within(&self.calm, Interval { from, until }).is_some()
     }
 
+    /// The same for one member.
+    pub(crate) fn is_healthy_between(&self, member: &str, from: i64, until: i64) -> bool {
+        self.healthy.get(member).and_then(|own| self.first_within(own, Interval { from, until })).is_some()
+    }
+
     pub(crate) fn is_calm_at(&self, time: i64) -> bool {
         self.calm.get(self.calm.partition_point(|it| it.until < time)).is_some_and(|it| it.from <= time)
     }
 
     /// Whether the input has a member's Patroni log of this time.
-    pub(super) fn has_log(&self, member: &str, time: i64) -> bool {
+    pub(crate) fn has_log(&self, member: &str, time: i64) -> bool {
         self.extents.get(member).is_some_and(|log| log.from - self.loop_micros <= time && time <= log.until)
     }
 

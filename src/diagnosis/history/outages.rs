@@ -3,6 +3,8 @@
 use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::history::loops::HealthyLoops;
+use crate::diagnosis::history::roles::role;
+use crate::diagnosis::history::service::streams;
 use crate::evidence::log::timeline::LogEvent;
 use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
@@ -34,6 +36,8 @@ pub(crate) struct Outage {
     pub split_brain_until: Option<i64>,
     /// Whether its PostgreSQL logged anything while its Patroni stalled. Otherwise the whole host can have been frozen.
     pub kept_running: bool,
+    /// If no line shows that the former primary ever stopped: the last line of its PostgreSQL beside the successor, as its time and its event.
+    pub still_runs: Option<(i64, usize)>,
     /// When a synchronous standby was back after a restart. Commits wait for it.
     pub standby_returned: Option<i64>,
 }
@@ -107,6 +111,7 @@ impl Outages {
                 *member == outage.former && Some(time + SECOND) < outage.split_brain_until
             });
         }
+        note_survivors(&mut tracker.found.all, events, loops);
         tracker.found
     }
 
@@ -118,6 +123,30 @@ impl Outages {
     /// When the cluster is next seen with a leader.
     pub(crate) fn led_after(&self, time: i64) -> Option<i64> {
         self.led.get(self.led.partition_point(|led| *led < time)).copied()
+    }
+}
+
+/// Finds the former primaries whose PostgreSQL has outlived its Patroni.
+fn note_survivors(outages: &mut [Outage], events: &[LogEvent], loops: &HealthyLoops) {
+    let (mut last_line, mut last_role) = (HashMap::new(), HashMap::new());
+    for (index, event) in events.iter().enumerate() {
+        let Some((member, (_, last))) = event.writer().zip(event.span()) else { continue };
+        let has_role = role(event).is_some() || streams(event).is_some() || event.has("postgres.starting");
+        let is_of_server = event.program == Some(Program::Postgres) && event.pid.is_some();
+        for (latest, counts) in [(&mut last_role, has_role), (&mut last_line, is_of_server)] {
+            if counts && latest.get(member) < Some(&(last, index)) {
+                latest.insert(member, (last, index));
+            }
+        }
+    }
+    for outage in outages.iter_mut().filter(|it| it.stopped.or(it.found_down).is_none() && !it.successor.is_empty()) {
+        let (Some(led), Some(resumed), former) = (outage.last_led, outage.resumed, outage.former.as_str()) else {
+            continue;
+        };
+        // A log that goes on long after all others can be in another time zone.
+        let beside = (resumed + SECOND).max(led + 3 * CHANGE_MICROS)..loops.end() + LOOKBACK_MICROS;
+        let is_unchanged = last_role.get(former).is_some_and(|(time, _)| *time <= led);
+        outage.still_runs = last_line.get(former).copied().filter(|(time, _)| is_unchanged && beside.contains(time));
     }
 }
 

@@ -76,7 +76,7 @@ fn runs(event: &LogEvent) -> Option<bool> {
 }
 
 /// A primary needs no stream.
-fn streams(event: &LogEvent) -> Option<bool> {
+pub(super) fn streams(event: &LogEvent) -> Option<bool> {
     match event.id? {
         "postgres.streaming_started"
         | "postgres.restored_from_archive"

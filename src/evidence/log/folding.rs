@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use crate::evidence::log::options::Side;
 use crate::evidence::log::run::{Kind, Run, SLOW_STATEMENT};
+use crate::evidence::log::timeline::is_flood;
 use crate::model::message::catalogue::EventClass;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
@@ -85,6 +86,9 @@ fn goes_on(run: &Run, pause_before: i64, occurrence: Occurrence) -> bool {
     };
     let pause = now.micros() - last.micros();
     let longest = match run.kind.class {
+        EventClass::Client if !run.is_refusal() && is_flood(run.count, last.micros() - first.micros()) => {
+            2 * MIN_STALL_MICROS
+        }
         // Refused sessions and writes are ordinary, but the history needs to know when they began and ended.
         EventClass::Routine | EventClass::Client if !run.is_refusal() => i64::MAX,
         EventClass::State if run.count == 1 => MIN_STALL_MICROS.max(2 * pause_before.min(PAUSE_MICROS) + SECOND),

@@ -6,7 +6,7 @@ use smol_str::SmolStr;
 
 use crate::evidence::log::timeline::Place;
 use crate::evidence::log::unknown_lines::{has_failure_mark, has_failure_word};
-use crate::model::message::application::is_raised_by_function;
+use crate::model::message::application::{is_raised_by_function, masked_message};
 use crate::model::message::catalogue::{EntryOrigin, EventClass};
 use crate::model::message::matcher::KnownMessage;
 use crate::model::message::wording::FieldType;
@@ -108,6 +108,8 @@ impl Kind {
             let rest = message.map_or(line.text.as_str(), KnownMessage::rest);
             let others = line.details.first().into_iter().chain(line.exceptions.last());
             others.map(String::as_str).chain([rest]).for_each(|text| hash_words(text, &mut hasher));
+        } else if message.is_none() {
+            masked_message(line, None).hash(&mut hasher);
         }
         Some(Self { id: definition.map(|it| it.id), class, key: hasher.finish() })
     }

@@ -3,6 +3,7 @@
 use crate::model::dcs_key::RawValue;
 use crate::model::message::catalogue::EventClass;
 use crate::model::message::reason::reason_in;
+use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program, Stamp};
 
 /// What the logs of all programs and members show, in order of time.
@@ -217,4 +218,9 @@ impl LogEvent {
             _ => self.level.is_some_and(|level| LogLevel::Error <= level),
         }
     }
+}
+
+/// Whether so many errors in this time are more than the occasional mistakes of an application.
+pub(crate) fn is_flood(count: usize, micros: i64) -> bool {
+    10 <= count && (10 * SECOND..=3 * SECOND * count as i64).contains(&micros)
 }

@@ -144,6 +144,11 @@ fn last_of_each(
         let file = FileName { name: if is_of_alarms { "alarms.yml" } else { "part.yml" }, is_named: false };
         let Ok((form, mut content)) = content_of(file, &text[block.clone()], vocabulary) else { continue };
         understood.insert(lines);
+        // An answer of etcdctl has blank lines, and ends with an error if a server is unhealthy.
+        if matches!(content, Content::Servers(_)) {
+            let has_error_below = text[block.end..].trim_start().starts_with("Error: unhealthy cluster");
+understood.extend(lines..lines + text[block.clone()].trim_end().lines().count() + usize::from(has_error_below));
+        }
         if matches!(&content, Content::View(view) if view.kind == ViewKind::List) {
             let above = text[..block.start].lines().rev().find(|line| !line.trim().is_empty());
             if above.is_some_and(table_damage::is_filtered) {

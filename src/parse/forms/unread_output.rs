@@ -62,10 +62,7 @@ fn remainder(lines: &[&str], understood: &BTreeSet<usize>) -> Option<Passage> {
     let is_border = |line: &str| line.trim_start().starts_with(['+', '|']);
     let is_timed = |line: &&str| has_timed_lines(line.as_bytes());
     let paragraphs = lines.chunk_by(|one, next| {
-        !is_break(one)
-            && !is_break(next)
-            && !is_prompt(next)
-            && (!is_border(one) || is_border(next) || next.starts_with("Error: unhealthy"))
+        !is_break(one) && !is_break(next) && !is_prompt(next) && (!is_border(one) || is_border(next))
     });
     // What stands between the lines of a log file is left to the reader of logs.
     let log_end = if understood.is_empty() { lines.iter().rposition(is_timed).unwrap_or(0) } else { 0 };

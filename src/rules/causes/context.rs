@@ -15,6 +15,7 @@ use crate::evidence::log::timeline::LogEvent;
 use crate::evidence::node::Given;
 use crate::evidence::{Snapshot, UNNAMED};
 use crate::model::dcs_key::RawValue;
+use crate::model::message::catalogue::EventClass;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program, Stamp};
 use crate::parse::python;
@@ -341,7 +342,17 @@ impl Names {
                 && is_in_direction(*index, other)
         });
         let distances = found.map(|(index, other)| {
-            (subject.period.distance(Period::of(other)).unwrap_or(longest), index.abs_diff(subject.observation), index)
+            // Of a routine line that is repeated rarely, only the first and the last time are known.
+            let is_rare = other.class == EventClass::Routine
+                && other.count > 1
+                && other.span().is_some_and(|(first, last)| longest < (last - first) / (other.count as i64 - 1));
+            let has_begun = other.time.map(Stamp::micros) < subject.period.first.map(Stamp::micros);
+            let first = if is_rare && has_begun && direction == Direction::After { other.until } else { other.time };
+            (
+                subject.period.distance(Period { first, ..Period::of(other) }).unwrap_or(longest),
+                index.abs_diff(subject.observation),
+                index,
+            )
         });
         let nearest = distances.filter(|(distance, ..)| *distance <= longest).min();
         nearest

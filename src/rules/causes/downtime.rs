@@ -43,6 +43,9 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
         let text = format!("The logs show no member accepting writes after {}.", clock.moved_to(outage.onset()));
         return Some((text, Some(WritesDown { min_seconds: 0, max_seconds: None })));
     };
+    if outage.still_runs.is_some() {
+        return None;
+    }
     if let Some(both) = outage.split_brain_micros() {
         let (old, new, both) = (&outage.former, &outage.successor, duration(both / 1000));
         let lost = format!("Any commits that {old} accepted in that time are lost.");

@@ -1,20 +1,23 @@
 //! Makes an observation of each interval of the history in which something did not work, so that it is an incident even if no message is known.
 
 use crate::diagnosis::history::History;
-use crate::diagnosis::history::background::new_errors;
+use crate::diagnosis::history::background::{is_failed_statement, new_errors};
 use crate::diagnosis::history::service::Lack;
 use crate::evidence::log::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 
-const NO_PRIMARY: &str = "history.no_primary";
+pub(super) const TWO_PRIMARIES: &str = "history.two_primaries";
+pub(super) const NO_PRIMARY: &str = "history.no_primary";
 pub(super) const COMMITS_BLOCKED: &str = "history.commits_blocked";
 const DOWN: &str = "history.down";
 const SILENT: &str = "history.silent";
 const NOT_STREAMING: &str = "history.not_streaming";
 pub(super) const NEW_ERROR: &str = "history.new_error";
+const STATEMENTS_FAIL: &str = "history.statements_fail";
 
 /// The gravest comes first.
-pub(super) const IDS: [&str; 6] = [NO_PRIMARY, COMMITS_BLOCKED, DOWN, SILENT, NOT_STREAMING, NEW_ERROR];
+pub(super) const IDS: [&str; 8] =
+    [TWO_PRIMARIES, NO_PRIMARY, COMMITS_BLOCKED, DOWN, SILENT, NOT_STREAMING, NEW_ERROR, STATEMENTS_FAIL];
 
 /// A restart of a replica, or its change to a new primary, can take this long.
 const MIN_LASTING_MICROS: i64 = 15 * SECOND;
@@ -32,6 +35,11 @@ pub(super) struct Interval {
     pub has_ended: bool,
     /// The events that show it. The first one is quoted.
     pub events: Vec<usize>,
+}
+
+/// Whether it is a series of errors, and not a state of a member.
+pub(super) fn is_series(id: &str) -> bool {
+    matches!(id, NEW_ERROR | STATEMENTS_FAIL)
 }
 
 pub(super) fn of(history: &History, events: &[LogEvent]) -> Vec<Interval> {
@@ -66,12 +74,23 @@ pub(super) fn of(history: &History, events: &[LogEvent]) -> Vec<Interval> {
         add(SILENT, events[index].writer().unwrap_or_default(), (from, Some(until)), index, 0);
     }
     found.extend(new_errors(events, history).into_iter().map(|series| Interval {
-        id: NEW_ERROR,
+        id: if is_failed_statement(&events[series.events[0]]) { STATEMENTS_FAIL } else { NEW_ERROR },
         member: events[series.events[0]].writer().map(str::to_owned),
         from: series.first,
         until: series.last,
         has_ended: series.has_ended,
         events: series.events,
+    }));
+    found.extend(history.outages.all.iter().filter_map(|outage| {
+        let ((until, event), member) = (outage.still_runs?, Some(outage.former.clone()));
+        Some(Interval {
+            id: TWO_PRIMARIES,
+            member,
+            from: outage.resumed?,
+            until,
+            has_ended: false,
+            events: vec![event],
+        })
     }));
     found.sort_by_key(|interval| interval.from);
     found

@@ -307,7 +307,17 @@ impl Observations {
         gaps.sort_by_key(|(member, first, ..)| (first.micros(), *member));
         for (member, first, last, place, has_resumed) in gaps {
             let seconds = (last.micros() - first.micros()) / SECOND;
-            let fields = [("seconds", Some(seconds.to_string())), ("resumed", Some(yes_or_no(has_resumed)))];
+            let outage = self.history.outages.since(first.micros()).first();
+            let has_survived = outage.is_some_and(|it| {
+                it.former == member
+                    && it.noticed <= last.micros()
+                    && (it.split_brain_until.is_some() || it.still_runs.is_some())
+            });
+            let fields = [
+                ("seconds", Some(seconds.to_string())),
+                ("resumed", Some(yes_or_no(has_resumed))),
+                ("postgres", has_survived.then(|| "running".to_owned())),
+            ];
             let gap =
                 self.add("gap.patroni".into(), Some(member), Period { first: Some(first), last: Some(last) }, fields);
             (gap.event.place, gap.event.text, gap.has_line) =
@@ -354,7 +364,8 @@ impl Observations {
         let has_rows = cluster.is_some_and(|cluster| rows(cluster).next().is_some());
         for Interval { id, member, from, until, has_ended, events: own } in intervals::of(&self.history, events) {
             // A table or a dump shows the present state of a member better than a log that has not mentioned it again.
-            if has_rows && !has_ended && id != intervals::NEW_ERROR {
+            let is_listed = || cluster.into_iter().flat_map(rows).any(|(name, _)| Some(name) == member.as_deref());
+            if has_rows && !has_ended && !intervals::is_series(id) && (id != intervals::TWO_PRIMARIES || is_listed()) {
                 continue;
             }
             let (first, count) = (&events[own[0]], own.iter().map(|index| events[*index].count).sum());

@@ -28,6 +28,9 @@ const RETRY_MICROS: i64 = 15 * SECOND;
 /// The archiver tries again after a minute.
 const SLOWEST_RETRY_MICROS: i64 = 62 * SECOND;
 
+/// So many of the latest runs of an occurrence are looked at.
+const MAX_RUNS: usize = 20;
+
 /// A page that matches.
 #[derive(Debug)]
 pub(super) struct Occurrence<'p> {
@@ -197,19 +200,32 @@ impl Occurrence<'_> {
             Some((has_ended, _)) => has_ended.then_some(period.last),
             None => self.end(observations).or_else(|| {
                 let recovery = self.recovery(observations).or_else(|| self.return_to_service(observations));
-                recovery.or_else(|| quiet.and_then(went_on)).map(Some)
+                let silence = quiet.and_then(went_on);
+                recovery.filter(|_| silence.is_some() || !self.outlasts_restart(observations)).or(silence).map(Some)
             }),
         };
         (self.subject.is_ended, self.ended_at) = (end.is_some(), end.flatten());
         self.is_unconfirmed = end.is_none()
             && interval.is_none()
             && !is_out_of_service
-            && (self.lacks_witness(observations) || self.has_fallen_silent(observations));
+            && (self.lacks_witness(observations)
+                || self.has_fallen_silent(observations)
+                || self.outlasts_restart(observations));
         let length =
             period.first.zip(self.ended_at.or(period.last)).map_or(0, |(first, last)| last.micros() - first.micros());
         self.subject.seconds = (length + SECOND / 2) / SECOND;
         self.is_harmless =
             self.page.front.harmless.as_ref().is_some_and(|harmless| context.holds(self.page, harmless, &self.subject));
+    }
+
+    /// Whether it is a state of the host, such as a full disk, and the member came back before anybody could have repaired it.
+    pub(super) fn outlasts_restart(&self, observations: &Observations) -> bool {
+        let front = &self.page.front;
+        !front.symptom
+            && front.ends.is_empty()
+            && front.quiet.is_some()
+            && self.return_to_service(observations).is_some()
+            && self.interruptions(observations).all(|it| it.until.is_some_and(|until| until - it.from < RETRY_MICROS))
     }
 
     fn is_about_streaming(&self) -> bool {
@@ -251,7 +267,10 @@ impl Occurrence<'_> {
         };
         let interval = (last - first) / (self.subject.count as i64 - 1).max(1);
         let is_steady = STEADY_COUNT <= self.subject.count && RETRY_MICROS <= last - first;
-        let pause = (3 * interval).max(if is_steady { RETRY_MICROS } else { SLOWEST_RETRY_MICROS });
+        let pause = match self.page.front.incident {
+            Some(Action::Loop) if self.page.front.symptom && self.subject.count > 2 => 2 * interval,
+            _ => (3 * interval).max(if is_steady { RETRY_MICROS } else { SLOWEST_RETRY_MICROS }),
+        };
         // A state such as paused replay is logged once, and lasts until the event that ends it.
         let repeats =
             is_steady || self.page.front.quiet.is_some() || self.page.front.ends.is_empty() && self.subject.count > 1;
@@ -288,6 +307,9 @@ impl Occurrence<'_> {
     /// Whether an event shows that it is over, and when.
     fn end(&self, observations: &Observations) -> Option<Option<Stamp>> {
         let last = self.observations.last().map(|index| &observations.all[*index]).filter(|it| it.has_line)?;
+        if self.goes_on_in_healthy_loops(observations) {
+            return None;
+        }
         let mut ends = Vec::new();
         for name in &self.page.front.ends {
             let preset = ENDINGS.iter().find(|(preset, _)| preset == name).map(|(_, ids)| *ids);
@@ -302,6 +324,18 @@ impl Occurrence<'_> {
             }
         }
         ends.into_iter().min_by_key(|time| time.map(Stamp::micros))
+    }
+
+    /// Whether it has been repeated while Patroni reported healthy loops, and up to the last of them. Those loops then prove no end.
+    fn goes_on_in_healthy_loops(&self, observations: &Observations) -> bool {
+        let loops = &observations.history.loops;
+        self.page.front.ends == ["loops"]
+            && self.observations.iter().rev().take(MAX_RUNS).map(|index| &observations.all[*index].event).any(|run| {
+                let (Some(member), Some((first, last))) = (run.writer(), run.span()) else { return false };
+                last - first <= run.count as i64 * loops.loop_micros * 3 / 2
+                    && loops.is_healthy_between(member, first, last)
+                    && !loops.has_log(member, last + loops.loop_micros * 3 / 2)
+            })
     }
 
     fn is_ended_by(&self, event: &LogEvent, last: &LogEvent, needs_next_loop: bool) -> bool {

@@ -3,7 +3,7 @@
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::{Action, Incident, Outcome};
 use crate::parse::log::stamp::SECOND;
-use crate::rules::causes::intervals::{COMMITS_BLOCKED, NEW_ERROR};
+use crate::rules::causes::intervals::{COMMITS_BLOCKED, NO_PRIMARY, is_series};
 use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::occurrences::Occurrence;
 
@@ -18,6 +18,10 @@ pub(super) struct Reported(Vec<Entry>);
 
 struct Entry {
     period: Period,
+    /// When it began, and when each of its links did.
+    onsets: Vec<Period>,
+    /// Whether it is only about the DCS or about Patroni.
+    spares_postgres: bool,
     /// Empty if it concerns the whole cluster.
     members: Vec<String>,
     is_ongoing: bool,
@@ -48,16 +52,20 @@ impl Reported {
 
     /// Whether an incident already tells of an interval of the history. One that has ended cannot tell of what goes on.
     /// An error on one member can be the other side of a failure on another.
-    pub(super) fn covers(&self, interval: &Occurrence<'_>, id: &str) -> bool {
+    pub(super) fn covers(&self, interval: &Occurrence<'_>, id: &str, observations: &Observations) -> bool {
         self.around(interval.subject.period).any(|it| {
             let starts = it.period.first.zip(interval.subject.period.first);
             let begins_with_it =
                 starts.is_some_and(|(one, other)| (one.micros() - other.micros()).abs() <= MARGIN_MICROS);
+            let own = interval.subject.period;
+            let changes_with_it = || it.onsets.iter().any(|it| it.distance(own).is_none_or(|it| it <= MARGIN_MICROS));
             it.disturbs
+                && it.can_lead_to(own, observations)
+                && (id != NO_PRIMARY || !it.spares_postgres || changes_with_it())
                 && !(id == COMMITS_BLOCKED && it.has_other_outage)
                 && (it.is_ongoing || !interval.is_ongoing())
                 && it.period.distance(interval.subject.period).is_none_or(|distance| distance <= MARGIN_MICROS)
-                && (id == NEW_ERROR && begins_with_it
+                && (is_series(id) && begins_with_it
                     || it.members.is_empty()
                     || interval.subject.member.as_ref().is_none_or(|name| it.members.contains(name)))
         })
@@ -73,10 +81,18 @@ impl Reported {
 }
 
 impl Entry {
+    /// A failure with which the cluster has run for several healthy loops does not account for a new one.
+    fn can_lead_to(&self, period: Period, observations: &Observations) -> bool {
+        self.onsets.iter().any(|onset| !observations.is_calm_between(*onset, period))
+    }
+
     fn of((incident, explanation): &(Incident, Explanation)) -> Self {
         let is_of_leader = incident.leader.as_ref().is_some_and(|leader| incident.nodes.contains(leader));
         let is_of_cluster = is_of_leader || !matches!(incident.action, Action::Join | Action::Loop);
+        let onsets = explanation.chain.iter().map(|link| link.time).filter(Option::is_some).chain([incident.time]);
         Self {
+            onsets: onsets.map(|time| Period { first: time, last: time }).collect(),
+            spares_postgres: matches!(incident.action, Action::Outage | Action::Loop),
             period: Period::of_incident(incident),
             members: if is_of_cluster { Vec::new() } else { incident.nodes.clone() },
             has_other_outage: explanation.writes_down.is_some(),

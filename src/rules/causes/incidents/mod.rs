@@ -1,22 +1,22 @@
 //! Makes an incident of each group of linked occurrences, with its chain, its impact and what to do.
 
-use std::cmp::Reverse;
+mod chain;
+mod explanation;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::diagnosis::cause::Cause;
-use crate::diagnosis::chain::{Advice, CandidateCause, ChainLink, Explanation, LinkStrength};
+use crate::diagnosis::chain::{Advice, Explanation, LinkStrength};
 use crate::diagnosis::history::outages::Outage;
 use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::{Action, Check, Diagnosis, Incident, Open, Outcome, Possible, released_causes};
 use crate::evidence::log::material::{Entry, in_order_of_time};
-use crate::parse::log::stamp::SECOND;
-use crate::parse::log::{LogLevel, Program};
-use crate::rules::causes::context::{Context, Subject};
+use crate::parse::log::LogLevel;
+use crate::rules::causes::context::Context;
 use crate::rules::causes::linking::Graph;
 use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::occurrences::Occurrence;
 use crate::rules::causes::other_errors::keep_other_errors;
-use crate::rules::causes::page::{AdviceTemplate, CausePage};
 use crate::rules::causes::pages::CausePages;
 use crate::rules::causes::reported::Reported;
 use crate::rules::causes::{downtime, intervals, leads};
@@ -26,8 +26,6 @@ use crate::words::phrase::size;
 const MAX_LINKS: usize = 12;
 const MAX_CANDIDATES: usize = 4;
 const MAX_COMMANDS: usize = 8;
-
-const DEFAULT_LIKELIHOOD: i64 = 5;
 
 /// Replaces the episodes of a diagnosis by all incidents in order of time, and returns the explanation of each.
 pub(super) fn make(
@@ -160,7 +158,8 @@ impl<'p> Maker<'_, 'p> {
                 .filter(|it| has_stepped_down && (it.resumed.is_some() || incident.outcome == Outcome::Failed));
             if let Some((outage, clock)) = outage.zip(incident.time) {
                 explanation.add_downtime(downtime::impact(&outage, clock));
-                explanation.has_split_brain = outage.split_brain_micros().is_some() && outage.kept_running;
+                explanation.has_split_brain =
+                    outage.split_brain_micros().is_some() && outage.kept_running || outage.still_runs.is_some();
                 let is_failover = incident.action == Action::Failover && incident.winner.is_some();
                 explanation.lost_wal_bytes =
                     downtime::lost_wal(&outage, clock, self.observations).filter(|_| is_failover);
@@ -178,6 +177,7 @@ impl<'p> Maker<'_, 'p> {
         if !incident.is_requested() && incident.outcome == Outcome::Failed && !has_no_primary {
             let resumed = downtime::resumption(&incident, self.observations);
             explanation.is_ongoing |= resumed.is_none() && !(incident.time.is_none() && incident.winner.is_some());
+            explanation.has_leader_again = resumed.is_some();
             incident.until = resumed.or(incident.until);
         }
         explanation.is_routine = incident.outcome == Outcome::Accepted
@@ -218,7 +218,11 @@ impl<'p> Maker<'_, 'p> {
                 occurrences.iter().enumerate().filter(|(_, it)| all[it.subject.observation].ids == [id])
             {
                 let mut events = all[interval.subject.observation].interval.iter().flat_map(|(_, events)| events);
-                if reported.covers(interval, id) || id == intervals::NEW_ERROR && events.any(|it| told.contains(it)) {
+                let is_covered = id != intervals::TWO_PRIMARIES && reported.covers(interval, id, self.observations);
+                if is_covered
+                    || in_incidents.contains(&node)
+                    || intervals::is_series(id) && events.any(|it| told.contains(it))
+                {
                     continue;
                 }
                 let nodes: BTreeSet<usize> = self.graph.causes[node].keys().copied().chain([node]).collect();
@@ -246,9 +250,17 @@ impl<'p> Maker<'_, 'p> {
         let (mut joined, mut places) = (Vec::<BTreeSet<usize>>::new(), HashMap::new());
         for &nodes in groups {
             let chain = self.ordered(nodes);
-            let root = chain.first().filter(|_| chain.iter().any(|(it, _)| it.is_ongoing())).map(|(root, _)| root);
-            let fact = root.and_then(|root| self.fact(root));
-            match fact.map(|fact| *places.entry(fact).or_insert(joined.len())).and_then(|at| joined.get_mut(at)) {
+            let is_ongoing = chain.iter().any(|(it, _)| it.is_ongoing());
+            let root = chain.first().and_then(|(root, _)| Some((self.fact(root)?, root.subject.period)));
+            let mut at = joined.len();
+            if let Some((fact, period)) = root {
+                let earlier = places.entry((fact, is_ongoing)).or_insert((at, period));
+                if !is_ongoing && earlier.1.distance(period) != Some(0) {
+                    *earlier = (at, period);
+                }
+                at = earlier.0;
+            }
+            match joined.get_mut(at) {
                 Some(earlier) => earlier.extend(nodes),
                 None => joined.push(nodes.clone()),
             }
@@ -285,211 +297,6 @@ impl<'p> Maker<'_, 'p> {
         }
         self.add_chain(&mut incident, &chain, &explanation);
         Some((incident, explanation))
-    }
-
-    /// The root causes, and then all other occurrences in order of time. A symptom is a root only if no cause is found.
-    fn ordered(&self, nodes: &BTreeSet<usize>) -> Vec<(&Occurrence<'p>, LinkStrength)> {
-        let Graph { occurrences, causes } = self.graph;
-        let strength = |node: usize| {
-            causes[node].iter().filter(|(cause, _)| nodes.contains(cause)).map(|(_, strength)| *strength).min()
-        };
-        let mut chain: Vec<(&Occurrence<'p>, LinkStrength)> =
-            nodes.iter().map(|node| (&occurrences[*node], strength(*node).unwrap_or(LinkStrength::Root))).collect();
-        let is_cause = |it: &Occurrence<'_>| !it.page.front.symptom;
-        // What was done on purpose is no cause if something else took the leader away. Why nobody took over is another question.
-        let is_other_root = |(it, strength): &(&Occurrence<'_>, LinkStrength)| {
-            *strength == LinkStrength::Root
-                && is_cause(it)
-                && !it.page.is_always_harmless()
-                && !(it.page.front.incident == Some(Action::Failover) && it.is_ongoing())
-        };
-        if chain.iter().any(is_other_root) {
-            chain.retain(|(it, _)| !it.page.is_always_harmless());
-        }
-        // A general reason is the cause only if no page knows more.
-        let is_general = |it: &Occurrence<'_>| it.page.front.last_resort && it.page.front.incident.is_none();
-        let first_general = chain.iter().find(|(it, _)| is_general(it)).map(|(it, _)| it.subject.observation);
-        let kept = first_general.filter(|_| chain.iter().all(|(it, _)| !is_cause(it) || is_general(it)));
-        chain.retain(|(it, _)| !is_general(it) || Some(it.subject.observation) == kept);
-        let has_root = chain.iter().any(|(it, strength)| *strength == LinkStrength::Root && is_cause(it));
-        let first_cause = chain.iter().position(|(it, _)| is_cause(it)).filter(|_| !has_root);
-        first_cause.into_iter().for_each(|at| chain[at].1 = LinkStrength::Root);
-        if has_root || first_cause.is_some() {
-            chain
-                .iter_mut()
-                .filter(|(it, strength)| !is_cause(it) && *strength == LinkStrength::Root)
-                .for_each(|link| link.1 = LinkStrength::Likely);
-        }
-        self.demote_bystanders(&mut chain);
-        // A line that names its member says more than the same failure as the other side logs it.
-        chain.sort_by_key(|(it, strength)| {
-            (
-                *strength != LinkStrength::Root,
-                *strength == LinkStrength::Root && it.page.is_always_harmless(),
-                *strength == LinkStrength::Root && (it.page.front.fallback || it.members.is_empty()),
-            )
-        });
-        // A line without a member adds nothing to the same fact about a known one.
-        let is_named_root = |(it, strength): &&(&Occurrence<'_>, LinkStrength)| {
-            *strength == LinkStrength::Root && it.subject.member.is_some() && it.is_ongoing()
-        };
-        let named: BTreeSet<String> = chain.iter().filter(is_named_root).filter_map(|(it, _)| self.fact(it)).collect();
-        chain.retain(|(it, strength)| {
-            *strength != LinkStrength::Root
-                || it.subject.member.is_some()
-                || self.fact(it).is_none_or(|fact| !named.contains(&fact))
-        });
-        // Of equal links, one is kept: the one that goes on, in the place of the first.
-        let (mut kept, mut places) = (Vec::new(), BTreeMap::new());
-        for (occurrence, strength) in chain {
-            let place = *places.entry((&occurrence.page.front.code, self.message(occurrence))).or_insert(kept.len());
-            match kept.get_mut(place) {
-                None => kept.push((occurrence, strength)),
-                Some((first, _)) if occurrence.is_ongoing() && !first.is_ongoing() => *first = occurrence,
-                Some(_) => {}
-            }
-        }
-        kept
-    }
-
-    /// A leader steps down because of what it suffered itself before. The troubles of other members, and later ones, are no roots beside that.
-    fn demote_bystanders(&self, chain: &mut [(&Occurrence<'p>, LinkStrength)]) {
-        let Some(&(demotion, _)) = chain.iter().find(|(it, _)| it.page.front.incident == Some(Action::Demotion)) else {
-            return;
-        };
-        let is_bystander = |it: &Occurrence<'_>| {
-            let is_of_another = !it.members.is_empty() && it.members.is_disjoint(&demotion.members);
-            let is_later =
-                demotion.subject.period.until_start_of(it.subject.period).is_some_and(|pause| 5 * SECOND < pause);
-            it.page.front.incident.is_none_or(|action| action == Action::Outage)
-                && self.observations.all[it.subject.observation].event.program == Some(Program::Patroni)
-                && (is_of_another || is_later)
-        };
-        if chain.iter().any(|(it, strength)| *strength == LinkStrength::Root && !is_bystander(it)) {
-            let bystanders =
-                chain.iter_mut().filter(|(it, strength)| *strength == LinkStrength::Root && is_bystander(it));
-            bystanders.for_each(|link| link.1 = LinkStrength::Likely);
-        }
-    }
-
-    /// The message without its member; `None`: it is about no member.
-    fn fact(&self, occurrence: &Occurrence<'_>) -> Option<String> {
-        const UNKNOWN: &str = "the member";
-        let message = self.message(occurrence);
-        let who = occurrence.subject.member.as_deref().or_else(|| message.contains(UNKNOWN).then_some(UNKNOWN))?;
-        Some(message.replace(who, ""))
-    }
-
-    fn message(&self, occurrence: &Occurrence<'_>) -> String {
-        let message = self.context.text(occurrence.page, &occurrence.page.front.message, &occurrence.subject);
-        if message.is_empty() { format!("{}.", occurrence.page.title) } else { message }
-    }
-
-    fn explanation(&self, chain: &[(&Occurrence<'p>, LinkStrength)]) -> Explanation {
-        let is_ongoing = chain.iter().any(|(it, _)| it.is_ongoing());
-        let links = chain.iter().take(MAX_LINKS).map(|(occurrence, strength)| self.link(occurrence, *strength));
-        let mut explanation = Explanation { chain: links.collect(), is_ongoing, ..Explanation::default() };
-        // The end of a later effect confirms that of its cause.
-        let last_end = chain.iter().filter_map(|(it, _)| Some(it.ended_at?.micros())).max();
-        let is_open = |it: &Occurrence<'_>| {
-            it.is_failure() && it.is_unconfirmed && last_end < it.subject.period.last.map(|it| it.micros())
-        };
-        explanation.is_unconfirmed = !is_ongoing && chain.iter().any(|(it, _)| is_open(it));
-        let has_root_cause = explanation.has_root_cause();
-        for (occurrence, strength) in chain.iter().take(MAX_LINKS) {
-            let (front, subject) = (&occurrence.page.front, &occurrence.subject);
-            let impact = front.impact.as_ref().map(|impact| self.context.text(occurrence.page, impact, subject));
-            let impact = impact.filter(|text| !text.is_empty() && !occurrence.is_harmless);
-            explanation.states_data_loss |= front.states_data_loss && impact.is_some();
-            add_new(&mut explanation.impact, impact);
-            // A later link that goes on needs its own fix, unless it is only a symptom.
-            let needs_fix = (*strength == LinkStrength::Root || !front.symptom && occurrence.is_ongoing())
-                && (!subject.is_ended && (is_ongoing || !occurrence.is_unconfirmed || explanation.is_unconfirmed)
-                    || is_ongoing && !occurrence.is_failure());
-            add_new(&mut explanation.fixes, self.advice(occurrence, if needs_fix { &front.fix } else { &[] }));
-            add_new(&mut explanation.prevention, self.advice(occurrence, &front.prevent));
-        }
-        if !has_root_cause {
-            chain
-                .iter()
-                .filter(|(_, strength)| *strength == LinkStrength::Root)
-                .for_each(|(root, _)| self.add_candidates(&mut explanation, root));
-        }
-        explanation
-    }
-
-    fn link(&self, occurrence: &Occurrence<'_>, strength: LinkStrength) -> ChainLink {
-        let (page, subject) = (occurrence.page, &occurrence.subject);
-        ChainLink {
-            code: page.front.code.clone(),
-            slug: page.front.slug.clone(),
-            title: page.title.clone(),
-            message: self.message(occurrence),
-            member: subject.member.clone().filter(|_| occurrence.members.len() == 1 && !self.is_common(occurrence)),
-            time: subject.period.first,
-            until: subject.period.last,
-            strength,
-            is_symptom: page.front.symptom,
-            is_advisory: page.front.advisory,
-            is_ongoing: occurrence.is_ongoing(),
-            evidence: self.observations.evidence(subject.observation),
-        }
-    }
-
-    /// Whether another member has the same trouble with the DCS at that time.
-    fn is_common(&self, own: &Occurrence<'_>) -> bool {
-        let all = &self.graph.occurrences;
-        let start = |it: &Occurrence<'_>| it.subject.period.first.map(|time| time.micros());
-        let mut near = all
-            .iter()
-            .skip(all.partition_point(|it| start(it) < start(own)).saturating_sub(MAX_LINKS))
-            .take(2 * MAX_LINKS);
-        own.page.front.incident == Some(Action::Outage)
-            && near.any(|other| {
-                other.page.front.code == own.page.front.code
-                    && other.subject.member.is_some()
-                    && other.subject.member != own.subject.member
-                    && own.subject.period.distance(other.subject.period) == Some(0)
-                    && self.message(other) == self.message(own)
-            })
-    }
-
-    fn advice(&self, Occurrence { page, subject, .. }: &Occurrence<'_>, templates: &[AdviceTemplate]) -> Vec<Advice> {
-        let subject = &Subject { is_for_advice: true, ..subject.clone() };
-        let applies =
-            |it: &&AdviceTemplate| it.when.as_ref().is_none_or(|when| self.context.holds(page, when, subject));
-        let text = |template: &String| Some(self.context.text(page, template, subject)).filter(|text| !text.is_empty());
-        templates
-            .iter()
-            .filter(applies)
-            .filter_map(|it| Some(Advice { text: text(&it.text)?, run: it.run.as_ref().and_then(text) }))
-            .collect()
-    }
-
-    /// Adds the pages that could explain a symptom, and the commands that would show it.
-    fn add_candidates(&self, explanation: &mut Explanation, Occurrence { page, subject, .. }: &Occurrence<'_>) {
-        let likelihood = |page: &CausePage| {
-            let stated = page.front.likelihood.as_ref().map(|rank| self.context.value(page, rank, subject));
-            stated.and_then(|rank| rank.as_i64()).unwrap_or(DEFAULT_LIKELIHOOD)
-        };
-        let explains = |other: &&CausePage| {
-            other.front.explains.iter().any(|it| it.effect == page.front.slug)
-                && !other.front.fallback
-                && 0 < likelihood(other)
-        };
-        let mut candidates: Vec<&CausePage> = self.pages.all().filter(explains).collect();
-        candidates.sort_by_key(|page| Reverse(likelihood(page)));
-        candidates.truncate(MAX_CANDIDATES.saturating_sub(explanation.candidates.len()));
-        add_new(
-            &mut explanation.candidates,
-            candidates.iter().map(|page| CandidateCause { code: page.front.code.clone(), title: page.title.clone() }),
-        );
-        let own = page.front.confirm.iter().map(|command| self.context.text(page, command, subject));
-        let of_candidates = candidates
-            .iter()
-            .filter_map(|page| self.context.text_of_candidate(page, page.front.confirm.first()?, subject));
-        add_new(&mut explanation.commands, own.chain(of_candidates).filter(|command| !command.is_empty()));
-        explanation.commands.truncate(MAX_COMMANDS);
     }
 
     /// Puts the chain before the causes that an incident has, and adds its members and lines.

@@ -1,0 +1,141 @@
+//! Fills in the templates of a chain's pages: its links, its impact, what to do, and the causes that remain possible.
+
+use std::cmp::Reverse;
+
+use crate::diagnosis::Action;
+use crate::diagnosis::chain::{Advice, CandidateCause, ChainLink, Explanation, LinkStrength};
+use crate::rules::causes::context::Subject;
+use crate::rules::causes::incidents::{MAX_CANDIDATES, MAX_COMMANDS, MAX_LINKS, Maker, add_new};
+use crate::rules::causes::occurrences::Occurrence;
+use crate::rules::causes::page::{AdviceTemplate, CausePage};
+
+const DEFAULT_LIKELIHOOD: i64 = 5;
+
+impl<'p> Maker<'_, 'p> {
+    /// The message without its member; `None`: it is about no member.
+    pub(super) fn fact(&self, occurrence: &Occurrence<'_>) -> Option<String> {
+        const UNKNOWN: &str = "the member";
+        let message = self.message(occurrence);
+        let who = occurrence.subject.member.as_deref().or_else(|| message.contains(UNKNOWN).then_some(UNKNOWN))?;
+        Some(message.replace(who, ""))
+    }
+
+    pub(super) fn message(&self, occurrence: &Occurrence<'_>) -> String {
+        // What may have ended is told in the past tense.
+        let subject = Subject {
+            is_ended: occurrence.subject.is_ended || occurrence.is_unconfirmed,
+            ..occurrence.subject.clone()
+        };
+        let message = self.context.text(occurrence.page, &occurrence.page.front.message, &subject);
+        if message.is_empty() { format!("{}.", occurrence.page.title) } else { message }
+    }
+
+    pub(super) fn explanation(&self, chain: &[(&Occurrence<'p>, LinkStrength)]) -> Explanation {
+        let is_ongoing = chain.iter().any(|(it, _)| it.is_ongoing());
+        let links = chain.iter().take(MAX_LINKS).map(|(occurrence, strength)| self.link(occurrence, *strength));
+        let mut explanation = Explanation { chain: links.collect(), is_ongoing, ..Explanation::default() };
+        // The end of a later effect confirms that of its cause.
+        let last_end = chain.iter().filter_map(|(it, _)| Some(it.ended_at?.micros())).max();
+        let is_open = |it: &Occurrence<'_>| {
+            it.is_failure()
+                && it.is_unconfirmed
+                && (it.outlasts_restart(self.observations) || last_end < it.subject.period.last.map(|it| it.micros()))
+        };
+        explanation.is_unconfirmed = !is_ongoing && chain.iter().any(|(it, _)| is_open(it));
+        let has_root_cause = explanation.has_root_cause();
+        for (occurrence, strength) in chain.iter().take(MAX_LINKS) {
+            let (front, subject) = (&occurrence.page.front, &occurrence.subject);
+            let impact = front.impact.as_ref().map(|impact| self.context.text(occurrence.page, impact, subject));
+            let impact = impact.filter(|text| !text.is_empty() && !occurrence.is_harmless);
+            explanation.states_data_loss |= front.states_data_loss && impact.is_some();
+            add_new(&mut explanation.impact, impact);
+            // A later link that goes on needs its own fix, unless it is only a symptom.
+            let needs_fix = (*strength == LinkStrength::Root || !front.symptom && occurrence.is_ongoing())
+                && (!subject.is_ended && (is_ongoing || !occurrence.is_unconfirmed || explanation.is_unconfirmed)
+                    || is_ongoing && !occurrence.is_failure());
+            add_new(&mut explanation.fixes, self.advice(occurrence, if needs_fix { &front.fix } else { &[] }));
+            add_new(&mut explanation.prevention, self.advice(occurrence, &front.prevent));
+        }
+        if !has_root_cause {
+            chain
+                .iter()
+                .filter(|(_, strength)| *strength == LinkStrength::Root)
+                .for_each(|(root, _)| self.add_candidates(&mut explanation, root));
+        }
+        explanation
+    }
+
+    fn link(&self, occurrence: &Occurrence<'_>, strength: LinkStrength) -> ChainLink {
+        let (page, subject) = (occurrence.page, &occurrence.subject);
+        ChainLink {
+            code: page.front.code.clone(),
+            slug: page.front.slug.clone(),
+            title: page.title.clone(),
+            message: self.message(occurrence),
+            member: subject.member.clone().filter(|_| occurrence.members.len() == 1 && !self.is_common(occurrence)),
+            time: subject.period.first,
+            until: subject.period.last,
+            strength,
+            is_symptom: page.front.symptom,
+            is_advisory: page.front.advisory,
+            is_ongoing: occurrence.is_ongoing(),
+            evidence: self.observations.evidence(subject.observation),
+        }
+    }
+
+    /// Whether another member has the same trouble with the DCS at that time.
+    fn is_common(&self, own: &Occurrence<'_>) -> bool {
+        let all = &self.graph.occurrences;
+        let start = |it: &Occurrence<'_>| it.subject.period.first.map(|time| time.micros());
+        let mut near = all
+            .iter()
+            .skip(all.partition_point(|it| start(it) < start(own)).saturating_sub(MAX_LINKS))
+            .take(2 * MAX_LINKS);
+        own.page.front.incident == Some(Action::Outage)
+            && near.any(|other| {
+                other.page.front.code == own.page.front.code
+                    && other.subject.member.is_some()
+                    && other.subject.member != own.subject.member
+                    && own.subject.period.distance(other.subject.period) == Some(0)
+                    && self.message(other) == self.message(own)
+            })
+    }
+
+    fn advice(&self, Occurrence { page, subject, .. }: &Occurrence<'_>, templates: &[AdviceTemplate]) -> Vec<Advice> {
+        let subject = &Subject { is_for_advice: true, ..subject.clone() };
+        let applies =
+            |it: &&AdviceTemplate| it.when.as_ref().is_none_or(|when| self.context.holds(page, when, subject));
+        let text = |template: &String| Some(self.context.text(page, template, subject)).filter(|text| !text.is_empty());
+        templates
+            .iter()
+            .filter(applies)
+            .filter_map(|it| Some(Advice { text: text(&it.text)?, run: it.run.as_ref().and_then(text) }))
+            .collect()
+    }
+
+    /// Adds the pages that could explain a symptom, and the commands that would show it.
+    fn add_candidates(&self, explanation: &mut Explanation, Occurrence { page, subject, .. }: &Occurrence<'_>) {
+        let likelihood = |page: &CausePage| {
+            let stated = page.front.likelihood.as_ref().map(|rank| self.context.value(page, rank, subject));
+            stated.and_then(|rank| rank.as_i64()).unwrap_or(DEFAULT_LIKELIHOOD)
+        };
+        let explains = |other: &&CausePage| {
+            other.front.explains.iter().any(|it| it.effect == page.front.slug)
+                && !other.front.fallback
+                && 0 < likelihood(other)
+        };
+        let mut candidates: Vec<&CausePage> = self.pages.all().filter(explains).collect();
+        candidates.sort_by_key(|page| Reverse(likelihood(page)));
+        candidates.truncate(MAX_CANDIDATES.saturating_sub(explanation.candidates.len()));
+        add_new(
+            &mut explanation.candidates,
+            candidates.iter().map(|page| CandidateCause { code: page.front.code.clone(), title: page.title.clone() }),
+        );
+        let own = page.front.confirm.iter().map(|command| self.context.text(page, command, subject));
+        let of_candidates = candidates
+            .iter()
+            .filter_map(|page| self.context.text_of_candidate(page, page.front.confirm.first()?, subject));
+        add_new(&mut explanation.commands, own.chain(of_candidates).filter(|command| !command.is_empty()));
+        explanation.commands.truncate(MAX_COMMANDS);
+    }
+}
