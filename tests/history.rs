@@ -157,3 +157,63 @@ fn a_past_incident_takes_one_line_until_it_is_opened() {
     assert!(first.contains("Up to 6 KiB of WAL from db1 never reached db3."), "{first}");
     run(&["--incident", "99"]).exits(2);
 }
+
+fn repeated(seconds: Range<u32>, step: usize, write: impl Fn(u32) -> String) -> String {
+    seconds.step_by(step).map(write).collect()
+}
+
+#[test]
+fn a_former_primary_that_goes_on_logging_is_a_split_brain() {
+    let new = [
+        loops("pg2", 0..70, &following("pg1")),
+        line(70, "INFO: promoted self to leader by acquiring session lock"),
+        loops("pg2", 80..130, LEADS),
+    ];
+    let answer = |test, until, last: String| {
+        let noise = repeated(0..until, 10, |second| of_postgres(second, "ERROR:  division by zero"));
+        diagnosed(test, &[("pg1.log", &[loops("pg1", 0..50, LEADS), noise, last]), ("pg2.log", &new)], &["-v"])
+    };
+    let running = answer("history-survivor", 120, String::new());
+    assert!(running.starts_with("ONGOING  Two primaries") && !running.contains("Writes were down"), "{running}");
+    let crashed = answer("history-no-survivor", 50, String::new());
+    assert!(!crashed.contains("PTD613") && crashed.contains("Writes were down"), "{crashed}");
+    let stopped = answer("history-stopped-survivor", 100, of_postgres(100, "LOG:  received fast shutdown request"));
+    assert!(!stopped.contains("PTD613") && stopped.contains("both primaries for 3"), "{stopped}");
+}
+
+#[test]
+fn an_error_in_every_healthy_loop_has_not_ended_and_hides_no_other() {
+    let refused = |second| line(second, "CRITICAL: Username or password not set, authentication is not possible");
+    let locked_out = |second| of_postgres(second, "FATAL:  password authentication failed for user \"app\"");
+    let lines = [loops("pg1", 0..200, LEADS), repeated(40..200, 10, refused), repeated(170..191, 1, locked_out)];
+    let report = as_json("history-lasting-error", &[("pg1.log", &lines)]);
+    let found = report["incidents"].as_array().expect("a list").iter();
+    let found: Value = found.map(|it| json!([it["chain"][0]["code"], it["ongoing"]])).collect();
+    assert_eq!(found, json!([["PTD318", true], ["PTD624", true]]));
+}
+
+#[test]
+fn failing_statements_count_only_if_they_are_new() {
+    let answer = |test, from| {
+        let errors = repeated(from..100, 1, |second| of_postgres(second, "ERROR:  permission denied for table orders"));
+        diagnosed(test, &[("pg1.log", &[loops("pg1", 0..101, LEADS), errors])], &[])
+    };
+    let new = answer("history-new-statements", 70);
+    assert!(new.contains("PTD630") && new.contains("Not understood"), "{new}");
+    assert!(answer("history-usual-statements", 0).starts_with("OK"));
+}
+
+#[test]
+fn nobody_is_promoted_by_hand_after_the_cluster_has_a_leader_again() {
+    let lags = |second| {
+        line(second, "INFO: My wal position exceeds maximum replication lag")
+            + &line(second, "INFO: following a different leader because i am not the healthiest node")
+    };
+    let lines = [
+        loops("pg2", 0..40, &following("pg1")),
+        repeated(40..120, 10, lags),
+        loops("pg2", 120..170, &following("pg1")),
+    ];
+    assert!(diagnosed("history-open-race", &[("pg2.log", &lines[..2])], &[]).contains("patronictl failover"));
+    assert!(!diagnosed("history-ended-race", &[("pg2.log", &lines)], &[]).contains("patronictl failover"));
+}

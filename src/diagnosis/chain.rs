@@ -47,6 +47,8 @@ pub struct Explanation {
     pub(crate) last_change: Option<Evidence>,
     /// Whether no healthy stretch follows its last line.
     pub(crate) is_latest: bool,
+    /// Whether no healthy stretch lies between its start and that of a later incident.
+    pub(crate) is_newest: bool,
     /// Its cluster, if the input has several.
     pub(crate) cluster: Option<ClusterName>,
 }
@@ -100,6 +102,8 @@ pub struct ChainLink {
     pub is_symptom: bool,
     /// Whether the cluster keeps working while it lasts.
     pub(crate) is_advisory: bool,
+    /// Whether it is a new, repeating error that no page explains.
+    pub(crate) is_error_series: bool,
     /// Whether the input shows no end of it.
     pub is_ongoing: bool,
     /// The line that shows it.
@@ -152,9 +156,14 @@ impl Explanation {
         }
     }
 
-    /// The gap if it may still go on.
-    pub(crate) fn unconfirmed_end(&self) -> Option<CoverageGap> {
-        let code = &self.chain.first().filter(|_| self.is_unconfirmed)?.code;
+    /// The gap if it may still go on, or if it goes on and may do harm.
+    pub(crate) fn doubt(&self) -> Option<CoverageGap> {
+        let first = self.chain.first()?;
+        if first.is_ongoing && first.is_advisory && first.is_error_series {
+            let reason = format!("they do not show whether the application works despite {}", first.code);
+            return Some(CoverageGap::new("the logs", GapKind::Unexplained, reason));
+        }
+        let code = self.is_unconfirmed.then_some(&first.code)?;
         let reason = format!(
             "they do not show whether {code} has ended; add later lines, and the PostgreSQL log of each member"
         );

@@ -27,6 +27,9 @@ const PAUSED_SECONDS: f64 = 10.0;
 /// So long before a new leader the old one was lost at most, in seconds: `ttl` and some loops.
 const LOSS_SECONDS: f64 = 300.0;
 
+/// So many events before a line are searched.
+const MAX_EVENTS: usize = 200;
+
 /// Since this release the position before the shutdown checkpoint counts.
 const COMPARES_BEFORE_CHECKPOINT: PatroniVersion = PatroniVersion::new(2, 1, 0);
 
@@ -137,7 +140,10 @@ impl<'m> Watch<'m> {
 
     /// Why the leader is lost, if a line shows it.
     fn loss_in(&self, entry: &Entry) -> Option<Cause> {
-        let of_leader = || self.moment.leader.is_none() || entry.fields.first() == self.moment.leader.as_ref();
+        let of_leader = || match &self.moment.leader {
+            Some(leader) => entry.fields.first() == Some(leader),
+            None => !self.has_raced(entry),
+        };
         Some(match entry.sign {
             Sign::DemotedByDcs => Cause::DcsSilent,
             Sign::KeyNotRenewed => Cause::KeyNotRenewed,
@@ -158,6 +164,13 @@ impl<'m> Watch<'m> {
             Sign::Silent if of_leader() && !self.is_changing(entry) => Cause::LeaderSilent(entry.fields[0].clone()),
             _ => return None,
         })
+    }
+
+    /// Whether the member that a line names has just asked the others for their state, which a leader does not.
+    fn has_raced(&self, entry: &Entry) -> bool {
+        let mut before = self.events[..entry.event].iter().rev().take(MAX_EVENTS);
+        let member = entry.fields.first().filter(|name| self.moment.former_leader.as_ref() != Some(name));
+        member.is_some_and(|name| before.any(|it| it.writer() == Some(name) && it.has("patroni.member_answered")))
     }
 
     /// Why a node does not race, if a line shows that it does not.
@@ -223,7 +236,11 @@ impl<'m> Watch<'m> {
             Some((lost, now)) => now.seconds() - lost.seconds() < LOSS_SECONDS,
             None => true,
         };
-        let loss: Vec<_> = loss.into_iter().filter(|(_, line)| is_recent(line)).collect();
+        let mut loss: Vec<_> = loss.into_iter().filter(|(_, line)| is_recent(line)).collect();
+        // While a whole cluster is restarted, any member can be the one that does not answer.
+        if self.moment.leader.is_none() && self.moment.former_leader.is_none() && self.has_just_started(entry) {
+            loss.retain(|(cause, _)| !matches!(cause, Cause::LeaderSilent(_)));
+        }
         let lost_leader = loss.iter().find_map(|(cause, line)| lost(cause, line));
         let is_former = |name: &String| Some(name) != entry.node.as_ref();
         // A leader that kept its key, or won it back, was restarted in place.
@@ -251,7 +268,6 @@ impl<'m> Watch<'m> {
 
     /// Whether the member started its PostgreSQL shortly before a line.
     fn has_just_started(&self, entry: &Entry) -> bool {
-        const MAX_EVENTS: usize = 200;
         let before = self.events[..entry.event].iter().rev().take(MAX_EVENTS);
         let is_recent = |time: Stamp| entry.time.is_some_and(|now| now.seconds() - time.seconds() < 2.0 * RACE_SECONDS);
         let mut own =

@@ -39,6 +39,8 @@ struct MemberLog<'e> {
     extent: Interval,
     /// The runs of healthy loops, each with its leader.
     healthy: Vec<(Interval, Option<&'e str>)>,
+    /// When it began to fail at reading the DCS.
+    dcs_failures: Vec<i64>,
 }
 
 impl HealthyLoops {
@@ -153,8 +155,10 @@ fn member_logs(events: &[LogEvent], loop_micros: i64) -> BTreeMap<&str, MemberLo
     let mut logs = BTreeMap::new();
     for event in events.iter().filter(|event| event.program == Some(Program::Patroni)) {
         let (Some(member), Some(run)) = (event.writer(), interval(event)) else { continue };
-        let log = logs.entry(member).or_insert(MemberLog { extent: run, healthy: Vec::new() });
+        let log =
+            logs.entry(member).or_insert(MemberLog { extent: run, healthy: Vec::new(), dcs_failures: Vec::new() });
         log.extent.until = log.extent.until.max(run.until);
+        log.dcs_failures.extend(event.has("patroni.dcs_silent").then_some(run.from));
         if !is_healthy_loop(event) {
             continue;
         }
@@ -184,12 +188,14 @@ fn calm(logs: &BTreeMap<&str, MemberLog<'_>>, loop_micros: i64) -> Vec<Interval>
         add(log.extent, 1, 0);
         for (index, &(mut run, leader)) in log.healthy.iter().enumerate() {
             let loses_leader = log.healthy.get(index + 1).map_or(run.until < log.extent.until, |next| next.1 != leader);
+            let next_failure = log.dcs_failures.get(log.dcs_failures.partition_point(|time| *time < run.until));
+            let loses_dcs = next_failure.is_some_and(|time| time - run.until < ttl(loop_micros));
             match leader.and_then(|name| logs.get(name)) {
                 _ if leader == Some(member) => {}
                 Some(own) if loses_leader || own.extent.until + loop_micros < run.until => {
                     run.until = run.until.min(own.extent.until)
                 }
-                None if loses_leader => run.until -= ttl(loop_micros),
+                None if loses_leader && !loses_dcs => run.until -= ttl(loop_micros),
                 _ => {}
             }
             add(run, 0, 1);

@@ -147,7 +147,8 @@ fn last_of_each(
         // An answer of etcdctl has blank lines, and ends with an error if a server is unhealthy.
         if matches!(content, Content::Servers(_)) {
             let has_error_below = text[block.end..].trim_start().starts_with("Error: unhealthy cluster");
-understood.extend(lines..lines + text[block.clone()].trim_end().lines().count() + usize::from(has_error_below));
+            understood
+                .extend(lines..lines + text[block.clone()].trim_end().lines().count() + usize::from(has_error_below));
         }
         if matches!(&content, Content::View(view) if view.kind == ViewKind::List) {
             let above = text[..block.start].lines().rev().find(|line| !line.trim().is_empty());

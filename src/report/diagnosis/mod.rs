@@ -142,7 +142,7 @@ impl Report {
             &material.files,
         ));
         coverage.add_gaps(material.gaps());
-        coverage.add_gaps(self.explanations.iter().rev().find_map(Explanation::unconfirmed_end));
+        coverage.add_gaps(self.explanations.iter().rev().find_map(Explanation::doubt));
         let is_modelled = self.explanations.iter().any(|explanation| explanation.refusal.is_some());
         coverage.cover_diagnosis(snapshot, is_modelled);
         self.coverage = coverage;

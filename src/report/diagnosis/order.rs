@@ -45,11 +45,13 @@ impl Report {
         ranked.sort_by_cached_key(|&RankedFailure { incident, explanation, .. }| {
             let downtime = explanation.writes_down.map(|it| it.max_seconds.unwrap_or(i64::MAX));
             let harm = explanation.is_harming().then(|| {
-                let stops_writes = downtime == Some(i64::MAX) || incident.action == Action::Write;
+                let stops_writes =
+                    downtime == Some(i64::MAX) || incident.action == Action::Write || explanation.has_split_brain;
                 // A server of the DCS that is down does less harm than a member that is.
                 (
                     stops_writes,
                     explanation.is_latest || is_recent(incident),
+                    explanation.is_newest,
                     is_decided((incident, explanation)),
                     incident.action != Action::Outage,
                 )

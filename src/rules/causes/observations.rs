@@ -377,7 +377,13 @@ impl Observations {
 
     /// The line that shows an observation.
     pub(super) fn evidence(&self, index: usize) -> Option<Evidence> {
-        self.all[self.all[index].interval.as_ref().map_or(index, |(_, events)| events[0])].evidence()
+        let own = &self.all[index];
+        let line = self.all[own.interval.as_ref().map_or(index, |(_, events)| events[0])].evidence()?;
+        if own.ids == [intervals::TWO_PRIMARIES] {
+            let text = "(PostgreSQL last logged this message after the promotion)".to_owned();
+            return Some(Evidence { time: own.event.until, text, ..line });
+        }
+        Some(line)
     }
 
     fn add_episode(&mut self, incident: &Incident) {

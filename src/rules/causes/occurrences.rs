@@ -220,12 +220,19 @@ impl Occurrence<'_> {
 
     /// Whether it is a state of the host, such as a full disk, and the member came back before anybody could have repaired it.
     pub(super) fn outlasts_restart(&self, observations: &Observations) -> bool {
-        let front = &self.page.front;
-        !front.symptom
+        let (front, history) = (&self.page.front, &observations.history);
+        let Some((member, (first, last))) = self.subject.member.as_deref().zip(self.subject.period.micros()) else {
+            return false;
+        };
+        let is_brief = |it: Interruption| it.until.is_some_and(|until| until - it.from < RETRY_MICROS);
+        let restart = history.service.next(member, Lack::Down, first - RETRY_MICROS);
+        front.incident == Some(Action::Join)
+            && !(front.symptom || front.advisory || front.shared)
             && front.ends.is_empty()
             && front.quiet.is_some()
-            && self.return_to_service(observations).is_some()
-            && self.interruptions(observations).all(|it| it.until.is_some_and(|until| until - it.from < RETRY_MICROS))
+            && restart.is_some_and(|it| it.from <= last + SAME_LOOP_MICROS && is_brief(it))
+            && self.interruptions(observations).all(is_brief)
+            && history.loops.healthy_after(member, last).is_some()
     }
 
     fn is_about_streaming(&self) -> bool {

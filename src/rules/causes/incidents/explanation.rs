@@ -6,6 +6,7 @@ use crate::diagnosis::Action;
 use crate::diagnosis::chain::{Advice, CandidateCause, ChainLink, Explanation, LinkStrength};
 use crate::rules::causes::context::Subject;
 use crate::rules::causes::incidents::{MAX_CANDIDATES, MAX_COMMANDS, MAX_LINKS, Maker, add_new};
+use crate::rules::causes::intervals::is_series;
 use crate::rules::causes::occurrences::Occurrence;
 use crate::rules::causes::page::{AdviceTemplate, CausePage};
 
@@ -78,6 +79,7 @@ impl<'p> Maker<'_, 'p> {
             strength,
             is_symptom: page.front.symptom,
             is_advisory: page.front.advisory,
+            is_error_series: page.front.event.iter().any(|id| is_series(id)),
             is_ongoing: occurrence.is_ongoing(),
             evidence: self.observations.evidence(subject.observation),
         }
