@@ -217,3 +217,22 @@ fn nobody_is_promoted_by_hand_after_the_cluster_has_a_leader_again() {
     assert!(diagnosed("history-open-race", &[("pg2.log", &lines[..2])], &[]).contains("patronictl failover"));
     assert!(!diagnosed("history-ended-race", &[("pg2.log", &lines)], &[]).contains("patronictl failover"));
 }
+
+#[test]
+fn a_second_loss_of_the_same_leader_is_a_new_incident() {
+    let new = [
+        loops("pg2", 0..70, &following("pg1")),
+        line(70, "INFO: promoted self to leader by acquiring session lock"),
+        loops("pg2", 80..150, LEADS),
+        loops("pg2", 150..210, &following("pg1")),
+    ];
+    let old = [
+        loops("pg1", 0..50, LEADS),
+        loops("pg1", 90..150, &following("pg2")),
+        loops("pg1", 150..200, LEADS),
+        line(205, "INFO: demoted self because DCS is not accessible and I was a leader"),
+    ];
+    let report = as_json("history-second-loss", &[("pg1.log", &old), ("pg2.log", &new)]);
+    let failover = &report["incidents"][0];
+    assert_eq!((&failover["winner"], &failover["ongoing"]), (&json!("pg2"), &json!(false)), "{report}");
+}

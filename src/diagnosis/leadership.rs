@@ -75,6 +75,8 @@ struct Watch<'m> {
     promotions: Vec<f64>,
     promoted: Option<Stamp>,
     last_winner: Option<String>,
+    /// The members that have followed a leader since the last unrequested promotion.
+    followers: BTreeSet<&'m Option<String>>,
     leader_before_race: Option<String>,
 }
 
@@ -92,11 +94,13 @@ impl<'m> Watch<'m> {
             promotions: Vec::new(),
             promoted: None,
             last_winner: None,
+            followers: BTreeSet::new(),
             leader_before_race: None,
         }
     }
 
     fn take(&mut self, entry: &'m Entry) {
+        self.followers.extend((entry.sign == Sign::Follows).then_some(&entry.node));
         match entry.sign {
             Sign::Promoted => self.promoted(entry),
             Sign::WatchdogFails | Sign::WatchdogRequired => _ = self.watchdogs.entry(&entry.node).or_insert(entry),
@@ -131,7 +135,8 @@ impl<'m> Watch<'m> {
             |it: &&mut Incident| it.outcome == Outcome::Accepted && entry.node.is_some() && it.leader == entry.node;
         let is_late = is_soon
             && matches!(cause, Cause::KeyLost | Cause::KeyNotRenewed | Cause::DcsSilent)
-            && self.last_winner != entry.node;
+            && self.last_winner != entry.node
+            && !self.followers.contains(&entry.node);
         match self.found.last_mut().filter(is_former).filter(|_| is_late) {
             Some(failover) => failover.add(vec![(cause, entry)]),
             None => self.loss.push((cause, entry)),
@@ -227,6 +232,7 @@ impl<'m> Watch<'m> {
         let was_requested =
             self.is_changing_by_request(entry.time) || self.is_changing(entry) && self.last_winner == entry.node;
         (self.promoted, self.last_winner) = (entry.time, entry.node.clone());
+        self.followers.clear();
         self.led(entry);
         let loss = std::mem::take(&mut self.loss);
         if was_requested {

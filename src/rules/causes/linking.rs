@@ -139,9 +139,9 @@ impl Linker<'_, '_> {
         let within = effect.within_seconds() * SECOND;
         let disorder = match effect.effect.as_str() {
             SWITCHOVER_INCOMPLETE => within,
-            LEADER_LOST if self.occurrences[cause].page.front.incident == Some(Action::Join) => SECOND,
             // What a former leader logs when it comes back is not why it was lost.
             _ if effect.is_indirect => 0,
+            LEADER_LOST if self.occurrences[cause].page.front.incident == Some(Action::Join) => SECOND,
             _ => DISORDER_MICROS,
         };
         let (own, is_harmless) = (&self.nodes[cause], self.occurrences[cause].is_harmless);

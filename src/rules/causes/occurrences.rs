@@ -274,8 +274,11 @@ impl Occurrence<'_> {
         };
         let interval = (last - first) / (self.subject.count as i64 - 1).max(1);
         let is_steady = STEADY_COUNT <= self.subject.count && RETRY_MICROS <= last - first;
+        let is_of_host = observations.all[self.subject.observation].event.system_reason().is_some();
         let pause = match self.page.front.incident {
             Some(Action::Loop) if self.page.front.symptom && self.subject.count > 2 => 2 * interval,
+            // The host fails only the calls that need what it lacks, so its errors have no rhythm.
+            _ if is_of_host && self.page.front.ends.is_empty() && !self.page.front.symptom => RETRY_MICROS,
             _ => (3 * interval).max(if is_steady { RETRY_MICROS } else { SLOWEST_RETRY_MICROS }),
         };
         // A state such as paused replay is logged once, and lasts until the event that ends it.
@@ -306,7 +309,12 @@ impl Occurrence<'_> {
                 && !event.has("postgres.sender_timeout")
         };
         let quiet_from = self.subject.period.last.map(|last| last.micros() + RETRY_MICROS / 2);
-        self.is_about_streaming()
+        let front = &self.page.front;
+        let is_of_unnamed_standby = front.member.is_some()
+            && self.subject.member.is_none()
+            && !front.ends.is_empty()
+            && front.incident == Some(Action::Join);
+        (self.is_about_streaming() || is_of_unnamed_standby)
             && !self.observations.iter().any(is_of_standby)
             && quiet_from.is_some_and(|from| observations.history.loops.is_calm_between(from, i64::MAX))
     }
