@@ -139,13 +139,15 @@ fn note_survivors(outages: &mut [Outage], events: &[LogEvent], loops: &HealthyLo
             }
         }
     }
+    let last_term: HashMap<String, Option<i64>> = outages.iter().map(|it| (it.successor.clone(), it.resumed)).collect();
     for outage in outages.iter_mut().filter(|it| it.stopped.or(it.found_down).is_none() && !it.successor.is_empty()) {
         let (Some(led), Some(resumed), former) = (outage.last_led, outage.resumed, outage.former.as_str()) else {
             continue;
         };
         // A log that goes on long after all others can be in another time zone.
         let beside = (resumed + SECOND).max(led + 3 * CHANGE_MICROS)..loops.end() + LOOKBACK_MICROS;
-        let is_unchanged = last_role.get(former).is_some_and(|(time, _)| *time <= led);
+        let is_unchanged = last_role.get(former).is_some_and(|(time, _)| *time <= led)
+            && last_term.get(former).is_none_or(|began| *began < Some(resumed));
         outage.still_runs = last_line.get(former).copied().filter(|(time, _)| is_unchanged && beside.contains(time));
     }
 }
