@@ -7,8 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use patrolint::model::message::catalogue::{EntryOrigin, RECORDED};
-use patrolint::model::message::matcher::{KnownMessage, Writer};
+use patrolint::logs::message::catalogue::{EntryOrigin, RECORDED};
+use patrolint::logs::message::matcher::{KnownMessage, Writer};
 
 #[derive(Default)]
 struct Counts {

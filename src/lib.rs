@@ -46,6 +46,8 @@ pub mod evidence;
 #[cfg(feature = "internals")]
 pub mod input;
 #[cfg(feature = "internals")]
+pub mod logs;
+#[cfg(feature = "internals")]
 pub mod model;
 #[cfg(feature = "internals")]
 pub mod parse;
@@ -72,6 +74,8 @@ mod editor;
 mod evidence;
 #[cfg(not(feature = "internals"))]
 mod input;
+#[cfg(not(feature = "internals"))]
+mod logs;
 #[cfg(not(feature = "internals"))]
 mod model;
 #[cfg(not(feature = "internals"))]
@@ -189,13 +193,13 @@ pub mod diagnoses {
     pub use crate::diagnosis::cause::Cause;
     pub use crate::diagnosis::chain::{Advice, CandidateCause, ChainLink, Explanation, LinkStrength};
     pub use crate::diagnosis::{Action, Check, Diagnosis, Evidence, Incident, Open, Outcome, Possible};
-    pub use crate::evidence::log::material::{Entry, Material, Place, RepeatedError, Reported};
-    pub use crate::evidence::log::moment::Sync;
-    pub use crate::evidence::log::options::{LogOptions, TimeBound, TimeBoundError};
-    pub use crate::evidence::log::sign::Sign;
-    pub use crate::evidence::log::timeline::{ClockNote, LogEvent, Timeline};
-    pub use crate::model::message::catalogue::EventClass;
-    pub use crate::model::message::masking::Redaction;
+    pub use crate::logs::material::{Entry, Material, Place, RepeatedError, Reported};
+    pub use crate::logs::message::catalogue::EventClass;
+    pub use crate::logs::message::masking::Redaction;
+    pub use crate::logs::moment::Sync;
+    pub use crate::logs::options::{LogOptions, TimeBound, TimeBoundError};
+    pub use crate::logs::sign::Sign;
+    pub use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
     pub use crate::parse::log::{LogLevel, Program, Stamp};
     pub use crate::report::diagnosis::Report;
 }

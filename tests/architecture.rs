@@ -10,10 +10,11 @@ use std::path::Path;
 use std::process::Command;
 
 /// The data's way. A folder may name those before it, never one after it.
-const FOLDERS: [&str; 13] = [
+const FOLDERS: [&str; 14] = [
     "input",
     "parse",
     "model",
+    "logs",
     "evidence",
     "capture",
     "decision",
@@ -40,8 +41,8 @@ const MIRRORS: [&str; 9] = [
 ];
 
 /// Folders whose `mod.rs` denies the methods listed in clippy.toml.
-const DENYING: [&str; 10] =
-    ["words", "assessment", "parse", "model", "evidence", "decision", "diagnosis", "rules", "report", "editor"];
+const DENYING: [&str; 11] =
+    ["words", "assessment", "parse", "model", "logs", "evidence", "decision", "diagnosis", "rules", "report", "editor"];
 
 /// Folders that are functions of their arguments.
 const PURE: [&str; 3] = ["decision", "diagnosis", "rules"];
@@ -50,8 +51,8 @@ const PURE: [&str; 3] = ["decision", "diagnosis", "rules"];
 const IMPURE: [&str; 5] = ["fs", "net", "env", "process", "thread"];
 
 /// Folders that handle only what people may see.
-const BLIND: [&str; 10] =
-    ["words", "assessment", "evidence", "capture", "decision", "diagnosis", "rules", "report", "editor", "cli"];
+const BLIND: [&str; 11] =
+    ["words", "assessment", "logs", "evidence", "capture", "decision", "diagnosis", "rules", "report", "editor", "cli"];
 
 /// Files in them that judge a value as it is, and give back only what is wrong with it.
 const JUDGING: [&str; 8] = [

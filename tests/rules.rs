@@ -428,7 +428,7 @@ fn shown(snapshot: &Snapshot, found: &[Finding]) -> String {
 #[test]
 fn explanations_of_messages_name_rules_that_exist() {
     let registry = Registry::builtin();
-    let explained = include_str!("../src/model/message/explained.md");
+    let explained = include_str!("../src/logs/message/explained.md");
     let rules: Vec<&str> = explained.lines().filter_map(|line| line.strip_prefix("Rules: ")).collect();
     assert!(50 < rules.len());
     for code in rules.iter().flat_map(|line| line.split(' ')) {

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::capture::log_excerpt::as_plain_text;
-use crate::model::message::application::masked_message;
-use crate::model::message::matcher::KnownMessage;
+use crate::logs::message::application::masked_message;
+use crate::logs::message::matcher::KnownMessage;
 use crate::parse::log::{Line, read_text};
 
 /// The log with `***` in place of row values, statements and the messages of an application's functions.

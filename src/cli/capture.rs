@@ -10,8 +10,8 @@ use crate::cli::files;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::ticket_options::{Access, TicketOptions};
 use crate::cli::{Exit, Failure};
-use crate::evidence::log::options::TimeBound;
 use crate::input::offline;
+use crate::logs::options::TimeBound;
 
 #[derive(Debug, Args)]
 pub struct Arguments {

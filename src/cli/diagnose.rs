@@ -14,13 +14,13 @@ use crate::cli::output_options::{DetailOptions, OutputOptions};
 use crate::cli::rule_options::RuleOptions;
 use crate::cli::what_if_options::SetOption;
 use crate::cli::{Exit, Failure, whole_logs};
-use crate::evidence::log::options::{LogOptions, TimeBound};
 use crate::evidence::node::Given;
 #[cfg(feature = "online")]
 use crate::input::offline;
 use crate::input::source_map::one_line;
 use crate::input::{RawFile, Unread};
-use crate::model::message::masking::Redaction;
+use crate::logs::message::masking::Redaction;
+use crate::logs::options::{LogOptions, TimeBound};
 use crate::report::covered::CoveredReport;
 use crate::report::format::Report;
 use crate::words::phrase::counted;

@@ -6,10 +6,10 @@ use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
 use crate::cli::Failure;
 use crate::evidence::WholeLogs;
-use crate::evidence::log::file::FileLog;
-use crate::evidence::log::options::LogOptions;
 use crate::input::offline::Large;
 use crate::input::{RawFile, Unread, offline};
+use crate::logs::file::FileLog;
+use crate::logs::options::LogOptions;
 
 /// Reads the logs that are too large for memory, and returns the other files.
 pub(super) fn read(paths: &[String], options: LogOptions) -> Result<(WholeLogs, Vec<RawFile>), Failure> {

@@ -4,9 +4,9 @@ use crate::decision::api::{Kind, Request};
 use crate::decision::refusal::Response;
 use crate::diagnosis::Evidence;
 use crate::diagnosis::session::{Tried, agree};
-use crate::evidence::log::material::Entry;
-use crate::evidence::log::moment::Moment;
-use crate::evidence::log::sign::Sign;
+use crate::logs::material::Entry;
+use crate::logs::moment::Moment;
+use crate::logs::sign::Sign;
 use crate::model::dcs_key::RawValue;
 use crate::parse::log::Stamp;
 

@@ -4,9 +4,9 @@ use crate::decision::prediction::KnownBug;
 use crate::diagnosis::attempt::Attempt;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::{Check, Open, Possible};
-use crate::evidence::log::material::Entry;
-use crate::evidence::log::moment::Sync;
-use crate::evidence::log::sign::Sign;
+use crate::logs::material::Entry;
+use crate::logs::moment::Sync;
+use crate::logs::sign::Sign;
 use crate::model::cluster::Limitation;
 use crate::model::version::PatroniVersion;
 

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnosis::rest_api::Known;
 use crate::evidence::ClusterSnapshot;
-use crate::evidence::log::material::Entry;
 use crate::evidence::node::{Given, Origin};
 use crate::evidence::world::World;
+use crate::logs::material::Entry;
 use crate::model::dcs_key::DcsKey;
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 use crate::parse::python;

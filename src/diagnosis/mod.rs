@@ -1,6 +1,6 @@
 //! Why did it fail? Logs, pasted sessions and tables in; incidents out, each with its cause as far as the material proves it.
 //!
-//! `evidence::log` has the timeline. `attempt`
+//! `logs` has the timeline. `attempt`
 //! joins a request with what the leader did and what the caller got; `leadership` finds lost leaders and races without a winner.
 //! `rules::causes` finds all other incidents, and the `chain` of each. `cause` goes from message to cause as Patroni's code does,
 //! and `refusal` asks the decision model where there is no such message.
@@ -34,10 +34,10 @@ use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::refusal::RefusedRequest;
 use crate::diagnosis::session::Session;
-use crate::evidence::log::material::{Entry, Material, Place, in_order_of_time};
-use crate::evidence::log::moment::Moment;
-use crate::evidence::log::sign::Sign;
 use crate::input::bounds::MAX_INCIDENTS;
+use crate::logs::material::{Entry, Material, Place, in_order_of_time};
+use crate::logs::moment::Moment;
+use crate::logs::sign::Sign;
 use crate::model::config::global::DEFAULT_LOOP_WAIT;
 use crate::parse::log::Stamp;
 

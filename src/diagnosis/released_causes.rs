@@ -1,8 +1,8 @@
 //! The variants of [`Cause`] whose sentences are on cause pages. Programs match on them, so an incident has them beside its findings.
 
 use crate::diagnosis::cause::Cause;
-use crate::evidence::log::material::Entry;
-use crate::evidence::log::sign::Sign;
+use crate::logs::material::Entry;
+use crate::logs::sign::Sign;
 
 /// The variant for a line that a cause page has taken.
 pub fn of(entry: &Entry) -> Option<Cause> {

@@ -5,7 +5,7 @@
 use crate::decision::api::{ApiOutcome, Kind, do_post_failover};
 use crate::decision::view::View;
 use crate::diagnosis::attempt::Attempt;
-use crate::evidence::log::sign::Sign;
+use crate::logs::sign::Sign;
 use crate::model::behaviour::Behaviours;
 use crate::model::cluster::{
     Answers, Cluster, LocalState, Member, MemberStatus, ReportedTimeline, Restriction, Silence, SyncKey, SyncState,

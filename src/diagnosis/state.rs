@@ -7,11 +7,11 @@ use crate::decision::prediction::{Gate, Question, Verdict, predict};
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::{Action, Check, Diagnosis, Evidence, Incident, Open, Outcome, Possible};
-use crate::evidence::log::material::Place;
 use crate::evidence::node::Given;
 use crate::evidence::world::{ConfigKey, World};
 use crate::evidence::{ClusterSnapshot, Snapshot};
 use crate::input::bounds::MAX_SYMPTOMS;
+use crate::logs::material::Place;
 use crate::parse::tree::Span;
 
 /// So many characters of a line prove one.

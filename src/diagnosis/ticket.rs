@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::diagnosis::disk_usage::DiskUsage;
 use crate::diagnosis::primaries;
 use crate::evidence::key_changes::KeyChange;
-use crate::evidence::log::material::Place;
+use crate::logs::material::Place;
 use crate::model::dcs_key::RawValue;
 use crate::parse::forms::{host_in_prompt, sql_rows_within};
 use crate::parse::own_output;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::evidence::input_assumptions::InputAssumption;
 use crate::evidence::{ClusterSnapshot, ReadFrom, RestAnswer, Snapshot};
+pub use crate::model::gap::{CoverageGap, GapKind};
 use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::forms::content::ViewKind;
 use crate::parse::forms::problem::{DocumentError, Problem};
@@ -28,44 +29,6 @@ pub struct Coverage {
     pub(crate) lacks_dcs_health: bool,
     /// What was taken for granted to complete the input.
     pub(crate) assumptions: Vec<InputAssumption>,
-}
-
-/// An input that matters and was not understood.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct CoverageGap {
-    /// The file, server or rule.
-    pub input: String,
-    /// What is wrong with it.
-    pub kind: GapKind,
-    /// The same in words.
-    pub reason: String,
-}
-
-/// Why an input was not understood.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum GapKind {
-    /// It cannot be read or parsed, or it contradicts another input.
-    Broken,
-    /// It is larger than a limit allows.
-    LimitReached,
-    /// It shows the state of a cluster, and a part of it is missing.
-    CutShort,
-    /// It contains settings of Patroni in a form that patrolint cannot evaluate.
-    NotEvaluated,
-    /// A server did not answer.
-    NoAnswer,
-    /// A log contains errors that no incident explains.
-    Unexplained,
-    /// The user requires a check that could not be made.
-    NotChecked,
-    /// A log shows an incident that has not ended, and the answer does not take it into account.
-    OngoingIncident,
-    /// It shows a failure that another input does not show, and it is not known which one is newer.
-    Conflict,
-    /// It can be about the cluster, and no reader has used it.
-    UnknownOutput,
 }
 
 /// A part of the system that can make a cluster fail.
@@ -185,10 +148,6 @@ impl Coverage {
 }
 
 impl CoverageGap {
-    pub(crate) fn new(input: impl Into<String>, kind: GapKind, reason: impl Into<String>) -> Self {
-        Self { input: input.into(), kind, reason: reason.into() }
-    }
-
     fn of_problem(error: &DocumentError) -> Self {
         let kind = match error.problem {
             Problem::NotEvaluated(_) | Problem::NotRendered(_) => GapKind::NotEvaluated,
@@ -227,24 +186,6 @@ impl CoverageGap {
         // Who passes `/config` alone wants the configuration checked, and the layers show that the state was not.
         let reason = dcs.incomplete.as_ref().filter(|reason| *reason != ONE_KEY || !dcs.keys.contains_key("config"))?;
         Some(Self::new(input(), GapKind::CutShort, format!("the dump is incomplete ({reason})")))
-    }
-}
-
-impl GapKind {
-    /// Its name in JSON.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Broken => "broken",
-            Self::LimitReached => "limit_reached",
-            Self::CutShort => "cut_short",
-            Self::NotEvaluated => "not_evaluated",
-            Self::NoAnswer => "no_answer",
-            Self::Unexplained => "unexplained",
-            Self::NotChecked => "not_checked",
-            Self::OngoingIncident => "ongoing_incident",
-            Self::Conflict => "conflict",
-            Self::UnknownOutput => "unknown_output",
-        }
     }
 }
 

@@ -9,10 +9,10 @@ mod patronictl;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::evidence::log::moment::Sync;
 use crate::evidence::{ClusterSnapshot, Dcs, Extent, ReadFrom, RestAnswer};
 use crate::input::bounds::MAX_DOCUMENT_BYTES;
 use crate::input::source_map::SourceId;
+use crate::logs::moment::Sync;
 use crate::model::behaviour::Behaviours;
 use crate::model::config::global::GlobalConfig;
 use crate::model::dcs_key::DcsKey;

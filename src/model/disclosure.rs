@@ -15,6 +15,9 @@ use crate::parse::secrets::{
 };
 use crate::parse::tree::{Mapping, Node, Secret, Span, Style, Text, Value};
 
+/// The words of the messages of Patroni and PostgreSQL, one on each line.
+pub(crate) static LOGGED_WORDS: &str = include_str!("disclosure/words.txt");
+
 /// Who wrote a document, and what for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {

@@ -3,10 +3,10 @@
 use std::collections::HashSet;
 use std::io::{self, BufRead, Read, Write};
 
-use crate::model::message::catalogue::EntryOrigin;
-use crate::model::message::masking::Masker;
-use crate::model::message::matcher::KnownMessage;
-use crate::model::message::{BLANK, Explanation, Match, Message, Speaker};
+use crate::logs::message::catalogue::EntryOrigin;
+use crate::logs::message::masking::Masker;
+use crate::logs::message::matcher::KnownMessage;
+use crate::logs::message::{BLANK, Explanation, Match, Message, Speaker};
 use crate::parse::log;
 use crate::parse::secrets::prose;
 use crate::report::terminal::{Look, printable};

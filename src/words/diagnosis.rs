@@ -8,9 +8,9 @@ use crate::diagnosis::chain::ClusterName;
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation};
 use crate::diagnosis::{Action, Incident, Open, Outcome, Possible};
 use crate::evidence::UNNAMED;
+use crate::logs::message::Message;
 use crate::model::cluster::Limitation;
 use crate::model::command::with_group;
-use crate::model::message::Message;
 use crate::parse::shell::quoted;
 use crate::words::gate as gate_words;
 use crate::words::inquiry::{command, inquiry};
@@ -246,7 +246,7 @@ fn denial(answer: &str) -> (&'static str, &'static str) {
     }
 }
 
-fn not_sync(candidate: &str, sync: Option<&crate::evidence::log::moment::Sync>, is_failover: bool) -> String {
+fn not_sync(candidate: &str, sync: Option<&crate::logs::moment::Sync>, is_failover: bool) -> String {
     let standbys = match sync {
         Some(sync) if sync.standbys.is_empty() => " The cluster had none.".to_owned(),
         Some(sync) => {

@@ -23,7 +23,7 @@ from releases import TOP, number
 HERE = TOP / "tests" / "oracle"
 RECORDERS = TOP / "tests" / "python"
 # These name the range of releases in a sentence.
-MENTIONS = ["README.md", "docs/configuration.md", "docs/logs.md", "src/report/key_table.rs", "src/model/message/events/patroni.txt"]
+MENTIONS = ["README.md", "docs/configuration.md", "docs/logs.md", "src/report/key_table.rs", "src/logs/message/events/patroni.txt"]
 
 
 def main():

@@ -7,8 +7,8 @@ use crate::cli::online_hint::OnlineHint;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::ticket_options::{Access, DEFAULT_SINCE, TicketOptions};
 use crate::cli::{Failure, capture};
-use crate::evidence::log::options::TimeBound;
 use crate::input::RawFile;
+use crate::logs::options::TimeBound;
 
 /// Options for the diagnosis of a live cluster.
 #[derive(Debug, Args)]

@@ -3,8 +3,8 @@
 use std::collections::{HashMap, HashSet};
 
 use crate::diagnosis::history::History;
-use crate::evidence::log::timeline::{LogEvent, is_flood};
-use crate::model::message::catalogue::EventClass;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::timeline::{LogEvent, is_flood};
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program};
 

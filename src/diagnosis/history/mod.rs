@@ -15,7 +15,7 @@ use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::outages::Outages;
 use crate::diagnosis::history::service::Service;
 use crate::diagnosis::history::standbys::DroppedStandbys;
-use crate::evidence::log::timeline::Timeline;
+use crate::logs::timeline::Timeline;
 
 #[derive(Debug, Default)]
 pub(crate) struct History {

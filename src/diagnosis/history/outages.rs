@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::roles::role;
 use crate::diagnosis::history::service::streams;
-use crate::evidence::log::timeline::LogEvent;
+use crate::logs::timeline::LogEvent;
 use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::evidence::log::timeline::{LogEvent, Timeline};
-use crate::model::message::catalogue::EventClass;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::timeline::{LogEvent, Timeline};
 use crate::parse::log::stamp::SECOND;
 
 /// A member that logs nothing for longer may have lost the leader key, because `ttl` is at least 20 s.

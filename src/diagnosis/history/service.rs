@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::diagnosis::history::roles::{LoggedRole, role};
 use crate::diagnosis::history::standbys::DroppedStandbys;
-use crate::evidence::log::timeline::{LogEvent, Timeline};
-use crate::model::message::catalogue::EventClass;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::timeline::{LogEvent, Timeline};
 use crate::parse::log::stamp::SECOND;
 
 /// A member that fails again within this time has not recovered. A standby logs that it streams before the primary refuses it.

@@ -1,7 +1,7 @@
 //! The command that makes a request: what it asks for, and how it is shown without its secrets.
 
 use crate::decision::api::{Kind, Request};
-use crate::model::message::vocabulary::Vocabulary;
+use crate::logs::message::vocabulary::Vocabulary;
 use crate::parse::secrets::{self, Content, prose};
 
 /// A call of patronictl or of an HTTP client that asks for a switchover or a failover.

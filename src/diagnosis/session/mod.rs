@@ -9,10 +9,10 @@ use crate::decision::refusal::Response;
 use crate::diagnosis::Evidence;
 use crate::diagnosis::session::command::RequestCommand;
 use crate::diagnosis::session::reply::PastedReply;
-use crate::evidence::log::material::{Place, cut};
 use crate::input::bounds::MAX_ATTEMPTS;
+use crate::logs::material::{Place, cut};
+use crate::logs::message::vocabulary::Vocabulary;
 use crate::model::dcs_key::RawValue;
-use crate::model::message::vocabulary::Vocabulary;
 use crate::parse::forms::prompted_command;
 use crate::parse::secrets::prose;
 

@@ -1,7 +1,7 @@
 //! Turns pasted lines into those of a plain terminal: one line for each command, followed by its output.
 
-use crate::evidence::log::material::Place;
 use crate::input::source_map::SourceId;
+use crate::logs::material::Place;
 use crate::model::dcs_key::RawValue;
 use crate::parse::tree::Node;
 use crate::parse::{json, python, yaml};

@@ -6,12 +6,12 @@ use std::collections::HashSet;
 
 use crate::evidence::assemble::Assembly;
 use crate::evidence::coverage::{CoverageGap, GapKind};
-use crate::evidence::log::unknown_lines::{has_failure_mark, has_failure_word};
 use crate::evidence::{ClusterSnapshot, Dcs};
 use crate::input::offline::archive::is_archive;
 use crate::input::{RawFile, Unread, has_timed_lines};
-use crate::model::message::catalogue::EventClass;
-use crate::model::message::matcher::{KnownMessage, Writer};
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::message::matcher::{KnownMessage, Writer};
+use crate::logs::unknown_lines::{has_failure_mark, has_failure_word};
 use crate::parse::forms::{FileName, is_of_proxy, may_be_output, tool_of_yaml};
 use crate::parse::log::names_cluster_program;
 use crate::parse::log::{Line, Program, read_line};

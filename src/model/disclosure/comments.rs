@@ -4,11 +4,10 @@ use std::collections::HashSet;
 use std::ops::Range;
 use std::sync::LazyLock;
 
-use crate::model::disclosure::content_anywhere;
+use crate::model::disclosure::{LOGGED_WORDS, content_anywhere};
 use crate::parse::secrets::{Kept, comments};
 
-/// The words of the messages of Patroni and PostgreSQL.
-static WORDS: LazyLock<HashSet<&str>> = LazyLock::new(|| include_str!("../message/words.txt").lines().collect());
+static WORDS: LazyLock<HashSet<&str>> = LazyLock::new(|| LOGGED_WORDS.lines().collect());
 
 /// A comment near one of these may hold a password that is an ordinary word.
 const NEAR_SECRETS: [&str; 9] = ["auth", "credential", "key", "login", "pas", "pw", "secret", "token", "user"];

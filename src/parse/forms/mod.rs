@@ -593,6 +593,7 @@ mod tests {
                 Content::Standbys(standbys) => format!("{} standbys", standbys.len()),
                 Content::Log(_) => "log".to_owned(),
                 Content::Unknown(_) => "unknown".to_owned(),
+                Content::Remainder(_) => "remainder".to_owned(),
                 Content::Probes(probes) => format!("{} probes", probes.len()),
                 Content::Observations(observations) => format!("{} observations", observations.len()),
                 Content::Releases(releases) => format!("releases of {:?}", releases.members.keys()),

@@ -3,7 +3,7 @@
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
 use crate::diagnosis::{Evidence, Incident, Outcome, Possible};
 use crate::evidence::coverage::GapKind;
-use crate::evidence::log::timeline::LogEvent;
+use crate::logs::timeline::LogEvent;
 use crate::report::check::help::add_help;
 use crate::report::diagnosis::order::RankedFailure;
 use crate::report::diagnosis::quotation::cut;

@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 
-use crate::evidence::log::material::Material;
-use crate::evidence::log::timeline::{ClockNote, LogEvent};
-use crate::model::message::catalogue::EventClass;
+use crate::logs::material::Material;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::timeline::{ClockNote, LogEvent};
 use crate::parse::log::Program;
 use crate::report::diagnosis::Report;
 use crate::report::diagnosis::quotation::cut;

@@ -2,9 +2,9 @@
 
 use crate::diagnosis::Incident;
 use crate::diagnosis::history::roles::{LoggedRole, role_changes};
-use crate::evidence::log::material::Material;
-use crate::evidence::log::sign::Sign;
-use crate::evidence::log::timeline::Timeline;
+use crate::logs::material::Material;
+use crate::logs::sign::Sign;
+use crate::logs::timeline::Timeline;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
 use crate::report::document::Cell;

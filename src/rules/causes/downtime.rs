@@ -3,7 +3,7 @@
 use crate::diagnosis::chain::WritesDown;
 use crate::diagnosis::history::outages::Outage;
 use crate::diagnosis::{Incident, Outcome};
-use crate::evidence::log::timeline::LogEvent;
+use crate::logs::timeline::LogEvent;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
 use crate::rules::causes::observations::{Observations, Period};

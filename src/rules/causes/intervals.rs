@@ -3,7 +3,7 @@
 use crate::diagnosis::history::History;
 use crate::diagnosis::history::background::{is_failed_statement, new_errors};
 use crate::diagnosis::history::service::Lack;
-use crate::evidence::log::timeline::LogEvent;
+use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 
 pub(super) const TWO_PRIMARIES: &str = "history.two_primaries";

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::diagnosis::chain::LinkStrength;
 use crate::diagnosis::{Action, Incident, Outcome};
-use crate::evidence::log::timeline::LogEvent;
+use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::observations::{Observations, Period};

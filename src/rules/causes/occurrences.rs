@@ -4,8 +4,8 @@ use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::Action;
 use crate::diagnosis::history::service::{Interruption, Lack};
-use crate::evidence::log::timeline::LogEvent;
-use crate::model::message::catalogue::EventClass;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::context::{Context, Subject};

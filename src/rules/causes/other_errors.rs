@@ -4,8 +4,8 @@ use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::Incident;
 use crate::diagnosis::chain::Explanation;
-use crate::evidence::log::material::{Material, Place};
-use crate::evidence::log::timeline::LogEvent;
+use crate::logs::material::{Material, Place};
+use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Program, names_cluster_program};
 use crate::rules::causes::linking::Graph;

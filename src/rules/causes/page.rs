@@ -3,7 +3,7 @@
 use serde::{Deserialize, Deserializer};
 
 use crate::diagnosis::Action;
-use crate::model::message::catalogue::NAMED;
+use crate::logs::message::catalogue::NAMED;
 use crate::rules::expression::Compiled;
 
 /// An effect begins at most so many seconds after its cause, unless the page says otherwise.

@@ -1,6 +1,6 @@
 //! On what a cluster runs, as far as its configuration or its logs show that.
 
-use crate::evidence::log::timeline::LogEvent;
+use crate::logs::timeline::LogEvent;
 use crate::parse::log::Program;
 use crate::parse::tree::Node;
 

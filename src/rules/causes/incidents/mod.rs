@@ -10,7 +10,7 @@ use crate::diagnosis::chain::{Advice, Explanation, LinkStrength};
 use crate::diagnosis::history::outages::Outage;
 use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::{Action, Check, Diagnosis, Incident, Open, Outcome, Possible, released_causes};
-use crate::evidence::log::material::{Entry, in_order_of_time};
+use crate::logs::material::{Entry, in_order_of_time};
 use crate::parse::log::LogLevel;
 use crate::rules::causes::context::Context;
 use crate::rules::causes::linking::Graph;

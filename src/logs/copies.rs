@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use crate::evidence::log::run::Run;
-use crate::model::message::catalogue::EventClass;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::run::Run;
 use crate::parse::log::stamp::SECOND;
 
 /// So many earlier runs of the same message are compared with each one.

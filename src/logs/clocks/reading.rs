@@ -21,7 +21,7 @@ const MAX_VOTES: usize = 200;
 
 /// The clocks of a file. A clock stands for the times without a zone that one program wrote into one stream, up to a step of an hour.
 #[derive(Clone, Debug, Default)]
-pub(in crate::evidence::log) struct ClockReader {
+pub(in crate::logs) struct ClockReader {
     pub clocks: Vec<Clock>,
     /// How often a clock was so many quarters of an hour ahead of another one, or of UTC.
     pub votes: BTreeMap<(usize, Option<usize>, i64), usize>,
@@ -32,7 +32,7 @@ pub(in crate::evidence::log) struct ClockReader {
 }
 
 #[derive(Clone, Debug)]
-pub(in crate::evidence::log) struct Clock {
+pub(in crate::logs) struct Clock {
     /// The clock before a step, how far this one is ahead of it, and the first time after the step.
     pub step: Option<(usize, i64, Stamp)>,
     last: Stamp,
@@ -50,7 +50,7 @@ struct StreamClocks {
 
 /// The time of a line.
 #[derive(Clone, Copy, Debug, Default)]
-pub(in crate::evidence::log) struct Reading {
+pub(in crate::logs) struct Reading {
     pub time: Option<Stamp>,
     /// `None` if the time has a zone.
     pub clock: Option<usize>,
@@ -60,7 +60,7 @@ pub(in crate::evidence::log) struct Reading {
 
 impl ClockReader {
     /// Reads the time of the next line in a stream. A line without one has that of the line before it.
-    pub(in crate::evidence::log) fn read(&mut self, line: &Line, stream: usize) -> Reading {
+    pub(in crate::logs) fn read(&mut self, line: &Line, stream: usize) -> Reading {
         if self.streams.len() <= stream {
             self.streams.resize_with(stream + 1, StreamClocks::default);
         }

@@ -2,17 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::evidence::log::run::Run;
-use crate::evidence::log::timeline::ClockNote;
+use crate::logs::run::Run;
+use crate::logs::timeline::ClockNote;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::{DAY, DateForm};
 
 /// Decides ambiguous dates, and fills in missing years and days. `day_first` has what each file itself shows of the order.
-pub(in crate::evidence::log) fn complete(
-    runs: &mut [Run],
-    files: &[String],
-    day_first: &[Option<bool>],
-) -> Vec<ClockNote> {
+pub(in crate::logs) fn complete(runs: &mut [Run], files: &[String], day_first: &[Option<bool>]) -> Vec<ClockNote> {
     let is_ambiguous = |time: &Stamp| matches!(time.date_form(), DateForm::Ambiguous { .. });
     let latest = |runs: &[Run], is_meant: &dyn Fn(&Stamp) -> bool| {
         runs.iter().filter_map(|run| run.until).filter(is_meant).max_by_key(|it| it.micros())

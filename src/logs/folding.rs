@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
-use crate::evidence::log::options::Side;
-use crate::evidence::log::run::{Kind, Run, SLOW_STATEMENT};
-use crate::evidence::log::timeline::is_flood;
-use crate::model::message::catalogue::EventClass;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::options::Side;
+use crate::logs::run::{Kind, Run, SLOW_STATEMENT};
+use crate::logs::timeline::is_flood;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
 

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::evidence::coverage::{CoverageGap, GapKind};
-use crate::evidence::log::timeline::LogEvent;
+use crate::logs::timeline::LogEvent;
+use crate::model::gap::{CoverageGap, GapKind};
 use crate::parse::log::LogLevel;
 use crate::parse::log::stamp::SECOND;
 

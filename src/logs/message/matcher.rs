@@ -2,10 +2,10 @@
 
 use std::borrow::Cow;
 
-use crate::model::message::catalogue::{
+use crate::logs::message::catalogue::{
     Catalogue, CatalogueEntry, EntryOrigin, EventClass, EventDefinition, NAMED, RECORDED, TRANSLATED,
 };
-use crate::model::message::wording::{Blank, FieldType, Filling};
+use crate::logs::message::wording::{Blank, FieldType, Filling};
 use crate::parse::log::{Line, Program};
 
 /// Of a message so much is matched, in bytes.

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use crate::logs::message::matcher::{KnownMessage, MAX_NESTING, Writer};
+use crate::logs::message::vocabulary::Vocabulary;
+use crate::logs::message::wording::{Blank, FieldType};
 use crate::model::disclosure;
-use crate::model::message::matcher::{KnownMessage, MAX_NESTING, Writer};
-use crate::model::message::vocabulary::Vocabulary;
-use crate::model::message::wording::{Blank, FieldType};
 use crate::model::postgresql::parameter::Parameter;
 use crate::parse::log::Line;
 use crate::parse::python;

@@ -14,7 +14,7 @@ pub mod wording;
 
 use std::sync::LazyLock;
 
-use crate::model::message::matcher::{KnownMessage, Writer};
+use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::parse::log::{self, Program};
 
 /// What stands in a message for whatever Patroni fills in.

@@ -4,12 +4,12 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use smol_str::SmolStr;
 
-use crate::evidence::log::timeline::Place;
-use crate::evidence::log::unknown_lines::{has_failure_mark, has_failure_word};
-use crate::model::message::application::{is_raised_by_function, masked_message};
-use crate::model::message::catalogue::{EntryOrigin, EventClass};
-use crate::model::message::matcher::KnownMessage;
-use crate::model::message::wording::FieldType;
+use crate::logs::message::application::{is_raised_by_function, masked_message};
+use crate::logs::message::catalogue::{EntryOrigin, EventClass};
+use crate::logs::message::matcher::KnownMessage;
+use crate::logs::message::wording::FieldType;
+use crate::logs::timeline::Place;
+use crate::logs::unknown_lines::{has_failure_mark, has_failure_word};
 use crate::parse::log::{Line, LogLevel, Program, Stamp};
 
 /// Of a message, a detail or an exception so much is kept, in bytes.

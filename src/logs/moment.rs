@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::evidence::log::material::Entry;
-use crate::evidence::log::sign::Sign;
+use crate::logs::material::Entry;
+use crate::logs::sign::Sign;
 use crate::parse::log::Stamp;
 use crate::parse::python;
 
@@ -37,7 +37,7 @@ pub struct Sync {
 }
 
 /// A member that was seen so many seconds ago is one still: its key expires after `ttl`.
-pub(super) const MEMBER_SECONDS: f64 = 30.0;
+pub(crate) const MEMBER_SECONDS: f64 = 30.0;
 
 /// So many of the members seen last are kept: every attempt has a copy of its moment.
 const MAX_SEEN: usize = 32;

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 
 use smol_str::SmolStr;
 
-use crate::evidence::log::clocks::reading::quarters;
-use crate::evidence::log::clocks::reading::{HOUR, QUARTER};
-use crate::evidence::log::run::Run;
-use crate::evidence::log::timeline::ClockNote;
+use crate::logs::clocks::reading::quarters;
+use crate::logs::clocks::reading::{HOUR, QUARTER};
+use crate::logs::run::Run;
+use crate::logs::timeline::ClockNote;
 use crate::parse::log::stamp::SECOND;
 
 /// Two changes that are further apart than this are different ones.
@@ -44,14 +44,14 @@ struct Agreement<'r> {
 
 /// What is added to the times of a member, in microseconds.
 #[derive(Clone, Copy, Debug, Default)]
-pub(in crate::evidence::log) struct Correction {
+pub(in crate::logs) struct Correction {
     /// Only to those whose zone is assumed.
     pub zone: i64,
     pub skew: i64,
 }
 
 /// Finds the corrections. `runs` are in order of time, and `is_zone_certain` tells whether a run's zone is more than assumed.
-pub(in crate::evidence::log) fn corrections(
+pub(in crate::logs) fn corrections(
     runs: &[Run],
     is_zone_certain: impl Fn(&Run) -> bool,
 ) -> (BTreeMap<SmolStr, Correction>, Vec<ClockNote>) {

@@ -1,8 +1,8 @@
 //! The timeline: the events of all logs in one order, with their repetitions folded and their secrets masked.
 
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::message::reason::reason_in;
 use crate::model::dcs_key::RawValue;
-use crate::model::message::catalogue::EventClass;
-use crate::model::message::reason::reason_in;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program, Stamp};
 

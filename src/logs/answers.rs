@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
-use crate::evidence::log::clocks::reading::Reading;
-use crate::evidence::log::run::{Kind, Run};
-use crate::evidence::log::timeline::Place;
 use crate::input::source_map::SourceId;
-use crate::model::message::matcher::KnownMessage;
+use crate::logs::clocks::reading::Reading;
+use crate::logs::message::matcher::KnownMessage;
+use crate::logs::run::{Kind, Run};
+use crate::logs::timeline::Place;
 use crate::parse::forms::content::Body;
 use crate::parse::json;
 use crate::parse::log::{Line, Stamp};

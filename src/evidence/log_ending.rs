@@ -1,35 +1,16 @@
-//! Logs: one timeline of all of them, and what they show of a cluster at their end, translated into the keys of the DCS.
+//! What the logs of a cluster show at their end, translated into the keys of the DCS.
 //!
-//! `file` reads each file into runs, with `folding`. `merging` makes the `timeline` of all runs, with `attribution`, `clocks` and `copies`.
-//! `material` holds it with the events that `sign` selects for the episodes, and `moment` is the cluster as these show it. A log names only
-//! what happened: the absence of a member in it means nothing.
-
-mod answers;
-pub mod attribution;
-mod clocks;
-pub(crate) mod clusters;
-mod copies;
-pub mod file;
-mod folding;
-pub mod material;
-pub mod merging;
-pub mod moment;
-pub mod options;
-mod run;
-pub mod sign;
-pub mod timeline;
-pub mod unexplained;
-pub(crate) mod unknown_lines;
+//! A log names only what happened: the absence of a member in it means nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::evidence::log::answers::LoggedAnswer;
-use crate::evidence::log::material::{Entry, Material};
-use crate::evidence::log::moment::{MEMBER_SECONDS, Moment, Sync};
-use crate::evidence::log::sign::Sign;
 use crate::evidence::views::{self, RELATIVE_ORIGIN, Shown};
 use crate::evidence::{ClusterSnapshot, Dcs, Extent, ReadFrom, RestAnswer};
 use crate::input::source_map::SourceMap;
+use crate::logs::answers::LoggedAnswer;
+use crate::logs::material::{Entry, Material};
+use crate::logs::moment::{MEMBER_SECONDS, Moment, Sync};
+use crate::logs::sign::Sign;
 use crate::model::dcs_key::DcsKey;
 use crate::model::disclosure::{self, Origin};
 use crate::parse::forms::content::{Releases, ReleasesOf, ViewKind};

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use smol_str::SmolStr;
 
-use crate::evidence::log::file::Stream;
-use crate::evidence::log::run::Run;
-use crate::model::message::wording::FieldType;
+use crate::logs::file::Stream;
+use crate::logs::message::wording::FieldType;
+use crate::logs::run::Run;
 use crate::parse::log::{Host, Program};
 
 /// So many members are looked for in the names of hosts and files.

@@ -1,8 +1,8 @@
 //! The events of the timeline that the episodes of a diagnosis go by.
 
-use crate::evidence::log::sign::Sign::*;
-use crate::evidence::log::timeline::LogEvent;
-use crate::model::message::catalogue::EventClass;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::sign::Sign::*;
+use crate::logs::timeline::LogEvent;
 use crate::parse::log::{LogLevel, Program};
 
 /// What a message of Patroni is a sign of; in brackets what it fills in.
@@ -342,7 +342,7 @@ fn ends_start(events: &[LogEvent], index: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::message::catalogue::NAMED;
+    use crate::logs::message::catalogue::NAMED;
 
     #[test]
     fn every_sign_is_an_event_with_these_fields() {

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use crate::model::message::wording::{Wording, positions};
+use crate::logs::message::wording::{Wording, positions};
 use crate::parse::log::Program;
 use crate::parse::pasted;
 

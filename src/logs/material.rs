@@ -3,22 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, Read};
 
-use crate::evidence::coverage::{CoverageGap, GapKind};
-use crate::evidence::log::answers::LoggedAnswer;
-use crate::evidence::log::clusters::Source;
-use crate::evidence::log::file::FileLog;
-use crate::evidence::log::merging::{LogContext, Merged, Merger};
-use crate::evidence::log::options::LogOptions;
-use crate::evidence::log::sign::{self, Sign};
-use crate::evidence::log::timeline::{ClockNote, LogEvent, Timeline};
-use crate::evidence::log::unexplained::{lasting_refusals, warns_of_member};
 use crate::input::bounds::MAX_FILE_BYTES;
+use crate::logs::answers::LoggedAnswer;
+use crate::logs::clusters::Source;
+use crate::logs::file::FileLog;
+use crate::logs::merging::{LogContext, Merged, Merger};
+use crate::logs::options::LogOptions;
+use crate::logs::sign::{self, Sign};
+use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
+use crate::logs::unexplained::{lasting_refusals, warns_of_member};
+use crate::model::gap::{CoverageGap, GapKind};
 use crate::parse::log::{LogLevel, Program, Stamp};
 
-pub use crate::evidence::log::answers::Reported;
-pub use crate::evidence::log::merging::in_order_of_time;
-pub use crate::evidence::log::run::cut;
-pub use crate::evidence::log::timeline::Place;
+pub use crate::logs::answers::Reported;
+pub use crate::logs::merging::in_order_of_time;
+pub use crate::logs::run::cut;
+pub use crate::logs::timeline::Place;
 
 /// So many kinds of other errors are counted.
 const MAX_ERRORS: usize = 20;

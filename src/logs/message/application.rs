@@ -2,9 +2,9 @@
 //!
 //! It is masked whatever it looks like, because a card number looks like any other number.
 
-use crate::model::message::catalogue::EventClass;
-use crate::model::message::matcher::KnownMessage;
-use crate::model::message::wording::FieldType;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::message::matcher::KnownMessage;
+use crate::logs::message::wording::FieldType;
 use crate::parse::log::{Line, LogLevel, Program};
 
 const MASK: &str = "***";

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use crate::model::message::masking::Redaction;
+use crate::logs::message::masking::Redaction;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::{DAY, SECOND};
 

@@ -2,21 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use crate::evidence::log::answers::{self, LoggedAnswer, Reported};
-use crate::evidence::log::attribution::{self, KnownMembers};
-use crate::evidence::log::clocks::reading::Clock;
-use crate::evidence::log::clocks::zones::{Votes, Zones};
-use crate::evidence::log::clocks::{dates, skew};
-use crate::evidence::log::clusters::{self, Source};
-use crate::evidence::log::file::{FileLog, MAX_RUNS_BYTES, Stream};
-use crate::evidence::log::options::LogOptions;
-use crate::evidence::log::run::{Run, cut};
-use crate::evidence::log::timeline::{ClockNote, LogEvent, Timeline};
-use crate::evidence::log::{copies, folding};
+use crate::logs::answers::{self, LoggedAnswer, Reported};
+use crate::logs::attribution::{self, KnownMembers};
+use crate::logs::clocks::reading::Clock;
+use crate::logs::clocks::zones::{Votes, Zones};
+use crate::logs::clocks::{dates, skew};
+use crate::logs::clusters::{self, Source};
+use crate::logs::file::{FileLog, MAX_RUNS_BYTES, Stream};
+use crate::logs::message;
+use crate::logs::message::catalogue::{EntryOrigin, EventClass};
+use crate::logs::message::masking::{Masker, MessageParts, Redaction};
+use crate::logs::options::LogOptions;
+use crate::logs::run::{Run, cut};
+use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
+use crate::logs::{copies, folding};
 use crate::model::dcs_key::RawValue;
-use crate::model::message;
-use crate::model::message::catalogue::{EntryOrigin, EventClass};
-use crate::model::message::masking::{Masker, MessageParts, Redaction};
 use crate::parse::log::{LogLevel, Program, Stamp};
 use crate::parse::secrets::prose;
 

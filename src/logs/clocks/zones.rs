@@ -6,9 +6,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::evidence::log::clocks::reading::{Clock, QUARTER, is_zone, quarters};
-use crate::evidence::log::run::Run;
-use crate::evidence::log::timeline::ClockNote;
+use crate::logs::clocks::reading::{Clock, QUARTER, is_zone, quarters};
+use crate::logs::run::Run;
+use crate::logs::timeline::ClockNote;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
 
@@ -28,10 +28,10 @@ const MAX_OCCURRENCES: usize = 30;
 const MAX_COMPARED_CLOCKS: usize = 300;
 
 /// How often a clock was so many quarters of an hour ahead of another one, or of UTC.
-pub(in crate::evidence::log) type Votes = BTreeMap<(usize, Option<usize>, i64), usize>;
+pub(in crate::logs) type Votes = BTreeMap<(usize, Option<usize>, i64), usize>;
 
 /// The offsets of all clocks.
-pub(in crate::evidence::log) struct Zones {
+pub(in crate::logs) struct Zones {
     /// For each clock, and last for UTC: another clock of its group, and how far it is ahead of that, in microseconds.
     parents: Vec<(usize, i64)>,
     /// Whether evidence connects a clock to a stated zone.
@@ -50,7 +50,7 @@ struct Span<'r> {
 }
 
 impl Zones {
-    pub(in crate::evidence::log) fn of(runs: &[Run], clocks: &[Clock], mut votes: Votes) -> Self {
+    pub(in crate::logs) fn of(runs: &[Run], clocks: &[Clock], mut votes: Votes) -> Self {
         let utc = clocks.len();
         let mut zones =
             Self { parents: (0..=utc).map(|clock| (clock, 0)).collect(), is_certain: Vec::new(), shown: (0, false) };
@@ -80,19 +80,19 @@ impl Zones {
     }
 
     /// A time on the timeline's clock.
-    pub(in crate::evidence::log) fn shown(&self, time: Stamp, clock: Option<usize>) -> Stamp {
+    pub(in crate::logs) fn shown(&self, time: Stamp, clock: Option<usize>) -> Stamp {
         let (offset, is_stated) = self.shown;
         let own = clock.map_or(time.local_micros() - time.micros(), |clock| self.root(clock).1);
         time.shifted(offset - own).with_offset(is_stated.then_some((offset / SECOND) as i32))
     }
 
     /// Whether the zone of a clock is stated, or follows from one that is.
-    pub(in crate::evidence::log) fn is_certain(&self, clock: Option<usize>) -> bool {
+    pub(in crate::logs) fn is_certain(&self, clock: Option<usize>) -> bool {
         clock.is_none_or(|clock| self.is_certain[clock])
     }
 
     /// What a reader has to know, from the runs as they are written.
-    pub(in crate::evidence::log) fn notes(&self, runs: &[Run], clocks: &[Clock], files: &[String]) -> Vec<ClockNote> {
+    pub(in crate::logs) fn notes(&self, runs: &[Run], clocks: &[Clock], files: &[String]) -> Vec<ClockNote> {
         let (mut notes, mut is_converted) = (Vec::new(), false);
         for Span { run, .. } in spans(runs, clocks.len()) {
             let Some(time) = run.time else { continue };

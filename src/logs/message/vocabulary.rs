@@ -1,15 +1,16 @@
 //! The words that are shown of a text without a schema, such as a log: those of the catalogues, known names,
 //! numbers and paths. All others are masked.
 //!
-//! `words.txt` is what `tests/python/record_words.py` found in these programs.
+//! `model/disclosure/words.txt` is what `tests/python/record_words.py` found in these programs.
 
 use std::collections::HashSet;
 use std::sync::LazyLock;
 
 use aho_corasick::AhoCorasick;
 
+use crate::logs::message::catalogue::{NAMED, RECORDED};
 use crate::model::config::schema;
-use crate::model::message::catalogue::{NAMED, RECORDED};
+use crate::model::disclosure::LOGGED_WORDS;
 use crate::model::postgresql::parameter::Parameter;
 use crate::parse::log::LogLevel;
 use crate::parse::python;
@@ -18,8 +19,7 @@ use crate::parse::secrets::{self, Content};
 /// In lower case.
 static WORDS: LazyLock<HashSet<String>> = LazyLock::new(|| {
     let messages = NAMED.entries.iter().chain(&RECORDED.entries).flat_map(|entry| entry.wording.literals());
-    let texts =
-        messages.chain(schema::keys().map(|key| key.path)).chain([include_str!("words.txt"), SHELL_WORDS, HOST_WORDS]);
+    let texts = messages.chain(schema::keys().map(|key| key.path)).chain([LOGGED_WORDS, SHELL_WORDS, HOST_WORDS]);
     texts.flat_map(words).map(str::to_lowercase).collect()
 });
 

@@ -1,0 +1,24 @@
+//! Reads the logs of all members and programs into one timeline. `parse::log` has split them into lines.
+//!
+//! `message` recognises a line. `file` reads each file into runs, with `folding`. `merging` makes the `timeline` of all runs, with `attribution`, `clocks` and `copies`.
+//! `material` holds it with the events that `sign` selects for the episodes, and `moment` is the cluster as these show it.
+
+#![deny(clippy::disallowed_methods)]
+
+pub(crate) mod answers;
+pub mod attribution;
+mod clocks;
+pub(crate) mod clusters;
+mod copies;
+pub mod file;
+mod folding;
+pub mod material;
+pub mod merging;
+pub mod message;
+pub mod moment;
+pub mod options;
+mod run;
+pub mod sign;
+pub mod timeline;
+pub mod unexplained;
+pub(crate) mod unknown_lines;
