@@ -20,6 +20,7 @@ use patrolint::quorum::{Mode, Site};
 use patrolint::report::fleet::line::Subject;
 use patrolint::report::{check, message};
 use patrolint::rules::baseline::Baseline;
+use patrolint::rules::problem::Problem;
 use patrolint::rules::registry::Registry;
 use patrolint::rules::settings::{Home, Settings};
 use patrolint::{Analysis, AnalysisError, Assumed, Detail, File, Format, Look, Options, Report, Survey};
@@ -152,8 +153,9 @@ fn correct(text: &str) {
     let raw = |(name, text): (&str, &str)| RawFile { name: name.into(), bytes: text.into(), named: true, unread: None };
     let Ok(snapshot) = &Snapshot::assemble(parts(text).map(raw).collect()) else { return };
     let report = check::judged(snapshot, &REGISTRY, Default::default(), &Settings::default());
-    let _ = Subject { number: 1, input: "-", snapshot, is_written: true }.checked(&report);
-    let _ = Baseline::of(&report.findings, &snapshot.sources);
+    let _ = Subject { number: 1, input: "-", snapshot, assessed: None, is_written: true }.checked(&report);
+    let problem = Problem::default();
+    let _ = Baseline::of(report.findings.iter().map(|finding| (&problem, finding)), &snapshot.sources);
     let fixes = edit::compatible(report.findings.iter().filter_map(|finding| finding.fix.as_ref()));
     for (id, _) in snapshot.sources.iter() {
         let own = fixes.iter().copied().filter(|fix| fix.edits.iter().any(|it| it.span.source == id));
