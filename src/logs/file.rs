@@ -245,7 +245,8 @@ impl Reader {
 
     fn hash(&self, line: &Line) -> u64 {
         let Line { text, details, exceptions, level, has_statement, .. } = line;
-        self.hasher.hash_one((text, details, exceptions, Writer::of(line), level, has_statement))
+        let others = (!details.is_empty() || !exceptions.is_empty()).then_some((details, exceptions));
+        self.hasher.hash_one((text, others, Writer::of(line), level, has_statement))
     }
 
     /// Most lines of a long log have been there before, and are not matched again.

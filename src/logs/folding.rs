@@ -62,7 +62,9 @@ impl OpenRuns {
             Some(open) if kind.class != EventClass::State || open.generation == self.generation => {
                 let run = &mut runs[open.index];
                 run.count += 1;
-                run.until = run.until.into_iter().chain(time).max_by_key(|time| time.micros());
+                if time.map(Stamp::micros) >= run.until.map(Stamp::micros) {
+                    run.until = time;
+                }
                 return true;
             }
             None if !matches!(kind.class, EventClass::Routine | EventClass::Client) => self.generation += 1,
@@ -86,6 +88,7 @@ fn goes_on(run: &Run, pause_before: i64, occurrence: Occurrence) -> bool {
     };
     let pause = now.micros() - last.micros();
     let longest = match run.kind.class {
+        _ if pause <= MIN_STALL_MICROS => MIN_STALL_MICROS,
         EventClass::Client if !run.is_refusal() && is_flood(run.count, last.micros() - first.micros()) => {
             2 * MIN_STALL_MICROS
         }

@@ -24,9 +24,9 @@ pub fn clean(text: &str) -> Cow<'_, str> {
 
 /// One line without traces of pasting and without the markup around it. Unlike [`clean`], this does not keep its length.
 pub fn plain_line(line: &str) -> Cow<'_, str> {
-    // Every line of a log comes here. Without an early exit the compiler tests many bytes at once.
-    let is_trace = |byte: u8| byte == b'&' || byte == b'<' || byte == 0x1b || byte == 8 || 0x80 <= byte;
-    let has_traces = line.bytes().fold(false, |found, byte| found | is_trace(byte));
+    let bytes = line.as_bytes();
+    let has_traces =
+        !line.is_ascii() || memchr::memchr2(b'&', b'<', bytes).or(memchr::memchr2(0x1b, 8, bytes)).is_some();
     if !has_traces && line.starts_with(|first: char| first.is_ascii_alphanumeric()) && !line.ends_with(['}', '`']) {
         return Cow::Borrowed(line);
     }

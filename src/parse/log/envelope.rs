@@ -157,6 +157,9 @@ fn inner_message(line: &mut Line, rest: &str) -> String {
 
 /// The text of a line that is one string of JSON, as Ansible and pretty-printed exports have them: `"stdout": "…",`.
 fn quoted_line(text: &str) -> Option<String> {
+    if !text.ends_with(['"', ',']) {
+        return None;
+    }
     let bare = text.trim_start().trim_end_matches(',');
     (bare.starts_with('"') && bare.ends_with('"')).then_some(())?;
     let (name, value) =

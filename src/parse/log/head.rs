@@ -52,7 +52,7 @@ fn usual_of_postgres<'t>(line: &mut Line, text: &'t str) -> Option<&'t str> {
     let message = rest[session..].strip_prefix(if session == 0 { "LOG:  " } else { " LOG:  " })?;
     line.set_time(time);
     (line.level, line.pid, line.program, line.process) =
-        (LogLevel::named("LOG"), Some(pid), Some(Program::Postgres), None);
+        (Some(LogLevel::Info), Some(pid), Some(Program::Postgres), None);
     Some(style::without_sqlstate(message.trim_start()))
 }
 

@@ -49,6 +49,14 @@ impl Joiner {
         if line.time.is_some() && line.text.is_empty() && line.level.is_none() && line.host.is_none() {
             return;
         }
+        // Most messages of a long log are one line with a head, and follow one like it.
+        if let [open] = self.open.as_mut_slice()
+            && open.part == Part::Text
+            && open.line.host == line.host
+            && is_plain_message(&line)
+        {
+            return out(std::mem::replace(&mut open.line, line));
+        }
         // journalctl writes its prefix only before the first line of a message.
         let has_no_prefix = line.host.is_none() && line.time.is_none();
         let of_host = self.open.iter().rposition(|open| has_no_prefix || open.line.host == line.host);
@@ -213,6 +221,14 @@ impl OpenMessage {
         }
         true
     }
+}
+
+/// Whether a line has its own time and level, and cannot begin a traceback.
+fn is_plain_message(line: &Line) -> bool {
+    line.time.is_some()
+        && line.level.is_some()
+        && line.supplement.is_none()
+        && line.text.starts_with(|first: char| first.is_ascii_lowercase())
 }
 
 fn begins_traceback(text: &str) -> bool {

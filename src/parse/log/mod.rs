@@ -194,20 +194,36 @@ pub fn read_stream(mut source: impl BufRead, out: &mut dyn FnMut(Line)) -> io::R
         joiner.push(line, out);
     };
     let (mut bytes, mut number, mut cut_lines) = (Vec::new(), 0, 0);
-    while 0 < source.by_ref().take(MAX_LINE_BYTES as u64).read_until(b'\n', &mut bytes)? {
+    loop {
+        // The whole lines in the buffer are read where they are.
+        let whole = valid_start(source.fill_buf()?);
+        let mut start = 0;
+        for end in memchr::memchr_iter(b'\n', whole.as_bytes()) {
+            number += 1;
+            unwrapper.push(number, whole[start..end].trim_ascii_end(), &mut join);
+            start = end + 1;
+        }
+        source.consume(start);
+        // The next line goes beyond the buffer, or is not UTF-8.
+        if source.by_ref().take(MAX_LINE_BYTES as u64).read_until(b'\n', &mut bytes)? == 0 {
+            break;
+        }
         if bytes.len() == MAX_LINE_BYTES && !bytes.ends_with(b"\n") {
             cut_lines += usize::from(1 < source.skip_until(b'\n')?);
         }
         number += 1;
-        match str::from_utf8(bytes.trim_ascii_end()) {
-            Ok(text) => unwrapper.push(number, text, &mut join),
-            Err(_) => unwrapper.push(number, &String::from_utf8_lossy(bytes.trim_ascii_end()), &mut join),
-        }
+        unwrapper.push(number, &String::from_utf8_lossy(bytes.trim_ascii_end()), &mut join);
         bytes.clear();
     }
     unwrapper.finish(&mut join);
     joiner.finish(out);
     Ok(Obstacles { cut_lines, is_backwards: direction.is_backwards() })
+}
+
+/// The start of a buffer, as far as it is UTF-8. No line in it is too long.
+fn valid_start(buffer: &[u8]) -> &str {
+    let start = &buffer[..buffer.len().min(MAX_LINE_BYTES)];
+    str::from_utf8(start).or_else(|error| str::from_utf8(&start[..error.valid_up_to()])).unwrap_or_default()
 }
 
 fn joined(out: &mut dyn FnMut(Line), read: impl FnOnce(&mut dyn FnMut(Line))) {

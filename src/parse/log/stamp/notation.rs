@@ -36,6 +36,39 @@ struct DateParts {
 }
 
 pub(super) fn read(text: &str) -> Option<(Stamp, usize)> {
+    usual(text).or_else(|| any(text))
+}
+
+/// The default of Patroni and of PostgreSQL: `2026-11-23 02:59:11,597 `.
+fn usual(text: &str) -> Option<(Stamp, usize)> {
+    const LAYOUT: &[u8; 24] = b"0000-00-00 00:00:00.000 ";
+    const LENGTH: usize = LAYOUT.len() - 1;
+    let bytes: &[u8; 24] = text.as_bytes().first_chunk()?;
+    let mut layout = bytes.map(|byte| if byte.is_ascii_digit() { b'0' } else { byte });
+    layout[19] = if layout[19] == b',' { b'.' } else { layout[19] };
+    if layout != *LAYOUT {
+        return None;
+    }
+    let digit = |at: usize| i64::from(bytes[at] - b'0');
+    let pair = |at: usize| 10 * digit(at) + digit(at + 1);
+    let (century, year, month, day) = (pair(0), pair(2), pair(5), pair(8));
+    let (hour, minute, second) = (pair(11), pair(14), pair(17));
+    let (offset_seconds, zone_length) = match &text.as_bytes()[LENGTH..] {
+        [b' ', b'I', b'N', b'F', b'O', b':', ..] => (None, 0),
+        [b' ', b'U', b'T', b'C', b' ', ..] => (Some(0), 4),
+        _ if meridiem(&text[LENGTH..]).is_some() => return None,
+        _ => zone::read(&text[LENGTH..]),
+    };
+    let is_valid = century == 20 && (1..=12).contains(&month) && (1..=31).contains(&day);
+    (is_valid && hour < 24 && minute < 60 && second <= 60).then(|| {
+        let seconds = (hour * 60 + minute) * 60 + second;
+        let micros = seconds * SECOND + (100 * digit(20) + 10 * digit(21) + digit(22)) * 1000;
+        let local_micros = days_since_1970(2000 + year, month, day) * DAY + micros;
+        (Stamp { local_micros, offset_seconds, date: DateForm::Full, has_fraction: true }, LENGTH + zone_length)
+    })
+}
+
+fn any(text: &str) -> Option<(Stamp, usize)> {
     let (mut parts, clock_start) = iso_date(text.as_bytes()).or_else(|| any_date(text))?;
     let has_date = parts.year.is_some() || parts.small_count == 3;
     let (mut time_micros, has_fraction, mut end) = clock(text.as_bytes(), clock_start, has_date)?;
@@ -217,4 +250,23 @@ fn fraction(bytes: &[u8]) -> (i64, usize) {
 fn number(bytes: &[u8], at: usize, digits: usize) -> Option<i64> {
     let digits = bytes.get(at..at + digits)?;
     digits.iter().try_fold(0, |number, digit| digit.is_ascii_digit().then(|| number * 10 + i64::from(digit - b'0')))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn the_shortcut_reads_a_time_as_the_general_reader_does(
+            text in "20[0-9]{2}-[01][0-9]-[0-3][0-9] [0-2][0-9]:[0-6][0-9]:[0-6][0-9][.,][0-9]{3} (INFO:|UTC |UTC[+]3|CET|PM|-03|ERROR:|é| )?"
+        ) {
+            if !text.ends_with("PM") {
+                prop_assert_eq!(usual(&text), any(&text));
+            }
+            prop_assert_eq!(read(&text), any(&text));
+        }
+    }
 }
