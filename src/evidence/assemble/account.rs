@@ -76,7 +76,8 @@ impl Assembly {
         let may_be_related = if is_source || self.read_as_logs.contains(&file.name) {
             has_table()
         } else {
-            has_table() || !is_written(&file.name, &text, &lines) && may_be_about(names, &file.name, &lines)
+            let is_doubtful = || may_be_about(names, &file.name, &lines) || !has_known_form(names, &lines);
+            has_table() || !is_written(&file.name, &text, &lines) && is_doubtful()
         };
         may_be_related.then_some(UNKNOWN_OUTPUT)
     }
@@ -111,6 +112,22 @@ fn is_written(path: &str, text: &str, lines: &[&str]) -> bool {
         (is_in_etc || text.starts_with("#!") || !may_be_output(name)) && !is_of_proxy(name) && !name.is_ticket()
     };
     is_named_so && printed_lines(lines).is_empty()
+}
+
+/// Whether a text is prose, a log or JSON, in which a failure would show. Of other output, such as a status line, that is not known.
+fn has_known_form(names: &HashSet<String>, lines: &[&str]) -> bool {
+    const MAX_WORD_BYTES: usize = 30;
+    let is_word = |word: &str| {
+        let bare = word.trim_matches(|letter: char| letter.is_ascii_punctuation());
+        !bare.is_empty() && bare.len() <= MAX_WORD_BYTES && bare.chars().all(char::is_alphabetic)
+    };
+    let is_known = |line: &str| {
+        let (words, all) =
+            (line.split_whitespace().filter(|word| is_word(word)).count(), line.split_whitespace().count());
+        line.starts_with(['{', '[']) || 3 <= words && 3 * all <= 4 * words || has_timed_lines(line.as_bytes())
+    };
+    let mut lines = lines.iter().map(|line| line.trim()).filter(|it| !it.is_empty() && !names.contains(*it)).peekable();
+    lines.peek().is_none() || lines.any(is_known)
 }
 
 /// The lines that a program printed, among those that a person wrote. Between fences, that is all but settings and commands.

@@ -77,7 +77,8 @@ impl Assembly {
                 }
                 if log.has_messages() {
                     self.named.remove(&file.name);
-                    self.read_as_logs.insert(file.name.clone());
+                    // A message that is routine inside a log, such as that of pg_isready, can be the news by itself.
+                    self.read_as_logs.extend(log.has_log().then(|| file.name.clone()));
                 }
                 if log.is_only_log() && log.has_messages() {
                     self.remainders.push((file.name.clone(), LoggedText { text: log.appended_text() }));

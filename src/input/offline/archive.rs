@@ -12,6 +12,7 @@ use tar::{Archive, Entry};
 use zip::ZipArchive;
 
 use crate::input::bounds::{MAX_FILE_BYTES, MAX_FILES, MAX_NESTING, MAX_TOTAL_BYTES};
+use crate::input::offline::exclusion;
 use crate::input::offline::{NOT_REGULAR, read_bounded, too_large, too_many_files};
 use crate::input::{RawFile, Unread, has_timed_lines};
 
@@ -173,7 +174,10 @@ impl Unpacking {
 /// A file at a path in an archive; `None` if it is hidden.
 fn named(archive: &str, path: &str) -> Option<RawFile> {
     let path = path.trim_start_matches("./");
-    let is_hidden = path.split('/').any(|part| part.starts_with('.'));
+    let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
+    let is_in_hidden_folder =
+        folder.split('/').any(|part| part.starts_with('.') && (part == ".." || !name.ends_with(".log")));
+    let is_hidden = is_in_hidden_folder || name.starts_with('.') && !exclusion::is_saved_output(name);
     (!is_hidden).then(|| RawFile { name: format!("{archive}/{path}"), ..RawFile::default() })
 }
 

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use ignore::Match;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
+use crate::input::bounds::MAX_FILES;
+
 /// Folders with the code of others.
 const DEPENDENCIES: [&str; 7] =
     ["__pycache__", "bower_components", "node_modules", "site-packages", "third_party", "vendor", "venv"];
@@ -59,10 +61,16 @@ impl Exclusions {
     }
 
     /// Whether an entry is passed over without a word.
-    pub fn pass_over(&self, name: &str) -> bool {
-        // macOS adds a file `._NAME` for each file that it copies.
-        let is_saved_output = !name.starts_with("._") && [".log", ".out", ".txt"].iter().any(|end| name.ends_with(end));
-        self.repository.is_none() && name.starts_with('.') && name != ENVIRONMENT && !is_saved_output
+    pub fn pass_over(&self, name: &str, path: &Path) -> bool {
+        let has_logs = || {
+            let mut entries = fs::read_dir(path).into_iter().flatten().flatten().take(MAX_FILES);
+            entries.any(|entry| entry.file_name().to_string_lossy().ends_with(".log"))
+        };
+        self.repository.is_none()
+            && name.starts_with('.')
+            && name != ENVIRONMENT
+            && !is_saved_output(name)
+            && !has_logs()
     }
 
     /// What an entry is that is left out; `None`: it is read.
@@ -85,6 +93,12 @@ impl Exclusions {
             lists.filter(|list| path.starts_with(list.path())).map(|list| list.matched(path, is_directory));
         matches.find(|found| !found.is_none()).is_some_and(|found| matches!(found, Match::Ignore(_)))
     }
+}
+
+/// Whether a file is read although it is hidden.
+pub(super) fn is_saved_output(name: &str) -> bool {
+    // macOS adds a file `._NAME` for each file that it copies.
+    !name.starts_with("._") && [".log", ".out", ".txt"].iter().any(|end| name.ends_with(end))
 }
 
 /// A path below the named directory, below the real path of that.

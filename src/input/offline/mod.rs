@@ -44,7 +44,7 @@ pub enum Entries {
 
 /// Reads what the user named: each path a file, a directory with everything below it, or `-` for standard input.
 ///
-/// The files of a directory come sorted by name, hidden ones (a leading dot) left out, except `.env` and saved output. Links inside the input are followed, and
+/// The files of a directory come sorted by name, hidden ones (a leading dot) left out, except `.env`, saved output and folders of logs. Links inside the input are followed, and
 /// each directory is entered once, unless it holds Ansible's variables. What cannot be read, or exceeds a limit of this module, is returned
 /// with the reason in [`RawFile::unread`], so that it is never passed over in silence and hides nothing of the rest.
 ///
@@ -478,7 +478,7 @@ fn sorted_entries(directory: &Path, exclusions: &Exclusions) -> io::Result<Vec<(
     for entry in fs::read_dir(directory)?.take(MAX_FILES + 1) {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        if !exclusions.pass_over(&name) {
+        if !exclusions.pass_over(&name, &entry.path()) {
             entries.push((name, entry.path()));
         }
     }
