@@ -261,6 +261,7 @@ impl ClusterSnapshot {
                 json.rebase(source);
                 sources.show(source, disclosure::show(&answer.body.text, Some(&mut json), Origin::Patroni));
                 self.rest.insert(member.clone(), RestAnswer::Answered { source, json: Some(json) });
+                self.logged_answers.insert(member.clone());
             }
         }
     }

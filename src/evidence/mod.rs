@@ -11,6 +11,7 @@ mod assemble;
 pub mod assumed;
 mod assuming;
 pub(crate) mod capture_additions;
+mod contradictions;
 pub mod coverage;
 mod daemons;
 pub mod dcs_servers;
@@ -20,6 +21,7 @@ pub(crate) mod key_changes;
 pub mod lag;
 mod log_ending;
 pub mod member_list;
+pub(crate) mod member_states;
 pub mod namespace;
 pub(crate) mod newer_captures;
 pub mod node;
@@ -200,6 +202,8 @@ pub struct ClusterSnapshot {
     /// The answers of the members' `api_url`s, by the name of the member whose URL it is; a member without an entry was not queried as
     /// far as is known.
     pub rest: BTreeMap<String, RestAnswer>,
+    /// The members whose answer is the last one that a log quotes. It shows only its own moment.
+    pub logged_answers: BTreeSet<String>,
     /// Why the DCS did not answer when the rest was read, if the input contains it.
     pub dcs_unreachable: Option<String>,
     /// When it was read, in seconds since 1970, if the input contains it.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::evidence::lag::Lag;
+use crate::evidence::member_states::MemberState;
 use crate::evidence::node::{Given, Node as Stated, Origin, Statement};
 use crate::evidence::world::{World, WorldNode};
 use crate::evidence::{ClusterSnapshot, Dcs, RestAnswer};
@@ -99,13 +100,15 @@ struct Collector<'a> {
     snapshot: &'a ClusterSnapshot,
     sources: &'a SourceMap,
     world: World,
+    states: BTreeMap<&'a str, MemberState<'a>>,
     given: Given,
 }
 
 impl Overview {
     /// Looks at a cluster.
     pub(crate) fn of(snapshot: &ClusterSnapshot, sources: &SourceMap, given: Given) -> Self {
-        let collector = Collector { snapshot, sources, world: World::collect(snapshot, given), given };
+        let (world, states) = (World::collect(snapshot, given), snapshot.member_states());
+        let collector = Collector { snapshot, sources, world, states, given };
         let dcs = snapshot.dcs.as_ref();
         let doubts = dcs.into_iter().flat_map(|dcs| dcs.doubts.iter().chain(&dcs.incomplete)).cloned();
         let unreachable = snapshot.dcs_unreachable.iter().map(|reason| format!("the DCS does not respond: {reason}"));
@@ -228,10 +231,12 @@ impl Collector<'_> {
             }
             _ => None,
         };
+        let overruling = self.states.get(name).filter(|it| it.is_overruled).and_then(|it| it.replication_state);
+        let overruling = overruling.map(|value| Voice { value: value.to_owned(), place: String::new() });
         let state = stated(&["replication_state", "state"]);
         vec![
             Known::of(Topic::Role, std::iter::once(self.role(name, node)).chain(stated(&["role"]))),
-            Known::of(Topic::State, [silent].into_iter().chain(state)),
+            Known::of(Topic::State, [silent, overruling].into_iter().chain(state)),
             Known::of(Topic::Timeline, stated(&["timeline"])),
             Known::of(Topic::Lag, [self.lag(name, node)]),
             self.release(name),

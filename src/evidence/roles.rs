@@ -1,17 +1,16 @@
 //! What each source says about the role of a member, and when. The fresher source wins, and of equally fresh ones the more direct.
 
 use crate::evidence::ClusterSnapshot;
-use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::model::time::{ParsedTime, parse_time};
 use crate::parse::python;
 use crate::parse::tree::{Node, Span};
 
 /// Statements that are closer together are taken to be of one moment, because collecting them takes time.
-const SAME_MOMENT_SECONDS: f64 = 60.0;
+pub(super) const SAME_MOMENT_SECONDS: f64 = 60.0;
 
 /// From the least to the most direct. A member key outlives its Patroni, and Patroni can be wrong about PostgreSQL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Source {
+pub(super) enum Source {
     MemberKey,
     RestApi,
     Sql,
@@ -63,14 +62,15 @@ impl ClusterSnapshot {
         has_restarted || self.role_of(member).is_some_and(|winner| winner.is_primary != sql.is_primary)
     }
 
-    /// The gap if Patroni takes the leader for a primary, and SQL that is not older shows it in recovery.
-    pub(super) fn role_conflict(&self) -> Option<CoverageGap> {
-        let leader = self.leader().filter(|leader| self.probes.sql.contains_key(*leader))?;
-        let [.., patroni, sql] = self.role_statements(leader)[..] else { return None };
-        (sql.source == Source::Sql && patroni.is_primary && !sql.is_primary).then(|| {
-            let reason =
-                format!("it shows {leader} in recovery, but {leader} is the primary for Patroni; collect both again");
-            CoverageGap::new(format!("the SQL output of {leader}"), GapKind::Conflict, reason)
+    /// The members that Patroni takes for a primary while their SQL output shows them in recovery, each with that claim.
+    pub(super) fn role_conflicts(&self) -> impl Iterator<Item = (&str, String)> {
+        self.probes.sql.keys().filter_map(|name| {
+            let [.., patroni, sql] = self.role_statements(name)[..] else { return None };
+            // The key of a former leader keeps its role for one more loop.
+            let counts = patroni.source == Source::RestApi || self.leader() == Some(name);
+            let claim = || format!("it shows {name} in recovery, but {name} is a primary for Patroni");
+            (counts && sql.source == Source::Sql && patroni.is_primary && !sql.is_primary)
+                .then(|| (name.as_str(), claim()))
         })
     }
 

@@ -585,9 +585,9 @@ impl<'a> Scene<'a> {
             if let Some(standbys) = self.eligible_standbys() {
                 put("eligible_standbys", standbys.iter().map(|name| self.member_value(name)).collect());
             }
-            let leader = self.leader().and_then(|leader| model.member(leader));
-            if let Some(timeline) = leader.and_then(|leader| leader.timeline) {
-                put("leader_timeline", timeline.into());
+            let timeline = self.leader().and_then(|leader| self.member_value(leader).get_attr("timeline").ok());
+            if let Some(timeline) = timeline.filter(Value::is_integer) {
+                put("leader_timeline", timeline);
             }
         }
         base
@@ -628,7 +628,7 @@ impl<'a> Scene<'a> {
         let Some(model) = self.model() else { return BTreeMap::new() };
         let optime = (0 < model.last_lsn).then_some(model.last_lsn);
         let dcs = self.cluster.and_then(|cluster| cluster.dcs.as_ref());
-        let is_capture = self.cluster.is_some_and(|cluster| cluster.taken_at.is_some());
+        let states = self.cluster.map(ClusterSnapshot::member_states).unwrap_or_default();
         let is_from_logs = dcs.is_some_and(|dcs| dcs.read_from.contains(&ReadFrom::View(ViewKind::Log)));
         let members = model.members.iter().map(|member| {
             let key = ["members/", &member.name].concat();
@@ -650,19 +650,14 @@ impl<'a> Scene<'a> {
             put("contradicted_version", contradicted.map(|lost| lost.value.to_string().into()));
             put("answered_by", node.rest.and_then(RestAnswer::answered_by).map(Value::from));
             put("role", Some(member.role.clone().unwrap_or_default().into()));
-            put("state", Some(member.state.clone().unwrap_or_default().into()));
-            // In a capture the REST answer is of that moment, and the member key is up to loop_wait old.
-            let answered = |field| self.rest_json(&member.name).filter(|_| is_capture)?.get(field);
-            let replication_state =
-                answered("replication_state").and_then(Tree::as_str).or(member.replication_state.as_deref());
+            let own = states.get(member.name.as_str()).copied().unwrap_or_default();
+            let state = own.state.or(member.state.as_deref());
+            put("state", Some(state.unwrap_or_default().into()));
             // Patroni does not log whether a replica streams.
-            put("replication_state", replication_state.or((!is_from_logs).then_some("")).map(Value::from));
-            put("is_running", Some((member.state.as_deref() == Some("running")).into()));
+            put("replication_state", own.replication_state.or((!is_from_logs).then_some("")).map(Value::from));
+            put("is_running", Some((state == Some("running")).into()));
             put("in_sync", Some(model.sync.matches(&member.name).into()));
-            put(
-                "timeline",
-                answered("timeline").map(value).filter(Value::is_integer).or(member.timeline.map(Value::from)),
-            );
+            put("timeline", own.timeline.or(member.timeline).map(Value::from));
             put("lsn", member.lsn.map(Value::from));
             let is_exact = dcs.is_some_and(|dcs| dcs.stated.contains(&key));
             let rounding = dcs.filter(|_| !is_exact).map_or(0, |dcs| dcs.lag_rounding_bytes);

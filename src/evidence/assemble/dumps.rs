@@ -178,6 +178,7 @@ impl Assembly {
     /// Adds the clusters that only configurations, REST answers or descriptions of captures name.
     pub(super) fn add_clusters_without_keys(&mut self) {
         self.name_captures_after_their_keys();
+        self.keep_answers_in_their_captures();
         let mut named = self.clusters_with_namespace();
         let others = self.clusters_without_namespace();
         named.extend(

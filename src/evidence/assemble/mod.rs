@@ -308,6 +308,9 @@ impl Assembly {
         self.refuse_crowds();
         self.account_for_unknown_output();
         let mut snapshot = self.snapshot;
+        for cluster in &mut snapshot.clusters {
+            cluster.gaps.extend(cluster.contradictions());
+        }
         if !snapshot.clusters.iter().any(conflicts::has_troubled_answer) {
             snapshot.problems.extend(self.troubled_metrics);
         }

@@ -33,6 +33,22 @@ impl Assembly {
         if near.is_empty() { all.to_vec() } else { near }
     }
 
+    /// The scope of the capture that a file is a part of, so many levels below its folder.
+    pub(super) fn scope_of_capture(&self, file: &str, depth: usize) -> Option<&str> {
+        let folder = (0..depth).fold(file, |path, _| directory(path));
+        let mut own = self.captures.iter().filter(|(name, _)| directory(name) == folder);
+        own.next().map(|(_, capture)| capture.scope.as_str())
+    }
+
+    /// An answer in a capture belongs to the address that was asked, even if a member of another cluster gave it.
+    pub(super) fn keep_answers_in_their_captures(&mut self) {
+        let mut members = std::mem::take(&mut self.members);
+        for (file, answer) in members.iter_mut().filter(|(file, _)| directory(directory(file)).ends_with("rest")) {
+            answer.scope = self.scope_of_capture(file, 3).map(str::to_owned).or(answer.scope.take());
+        }
+        self.members = members;
+    }
+
     /// The one of several clusters (of Citus, for example) that has a member of this name.
     pub(super) fn with_member(&self, clusters: &[usize], member: &str) -> Option<usize> {
         let has_member = |index: &&usize| {

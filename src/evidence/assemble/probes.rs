@@ -18,9 +18,6 @@ impl Assembly {
         of_members.into_iter().for_each(|(file, probe)| self.add_member_probe(&file, probe));
         self.add_lost_probes(&files);
         tools.into_iter().for_each(|(file, probe)| self.add_tool_probe(file, probe));
-        for cluster in &mut self.snapshot.clusters {
-            cluster.gaps.extend(cluster.role_conflict());
-        }
         let mut crowded = Vec::new();
         for cluster in self.snapshot.clusters.iter_mut().filter(|cluster| MAX_PROBES < cluster.probes.len()) {
             cluster.probes = Probes::default();
@@ -44,6 +41,11 @@ impl Assembly {
         // Patroni sets cluster_name to the scope.
         let scope = probe.scope.as_deref().or_else(|| probe.field("server", "cluster_name").as_str());
         let scope = scope.filter(|scope| !scope.is_empty()).map(|name| self.scope_of_cluster_name(name));
+        let captured = self.scope_of_capture(file, 2).map(str::to_owned);
+        let is_foreign = scope.is_some() && captured.is_some() && scope != captured;
+        if is_foreign {
+            return self.problem(file, "it is from a server of another cluster; check the address of that member");
+        }
         let scope = scope.as_deref();
         let mut clusters = scope.map(|scope| self.of_scope(scope, file)).unwrap_or_default();
         if clusters.is_empty() {

@@ -139,7 +139,8 @@ impl Subject<'_> {
             }
             (Verdict::Accepted, ..) => harm.on("", good),
         };
-        self.line([topic], || embedded(|out| prediction::json::write(report, out)))
+        let is_withheld = self.assessed.is_some_and(|(_, assessment)| assessment.is_withheld());
+        self.line([topic], || embedded(|out| prediction::json::write_with(report, is_withheld, out)))
     }
 
     /// The line of `quorum`.

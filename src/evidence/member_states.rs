@@ -1,0 +1,160 @@
+//! The state of each member, from its key, its REST response, its SQL output and the leader's list of standbys.
+//!
+//! Of sources that were read at once, the more direct one wins. Otherwise bad news wins, unless it is known to be older.
+
+use std::collections::{BTreeMap, HashMap};
+
+use crate::evidence::ClusterSnapshot;
+use crate::evidence::roles::{SAME_MOMENT_SECONDS, Source};
+use crate::model::version::PatroniVersion;
+use crate::parse::python;
+use crate::parse::tree::Node;
+
+pub(crate) const STREAMING: &str = "streaming";
+const RUNNING: &str = "running";
+
+/// The first release that publishes `replication_state`.
+const PUBLISHES_REPLICATION_STATE: PatroniVersion = PatroniVersion::new(3, 0, 4);
+
+/// The values that count, in Patroni's words. Each is `None` if no source states it.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct MemberState<'a> {
+    pub state: Option<&'a str>,
+    /// It is empty if Patroni says that the member does not stream, and gives no reason.
+    pub replication_state: Option<&'a str>,
+    /// Whether SQL or the leader has overruled what the member's Patroni says about its replication.
+    pub is_overruled: bool,
+    pub timeline: Option<i128>,
+}
+
+/// The standbys that one source lists for the leader, by their names in lower case.
+#[derive(Debug)]
+pub(super) struct StandbyList<'a> {
+    pub source: Source,
+    pub rows: HashMap<String, StandbyRow<'a>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct StandbyRow<'a> {
+    pub sync_state: &'a str,
+    pub lag_bytes: Option<f64>,
+}
+
+impl ClusterSnapshot {
+    /// The state of each member that has a key.
+    pub(crate) fn member_states(&self) -> BTreeMap<&str, MemberState<'_>> {
+        let lists = self.standby_lists();
+        let keys = self.dcs.iter().flat_map(|dcs| &dcs.keys);
+        let keys = keys.filter_map(|(path, key)| Some((path.strip_prefix("members/")?, key.json.as_deref()?)));
+        keys.map(|(name, key)| (name, self.member_state(name, key, lists.last()))).collect()
+    }
+
+    /// The leader's lists, the least direct first. One that the other has outdated is left out.
+    pub(super) fn standby_lists(&self) -> Vec<StandbyList<'_>> {
+        let Some(leader) = self.leader() else { return Vec::new() };
+        // Patroni leaves the list out if it is empty.
+        let answer = self.own_answer(leader).filter(|answer| answer.at(&["xlog", "location"]).is_some());
+        let by_rest = answer.filter(|_| !self.has_newer_sql(leader)).map(|answer| {
+            let rows = answer.get("replication").and_then(Node::as_sequence).into_iter().flatten();
+            let rows = rows.filter_map(|row| {
+                let own = StandbyRow { sync_state: text(row, "sync_state").unwrap_or_default(), lag_bytes: None };
+                Some((text(row, "application_name")?.to_lowercase(), own))
+            });
+            StandbyList { source: Source::RestApi, rows: rows.collect() }
+        });
+        let probe = self.probes.sql.get(leader).filter(|it| it.field("server", "in_recovery") == false);
+        let senders = probe.and_then(|probe| probe.sections.get("senders")?.as_array());
+        let by_sql = senders.filter(|_| !self.has_older_sql(leader)).map(|rows| {
+            let rows = rows.iter().filter_map(|row| {
+                let sync_state = row["sync_state"].as_str().unwrap_or_default();
+                let own = StandbyRow { sync_state, lag_bytes: row["lag_bytes"].as_f64() };
+                Some((row["name"].as_str()?.to_lowercase(), own))
+            });
+            StandbyList { source: Source::Sql, rows: rows.collect() }
+        });
+        by_rest.into_iter().chain(by_sql).collect()
+    }
+
+    /// Whether the leader has to list this member if it streams.
+    pub(super) fn is_direct_standby(&self, name: &str) -> bool {
+        let documents = [self.member_key(name), self.own_answer(name)];
+        let mut tags = documents.into_iter().flatten().filter_map(|document| document.get("tags"));
+        self.leader() != Some(name) && !tags.any(|it| it.get("replicatefrom").or(it.get("nostream")).is_some())
+    }
+
+    /// The response that was collected from the member itself.
+    pub(super) fn own_answer(&self, name: &str) -> Option<&Node> {
+        self.rest.get(name).filter(|_| !self.logged_answers.contains(name))?.own(name)
+    }
+
+    pub(super) fn member_key(&self, name: &str) -> Option<&Node> {
+        self.dcs.as_ref()?.keys.get(&format!("members/{name}"))?.json.as_deref()
+    }
+
+    /// Whether a member's SQL output is so much newer than its REST response that it replaces that.
+    pub(super) fn has_newer_sql(&self, name: &str) -> bool {
+        self.sql_ahead_seconds(name).is_some_and(|seconds| SAME_MOMENT_SECONDS < seconds)
+    }
+
+    fn has_older_sql(&self, name: &str) -> bool {
+        self.sql_ahead_seconds(name).is_some_and(|seconds| seconds < -SAME_MOMENT_SECONDS)
+    }
+
+    fn sql_ahead_seconds(&self, name: &str) -> Option<f64> {
+        let read = self.probes.sql.get(name)?.field("server", "now").as_f64()?;
+        Some(read - python::int(&self.own_answer(name)?.get("dcs_last_seen")?.value)? as f64)
+    }
+
+    fn member_state<'a>(&'a self, name: &str, key: &'a Node, listed: Option<&StandbyList<'_>>) -> MemberState<'a> {
+        // A response without a time can be of any age.
+        let answer = self.own_answer(name).filter(|_| self.taken_at.is_some());
+        // Patroni answers `unknown` if its query of PostgreSQL fails, which a busy server can cause.
+        let answered = answer.and_then(|answer| text(answer, "state")).filter(|state| *state != "unknown");
+        let is_newer = self.is_read_at_once || text(key, "state") == Some(RUNNING);
+        let state = answered.filter(|_| is_newer).or(text(key, "state"));
+        let published = answer.and_then(replication_state).or(text(key, "replication_state"));
+        let is_stated = self.assumed.iter().any(|it| it.of_member(name).is_some());
+        let may_stream = state == Some(RUNNING) && published.is_none_or(|it| it == STREAMING) && !is_stated;
+        let overruling = if may_stream { self.stream_failure(name, published.is_some(), listed) } else { None };
+        let timeline = |document: &Node| python::int(&document.get("timeline")?.value);
+        MemberState {
+            state,
+            replication_state: overruling.or(published),
+            is_overruled: overruling.is_some(),
+            timeline: answer.and_then(timeline).or_else(|| timeline(key)),
+        }
+    }
+
+    /// What shows that a replica does not stream from the leader, although its Patroni does not say so.
+    fn stream_failure(&self, name: &str, is_denied: bool, listed: Option<&StandbyList<'_>>) -> Option<&'static str> {
+        let probe = self.probes.sql.get(name).filter(|_| self.leader() != Some(name) && !self.has_older_sql(name));
+        let standby = probe.filter(|probe| probe.field("server", "in_recovery") == true);
+        if standby.and_then(|it| it.sections.get("recovery")).is_some_and(|it| it["receiver"] != STREAMING) {
+            return Some("no WAL receiver");
+        }
+        let is_missing = listed.is_some_and(|list| !list.rows.contains_key(&name.to_lowercase()));
+        if !is_missing || !self.is_direct_standby(name) {
+            None
+        } else if self.is_read_at_once {
+            Some("not connected to the leader")
+        } else {
+            // A list of another time proves nothing. If the member says that it streams, that is a contradiction instead.
+            (!is_denied).then_some("not listed by the leader")
+        }
+    }
+}
+
+/// Patroni leaves the field out of the response of a replica that neither streams nor restores.
+///
+/// Source: patroni/api.py, `RestApiHandler.get_postgresql_status`, 3.0.4 to 4.1.5.
+fn replication_state(answer: &Node) -> Option<&str> {
+    text(answer, "replication_state").or_else(|| {
+        let release: PatroniVersion = answer.at(&["patroni", "version"])?.as_str()?.parse().ok()?;
+        let is_in_recovery = answer.at(&["xlog", "replayed_location"]).is_some();
+        (is_in_recovery && PUBLISHES_REPLICATION_STATE <= release).then_some("")
+    })
+}
+
+pub(super) fn text<'n>(document: &'n Node, field: &str) -> Option<&'n str> {
+    document.get(field)?.as_str()
+}
