@@ -235,6 +235,14 @@ impl Occurrence<'_> {
             && history.loops.healthy_after(member, last).is_some()
     }
 
+    fn is_about_start(&self) -> bool {
+        self.page
+            .front
+            .ends
+            .iter()
+            .any(|name| matches!(name.as_str(), "starts" | "postgres.listening" | "postgres.ready"))
+    }
+
     fn is_about_streaming(&self) -> bool {
         self.page.front.ends.iter().any(|name| matches!(name.as_str(), "streams" | "postgres.streaming_started"))
     }
@@ -275,15 +283,20 @@ impl Occurrence<'_> {
         let interval = (last - first) / (self.subject.count as i64 - 1).max(1);
         let is_steady = STEADY_COUNT <= self.subject.count && RETRY_MICROS <= last - first;
         let is_of_host = observations.all[self.subject.observation].event.system_reason().is_some();
+        // Patroni tries again in every loop to start a PostgreSQL that is down.
+        let is_retried_start = self.is_about_start() && self.subject.count > 2;
         let pause = match self.page.front.incident {
             Some(Action::Loop) if self.page.front.symptom && self.subject.count > 2 => 2 * interval,
+            _ if is_retried_start => (3 * interval).max(RETRY_MICROS),
             // The host fails only the calls that need what it lacks, so its errors have no rhythm.
             _ if is_of_host && self.page.front.ends.is_empty() && !self.page.front.symptom => RETRY_MICROS,
             _ => (3 * interval).max(if is_steady { RETRY_MICROS } else { SLOWEST_RETRY_MICROS }),
         };
         // A state such as paused replay is logged once, and lasts until the event that ends it.
-        let repeats =
-            is_steady || self.page.front.quiet.is_some() || self.page.front.ends.is_empty() && self.subject.count > 1;
+        let repeats = is_steady
+            || is_retried_start
+            || self.page.front.quiet.is_some()
+            || self.page.front.ends.is_empty() && self.subject.count > 1;
         repeats && last + pause < observations.history.end && observations.history.loops.is_calm_between(last, i64::MAX)
     }
 
@@ -294,10 +307,8 @@ impl Occurrence<'_> {
         let healthy_since =
             observations.history.loops.healthy_after(self.subject.member.as_deref()?, last.micros() + interval)?;
         // Healthy loops say nothing about replication, or about a setting that waits for a restart.
-        let is_about_start =
-            front.ends.iter().any(|name| matches!(name.as_str(), "starts" | "postgres.listening" | "postgres.ready"));
         let was_down = first.micros() < healthy_since;
-        (was_down && (is_about_start || front.incident == Some(Action::Loop))).then_some(last)
+        (was_down && (self.is_about_start() || front.incident == Some(Action::Loop))).then_some(last)
     }
 
     /// Whether a replication failure was last seen some time ago, in a log that would not show the standby's recovery.

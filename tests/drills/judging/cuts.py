@@ -17,6 +17,7 @@ class Cut:
     logs: tuple[str, ...]
     subset: str = ALL
     since: float = 0
+    shows_now: bool = True  # Whether the answer is judged on the present, too.
 
     @property
     def event(self) -> Event | None:
@@ -65,3 +66,19 @@ def cuts(recording: Recording, seed: int) -> Iterator[Cut]:
         yield replace(whole, subset="patroni", logs=tuple(log for log in whole.logs if log.endswith("patroni.log")))
         if earlier := [it.time for it in chosen if it.time < now.time - recording.ttl]:
             yield replace(whole, subset="late", since=rng.choice(earlier[-3:]))
+
+
+def random_parts(recording: Recording, seed: int, count: int) -> Iterator[Cut]:
+    """Any files, from any time to any other. The present is judged only where it is steady, and a given log of Patroni reaches it."""
+    rng = random.Random(f"{seed} {recording.ready} parts")
+    for number in range(count):
+        now = rng.choice(recording.between(recording.events[0].start, recording.samples[-1].time))
+        since = now.time - rng.choice([20, 45, 90, 200, 1000]) * rng.uniform(0.7, 1.3)
+        share = rng.choice([0.3, 0.6, 1])
+        logs = tuple(log for log in recording.logs if rng.random() < share)
+        if not any(recording.text(log, since, now.time) for log in logs if not log.endswith("etcd.log")):
+            continue
+        part = Cut(recording, now, logs, f"part{number}", since if since >= recording.ready else 0)
+        is_settled = not now.healthy or (part.event is not None and part.event.end + 3 * recording.loop + 1 <= now.time)
+        is_logged = any(recording.text(log, now.time - 2 * recording.loop, now.time) for log in logs if log.endswith("patroni.log"))
+        yield replace(part, shows_now=is_settled and is_logged and is_steady(recording, now, 3))

@@ -70,7 +70,7 @@ def about_incident(cut: Cut, incident: Incident, event: Event | None) -> Falseho
     yield from about_leader(cut, incident, event)
     if incident.downtime:
         yield from about_downtime(cut, incident.downtime, event)
-    if incident.ongoing and not cut.now.healthy and event != cut.event:
+    if incident.ongoing and cut.shows_now and not cut.now.healthy and event != cut.event:
         yield "old incident reopened", "ongoing, but the cluster has been healthy since"
     for code, time in incident.roots:
         if (other := cut.recording.event_at(time)) and other != event:
@@ -81,7 +81,8 @@ def falsehoods(cut: Cut, answer: Answer) -> Falsehoods:
     if answer.error:
         yield "no answer", answer.error
         return
-    yield from about_now(cut, answer)
+    if cut.shows_now:
+        yield from about_now(cut, answer)
     for incident in answer.incidents:
         time = incident.time or incident.last_seen or cut.now.time
         if time >= cut.recording.ready:  # Nobody observed the bootstrap.
