@@ -54,8 +54,9 @@ const IMPURE: [&str; 5] = ["fs", "net", "env", "process", "thread"];
 const BLIND: [&str; 11] =
     ["words", "assessment", "logs", "evidence", "capture", "decision", "diagnosis", "rules", "report", "editor", "cli"];
 
-/// Files in them that judge a value as it is, and give back only what is wrong with it.
-const JUDGING: [&str; 8] = [
+/// Files in them that judge a value as it is, and give back only what is wrong with it. The masker needs secrets to hide them.
+const JUDGING: [&str; 9] = [
+    "src/logs/message/masking.rs",
     "src/decision/change/parameters.rs",
     "src/evidence/access.rs",
     "src/rules/functions/nodes.rs",

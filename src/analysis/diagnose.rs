@@ -179,7 +179,8 @@ impl Analysis {
             causes::explain(&mut diagnosis, pages, snapshot, &problems, &mistakes, &ticket, given);
         left_out.extend(diagnosis.keep_last_incidents(&mut explanations));
         mistakes.retain(|finding| {
-            !explanations.iter().flat_map(|it| &it.chain).any(|it| it.message.contains(&finding.message))
+            let mut told = explanations.iter().flat_map(|it| &it.chain).flat_map(|link| &link.finding);
+            !told.any(|(code, subject)| *code == finding.code && *subject == finding.problem.subject)
         });
         let symptoms = lasting_symptoms(&diagnosis, snapshot, symptoms);
         left_out

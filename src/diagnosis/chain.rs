@@ -108,6 +108,8 @@ pub struct ChainLink {
     pub is_ongoing: bool,
     /// The line that shows it.
     pub evidence: Option<Evidence>,
+    /// The code and the subject of the rule's finding that it rests on.
+    pub(crate) finding: Option<(String, Vec<String>)>,
 }
 
 /// How a link is connected to its cause.

@@ -85,7 +85,9 @@ pub fn is_same(one: (&Incident, &Explanation), other: (&Incident, &Explanation))
         let codes: Vec<String> = explanation.chain.iter().map(|link| link.code.clone()).collect();
         // Without a time it is no repetition, but another setting or member.
         let untimed = explanation.chain.first().filter(|_| incident.time.is_none()).map(|link| link.message.clone());
+        let error = explanation.chain.first().and_then(repeated_error).map(str::to_owned);
         (
+            error,
             outcome(incident, explanation),
             incident.gate,
             incident.answer.clone(),
@@ -608,9 +610,19 @@ pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
 
 /// A past incident with its downtime.
 pub(crate) fn in_one_line(incident: &Incident, explanation: &Explanation) -> String {
+    const MAX_ERROR_CHARACTERS: usize = 60;
     let what = match (explanation.chain.first(), &incident.leader, &incident.winner) {
         (_, Some(from), Some(to)) if !incident.is_requested() => format!("Failover {from} → {to}"),
-        (Some(root), ..) if incident.gate.is_none() && !incident.is_requested() => state(root),
+        (Some(root), ..) if incident.gate.is_none() && !incident.is_requested() => match repeated_error(root) {
+            Some(error) => {
+                let end = if error.chars().count() > MAX_ERROR_CHARACTERS { "…" } else { "" };
+                format!(
+                    "{} kept logging: {error:.MAX_ERROR_CHARACTERS$}{end}",
+                    root.member.as_deref().unwrap_or("A member")
+                )
+            }
+            None => state(root),
+        },
         _ => change(incident, explanation),
     };
     let downtime = explanation.writes_down.and_then(|it| {
@@ -629,6 +641,11 @@ pub(crate) fn in_one_line(incident: &Incident, explanation: &Explanation) -> Str
         ""
     };
     format!("{}{}{end}", what.trim_end_matches('.'), downtime.unwrap_or_default())
+}
+
+/// The error that a link is about, if no page knows more than that it repeats.
+fn repeated_error(link: &ChainLink) -> Option<&str> {
+    link.evidence.as_ref().filter(|_| link.is_error_series).map(|line| line.text.as_str())
 }
 
 /// The title of a cause page, with the member that it is about.

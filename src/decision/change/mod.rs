@@ -197,10 +197,8 @@ fn settings(effective: &Effective) -> BTreeMap<Vec<String>, &Setting> {
         }
         _ => false,
     };
-    let is_derived = |setting: &Setting| {
-        let adjusted = |reason: &str| reason.starts_with("adjusted");
-        matches!(&setting.origin, Origin::Computed(reason) if !adjusted(reason))
-    };
+    let is_derived =
+        |setting: &Setting| matches!(setting.origin, Origin::Computed(_)) && !setting.origin.is_adjustment();
     let leaves = effective.settings.leaves().into_iter();
     let own = leaves.filter(|(path, setting)| {
         setting.section().is_none() && !setting.is_null() && !is_copy(path, setting) && !is_derived(setting)

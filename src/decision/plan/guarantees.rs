@@ -66,7 +66,19 @@ impl Rehearsal {
 }
 
 fn obstacle(required: Condition, voided: &VoidedGuarantee) -> Obstacle {
-    Obstacle::Unready(required, format!("{} ({})", voided.message, voided.code))
+    Obstacle::Unready(required, finding_value(&voided.code, &voided.message))
+}
+
+/// The released form of an obstacle has room for only one text.
+fn finding_value(code: &str, message: &str) -> String {
+    format!("{message} ({code})")
+}
+
+impl Obstacle {
+    /// Whether it was made of this finding.
+    pub(crate) fn is_finding(&self, code: &str, message: &str) -> bool {
+        matches!(self, Self::Unready(_, value) if *value == finding_value(code, message))
+    }
 }
 
 impl Action {

@@ -132,16 +132,19 @@ impl Report {
 
     /// The findings before the first step, each with whether it stands in the way. Those that do come first.
     fn findings(&self) -> Vec<(bool, &Finding)> {
-        let objection = self.objection();
-        let blocks = |finding: &Finding| {
-            objection.as_ref().is_some_and(|it| {
-                finding.severity == Severity::Error || it.details.iter().any(|text| text.contains(&finding.message))
-            })
-        };
+        let is_refused = self.objection().is_some();
+        let blocks =
+            |finding: &Finding| is_refused && (finding.severity == Severity::Error || self.is_obstacle(finding));
         let before = self.hazards.iter().filter(|(after, it)| *after == 0 && Severity::Warning <= it.severity);
         let mut findings: Vec<_> = before.map(|(_, finding)| (blocks(finding), finding)).collect();
         findings.sort_by_key(|(blocks, finding)| std::cmp::Reverse((*blocks, finding.severity)));
         findings
+    }
+
+    /// Whether the objection is this finding. A deviation from a saved plan takes its place.
+    fn is_obstacle(&self, finding: &Finding) -> bool {
+        self.progress.as_ref().is_none_or(|progress| progress.differences.is_empty())
+            && self.plan.obstacle.as_ref().is_some_and(|it| it.is_finding(&finding.code, &finding.message))
     }
 
     fn hazards_after(&self, steps: usize, severities: &'static [Severity]) -> impl Iterator<Item = String> {

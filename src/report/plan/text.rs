@@ -150,8 +150,9 @@ fn findings(report: &Report, deployment: &Deployment) -> Vec<Field> {
         if !report.depends_on.is_empty() {
             fields.push(("Blocker", format!("The known facts suggest that {}.", objection.cause)));
         }
-        let is_new = |text: &String| !findings.iter().any(|(_, finding)| text.contains(&finding.message));
-        fields.extend(objection.details.into_iter().filter(is_new).map(|text| ("Blocker", text)));
+        if !findings.iter().any(|(_, finding)| report.is_obstacle(finding)) {
+            fields.extend(objection.details.into_iter().map(|text| ("Blocker", text)));
+        }
     }
     let members = deployment.ports.keys().map(String::as_str).collect();
     let groups = [true, false].into_iter().flat_map(|blocks| {

@@ -18,8 +18,7 @@ const LISTED_ACTIONS: usize = 3;
 pub(super) fn most_urgent(summary: &Summary<'_>) -> (Vec<ActionItem>, String) {
     let (ongoing, past): (Vec<_>, Vec<_>) = summary.failures.iter().partition(|it| it.is_ongoing());
     let mut problems: Vec<&Problem> = summary.problems.iter().collect();
-    problems
-        .retain(|problem| !ongoing.iter().any(|it| it.root_cause().is_some_and(|it| it.contains(&problem.message))));
+    problems.retain(|problem| !ongoing.iter().any(|it| it.is_caused_by_rule(&problem.code)));
     let (errors, warnings): (Vec<_>, Vec<_>) = problems.into_iter().partition(|it| it.severity == Severity::Error);
     let mut actions: Vec<ActionItem> = ongoing.into_iter().map(FailedIncident::action).collect();
     actions.extend(errors.into_iter().map(of_problem));

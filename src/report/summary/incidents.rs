@@ -1,5 +1,6 @@
 //! What the first page of a report says about an incident.
 
+use crate::diagnosis::cause::Cause;
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
 use crate::diagnosis::{Incident, Outcome};
 use crate::report::diagnosis::text::period;
@@ -53,6 +54,14 @@ impl<'a> FailedIncident<'a> {
     /// Whether no log shows it, but only a rule on the state of the cluster.
     pub fn repeats_a_finding(&self) -> bool {
         repeats_a_finding((self.incident, self.explanation))
+    }
+
+    /// Whether its root cause is a finding of this rule.
+    pub fn is_caused_by_rule(&self, code: &str) -> bool {
+        match self.explanation.chain.first() {
+            Some(root) => root.finding.as_ref().is_some_and(|(own, _)| own == code),
+            None => matches!(self.incident.causes.first(), Some(Cause::Finding { code: own, .. }) if own == code),
+        }
     }
 
     pub fn title(&self) -> String {

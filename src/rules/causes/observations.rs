@@ -37,6 +37,8 @@ pub(super) struct Observation {
     pub has_line: bool,
     /// For an interval of the history, whether it has ended, and the events that show it.
     pub interval: Option<(bool, Vec<usize>)>,
+    /// For a finding of a rule, its code and its subject.
+    pub finding: Option<(String, Vec<String>)>,
 }
 
 /// The events of the timeline at their own indexes, and then the others.
@@ -179,6 +181,7 @@ impl Observations {
                 ("subject", Some(problem.subject.join(" "))),
                 ("node", problem.member.clone().filter(|name| members.contains(name.as_str()))),
                 ("help", finding.help.clone()),
+                ("value", finding.span().map(|it| snapshot.sources.get(it.source).slice(it.start, it.end).to_owned())),
                 ("asked", asked.map(str::to_owned)),
                 ("code", Some(finding.code.clone())),
                 ("severity", Some(finding.severity.name().to_owned())),
@@ -187,7 +190,8 @@ impl Observations {
             let is_mistake =
                 ticket.has_prose && mistakes.iter().any(|it| it.code == finding.code && it.problem == *problem);
             for id in ids.chain(is_mistake.then(|| "ticket.mistake".into())) {
-                observations.add(id, member, Period::default(), fields.clone());
+                observations.add(id, member, Period::default(), fields.clone()).finding =
+                    Some((finding.code.clone(), problem.subject.clone()));
             }
         }
         observations
@@ -249,7 +253,7 @@ impl Observations {
             }
             raise(self.last_in_file.entry((event.place.file, event.program)).or_insert(until));
         }
-        self.push(Observation { event: event.clone(), ids, has_line: true, interval: None });
+        self.push(Observation { event: event.clone(), ids, has_line: true, interval: None, finding: None });
     }
 
     fn push(&mut self, observation: Observation) {
@@ -270,7 +274,7 @@ impl Observations {
         let fields = fields.into_iter().filter_map(|(name, text)| Some((name, text?))).collect();
         let event = LogEvent::stated(member.map(str::to_owned), period.first, period.last, fields);
         let index = self.all.len();
-        self.push(Observation { event, ids: vec![id], has_line: false, interval: None });
+        self.push(Observation { event, ids: vec![id], has_line: false, interval: None, finding: None });
         &mut self.all[index]
     }
 
@@ -371,7 +375,8 @@ impl Observations {
             let (first, count) = (&events[own[0]], own.iter().map(|index| events[*index].count).sum());
             let [time, until] = [from, until].map(|micros| first.time.map(|clock| clock.moved_to(micros)));
             let event = LogEvent { member, time, until, count, ..first.clone() };
-            self.push(Observation { event, ids: vec![id.into()], has_line: true, interval: Some((has_ended, own)) });
+            let interval = Some((has_ended, own));
+            self.push(Observation { event, ids: vec![id.into()], has_line: true, interval, finding: None });
         }
     }
 

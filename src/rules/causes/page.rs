@@ -1,5 +1,8 @@
 //! A cause page: its front matter, and the checks that it has to pass.
 
+use std::collections::BTreeSet;
+use std::sync::OnceLock;
+
 use serde::{Deserialize, Deserializer};
 
 use crate::diagnosis::Action;
@@ -19,6 +22,7 @@ pub struct CausePage {
     /// Its prose with the examples.
     pub markdown: String,
     pub(super) compiled: Compiled,
+    message_names: OnceLock<BTreeSet<String>>,
 }
 
 /// The keys of a page, as `docs/causes.md` describes them.
@@ -174,7 +178,7 @@ impl CausePage {
             front.expressions().map(|text| text.clone().into()),
             front.templates().map(|text| text.clone().into()),
         );
-        Ok(Self { front, title, markdown: markdown.to_owned(), compiled })
+        Ok(Self { front, title, markdown: markdown.to_owned(), compiled, message_names: OnceLock::new() })
     }
 
     /// What is wrong with the page by itself: events that do not exist, and Jinja that does not compile.
@@ -212,6 +216,20 @@ impl CausePage {
             .filter(|id| !is_known(id))
             .map(|id| format!("there is no event {id}"));
         unknown.chain(self.compiled.syntax_errors()).collect()
+    }
+
+    /// The fields of its event that its message states.
+    pub(super) fn stated_fields(&self) -> impl Iterator<Item = &str> {
+        self.message_names().iter().filter_map(|name| name.strip_prefix("event."))
+    }
+
+    /// Whether its message states a member.
+    pub(super) fn states_member(&self) -> bool {
+        ["who", "member"].into_iter().any(|name| self.message_names().contains(name))
+    }
+
+    fn message_names(&self) -> &BTreeSet<String> {
+        self.message_names.get_or_init(|| self.compiled.names_in_template(&self.front.message))
     }
 
     /// Whether it describes something that is done on purpose.

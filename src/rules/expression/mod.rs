@@ -82,19 +82,27 @@ impl Compiled {
         names.iter().filter(is_absent).cloned().collect()
     }
 
+    /// The names that one of the page's templates reads, such as `event.path`.
+    pub fn names_in_template(&self, source: &str) -> BTreeSet<String> {
+        let template = self.template(source).and_then(|environment| environment.get_template(TEMPLATE));
+        template.iter().flat_map(|template| template.undeclared_variables(true)).collect()
+    }
+
     /// The text that one of the page's templates makes.
     ///
     /// # Errors
     ///
     /// Those of [`Self::value`].
     pub fn text(&self, source: &str, values: &Value) -> Result<String, Error> {
-        let template = self.templates.get(source).expect("the template is one of this page");
-        let environment = compiled_once(template, || {
+        self.template(source)?.get_template(TEMPLATE)?.render(values)
+    }
+
+    fn template(&self, source: &str) -> Result<&Environment<'static>, Error> {
+        compiled_once(self.templates.get(source).expect("the template is one of this page"), || {
             let mut environment = environment().clone();
             environment.add_template_owned(TEMPLATE, source.to_owned())?;
             Ok(environment)
-        })?;
-        environment.get_template(TEMPLATE)?.render(values)
+        })
     }
 }
 

@@ -349,10 +349,7 @@ impl Merger {
     }
 
     fn adjust(&mut self, dynamic: &mut Section, name: &str, value: i128, reason: String) {
-        let adjusted = Setting {
-            content: Content::Value(Value::Int(value)),
-            origin: Origin::Computed(format!("adjusted: {reason}")),
-        };
+        let adjusted = Setting { content: Content::Value(Value::Int(value)), origin: Origin::adjustment(&reason) };
         if let Some(old) = dynamic.set(name, adjusted) {
             self.leave(&[name], &old, Because::Adjusted(reason));
         }

@@ -42,6 +42,19 @@ pub enum Origin {
     Computed(String),
 }
 
+impl Origin {
+    const ADJUSTED: &str = "adjusted: ";
+
+    /// Patroni has changed a written value for this reason.
+    pub(super) fn adjustment(reason: &str) -> Self {
+        Self::Computed([Self::ADJUSTED, reason].concat())
+    }
+
+    pub(crate) fn is_adjustment(&self) -> bool {
+        matches!(self, Self::Computed(text) if text.starts_with(Self::ADJUSTED))
+    }
+}
+
 /// What a value is written in.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Layer {

@@ -54,10 +54,10 @@ impl<'p> Maker<'_, 'p> {
             )
         });
         // A line without a member adds nothing to the same fact about a known one.
-        let is_named_root = |(it, strength): &&(&Occurrence<'_>, LinkStrength)| {
+        let is_named_root = |(it, strength): &&(&Occurrence<'p>, LinkStrength)| {
             *strength == LinkStrength::Root && it.subject.member.is_some() && it.is_ongoing()
         };
-        let named: BTreeSet<String> = chain.iter().filter(is_named_root).filter_map(|(it, _)| self.fact(it)).collect();
+        let named: BTreeSet<_> = chain.iter().filter(is_named_root).filter_map(|(it, _)| self.fact(it)).collect();
         chain.retain(|(it, strength)| {
             *strength != LinkStrength::Root
                 || it.subject.member.is_some()

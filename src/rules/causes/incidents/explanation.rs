@@ -12,13 +12,20 @@ use crate::rules::causes::page::{AdviceTemplate, CausePage};
 
 const DEFAULT_LIKELIHOOD: i64 = 5;
 
+/// What an occurrence says about its member: the code of its page, and the fields that the page states.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct MemberFact<'p> {
+    code: &'p str,
+    fields: Vec<Option<String>>,
+}
+
 impl<'p> Maker<'_, 'p> {
-    /// The message without its member; `None`: it is about no member.
-    pub(super) fn fact(&self, occurrence: &Occurrence<'_>) -> Option<String> {
-        const UNKNOWN: &str = "the member";
-        let message = self.message(occurrence);
-        let who = occurrence.subject.member.as_deref().or_else(|| message.contains(UNKNOWN).then_some(UNKNOWN))?;
-        Some(message.replace(who, ""))
+    /// `None` if it is about no member.
+    pub(super) fn fact(&self, Occurrence { page, subject, .. }: &Occurrence<'p>) -> Option<MemberFact<'p>> {
+        let event = &self.observations.all[subject.observation].event;
+        let fields = page.stated_fields().map(|name| event.field(name).map(str::to_owned));
+        (subject.member.is_some() || page.states_member())
+            .then(|| MemberFact { code: &page.front.code, fields: fields.collect() })
     }
 
     pub(super) fn message(&self, occurrence: &Occurrence<'_>) -> String {
@@ -81,6 +88,7 @@ impl<'p> Maker<'_, 'p> {
             is_advisory: page.front.advisory,
             is_error_series: page.front.event.iter().any(|id| is_series(id)),
             is_ongoing: occurrence.is_ongoing(),
+            finding: self.observations.all[subject.observation].finding.clone(),
             evidence: self.observations.evidence(subject.observation),
         }
     }
@@ -94,12 +102,12 @@ impl<'p> Maker<'_, 'p> {
             .skip(all.partition_point(|it| start(it) < start(own)).saturating_sub(MAX_LINKS))
             .take(2 * MAX_LINKS);
         own.page.front.incident == Some(Action::Outage)
+            && !own.page.states_member()
             && near.any(|other| {
                 other.page.front.code == own.page.front.code
                     && other.subject.member.is_some()
                     && other.subject.member != own.subject.member
                     && own.subject.period.distance(other.subject.period) == Some(0)
-                    && self.message(other) == self.message(own)
             })
     }
 
