@@ -15,7 +15,7 @@ from judging.cuts import ALL, Cut, cuts
 from judging.truth import Recording
 
 Incident = dict[str, Any]
-FACTS = ["time", "until", "action", "outcome", "leader", "winner", "ongoing", "writes_down"]
+FACTS = ["time", "until", "action", "outcome", "leader", "winner", "ongoing", "writes_down", "lost_wal_bytes", "impact"]
 
 
 def incidents(patrolint: Path, cut: Cut, neighbour: Cut | None = None) -> list[Incident]:
@@ -31,8 +31,8 @@ def incidents(patrolint: Path, cut: Cut, neighbour: Cut | None = None) -> list[I
 
 
 def facts(incident: Incident) -> str:
-    roots = sorted(link["code"] for link in incident["chain"] if link["link"] == "root")
-    return json.dumps([*(incident[name] for name in FACTS), roots])
+    chain = sorted((link["code"], link["link"], link["message"]) for link in incident["chain"])
+    return json.dumps([*(incident[name] for name in FACTS), chain])
 
 
 def violations(patrolint: Path, recording: Recording, seed: int) -> Iterator[str]:

@@ -20,6 +20,7 @@ use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program, Stamp};
 use crate::parse::python;
 use crate::parse::tree::{self, Node};
+use crate::rules::causes::linking::WAITING_SECONDS;
 use crate::rules::causes::observations::{self, Observations, Period};
 use crate::rules::causes::page::{CausePage, OnMember};
 use crate::rules::causes::platform;
@@ -336,8 +337,13 @@ impl Names {
                 || observations.all[*index].ids[0].starts_with("episode."))
                 && (observations.is_calm_between(Period::of(other), subject.period)
                     || observations.is_calm_between(subject.period, Period::of(other)));
+            // Later events do not change an incident that has ended.
+            let is_later = direction == Direction::After
+                && longest < WAITING_SECONDS * SECOND
+                && observations.is_calm_between(subject.period, Period::of(other));
             *index != subject.observation
                 && !is_apart
+                && !is_later
                 && on.admits(subject.member.as_deref(), other.writer())
                 && is_in_direction(*index, other)
         });

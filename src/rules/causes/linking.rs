@@ -18,8 +18,11 @@ const DISORDER_MICROS: i64 = 5 * SECOND;
 /// What fails on a member this soon after something else there is taken to follow from it.
 const NEARBY_MICROS: i64 = 60 * SECOND;
 
+/// The effect of a cause that is over can still appear until the leader key has expired.
+const AFTERMATH_MICROS: i64 = 40 * SECOND;
+
 /// A page that allows this long before an effect describes a state, such as a setting that waits for a restart.
-const WAITING_SECONDS: i64 = 3600;
+pub(super) const WAITING_SECONDS: i64 = 3600;
 
 /// So many nodes are looked at on each side of a time.
 const MAX_NEIGHBOURS: usize = 30;
@@ -99,13 +102,19 @@ impl Linker<'_, '_> {
         }
     }
 
-    /// Whether a healthy stretch lies between two nodes. Only a cause that has not ended, and can wait, acts across one.
+    /// Whether the repair of the cause or a healthy stretch lies between two nodes. Only a cause that has not ended, and can wait, acts
+    /// across a healthy stretch.
     fn are_separate(&self, cause: usize, effect: usize) -> bool {
         let (own, other, occurrence) = (self.nodes[cause].period, self.nodes[effect].period, &self.occurrences[cause]);
         let slug = self.occurrences.get(effect).map(|it| &it.page.front.slug);
         let mut effects = occurrence.page.front.explains.iter().filter(|it| Some(&it.effect) == slug);
         let can_wait = !occurrence.subject.is_ended && effects.any(|it| WAITING_SECONDS <= it.within_seconds());
-        self.observations.is_calm_between(other, own) || !can_wait && self.observations.is_calm_between(own, other)
+        let repaired = occurrence.ended_at.filter(|_| slug.is_some() && !occurrence.page.front.ends.is_empty());
+        let is_repaired =
+            repaired.zip(other.first).is_some_and(|(end, it)| AFTERMATH_MICROS < it.micros() - end.micros());
+        is_repaired
+            || self.observations.is_calm_between(other, own)
+            || !can_wait && self.observations.is_calm_between(own, other)
     }
 
     fn link_declared(&mut self, cause: usize, pages: &CausePages) {

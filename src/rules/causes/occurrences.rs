@@ -269,8 +269,10 @@ impl Occurrence<'_> {
         let relapse = [Lack::Down, Lack::NotStreaming].map(|lack| history.service.next(member, lack, back + 1));
         let has_witness = !self.is_about_streaming()
             || history.service.next(member, Lack::NotStreaming, back - RETRY_MICROS).is_some();
-        let stays = relapse.iter().flatten().all(|it| back + RETRY_MICROS < it.from)
-            && history.loops.healthy_after(member, back).is_some();
+        // Without its Patroni's log, only the time that passes without a relapse shows that it works.
+        let has_worked = history.loops.healthy_after(member, back).is_some()
+            || !history.loops.has_log(member, back) && back + RETRY_MICROS < history.end;
+        let stays = has_worked && relapse.iter().flatten().all(|it| back + RETRY_MICROS < it.from);
         self.subject.period.last.filter(|_| stays && has_witness).map(|clock| clock.moved_to(back))
     }
 

@@ -78,6 +78,9 @@ def random_parts(recording: Recording, seed: int, count: int) -> Iterator[Cut]:
         logs = tuple(log for log in recording.logs if rng.random() < share)
         if not any(recording.text(log, since, now.time) for log in logs if not log.endswith("etcd.log")):
             continue
+        # The observer notices a promotion up to a second after it is logged.
+        if any(0 < it.time - now.time < 1 for it in recording.promotions):
+            continue
         part = Cut(recording, now, logs, f"part{number}", since if since >= recording.ready else 0)
         is_settled = not now.healthy or (part.event is not None and part.event.end + 3 * recording.loop + 1 <= now.time)
         is_logged = any(recording.text(log, now.time - 2 * recording.loop, now.time) for log in logs if log.endswith("patroni.log"))
