@@ -236,3 +236,57 @@ fn a_second_loss_of_the_same_leader_is_a_new_incident() {
     let failover = &report["incidents"][0];
     assert_eq!((&failover["winner"], &failover["ongoing"]), (&json!("pg2"), &json!(false)), "{report}");
 }
+
+/// The output for those files of a recorded fault whose names contain a word.
+fn of_recorded_part(fault: &str, word: &str) -> String {
+    let files = std::fs::read_dir(format!("fixtures/faults/{fault}")).expect("a recording");
+    let files = files.map(|entry| entry.expect("a file").path().display().to_string());
+    let files: Vec<String> = files.filter(|path| path.ends_with(".log") && path.contains(word)).collect();
+    let arguments: Vec<&str> = ["diagnose"].into_iter().chain(files.iter().map(String::as_str)).collect();
+    finish(&mut program(&arguments)).stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn one_log_shows_two_switchovers_as_what_they_were() {
+    for member in ["/pg1", "/pg2"] {
+        let output = of_recorded_part("healthy-switchovers", member);
+        assert!(output.starts_with("OK") && !output.contains("503"), "{output}");
+        assert!(output.contains("pg2 → pg1") && output.contains("pg1 → pg2"), "{output}");
+    }
+}
+
+#[test]
+fn a_log_that_ends_with_a_stopped_leader_is_no_all_clear() {
+    let output = of_recorded_part("only-replica-has-nofailover", "/pg1");
+    assert!(output.starts_with("UNDETERMINED") && output.contains("show no new leader"), "{output}");
+}
+
+#[test]
+fn a_postgresql_that_outlives_the_log_of_its_patroni_is_no_all_clear() {
+    let connections =
+        repeated(0..120, 5, |second| of_postgres(second, "LOG:  connection received: host=10.0.0.7 port=4"));
+    let of = |test, until| diagnosed(test, &[("pg1.log", &[loops("pg1", 0..until, LEADS), connections.clone()])], &[]);
+    assert!(of("history-patroni-runs", 120).starts_with("OK"));
+    assert!(of("history-patroni-silent", 60).starts_with("UNDETERMINED"));
+}
+
+#[test]
+fn nearness_makes_no_cause_of_a_later_error_or_of_an_ignored_setting() {
+    let output = of_recorded_part("backend-killed-and-replication-password-wrong", "/pg2");
+    assert!(output.contains("Found 2 incidents"), "{output}");
+    let output = of_recorded_part("parameter-misspelled-and-postgresql-port-in-use", "-patroni.log");
+    assert!(!output.contains("PTD100, likely"), "{output}");
+}
+
+#[test]
+fn a_healthy_result_in_a_failing_loop_is_no_recovery() {
+    let output = of_recorded_part("etcd-authentication-turned-on", "/pg1");
+    assert!(output.contains("PTD318") && !output.contains("RECOVERED"), "{output}");
+}
+
+#[test]
+fn the_folders_of_a_bundle_tell_hosts_apart_without_a_log_of_patroni() {
+    let logs = ["pg1", "pg2", "pg3"].map(|host| format!("fixtures/drills/4.1.5-off-rare7/{host}/postgresql.log.gz"));
+    let output = finish(&mut program(&["diagnose", "-v", &logs[0], &logs[1], &logs[2]])).stdout;
+    assert!(!output.contains("ONGOING") && output.contains("state.tmp on pg1"), "{output}");
+}

@@ -248,6 +248,8 @@ fn unknown_output_is_either_unrelated_or_not_understood() {
         ("report.md", patrolint(&["report", "--format", "markdown", HEALTHY]).stdout, 0),
         ("report.json", patrolint(&["report", "--json", HEALTHY]).stdout, 0),
         ("disk.txt", disk.to_owned(), 3),
+        ("ready", "127.0.0.1:28414 - no response\n".to_owned(), 3),
+        ("curl.txt", "HTTP/1.0 503 Service Unavailable\n".to_owned(), 3),
         ("session.txt", format!("$ patronictl list\n{table}$ df -h\n{disk}"), 3),
         (
             "senders.txt",
@@ -439,6 +441,11 @@ fn no_harmless_text_hides_the_output_beside_it() {
             assert!(!is_green_with("beside", "saved.txt", &both), "{both:.300}");
         }
     }
+}
+
+#[test]
+fn a_log_in_a_hidden_folder_counts() {
+    assert!(!is_green_with("hidden-folder", ".logs/pg3.log", CRASH));
 }
 
 #[test]

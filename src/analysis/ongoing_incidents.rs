@@ -41,7 +41,7 @@ pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePa
         let (logs, cluster) = (&diagnosis.material, &mut snapshot.clusters[index]);
         // A failure brings errors with it, and a gap would only block the plan that repairs it.
         if !found.explanations.iter().any(Explanation::is_harming) {
-            cluster.gaps.extend(found.explanations.iter().rev().find_map(Explanation::doubt));
+            cluster.gaps.extend(found.explanations.iter().rev().find_map(Explanation::doubt).or(found.doubt));
             cluster
                 .gaps
                 .extend(unexplained::gaps(logs.unexplained.iter().map(|it| &logs.timeline.events[*it]), &logs.files));

@@ -51,6 +51,8 @@ pub struct Attempt<'m> {
     pub is_settled: bool,
     /// Whether the former leader has followed another member since, so that its next promotion is another change.
     pub is_followed: bool,
+    /// Whether it has done so at all. The REST API has then reported a success.
+    pub has_followed: bool,
     /// When the leader was last seen with its key after it had begun to step down.
     pub held_key_until: Option<Stamp>,
     /// The leader in a table that was pasted after the request.
@@ -122,6 +124,7 @@ impl<'m> Attempt<'m> {
         let is_scheduled = self.line(Sign::Due).or(self.line(Sign::Stale)).is_some();
         let is_refused = matches!(self.progress(), Progress::Refused | Progress::TakenBack) && !is_scheduled;
         match &self.answer {
+            None if self.has_followed => None,
             None | Some(Response::Status(503)) if is_refused => Some(Response::Failed),
             answer => answer.clone(),
         }
@@ -234,6 +237,8 @@ struct Finder<'m> {
     moment: Moment,
     /// The lines of a request since the last loop, while none is known.
     loose: Vec<&'m Entry>,
+    /// When a member last followed a leader.
+    followed_until: Option<Stamp>,
 }
 
 impl<'m> Finder<'m> {
@@ -271,6 +276,7 @@ impl<'m> Finder<'m> {
                 {
                     let seconds =
                         entry.time.zip(entry.until).map_or(0.0, |(first, last)| last.seconds() - first.seconds());
+                    last.has_followed |= last.progress() == Progress::Done;
                     last.is_followed |= last.progress() == Progress::Done && SAME_SECONDS < seconds;
                 }
                 let waiting = self.found.iter_mut().rev().take(MAX_WAITING);
@@ -285,7 +291,9 @@ impl<'m> Finder<'m> {
                         attempt.moment.complete(entry);
                     }
                 }
-                if entry.sign != Sign::Follows {
+                if entry.sign == Sign::Follows {
+                    self.followed_until = entry.until;
+                } else {
                     self.loose.clear();
                 }
             }
@@ -303,6 +311,12 @@ impl<'m> Finder<'m> {
             return;
         }
         self.loose.push(entry);
+        if entry.sign == Sign::Fulfilled && self.shows_unlogged_switchover(entry) {
+            let lines = std::mem::take(&mut self.loose);
+            self.begin(None, Request::default(), lines);
+            let moment = self.found.last_mut().map(|attempt| &mut attempt.moment);
+            return moment.into_iter().for_each(|it| it.leader = it.leader.take().or(it.former_leader.clone()));
+        }
         let is_begun = refuses(entry.sign) || entry.sign == Sign::StepsDown;
         let was_just_done = self.found.last().is_some_and(|last| Progress::Done <= last.progress());
         if is_begun && !(entry.sign == Sign::AlreadyLeader && was_just_done) {
@@ -313,6 +327,21 @@ impl<'m> Finder<'m> {
             let lines = std::mem::take(&mut self.loose);
             self.begin(kind, Request::default(), lines);
         }
+    }
+
+    /// Whether a member takes over on request from a leader that was healthy, while the log with that request is missing.
+    fn shows_unlogged_switchover(&self, fulfilled: &Entry) -> bool {
+        let is_within = |time: Option<Stamp>, seconds| {
+            time.zip(fulfilled.time).is_some_and(|(then, now)| now.seconds() - then.seconds() <= seconds)
+        };
+        let is_of_last = self.found.last().is_some_and(|last| {
+            let is_second = last.has_followed && fulfilled.node.as_deref() == last.leader();
+            let is_open = last.progress() == Progress::Done && last.last_promotion().is_none();
+            is_open && !is_second && is_within(last.lines.last().and_then(|line| line.time), MAX_DELAY_SECONDS)
+        });
+        !is_of_last
+            && is_within(self.followed_until, SAME_SECONDS)
+            && self.loose.iter().all(|line| line.sign != Sign::Silent)
     }
 
     fn begin(&mut self, kind: Option<Kind>, request: Request, lines: Vec<&'m Entry>) {

@@ -77,8 +77,10 @@ pub(super) fn attribute(runs: &mut [Run], streams: &mut [Stream], files: &[Strin
         stream.host = stream.heading.as_deref().and_then(host_in_command).map(Host::named);
     }
     if members.names.is_empty() {
+        let common = common_folder(streams.iter().map(|stream| files[stream.file].as_str()));
         for stream in streams.iter_mut().filter(|stream| stream.host.is_none()) {
-            stream.host = host_in_file_name(&files[stream.file]).map(Host::named);
+            let path = &files[stream.file];
+            stream.host = host_in_file_name(path).or_else(|| host_in_folder(path, common?)).map(Host::named);
         }
     }
     members.add_listeners(runs);
@@ -176,8 +178,25 @@ fn folders_of(path: &str) -> impl Iterator<Item = &str> {
 /// `pg1` in `pg1-patroni.log`. A Patroni that fails before it reaches the DCS does not log its name.
 fn host_in_file_name(path: &str) -> Option<&str> {
     let (host, program) = path.rsplit('/').next()?.strip_suffix(".log")?.rsplit_once(['-', '_'])?;
-    let is_numbered = host.starts_with(char::is_alphabetic) && host.ends_with(|last: char| last.is_ascii_digit());
-    (is_numbered && matches!(program, "patroni" | "postgres" | "postgresql")).then_some(host)
+    (is_numbered(host) && matches!(program, "patroni" | "postgres" | "postgresql")).then_some(host)
+}
+
+/// `pg1` in `bundle/pg1/log/postgresql.log`, if the logs part below `bundle/`.
+fn host_in_folder<'p>(path: &'p str, common: &str) -> Option<&'p str> {
+    Some(path.strip_prefix(common)?.split_once('/')?.0).filter(|folder| is_numbered(folder))
+}
+
+/// The longest start of all paths that ends with a slash.
+fn common_folder<'p>(paths: impl Iterator<Item = &'p str>) -> Option<&'p str> {
+    let folders = paths.map(|path| &path[..path.rfind('/').map_or(0, |slash| slash + 1)]);
+    folders.reduce(|one, other| {
+        let parts = one.split_inclusive('/').zip(other.split_inclusive('/'));
+        &one[..parts.take_while(|(own, its)| own == its).map(|(part, _)| part.len()).sum()]
+    })
+}
+
+fn is_numbered(name: &str) -> bool {
+    name.starts_with(char::is_alphabetic) && name.ends_with(|last: char| last.is_ascii_digit())
 }
 
 /// If `pg1-patroni.log` is the log of pg1, then `pg2-patroni.log` is that of pg2. Only the number at the end of the name may differ.

@@ -81,6 +81,11 @@ impl HealthyLoops {
         self.extents.get(member).is_some_and(|log| log.from - self.loop_micros <= time && time <= log.until)
     }
 
+    /// Whether a member's Patroni log ends at least `ttl` before this time.
+    pub(crate) fn breaks_off_before(&self, member: &str, time: i64) -> bool {
+        self.extents.get(member).is_some_and(|log| ttl(self.loop_micros) <= time - log.until)
+    }
+
     /// The times in which a replica's Patroni logged nothing for `ttl` or longer, while that of the leader went on.
     /// Each is its start, and the index of the next line.
     pub(crate) fn past_silences(&self, events: &[LogEvent]) -> Vec<(i64, usize)> {

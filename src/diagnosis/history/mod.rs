@@ -1,9 +1,11 @@
 //! What happened to one cluster over time. It is read off the timeline without any cause page, and silence counts as unknown.
 //!
 //! `loops` has the healthy times, `outages` the times without writes, and `service` the times in which a member was out of service.
-//! `background` tells new messages from the usual ones. All times are microseconds since 1970.
+//! `background` tells new messages from the usual ones, and `endings` finds what the last lines leave in doubt.
+//! All times are microseconds since 1970.
 
 pub(crate) mod background;
+pub(crate) mod endings;
 pub(crate) mod loops;
 pub(crate) mod outages;
 pub(crate) mod partitions;

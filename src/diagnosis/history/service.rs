@@ -39,7 +39,7 @@ impl Service {
     pub(super) fn of(timeline: &Timeline, dropped: &[DroppedStandbys]) -> Self {
         let mut points: BTreeMap<(&str, Lack), Vec<Point>> = BTreeMap::new();
         for (index, event) in timeline.events.iter().enumerate() {
-            let (Some(member), Some((first, last))) = (event.member.as_deref(), event.span()) else { continue };
+            let (Some(member), Some((first, last))) = (event.writer(), event.span()) else { continue };
             for (lack, works) in [(Lack::Down, runs(event)), (Lack::NotStreaming, streams(event))] {
                 let Some(works) = works else { continue };
                 points.entry((member, lack)).or_default().extend([(first, index, works), (last, index, works)]);

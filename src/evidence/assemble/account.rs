@@ -76,7 +76,7 @@ impl Assembly {
         let may_be_related = if is_source || self.read_as_logs.contains(&file.name) {
             has_table()
         } else {
-            let is_doubtful = || may_be_about(names, &file.name, &lines) || !has_known_form(names, &lines);
+            let is_doubtful = || may_be_about(names, &file.name, &lines) || has_unknown_figures(&lines);
             has_table() || !is_written(&file.name, &text, &lines) && is_doubtful()
         };
         may_be_related.then_some(UNKNOWN_OUTPUT)
@@ -114,8 +114,8 @@ fn is_written(path: &str, text: &str, lines: &[&str]) -> bool {
     is_named_so && printed_lines(lines).is_empty()
 }
 
-/// Whether a text is prose, a log or JSON, in which a failure would show. Of other output, such as a status line, that is not known.
-fn has_known_form(names: &HashSet<String>, lines: &[&str]) -> bool {
+/// Whether a text has words with figures, as a status line does, or is encoded. In prose, a log or JSON, a failure would show.
+fn has_unknown_figures(lines: &[&str]) -> bool {
     const MAX_WORD_BYTES: usize = 30;
     let is_word = |word: &str| {
         let bare = word.trim_matches(|letter: char| letter.is_ascii_punctuation());
@@ -126,8 +126,11 @@ fn has_known_form(names: &HashSet<String>, lines: &[&str]) -> bool {
             (line.split_whitespace().filter(|word| is_word(word)).count(), line.split_whitespace().count());
         line.starts_with(['{', '[']) || 3 <= words && 3 * all <= 4 * words || has_timed_lines(line.as_bytes())
     };
-    let mut lines = lines.iter().map(|line| line.trim()).filter(|it| !it.is_empty() && !names.contains(*it)).peekable();
-    lines.peek().is_none() || lines.any(is_known)
+    let has_figures = |line: &str| {
+        line.contains(|letter: char| letter.is_ascii_digit()) && (line.contains(' ') || 2 * MAX_WORD_BYTES < line.len())
+    };
+    let lines = || lines.iter().map(|line| line.trim());
+    lines().any(has_figures) && !lines().any(is_known)
 }
 
 /// The lines that a program printed, among those that a person wrote. Between fences, that is all but settings and commands.

@@ -20,9 +20,8 @@ use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program, Stamp};
 use crate::parse::python;
 use crate::parse::tree::{self, Node};
-use crate::rules::causes::linking::WAITING_SECONDS;
 use crate::rules::causes::observations::{self, Observations, Period};
-use crate::rules::causes::page::{CausePage, OnMember};
+use crate::rules::causes::page::{CausePage, OnMember, WAITING_SECONDS};
 use crate::rules::causes::platform;
 
 const DEFAULT_NEAR_SECONDS: i64 = 120;

@@ -48,7 +48,7 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
     }
     if let Some(both) = outage.split_brain_micros() {
         let (old, new, both) = (&outage.former, &outage.successor, duration(both / 1000));
-        let lost = format!("Any commits that {old} accepted in that time are lost.");
+        let lost = format!("Any commits that {old} acknowledged in that time are lost.");
         let text = if outage.kept_running {
             format!("Split-brain: {old} and {new} were both primaries for {both}. {lost}")
         } else {

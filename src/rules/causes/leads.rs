@@ -27,8 +27,8 @@ const RETRY_MICROS: i64 = 5 * SECOND;
 /// So many events are searched on each side of a time.
 const MAX_EVENTS: usize = 2_000;
 
-/// Patroni sets these itself whenever the roles change.
-const MANAGED_SETTINGS: [&str; 3] = ["primary_conninfo", "primary_slot_name", "synchronous_standby_names"];
+/// Patroni sets these itself whenever the roles change, and overwrites what anybody else sets.
+const RECOVERY_SETTINGS: [&str; 2] = ["primary_conninfo", "primary_slot_name"];
 
 /// Adds the leads to each incident without a root cause, and notes the remarkable messages outside of all incidents.
 pub(super) fn add(found: &mut [(Incident, Explanation)], material: &mut Material, observations: &Observations) {
@@ -142,8 +142,10 @@ fn last_change(onset: i64, incident: &Incident, events: &[LogEvent]) -> Option<u
     for index in (0..position(events, onset + SECOND)).rev().take(MAX_EVENTS) {
         let event = &events[index];
         let Some((time, _)) = event.span().filter(|_| concerns(incident, event)) else { continue };
-        let is_managed = event.field("parameter").is_some_and(|name| MANAGED_SETTINGS.contains(&name))
-            && follows_patroni(&events[..index], event);
+        let is_managed = event.field("parameter").is_some_and(|name| {
+            RECOVERY_SETTINGS.contains(&name)
+                || name == "synchronous_standby_names" && follows_patroni(&events[..index], event)
+        });
         let is_last = reload.is_none_or(|(_, reloaded)| reloaded - time < ONSET_MICROS);
         match event.id.unwrap_or_default() {
             "postgres.ready" | "postgres.ready_read_only" => has_started |= ONSET_MICROS < onset - time,

@@ -9,7 +9,7 @@ use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::occurrences::Occurrence;
-use crate::rules::causes::page::{Effect, OnMember};
+use crate::rules::causes::page::{Effect, OnMember, WAITING_SECONDS};
 use crate::rules::causes::pages::{CausePages, LEADER_LOST, SWITCHOVER_INCOMPLETE};
 
 /// A cause can be logged this long after its effect: Patroni logs the output of a tool, and the exception, after the failure.
@@ -20,9 +20,6 @@ const NEARBY_MICROS: i64 = 60 * SECOND;
 
 /// The effect of a cause that is over can still appear until the leader key has expired.
 const AFTERMATH_MICROS: i64 = 40 * SECOND;
-
-/// A page that allows this long before an effect describes a state, such as a setting that waits for a restart.
-pub(super) const WAITING_SECONDS: i64 = 3600;
 
 /// So many nodes are looked at on each side of a time.
 const MAX_NEIGHBOURS: usize = 30;
@@ -246,12 +243,20 @@ impl Linker<'_, '_> {
             let is_beside = |index: &&usize| {
                 let (other, page) = (&self.nodes[**index], &self.occurrences[**index].page.front);
                 let is_effect = page.symptom && (symptom < **index || self.causes[**index].contains_key(&symptom));
+                // PostgreSQL logs in order, but Patroni logs the reason after the failure.
+                let is_of_postgres = |node: usize| {
+                    self.observations.all[self.occurrences[node].subject.observation].event.program
+                        == Some(Program::Postgres)
+                };
+                let disorder =
+                    if is_of_postgres(symptom) && is_of_postgres(**index) { SECOND } else { DISORDER_MICROS };
                 **index != symptom
                     && !is_effect
+                    && (front.advisory || !page.advisory)
                     && page.incident == front.incident
                     && are_on(OnMember::Same, own, other)
                     && own.period.distance(other.period).is_none_or(|distance| distance <= NEARBY_MICROS)
-                    && own.period.until_start_of(other.period).is_none_or(|late| late <= DISORDER_MICROS)
+                    && own.period.until_start_of(other.period).is_none_or(|late| late <= disorder)
             };
             let nearest = self
                 .around(&failures, own.period)

@@ -22,8 +22,10 @@ use std::sync::Arc;
 
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::chain::Explanation;
+use crate::diagnosis::history::endings;
 use crate::diagnosis::ticket::Ticket;
 use crate::evidence::Snapshot;
+use crate::evidence::coverage::CoverageGap;
 use crate::evidence::node::Given;
 use crate::rules::causes::context::Context;
 use crate::rules::causes::linking::Graph;
@@ -38,6 +40,8 @@ pub struct Explained {
     pub explanations: Vec<Explanation>,
     /// The pages that could not be evaluated, each with the reason.
     pub faults: Vec<(String, String)>,
+    /// What the end of the logs leaves open, if no incident and no list of members accounts for it.
+    pub doubt: Option<CoverageGap>,
 }
 
 /// Adds the incidents that the pages find to the episodes of a diagnosis, and leaves only the unexplained errors in its material.
@@ -55,5 +59,9 @@ pub fn explain(
     let occurrences = occurrences::find(pages, &observations, &context);
     let graph = Graph::of(pages, occurrences, &diagnosis.incidents, &observations);
     let explanations = incidents::make(diagnosis, &graph, pages, &observations, &context, ticket);
-    Explained { explanations, faults: context.into_faults() }
+    let has_rows = snapshot.clusters.iter().any(|cluster| observations::rows(cluster).next().is_some());
+    let is_told = |it: &Explanation| it.is_ongoing || it.is_unconfirmed || it.is_latest;
+    let doubt = (!has_rows && !explanations.iter().any(is_told))
+        .then(|| endings::doubt(&observations.history, &diagnosis.material.timeline.events));
+    Explained { explanations, faults: context.into_faults(), doubt: doubt.flatten() }
 }

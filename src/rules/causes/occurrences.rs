@@ -204,11 +204,14 @@ impl Occurrence<'_> {
                 recovery.filter(|_| silence.is_some() || !self.outlasts_restart(observations)).or(silence).map(Some)
             }),
         };
+        let is_masked = end.is_some() && self.is_masked_by_healthy_loops(observations);
+        let end = end.filter(|_| !is_masked).map(|time| time.map(|time| self.end_by(time, observations)));
         (self.subject.is_ended, self.ended_at) = (end.is_some(), end.flatten());
         self.is_unconfirmed = end.is_none()
             && interval.is_none()
             && !is_out_of_service
-            && (self.lacks_witness(observations)
+            && (is_masked
+                || self.lacks_witness(observations)
                 || self.has_fallen_silent(observations)
                 || self.outlasts_restart(observations));
         let length =
@@ -216,6 +219,25 @@ impl Occurrence<'_> {
         self.subject.seconds = (length + SECOND / 2) / SECOND;
         self.is_harmless =
             self.page.front.harmless.as_ref().is_some_and(|harmless| context.holds(self.page, harmless, &self.subject));
+    }
+
+    /// The primary's log does not show when a standby that it does not name has recovered. Its own later events do not date that.
+    fn end_by(&self, end: Stamp, observations: &Observations) -> Stamp {
+        let last = self.subject.period.last.filter(|_| self.subject.member.is_none() && self.is_about_streaming());
+        last.filter(|last| observations.history.loops.is_calm_between(last.micros(), end.micros())).unwrap_or(end)
+    }
+
+    /// Whether it recurs in the member's last loop, although a healthy result also followed its first line. That result then proves no end.
+    fn is_masked_by_healthy_loops(&self, observations: &Observations) -> bool {
+        let Some((member, (first, last))) = self.subject.member.as_deref().zip(self.subject.period.micros()) else {
+            return false;
+        };
+        let results = ["patroni.leads", "patroni.follows"].map(|id| observations.around(id, self.subject.period.first));
+        let mut results = results.into_iter().flatten().filter(|(_, it)| it.writer() == Some(member));
+        self.page.front.ends == ["loops"]
+            && last - first <= self.subject.count as i64 * observations.history.loops.loop_micros * 3 / 2
+            && !observations.history.loops.has_log(member, last + SECOND)
+            && results.any(|(_, it)| it.span().is_some_and(|(time, _)| first < time && time < last))
     }
 
     /// Whether it is a state of the host, such as a full disk, and the member came back before anybody could have repaired it.
@@ -322,14 +344,14 @@ impl Occurrence<'_> {
                 && !event.has("postgres.sender_timeout")
         };
         let quiet_from = self.subject.period.last.map(|last| last.micros() + RETRY_MICROS / 2);
-        let front = &self.page.front;
+        let (front, loops) = (&self.page.front, &observations.history.loops);
         let is_of_unnamed_standby = front.member.is_some()
             && self.subject.member.is_none()
             && !front.ends.is_empty()
             && front.incident == Some(Action::Join);
         (self.is_about_streaming() || is_of_unnamed_standby)
             && !self.observations.iter().any(is_of_standby)
-            && quiet_from.is_some_and(|from| observations.history.loops.is_calm_between(from, i64::MAX))
+            && quiet_from.is_some_and(|from| loops.is_calm_at(from) || loops.is_calm_between(from, i64::MAX))
     }
 
     /// Whether an event shows that it is over, and when.

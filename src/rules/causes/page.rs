@@ -12,6 +12,9 @@ use crate::rules::expression::Compiled;
 /// An effect begins at most so many seconds after its cause, unless the page says otherwise.
 const DEFAULT_WITHIN_SECONDS: i64 = 120;
 
+/// A page that allows this long before an effect describes a state, such as a setting that waits for a restart.
+pub(super) const WAITING_SECONDS: i64 = 3600;
+
 /// A page that is ready to be evaluated.
 #[derive(Debug)]
 pub struct CausePage {

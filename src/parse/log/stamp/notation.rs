@@ -254,7 +254,7 @@ fn number(bytes: &[u8], at: usize, digits: usize) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
+    use proptest::{prop_assert_eq, proptest};
 
     use super::*;
 
