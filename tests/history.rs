@@ -290,3 +290,35 @@ fn the_folders_of_a_bundle_tell_hosts_apart_without_a_log_of_patroni() {
     let output = finish(&mut program(&["diagnose", "-v", &logs[0], &logs[1], &logs[2]])).stdout;
     assert!(!output.contains("ONGOING") && output.contains("state.tmp on pg1"), "{output}");
 }
+
+#[test]
+fn a_much_later_promotion_is_not_the_end_of_a_switchover() {
+    let lines = [
+        loops("pg1", 0..40, LEADS),
+        line(41, "INFO: received switchover request with leader=pg1 candidate=pg2 scheduled_at=None"),
+        line(42, "INFO: switchover: demoting myself"),
+        line(43, "INFO: Leader key released"),
+        loops("pg1", 50..200, &following("pg2")),
+    ];
+    let third = [
+        loops("pg3", 50..200, &following("pg2")),
+        line(205, "INFO: promoted self to leader by acquiring session lock"),
+    ];
+    let output = diagnosed("history-late-promotion", &[("pg1.log", &lines), ("pg3.log", &third)], &["--json"]);
+    let report: Value = serde_json::from_str(&output).expect("JSON");
+    assert_ne!(report["incidents"][0]["winner"], "pg3");
+    assert_eq!(report["incidents"][1]["winner"], "pg3");
+}
+
+#[test]
+fn the_stop_of_a_standby_that_held_the_key_does_not_date_an_outage() {
+    let lines = [
+        line(0, "INFO: Lock owner: pg1; I am pg1"),
+        line(1, "INFO: not promoting because failed to update leader lock in DCS"),
+        of_postgres(30, "LOG:  received fast shutdown request"),
+        line(34, "INFO: promoted self to leader by acquiring session lock"),
+        loops("pg1", 40..80, LEADS),
+    ];
+    let output = diagnosed("history-standby-with-key", &[("pg1.log", &lines)], &["-v"]);
+    assert!(output.contains("Failover to pg1") && !output.contains("Writes were down"), "{output}");
+}

@@ -163,6 +163,8 @@ impl<'m> Attempt<'m> {
                 let is_changing = !self.is_settled && pause.is_some_and(|seconds| seconds <= SAME_SECONDS);
                 match entry.sign {
                     Sign::Promoted if self.is_followed && entry.node.as_deref() == self.leader() => false,
+                    // The former leader has long followed its successor, whose own log is missing.
+                    Sign::Promoted if self.is_followed && pause > Some(SAME_SECONDS) => false,
                     Sign::Promoted => self.last_promotion().is_none() || is_changing && self.has_failed_promotion(),
                     Sign::Released | Sign::WatchdogRequired => is_changing && entry.node.as_deref() != self.leader(),
                     _ => false,

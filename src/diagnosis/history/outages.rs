@@ -165,6 +165,7 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
         "patroni.postgres_not_running"
         | "patroni.postmaster_started"
         | "patroni.leader_key_released"
+        | "patroni.not_promoted_key_not_renewed"
         | "postgres.starting"
         | "kernel.boot" => Sign::FoundDown,
         "patroni.not_healthiest"

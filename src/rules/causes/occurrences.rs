@@ -213,6 +213,7 @@ impl Occurrence<'_> {
             && (is_masked
                 || self.lacks_witness(observations)
                 || self.has_fallen_silent(observations)
+                || self.has_just_returned(observations)
                 || self.outlasts_restart(observations));
         let length =
             period.first.zip(self.ended_at.or(period.last)).map_or(0, |(first, last)| last.micros() - first.micros());
@@ -296,6 +297,14 @@ impl Occurrence<'_> {
             || !history.loops.has_log(member, back) && back + RETRY_MICROS < history.end;
         let stays = has_worked && relapse.iter().flatten().all(|it| back + RETRY_MICROS < it.from);
         self.subject.period.last.filter(|_| stays && has_witness).map(|clock| clock.moved_to(back))
+    }
+
+    /// Whether the member has come back since, and no log of its Patroni shows if that lasts.
+    fn has_just_returned(&self, observations: &Observations) -> bool {
+        let back = self.interruptions(observations).filter_map(|it| it.until).max();
+        let is_unwatched = |(member, back)| !observations.history.loops.has_log(member, back);
+        back > self.subject.period.last.map(Stamp::micros)
+            && self.subject.member.as_deref().zip(back).is_some_and(is_unwatched)
     }
 
     /// Whether a failure that repeats while it lasts has missed its turn, in a cluster that has been healthy since.
