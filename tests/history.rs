@@ -151,10 +151,15 @@ fn a_past_incident_takes_one_line_until_it_is_opened() {
         finish(&mut program(&[&["diagnose", &members[0], &members[1], &members[2]], options].concat()))
     };
     let all = run(&[]).stdout;
-    assert!(all.contains(" 1  13:27:50  Failover db1 → db3, 14 s of downtime\n") && !all.contains("of WAL"), "{all}");
+    assert!(
+        all.contains(" 1  13:27:50  Failover db1 → db3, up to 22 s of downtime\n") && !all.contains("of WAL"),
+        "{all}"
+    );
     // Patroni logged 0/10588A8 on db1, and pg_rewind found the fork at 0/1057078.
     let first = run(&["--incident", "1"]).stdout;
     assert!(first.contains("Up to 6 KiB of WAL from db1 never reached db3."), "{first}");
+    // The observer saw 14 s, because its client still reached db1. The logs cannot show that.
+    assert!(first.contains("Writes were down for 14 s, or up to 22 s"), "{first}");
     run(&["--incident", "99"]).exits(2);
 }
 
@@ -321,4 +326,21 @@ fn the_stop_of_a_standby_that_held_the_key_does_not_date_an_outage() {
     ];
     let output = diagnosed("history-standby-with-key", &[("pg1.log", &lines)], &["-v"]);
     assert!(output.contains("Failover to pg1") && !output.contains("Writes were down"), "{output}");
+}
+
+#[test]
+fn a_primary_that_loses_the_dcs_can_have_stopped_committing_earlier() {
+    let stepped_down = line(45, "INFO: Demoting self (offline)");
+    let successor = [
+        loops("pg2", 0..60, &following("pg1")),
+        line(60, "INFO: promoted self to leader by acquiring session lock"),
+        loops("pg2", 70..100, LEADS),
+    ];
+    for (before, longest) in
+        [(loops("pg1", 0..40, LEADS), json!(30)), (line(44, "INFO: Lock owner: pg1; I am pg1"), json!(null))]
+    {
+        let logs = [("pg1.log", &[before, stepped_down.clone()][..]), ("pg2.log", &successor[..])];
+        let report: Value = serde_json::from_str(&diagnosed("history-cut-off", &logs, &["--json"])).expect("JSON");
+        assert_eq!(report["incidents"][0]["writes_down"], json!({"min_seconds": 15, "max_seconds": longest}));
+    }
 }

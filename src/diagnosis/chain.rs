@@ -66,7 +66,7 @@ pub(crate) struct ClusterName {
 #[derive(Clone, Copy, Debug, serde::Serialize)]
 pub(crate) struct WritesDown {
     pub min_seconds: i64,
-    /// `None` if the logs show no end.
+    /// `None` if the logs show no end, or no start.
     pub max_seconds: Option<i64>,
 }
 

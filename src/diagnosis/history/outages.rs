@@ -27,6 +27,8 @@ pub(crate) struct Outage {
     pub last_led: Option<i64>,
     /// When it logged that it stops.
     pub stopped: Option<i64>,
+    /// Whether it stopped because it could not renew its key. It can then have been cut off from its standbys and clients, too.
+    pub has_lost_dcs: bool,
     /// When it was found stopped, which does not tell since when.
     pub found_down: Option<i64>,
     pub resumed: Option<i64>,
@@ -73,6 +75,7 @@ struct Point<'e> {
     event: usize,
     member: &'e str,
     sign: Sign<'e>,
+    has_lost_dcs: bool,
 }
 
 impl Outage {
@@ -191,7 +194,9 @@ fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
         }
         let (Some(sign), Some((first, last))) = (sign(event), event.span()) else { continue };
         if sign != Sign::Promoted || is_cancelled.get(member) != Some(&true) {
-            let point = |time| Point { time, event: index, member, sign };
+            let has_lost_dcs = event.has("patroni.demoted_without_dcs")
+                || event.has("patroni.demotes") && matches!(event.field("mode"), Some("offline" | "immediate-nolock"));
+            let point = |time| Point { time, event: index, member, sign, has_lost_dcs };
             points.extend((first < last && matches!(sign, Sign::Leads(_) | Sign::KeyIsFree)).then(|| point(last)));
             points.push(point(first));
         }
@@ -269,6 +274,7 @@ impl<'e> Tracker<'e> {
         if outage.stopped.or(outage.found_down).is_none() {
             *(if point.sign == Sign::FoundDown { &mut outage.found_down } else { &mut outage.stopped }) =
                 Some(point.time);
+            outage.has_lost_dcs = point.has_lost_dcs;
         }
     }
 

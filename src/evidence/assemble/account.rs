@@ -126,11 +126,16 @@ fn has_unknown_figures(lines: &[&str]) -> bool {
             (line.split_whitespace().filter(|word| is_word(word)).count(), line.split_whitespace().count());
         line.starts_with(['{', '[']) || 3 <= words && 3 * all <= 4 * words || has_timed_lines(line.as_bytes())
     };
-    let has_figures = |line: &str| {
-        line.contains(|letter: char| letter.is_ascii_digit()) && (line.contains(' ') || 2 * MAX_WORD_BYTES < line.len())
-    };
+    // A version number says nothing about a state.
+    let is_figure = |word: &str| word.contains(|letter: char| letter.is_ascii_digit()) && !is_version(word);
+    let has_figures =
+        |line: &str| line.split_whitespace().any(is_figure) && (line.contains(' ') || 2 * MAX_WORD_BYTES < line.len());
     let lines = || lines.iter().map(|line| line.trim());
     lines().any(has_figures) && !lines().any(is_known)
+}
+
+fn is_version(word: &str) -> bool {
+    word.split('.').count() == 3 && word.split('.').all(|part| part.parse::<u32>().is_ok())
 }
 
 /// The lines that a program printed, among those that a person wrote. Between fences, that is all but settings and commands.

@@ -73,9 +73,26 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
         - outage.stopped.filter(|_| !outage.is_end_inferred).or(outage.last_led).or(outage.stopped)?;
     let shortest =
         outage.stopped.or(outage.found_down).filter(|_| !outage.is_end_inferred).map_or(0, |it| resumed - it);
+    if outage.has_lost_dcs && !outage.is_end_inferred && outage.successor != outage.former {
+        return Some(of_isolated_primary(outage, shortest, resumed));
+    }
     let text =
         format!("Writes were down for {}{}.", if shortest < longest { "up to " } else { "" }, duration(longest / 1000));
     Some((text, Some(WritesDown::between(shortest, longest))))
+}
+
+/// A primary that is cut off stops committing before it notices that, at the earliest after its last healthy loop.
+fn of_isolated_primary(outage: &Outage, shortest: i64, resumed: i64) -> (String, Option<WritesDown>) {
+    let (known, bounds) = (duration(shortest / 1000), WritesDown::between(shortest, shortest));
+    let Some(longest) = outage.last_led.map(|led| resumed - led) else {
+        return (format!("Writes were down for at least {known}."), Some(WritesDown { max_seconds: None, ..bounds }));
+    };
+    let former = if outage.former.is_empty() { "the leader" } else { &outage.former };
+    let text = format!(
+        "Writes were down for {known}, or up to {} if {former} was also cut off from its clients or synchronous standbys.",
+        duration(longest / 1000)
+    );
+    (text, Some(WritesDown::between(shortest, longest)))
 }
 
 /// The same for commits that waited for a stalled standby during an incident.
