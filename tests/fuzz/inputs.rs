@@ -76,7 +76,7 @@ pub fn parse(bytes: &[u8], turn: usize) {
         #[cfg(feature = "online")]
         11 => {
             use patrolint::model::config::{connection, postgres_access::PostgresAccess};
-            let _ = patrolint::parse::connection_string::parameters(&text);
+            let _ = patrolint::parse::connection_string::parameters(text);
             if let Ok(settings) = connection::settings(&files, None) {
                 let _ = (connection::connection(&settings, text.strip_prefix("--dcs ")), PostgresAccess::of(&settings));
             }
