@@ -48,6 +48,7 @@ WRAPPINGS = {
     'UTF-16': lambda text: text.encode('utf-16'),
     'a fence': lambda text: f'```\n{text.rstrip()}\n```\n'.encode(),
     'a prompt': lambda text: f'$ cat saved\n{text}'.encode(),
+    'a prompt with a host': lambda text: f'dba@jump:~$ cat saved\n{text.rstrip()}\ndba@jump:~$ \n'.encode(),
 }
 
 
@@ -170,12 +171,18 @@ def unrelated_input(trial):
 
 
 def wrapping(trial):
-    """The way in which the output of a program was saved changes no verdict."""
-    before, name = trial.verdicts(), trial.rng.choice(sorted(WRAPPINGS))
-    for path in trial.files():
-        if path.suffix in ('.json', '.jsonl', '.txt', '.log') and path.stat().st_size:
-            path.write_bytes(WRAPPINGS[name](path.read_text(errors='replace')))
-    yield from differences(before, trial.verdicts(), f'with {name}')
+    """No way in which the output of a program was saved changes a verdict, or which files are understood."""
+    def answers():
+        documents = {command: trial.json(command) for command in ['status', 'report']}
+        return {command: (it.get('assessment'), sorted({gap['input'].split(' (')[0] for gap in it.get('coverage', {}).get('gaps', [])}))
+                for command, it in documents.items()}
+
+    outputs = [path for path in trial.files() if path.suffix in ('.json', '.jsonl', '.txt', '.log') or path.name == 'show-config.yml']
+    before, texts = answers(), {path: path.read_text(errors='replace') for path in outputs if path.stat().st_size}
+    for name, wrap in WRAPPINGS.items():
+        for path, text in texts.items():
+            path.write_bytes(wrap(text))
+        yield from differences(before, answers(), f'with {name}')
 
 
 def wording(trial):

@@ -258,7 +258,7 @@ fn unknown_output_is_either_unrelated_or_not_understood() {
             3,
         ),
         ("session.txt", format!("$ patronictl list\n{table}$ whoami\nroot\n"), 0),
-        ("colours.csv", "name,code\nred,1\n".to_owned(), 0),
+        ("colours.csv", "name,code\nred,1\n".to_owned(), 3),
         ("saved.txt", patrolint(&["status", HEALTHY]).stdout, 0),
     ];
     for (number, (name, text, code)) in cases.into_iter().enumerate() {
@@ -431,7 +431,7 @@ fn no_harmless_text_hides_the_output_beside_it() {
     harmless.extend([
         "\0\n".to_owned(),
         "#!/bin/sh\n".to_owned(),
-        "lorem\n".repeat(20_000),
+        "2026-12-26 19:02:25 lorem\n".repeat(5_000),
         "2026-12-26 19:02:25,101 INFO: no action. I am (pg1), the leader with the lock\n".to_owned(),
     ]);
     for text in harmless {
@@ -444,8 +444,42 @@ fn no_harmless_text_hides_the_output_beside_it() {
 }
 
 #[test]
-fn a_log_in_a_hidden_folder_counts() {
-    assert!(!is_green_with("hidden-folder", ".logs/pg3.log", CRASH));
+fn a_hidden_entry_is_named_and_can_be_read() {
+    for (hidden, below) in [(".logs", "/pg3.log.1"), (".old", "/a/b/server"), (".pg3", "")] {
+        let root = folder("hidden-entry");
+        write(&root, &format!("{hidden}{below}"), CRASH);
+        let mut tar = tar::Builder::new(Vec::new());
+        tar.append_dir_all(".", &root).expect("memory takes it");
+        let archive = file(&folder("hidden-entry-packed"), "all.tar", tar.into_inner().expect("memory takes it"));
+        let root = root.display().to_string();
+        for command in ["status", "check", "report", "diagnose"] {
+            for input in [&root, &archive] {
+                let run = patrolint(&[command, HEALTHY, input]).exits(3);
+                assert!(run.output().contains(hidden), "{}", run.output());
+            }
+        }
+        let run = patrolint(&["status", HEALTHY, &root, &format!("{root}/{hidden}")]).exits(1);
+        assert!(!run.stdout.contains("not read"), "{}", run.stdout);
+    }
+    assert!(is_green_with("hidden-entry", ".git/HEAD", "ref: refs/heads/main\n"));
+}
+
+#[test]
+fn unknown_text_needs_no_known_word_to_count() {
+    let texts = [
+        "replica down\n",
+        "lag 1.5.0\n",
+        "inactive\n",
+        "Seit heute Mittag geht gar nichts mehr.\n",
+        "{\"healthy\": false}\n",
+        "$ ./probe\ndown\n",
+        "12:00:01 started\nreplica down\n",
+    ];
+    for text in texts {
+        for name in ["note.txt", "state", "ticket.md", "version.txt"] {
+            assert!(!is_green_with("any-words", name, text), "{name} hides {text}");
+        }
+    }
 }
 
 #[test]

@@ -82,7 +82,7 @@ fn refusal(errors: Vec<PageError>) -> Failure {
 /// The user's: a path cannot be read, or there is no page.
 pub fn read_pages(paths: &[String]) -> Result<Vec<(String, String)>, Failure> {
     let mut pages = Vec::new();
-    for file in offline::read_all(paths)? {
+    for file in offline::read_all(paths)?.into_iter().filter(|file| !file.is_excluded()) {
         // Markdown without front matter in a folder is documentation.
         let is_page = file.name.ends_with(".md") && (paths.contains(&file.name) || file.bytes.starts_with(b"---"));
         if is_page || file.name.ends_with(".yaml") {

@@ -28,7 +28,7 @@ pub struct RawFile {
 /// Why a file that was found in a directory was not read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unread {
-    /// It is left out of a repository, because it is this: hidden, for example.
+    /// It is left out, because it is this: hidden, for example.
     Excluded(&'static str),
     /// It is nothing that is read: too large, too deep, not a regular file.
     Skipped(String),
@@ -38,6 +38,13 @@ pub enum Unread {
     Exceeds(String),
     /// The operating system refused, for this reason.
     Failed(String),
+}
+
+impl RawFile {
+    /// Whether only its name was read, because it is hidden or no part of its repository.
+    pub(crate) fn is_excluded(&self) -> bool {
+        matches!(self.unread, Some(Unread::Excluded(_)))
+    }
 }
 
 impl std::fmt::Debug for RawFile {

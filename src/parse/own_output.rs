@@ -25,14 +25,17 @@ pub fn reports(lines: &[&str]) -> Vec<Range<usize>> {
     let (mut found, mut start) = (Vec::<Range<usize>>::new(), None);
     for (index, line) in lines.iter().enumerate() {
         if is_headline(line) && found.last().is_none_or(|last| last.end <= index) {
-            start.get_or_insert(index);
+            let has_title =
+                matches!(&lines[..index], [.., title, ""] if title.starts_with("## ") && line.starts_with("**"));
+            start.get_or_insert(if has_title { index - 2 } else { index });
         }
         let bare = line.trim_start_matches([' ', '#']);
         let is_last = ["Checked: the ", "Not checked: the ", "<footer>Written by patrolint "]
             .iter()
             .any(|words| bare.starts_with(words));
         if let Some(start) = start.take_if(|_| is_last) {
-            let is_wrapped = |pair: &&[&str]| !pair[0].ends_with('.') && pair[1].starts_with("  ");
+            let is_wrapped =
+                |pair: &&[&str]| !pair[0].ends_with('.') && pair[1].starts_with("  ") || pair[1].starts_with("</");
             found.push(start..index + 1 + lines[index..].windows(2).take_while(is_wrapped).count());
         }
     }

@@ -6,10 +6,10 @@ use crate::input::{RawFile, has_timed_lines};
 use crate::parse::encoding;
 use crate::parse::forms::{FileName, may_be_output};
 
-/// The file without a mail header, a fence or a `cat` command around it, and with line feeds. A configuration stays as its program would read it.
+/// The file without a mail header, a fence or a `cat` command around it, and with line feeds. A node's configuration stays as Patroni would read it.
 pub fn unwrapped(file: RawFile) -> RawFile {
     let name = FileName::of(&file.name, file.named);
-    if !may_be_output(name) {
+    if !may_be_output(name) && !is_pasted_yaml(&file, name) {
         return file;
     }
     let decoded = encoding::utf16(&file.bytes).map(|decoded| decoded.text);
@@ -22,6 +22,14 @@ pub fn unwrapped(file: RawFile) -> RawFile {
         Some(text) => RawFile { bytes: text.into_bytes(), ..file },
         None => file,
     }
+}
+
+/// Whether it is YAML below a prompt or a fence, such as the output of `patronictl show-config`, and no node's configuration.
+fn is_pasted_yaml(file: &RawFile, name: FileName<'_>) -> bool {
+    let mut lines = str::from_utf8(&file.bytes).unwrap_or_default().lines();
+    name.is_yaml()
+        && lines.next().is_some_and(|first| first.starts_with("```") || typed_command(first).is_some())
+        && !lines.any(|line| line.starts_with("scope:") || line.starts_with("restapi:"))
 }
 
 /// The command behind a shell prompt such as `$ `, `dba@pg1:~$ ` or `[root@pg1 ~]# `. It is empty if nothing was typed.
@@ -43,13 +51,14 @@ pub fn prints_file(line: &str) -> bool {
 fn content(text: &str, name: FileName<'_>) -> Option<String> {
     let is_frame = |line: &str| line.trim().is_empty() || line.starts_with("```") || typed_command(line) == Some("");
     // Any other command, and one above a log, can show which member the output is from.
-    let prints_file = |line: &str| prints_file(line) || name.is_json() && typed_command(line).is_some();
+    let is_document = name.is_json() || name.is_yaml();
+    let prints_file = |line: &str| prints_file(line) || is_document && typed_command(line).is_some();
     let header = mail_header_length(text);
     let above: usize =
         text[header..].split_inclusive('\n').take_while(|line| is_frame(line) || prints_file(line)).map(str::len).sum();
     let (above, rest) = text.split_at(header + above);
-    let is_log = !name.is_json() && !rest.starts_with(['{', '[']) && has_timed_lines(rest.as_bytes());
-    let names_member = above.lines().any(prints_file) && (is_log || !name.is_json() && above.contains('@'));
+    let is_log = !is_document && !rest.starts_with(['{', '[']) && has_timed_lines(rest.as_bytes());
+    let names_member = above.lines().any(prints_file) && (is_log || !is_document && above.contains('@'));
     if above.trim().is_empty() || names_member {
         return None;
     }

@@ -5,9 +5,11 @@ use std::borrow::Cow;
 use std::collections::HashSet;
 
 use crate::evidence::assemble::Assembly;
+use crate::evidence::assemble::projects::is_project_mark;
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::{ClusterSnapshot, Dcs};
 use crate::input::offline::archive::is_archive;
+use crate::input::offline::exclusion::is_metadata;
 use crate::input::{RawFile, Unread, has_timed_lines};
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::{KnownMessage, Writer};
@@ -21,14 +23,20 @@ use crate::parse::{columns, encoding, own_output};
 const UNKNOWN_OUTPUT: &str = "it may be about the cluster, but patrolint cannot read this kind of output";
 const BINARY: &str = "it is not text, so patrolint cannot tell whether it is about the cluster";
 const UNKNOWN_PART: &str = "a part of it may be about the cluster, but patrolint cannot read that kind of output";
+const EXCLUDED: &str = "it is hidden or ignored, so it was not read; name it to have it read";
 const PACKED: &str = "it is an archive inside a directory; name it to have it read";
 
 impl Assembly {
     /// Makes a gap of each unknown output that can be about a running cluster.
     pub(super) fn account_for_unknown_output(&mut self) {
-        let unknown = std::mem::take(&mut self.unknown_output);
+        let mut unknown = std::mem::take(&mut self.unknown_output);
         let has_state = |cluster: &ClusterSnapshot| cluster.dcs.as_ref().is_some_and(Dcs::settles_state);
-        if unknown.is_empty() && self.remainders.is_empty() || !self.snapshot.clusters.iter().any(has_state) {
+        if !self.snapshot.clusters.iter().any(has_state) {
+            // A diagnosis needs no state, and what was not read can be a log.
+            unknown.retain(|file| self.snapshot.is_for_diagnosis && file.unread.is_some());
+            self.remainders.clear();
+        }
+        if unknown.is_empty() && self.remainders.is_empty() {
             return;
         }
         let names: HashSet<String> = self.snapshot.clusters.iter().flat_map(names_of).collect();
@@ -67,6 +75,9 @@ impl Assembly {
             return Some(reason);
         }
         let (name, is_in_project) = (FileName::of(&file.name, false), self.projects.is_in_project(&file.name));
+        if file.is_excluded() {
+            return (!is_metadata(name.name)).then_some(EXCLUDED);
+        }
         let Some(text) = text_of(&file.bytes) else {
             return if is_archive(&file.bytes) { Some(PACKED) } else { (!is_in_project).then_some(BINARY) };
         };
@@ -76,7 +87,7 @@ impl Assembly {
         let may_be_related = if is_source || self.read_as_logs.contains(&file.name) {
             has_table()
         } else {
-            let is_doubtful = || may_be_about(names, &file.name, &lines) || has_unknown_figures(&lines);
+            let is_doubtful = || may_be_about(names, &file.name, &lines) || !has_harmless_form(name, &lines);
             has_table() || !is_written(&file.name, &text, &lines) && is_doubtful()
         };
         may_be_related.then_some(UNKNOWN_OUTPUT)
@@ -114,28 +125,25 @@ fn is_written(path: &str, text: &str, lines: &[&str]) -> bool {
     is_named_so && printed_lines(lines).is_empty()
 }
 
-/// Whether a text has words with figures, as a status line does, or is encoded. In prose, a log or JSON, a failure would show.
-fn has_unknown_figures(lines: &[&str]) -> bool {
-    const MAX_WORD_BYTES: usize = 30;
-    let is_word = |word: &str| {
-        let bare = word.trim_matches(|letter: char| letter.is_ascii_punctuation());
-        !bare.is_empty() && bare.len() <= MAX_WORD_BYTES && bare.chars().all(char::is_alphabetic)
+/// Whether it is the log of a program, or only says who collected the input, where and with what. Any other text can report a failure in
+/// words that no list has.
+fn has_harmless_form(name: FileName<'_>, lines: &[&str]) -> bool {
+    const IDENTITY_COMMANDS: [&str; 6] = ["date", "hostname", "id", "pwd", "uname", "whoami"];
+    let is_identity = |command: &str| IDENTITY_COMMANDS.iter().any(|it| command.split([' ', '.']).next() == Some(it));
+    let lines =
+        Vec::from_iter(lines.iter().copied().filter(|line| !line.trim().is_empty() && !line.starts_with("```")));
+    let (command, output) = match lines.first().and_then(|line| typed_command(line)) {
+        Some(command) => (command, &lines[1..]),
+        None => (name.name, &lines[..]),
     };
-    let is_known = |line: &str| {
-        let (words, all) =
-            (line.split_whitespace().filter(|word| is_word(word)).count(), line.split_whitespace().count());
-        line.starts_with(['{', '[']) || 3 <= words && 3 * all <= 4 * words || has_timed_lines(line.as_bytes())
-    };
-    // A version number says nothing about a state.
-    let is_figure = |word: &str| word.contains(|letter: char| letter.is_ascii_digit()) && !is_version(word);
-    let has_figures =
-        |line: &str| line.split_whitespace().any(is_figure) && (line.contains(' ') || 2 * MAX_WORD_BYTES < line.len());
-    let lines = || lines.iter().map(|line| line.trim());
-    lines().any(has_figures) && !lines().any(is_known)
-}
-
-fn is_version(word: &str) -> bool {
-    word.split('.').count() == 3 && word.split('.').all(|part| part.parse::<u32>().is_ok())
+    let is_logged = |line: &&str| has_timed_lines(line.as_bytes());
+    let is_log = output.first().is_none_or(is_logged)
+        && output.iter().all(|line| is_logged(line) || line.starts_with([' ', '\t']));
+    let names_sos = |line: &&str| line.contains("sos report") || line.contains("sosreport");
+    is_log
+        || output.len() == 1 && is_identity(command)
+        || matches!(name.name, "version.txt" | "manifest.json") && output.iter().any(names_sos)
+        || is_project_mark(name.name)
 }
 
 /// The lines that a program printed, among those that a person wrote. Between fences, that is all but settings and commands.

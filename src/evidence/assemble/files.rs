@@ -37,7 +37,7 @@ impl Assembly {
                 let named = identified.as_ref().is_err_and(|error| self.named.contains(&error.name));
                 let is_unknown = match file.unread {
                     None => identified.as_ref().is_err_and(|error| !error.is_known_form),
-                    Some(Unread::Skipped(_)) => true,
+                    Some(Unread::Skipped(_) | Unread::Excluded(_)) => true,
                     Some(_) => false,
                 };
                 self.unknown_output.extend(is_unknown.then_some(file));

@@ -105,7 +105,7 @@ impl Projects {
             let (folder, name) = (directory(&file.name), FileName::of(&file.name, false).name);
             let own = |is_so: bool| is_so.then(|| folder.to_owned());
             projects.programs.extend(own(BUILD_FILES.contains(&name)));
-            projects.roots.extend(own(BUILD_FILES.contains(&name) || REPOSITORY_MARKS.contains(&name)));
+            projects.roots.extend(own(is_project_mark(name)));
             projects.captures.extend(own(name == "capture.json"));
             described.extend(own(name.get(..6).is_some_and(|start| start.eq_ignore_ascii_case("readme"))));
             if TOOLING.iter().any(|end| name.ends_with(end)) {
@@ -230,6 +230,11 @@ impl Assembly {
             }
         }
     }
+}
+
+/// Whether only a project has a file of this name.
+pub(super) fn is_project_mark(name: &str) -> bool {
+    BUILD_FILES.contains(&name) || REPOSITORY_MARKS.contains(&name)
 }
 
 fn last_part(path: &str) -> &str {

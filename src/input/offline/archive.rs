@@ -100,6 +100,8 @@ impl Unpacking {
         } else {
             self.stream(name, bytes, &mut files)?
         };
+        // A hidden folder is named once for each file in it.
+        files.dedup_by(|next, file| next.name == file.name && next.is_excluded());
         files.extend(read.err().map(|error| RawFile {
             name: name.to_owned(),
             bytes: Vec::new(),
@@ -150,6 +152,10 @@ impl Unpacking {
                 let (is_folder, is_link, is_encrypted) = (entry.is_dir(), entry.is_symlink(), entry.encrypted());
                 drop(entry);
                 let Some(mut file) = named(name, &path).filter(|_| !is_folder) else { continue };
+                if file.unread.is_some() {
+                    files.push(file);
+                    continue;
+                }
                 if is_link {
                     file.unread = Some(Unread::Skipped(LINK.to_owned()));
                 } else if is_encrypted {
@@ -171,14 +177,17 @@ impl Unpacking {
     }
 }
 
-/// A file at a path in an archive; `None` if it is hidden.
+/// A file at a path in an archive, or the hidden folder that it is in. `None` if it is only metadata.
 fn named(archive: &str, path: &str) -> Option<RawFile> {
-    let path = path.trim_start_matches("./");
-    let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
-    let is_in_hidden_folder =
-        folder.split('/').any(|part| part.starts_with('.') && (part == ".." || !name.ends_with(".log")));
-    let is_hidden = is_in_hidden_folder || name.starts_with('.') && !exclusion::is_saved_output(name);
-    (!is_hidden).then(|| RawFile { name: format!("{archive}/{path}"), ..RawFile::default() })
+    let mut file = RawFile { name: archive.to_owned(), ..RawFile::default() };
+    for part in path.split('/').filter(|part| *part != ".") {
+        file.name.extend(["/", part]);
+        if part.starts_with('.') {
+            file.unread = Some(Unread::Excluded(exclusion::HIDDEN));
+            return (!exclusion::is_metadata(part)).then_some(file);
+        }
+    }
+    Some(file)
 }
 
 /// The content of a source that begins with `head`, and whether it is compressed.
@@ -225,10 +234,13 @@ fn entries(name: &str, source: impl Read, maximum: usize, files: &mut Vec<RawFil
     read.and_then(|()| io::copy(&mut archive.into_inner(), &mut io::sink()).map(drop))
 }
 
-/// A file of an archive; `None` if it is hidden, or a directory.
+/// A file of an archive; `None` if it is metadata, or a directory.
 pub(super) fn read_entry(name: &str, mut entry: Entry<'_, impl Read>) -> io::Result<Option<RawFile>> {
     let Some(mut file) = named(name, &String::from_utf8_lossy(&entry.path_bytes())) else { return Ok(None) };
     let kind = entry.header().entry_type();
+    if file.unread.is_some() {
+        return Ok(Some(file).filter(|_| !kind.is_dir()));
+    }
     if kind.is_symlink() || kind.is_hard_link() {
         file.unread = Some(Unread::Skipped(LINK.to_owned()));
     } else if kind.is_gnu_sparse() || is_sparse_by_pax(&mut entry)? {

@@ -7,14 +7,15 @@ use std::sync::Arc;
 use ignore::Match;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
-use crate::input::bounds::MAX_FILES;
-
 /// Folders with the code of others.
 const DEPENDENCIES: [&str; 7] =
     ["__pycache__", "bower_components", "node_modules", "site-packages", "third_party", "vendor", "venv"];
 
 /// The hidden file that is read: Compose takes variables from it.
 const ENVIRONMENT: &str = ".env";
+
+/// What a hidden entry is, for [`crate::input::Unread::Excluded`].
+pub(super) const HIDDEN: &str = "hidden";
 
 /// A directory as the user named it, and its real path.
 type Named = (PathBuf, PathBuf);
@@ -61,25 +62,17 @@ impl Exclusions {
     }
 
     /// Whether an entry is passed over without a word.
-    pub fn pass_over(&self, name: &str, path: &Path) -> bool {
-        let has_logs = || {
-            let mut entries = fs::read_dir(path).into_iter().flatten().flatten().take(MAX_FILES);
-            entries.any(|entry| entry.file_name().to_string_lossy().ends_with(".log"))
-        };
-        self.repository.is_none()
-            && name.starts_with('.')
-            && name != ENVIRONMENT
-            && !is_saved_output(name)
-            && !has_logs()
+    pub fn pass_over(&self, name: &str) -> bool {
+        self.repository.is_none() && is_metadata(name)
     }
 
     /// What an entry is that is left out; `None`: it is read.
     pub fn exclude(&self, name: &str, path: &Path) -> Option<&'static str> {
+        if name.starts_with('.') && name != ENVIRONMENT {
+            return Some(HIDDEN);
+        }
         let (_, named) = self.repository.as_ref()?;
         let is_directory = path.is_dir();
-        if name.starts_with('.') && name != ENVIRONMENT {
-            return Some("hidden");
-        }
         if is_directory && DEPENDENCIES.contains(&name) {
             return Some("a folder of dependencies");
         }
@@ -95,10 +88,11 @@ impl Exclusions {
     }
 }
 
-/// Whether a file is read although it is hidden.
-pub(super) fn is_saved_output(name: &str) -> bool {
-    // macOS adds a file `._NAME` for each file that it copies.
-    !name.starts_with("._") && [".log", ".out", ".txt"].iter().any(|end| name.ends_with(end))
+/// Whether version control, a file manager or patrolint keeps an entry of this name for itself. Any other hidden entry can be evidence.
+pub fn is_metadata(name: &str) -> bool {
+    // macOS adds `._NAME` to each file that it copies, and Kubernetes links the files of a volume to `..data`.
+    [".git", ".hg", ".svn", ".DS_Store", ".patrolint.", "._", ".."].iter().any(|start| name.starts_with(start))
+        && name != ".."
 }
 
 /// A path below the named directory, below the real path of that.

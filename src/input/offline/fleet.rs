@@ -40,12 +40,16 @@ pub fn read(path: &str, visit: Visit<'_>) -> io::Result<()> {
         let bytes = read_bounded(source)?
             .ok_or_else(|| io::Error::other(format!("{}; use tar, which has no limit", too_large())))?;
         let files = archive::files(path, &bytes).unwrap_or_default();
-        let top = top(path, files.iter().map(|file| file.name.clone()));
+        let top = top(path, files.iter().filter(|file| !file.is_excluded()).map(|file| file.name.clone()));
         grouped(&top, files.into_iter().map(Ok), visit)
     } else if archive::is_tar(&head) {
         let top = match path {
             "-" => prefix(path),
-            _ => top(path, entries(path, &mut Archive::new(open(path)?.1))?.map_while(|file| Some(file.ok()?.name))),
+            _ => {
+                let mut tar = Archive::new(open(path)?.1);
+                let files = entries(path, &mut tar)?.map_while(Result::ok);
+                top(path, files.filter(|file| !file.is_excluded()).map(|file| file.name))
+            }
         };
         grouped(&top, entries(path, &mut Archive::new(&mut source))?, visit)?;
         // A damage behind the last file shows only when all is read.
@@ -65,6 +69,10 @@ pub fn grouped(top: &str, files: impl Iterator<Item = io::Result<RawFile>>, visi
     for file in files {
         let file = file?;
         let end = file.name.strip_prefix(top).and_then(|below| below.find('/'));
+        // As in a directory, a hidden entry is no cluster of the fleet.
+        if end.is_none() && file.is_excluded() {
+            continue;
+        }
         let entry = end.map_or(file.name.as_str(), |end| &file.name[..top.len() + end]);
         if entry != name && !group.is_empty() {
             visit(Piece::Files(name, std::mem::take(&mut group)))?;

@@ -2,7 +2,7 @@
 
 pub mod archive;
 pub mod checkout;
-mod exclusion;
+pub(crate) mod exclusion;
 pub mod fleet;
 pub mod revision;
 
@@ -44,7 +44,7 @@ pub enum Entries {
 
 /// Reads what the user named: each path a file, a directory with everything below it, or `-` for standard input.
 ///
-/// The files of a directory come sorted by name, hidden ones (a leading dot) left out, except `.env`, saved output and folders of logs. Links inside the input are followed, and
+/// The files of a directory come sorted by name. Hidden ones (a leading dot) other than `.env` are only named. Links inside the input are followed, and
 /// each directory is entered once, unless it holds Ansible's variables. What cannot be read, or exceeds a limit of this module, is returned
 /// with the reason in [`RawFile::unread`], so that it is never passed over in silence and hides nothing of the rest.
 ///
@@ -194,6 +194,9 @@ impl Reader<'_> {
         for path in paths {
             self.path(path)?;
         }
+        // An entry that the user has named is read, although the walk of its directory has left it out.
+        let named: HashSet<String> = paths.iter().map(|path| prefix(path)).collect();
+        self.files.retain(|file| !file.is_excluded() || !named.contains(&prefix(&file.name)));
         Ok(self.files)
     }
 
@@ -478,7 +481,7 @@ fn sorted_entries(directory: &Path, exclusions: &Exclusions) -> io::Result<Vec<(
     for entry in fs::read_dir(directory)?.take(MAX_FILES + 1) {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        if !exclusions.pass_over(&name, &entry.path()) {
+        if !exclusions.pass_over(&name) {
             entries.push((name, entry.path()));
         }
     }

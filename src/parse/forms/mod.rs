@@ -382,7 +382,14 @@ fn content(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Result
     }
     let cleaned = pasted::clean(text);
     if session::has_mark(&cleaned) {
-        return session::read(&cleaned, vocabulary).map_or_else(|| content_of(file, &cleaned, vocabulary), Ok);
+        // The reader of sessions finds only some forms among other text.
+        let of_output = |problem| {
+            let output =
+                unread_output::below_prompt(&cleaned).and_then(|output| content_of(file, output, vocabulary).ok());
+            output.ok_or(problem)
+        };
+        let as_one_form = || content_of(file, &cleaned, vocabulary).or_else(of_output);
+        return session::read(&cleaned, vocabulary).map_or_else(as_one_form, Ok);
     }
     content_of(file, text, vocabulary).or_else(|problem| match cleaned {
         Cow::Owned(cleaned) => content_of(file, &cleaned, vocabulary).map_err(|_| problem),

@@ -55,6 +55,17 @@ pub(super) fn find(text: &str, understood: &BTreeSet<usize>, is_log: impl Fn(&st
     found
 }
 
+/// The output of the only command in a text, on the same lines.
+pub(super) fn below_prompt(text: &str) -> Option<&str> {
+    let (first, output) = text.split_at(text.find('\n')?);
+    let output = output
+        .trim_end()
+        .rsplit_once('\n')
+        .filter(|(_, last)| typed_command(last) == Some(""))
+        .map_or(output, |it| it.0);
+    (typed_command(first).is_some() && !output.lines().any(|line| typed_command(line).is_some())).then_some(output)
+}
+
 /// The lines that are neither understood, nor logged, nor the output of a shown command. Fences stay.
 fn remainder(lines: &[&str], understood: &BTreeSet<usize>) -> Option<Passage> {
     let is_prompt = |line: &str| typed_command(line.trim_start()).is_some() || line.contains("=# ");
