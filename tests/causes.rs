@@ -53,6 +53,9 @@ fn every_page_does_what_its_examples_show() {
                 report.explained().flat_map(|(_, it)| &it.chain).any(|it| it.code == *code && is_meant(it.strength))
             };
             let is_right = match &section[..1] {
+                "E" if page.front.event[0].starts_with("decision.") => report.explained().any(|(incident, it)| {
+                    patrolint::words::diagnosis::causes(incident, it).iter().any(|sentence| sentence.contains(code))
+                }),
                 "E" => link(&|strength| strength == LinkStrength::Root || page.front.symptom),
                 "H" => failures(&report).is_empty() && report.unexplained().next().is_none(),
                 _ => !link(&|_| true),

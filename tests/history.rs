@@ -344,3 +344,42 @@ fn a_primary_that_loses_the_dcs_can_have_stopped_committing_earlier() {
         assert_eq!(report["incidents"][0]["writes_down"], json!({"min_seconds": 15, "max_seconds": longest}));
     }
 }
+
+#[test]
+fn a_failed_rewind_is_not_the_cause_of_the_divergence() {
+    let run = finish(&mut program(&["diagnose", "fixtures/faults/rewind-password-wrong"]));
+    let (effects, others) = run.stdout.split_once("Also seen").expect("the divergence is listed apart");
+    assert!(effects.contains("PTD202") && !effects.contains("PTD203") && others.contains("PTD203"), "{}", run.stdout);
+}
+
+fn text(test: &str, lines: &[String]) -> String {
+    let log = file(&folder(test), "pg1.log", lines.concat());
+    Vec::from_iter(finish(&mut program(&["diagnose", &log])).stdout.split_whitespace()).join(" ")
+}
+
+#[test]
+fn a_member_whose_promotion_was_cancelled_has_not_led() {
+    let mut lines = vec![
+        loops("pg1", 0..40, &following("pg2")),
+        line(45, "INFO: promoted self to leader by acquiring session lock"),
+        line(46, "INFO: Lock owner: pg1; I am pg1"),
+        line(46, "INFO: Promotion cancelled because the pre-promote script failed"),
+        line(56, "INFO: promoted self to leader by acquiring session lock"),
+    ];
+    assert!(!text("history-cancelled", &lines).contains("last leader seen is pg1"));
+    lines.push(loops("pg1", 60..100, LEADS));
+    assert!(text("history-cancelled", &lines).contains("last leader seen is pg1"));
+}
+
+#[test]
+fn every_stalled_standby_is_named() {
+    let lines = [
+        loops("pg1", 0..70, LEADS),
+        "2026-05-19 10:01:09.100 UTC [411] LOG:  terminating walsender process due to replication timeout\n".to_owned(),
+        line(70, "INFO: Updating synchronous privilege temporarily from ['pg2', 'pg3'] to []"),
+        "2026-05-19 10:01:10.100 UTC [412] LOG:  duration: 61000.120 ms  statement: COMMIT\n".to_owned(),
+        loops("pg1", 80..120, LEADS),
+    ];
+    let answer = text("history-stalled", &lines);
+    assert!(answer.contains("pg2, pg3 stopped answering"), "{answer}");
+}

@@ -197,15 +197,15 @@ impl Analysis {
                 }
             }
         }
-        let mut report = diagnosis::Report::new(diagnosis, facts);
-        (report.explanations, report.findings) = (explanations, mistakes.into_iter().map(|it| it.finding).collect());
+        let (mut report, more_faults) = diagnosis::Report::with_explanations(diagnosis, explanations, pages, facts);
+        report.findings = mistakes.into_iter().map(|it| it.finding).collect();
         report.is_state_broken = checked.voided.iter().any(|it| it.is_broken_now());
         report.cover(snapshot);
         report.coverage.add_gaps(additions.gaps());
         report.coverage.add_gaps(doubt);
         report.key_changes = std::mem::take(&mut ticket.key_changes);
         report.coverage.add_gaps(unanswered(&report, &ticket, is_described, snapshot));
-        let faults = faults.into_iter().chain(pages.unknown_effects());
+        let faults = faults.into_iter().chain(more_faults).chain(pages.unknown_effects());
         report.coverage.add_gaps(
             faults.map(|(code, reason)| {
                 CoverageGap::new(format!("the cause page {code}"), GapKind::NotEvaluated, reason)

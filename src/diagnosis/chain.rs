@@ -2,6 +2,7 @@
 
 use crate::decision::refusal::Refusal;
 use crate::diagnosis::Evidence;
+use crate::diagnosis::cause::Cause;
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
@@ -34,6 +35,8 @@ pub struct Explanation {
     pub commands: Vec<String>,
     /// What the decision model finds behind a refusal, or behind a leader race without a winner.
     pub(crate) refusal: Option<Box<Refusal>>,
+    /// The reasons that Patroni itself gave for its decision, and those that remain possible.
+    pub(crate) reasons: Vec<DescribedCause>,
     /// The leader in a list of members, where the logs end without one. The list can be older or newer than they are.
     pub(crate) listed_leader: Option<String>,
     /// Whether it is a leader race without a winner, after which the logs show a leader.
@@ -51,6 +54,16 @@ pub struct Explanation {
     pub(crate) is_newest: bool,
     /// Its cluster, if the input has several.
     pub(crate) cluster: Option<ClusterName>,
+}
+
+/// What a cause page says about a reason for a decision of Patroni.
+#[derive(Clone, Debug)]
+pub(crate) struct DescribedCause {
+    pub cause: Cause,
+    pub code: String,
+    pub message: String,
+    pub fixes: Vec<Advice>,
+    pub prevention: Vec<Advice>,
 }
 
 /// What tells one cluster from the others in an input.
@@ -98,6 +111,8 @@ pub struct ChainLink {
     pub until: Option<Stamp>,
     /// How it is connected to the links before it.
     pub strength: LinkStrength,
+    /// Whether it belongs to the incident, but does not follow from a root cause.
+    pub(crate) is_concurrent: bool,
     /// Whether it says only what failed, and not why.
     pub is_symptom: bool,
     /// Whether the cluster keeps working while it lasts.
@@ -145,6 +160,10 @@ pub struct CandidateCause {
 }
 
 impl Explanation {
+    pub(crate) fn reason(&self, cause: &Cause) -> Option<&DescribedCause> {
+        self.reasons.iter().find(|reason| reason.cause == *cause)
+    }
+
     /// Whether something is broken now.
     pub(crate) fn is_harming(&self) -> bool {
         self.is_ongoing && (self.chain.is_empty() || self.chain.iter().any(|link| !link.is_advisory))

@@ -222,6 +222,7 @@ impl Diagnosis {
         let mut last = Moment::default();
         material.entries.iter().for_each(|entry| last.advance(entry));
         let leader = last.leader.or_else(|| facts.leader().map(str::to_owned));
+        let leader = leader.filter(|name| !history::roles::has_failed_promotion(&material.timeline, name));
         let scope = facts.scope().map(str::to_owned);
         (Self { incidents, leader, scope, material }, refused)
     }

@@ -113,7 +113,14 @@ impl Diagnosis {
         let waits = || losses::of_crash(&world, std::iter::empty()).is_some_and(|losses| losses.writes == Gap::Stop);
         if is_strict && is_known && !self.incidents.iter().any(|it| it.action == Action::Write) && waits() {
             let incident = Incident::failed(Action::Write, self.leader.clone());
-            self.incidents.insert(first, Incident { causes: vec![Cause::StrictWithoutStandby], ..incident });
+            // Commits wait even if the user has suppressed this rule.
+            let finding = Cause::Finding {
+                code: "PTL306".to_owned(),
+                message: "Commits block because synchronous_mode_strict is on and there is no synchronous standby"
+                    .to_owned(),
+                help: Some("Start a standby, and wait until it streams.".to_owned()),
+            };
+            self.incidents.insert(first, Incident { causes: vec![Cause::StrictWithoutStandby, finding], ..incident });
         }
     }
 

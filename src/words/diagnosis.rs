@@ -3,24 +3,23 @@
 use crate::decision::prediction::Gate;
 use crate::decision::prediction::measure::Measure;
 use crate::decision::prediction::ways::Way;
-use crate::diagnosis::cause::{Cause, UNNAMED_MEMBER};
+use crate::diagnosis::cause::Cause;
 use crate::diagnosis::chain::ClusterName;
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation};
 use crate::diagnosis::{Action, Incident, Open, Outcome, Possible};
 use crate::evidence::UNNAMED;
-use crate::logs::message::Message;
 use crate::model::cluster::Limitation;
 use crate::model::command::with_group;
 use crate::parse::shell::quoted;
 use crate::words::gate as gate_words;
 use crate::words::inquiry::{command, inquiry};
-use crate::words::phrase::{listed, size};
+use crate::words::phrase::listed;
 use crate::words::{refusal, ways};
 
 /// The causes of an incident that its chain does not state.
 fn own_causes<'i>(incident: &'i Incident, explanation: &'i Explanation) -> impl Iterator<Item = &'i Cause> {
     let is_in_chain = |cause: &&Cause| {
-        !explanation.chain.is_empty() && matches!(cause, Cause::Finding { .. } | Cause::StrictWithoutStandby)
+        !explanation.chain.is_empty() && matches!(cause, Cause::Finding { .. })
             || explanation.has_root_cause() && matches!(cause, Cause::Request(_) | Cause::NoSyncStandby)
     };
     incident.causes.iter().filter(move |cause| !is_in_chain(cause))
@@ -42,25 +41,13 @@ pub fn causes(incident: &Incident, explanation: &Explanation) -> Vec<String> {
         // Until every member is accounted for, what blocks one of them is not the cause.
         return if found.is_decided() { refusal::causes(found) } else { Vec::new() };
     }
-    let sentence_of = |cause: &Cause| match cause {
-        Cause::Lags { member, .. } if can_have_wrong_address(incident, member) => Some(format!(
-            "The leader rejected {member}, because the response from its REST address showed more lag than \
-             maximum_lag_on_failover allows."
-        )),
-        _ => of(cause),
-    };
-    let mut causes: Vec<String> = own_causes(incident, explanation).filter_map(sentence_of).collect();
+    let mut causes: Vec<String> =
+        own_causes(incident, explanation).filter_map(|cause| of(cause, explanation)).collect();
     if let Some(prediction) = incident.prediction.as_ref().filter(|it| causes.is_empty() || !it.question.is_request()) {
         let decisive = prediction.evaluation.gates.iter().find(|gate| Some(gate.gate) == prediction.evaluation.gate);
         causes.extend(decisive.map(|gate| sentence(&gate_words::because(gate, &prediction.seen))));
     }
     causes
-}
-
-/// Whether a member's logged lag can also come from an address that leads to the leader.
-fn can_have_wrong_address(incident: &Incident, name: &str) -> bool {
-    let mut possible = incident.open.iter().map(|open| &open.cause);
-    possible.any(|it| matches!(it, Possible::Cause(Cause::AddressLeadsElsewhere { member, .. }) if member == name))
 }
 
 /// Whether the reason why nobody took over comes before the chain, which then shows only how the leader was lost.
@@ -133,148 +120,11 @@ fn sentence(clause: &str) -> String {
     if text.ends_with(['.', '?', ';']) { text } else { text + "." }
 }
 
-/// What a refusal by Patroni means, or the refusal itself.
-fn invalid_request(message: &str) -> String {
-    match Message::within(message).first().and_then(|message| message.explanation()) {
-        Some(known) => format!("The request was not valid. {}", sentence(&known.meaning.replace('`', ""))),
-        None => format!("The request was rejected before it reached the leader: \"{message}\"."),
-    }
-}
-
-fn name(name: &Option<String>) -> &str {
-    name.as_deref().unwrap_or("the candidate")
-}
-
-/// `None`: a cause page has the sentence.
-fn of(cause: &Cause) -> Option<String> {
-    Some(sentence(&match cause {
-        Cause::Request(answer) => invalid_request(answer),
-        Cause::OtherLeader { named, leader } => {
-            let named = named.as_deref().unwrap_or("another member");
-            match leader {
-                Some(leader) => format!("The request named {named} as the leader, but the leader was {leader}."),
-                None => format!("The request named {named} as the leader, but that member was not the leader."),
-            }
-        }
-        Cause::AlreadyLeader(candidate) => format!("{} was already the leader.", name(candidate)),
-        Cause::PausedWithoutCandidate => {
-            "The cluster was paused. In a paused cluster, a switchover needs a candidate and cannot be scheduled."
-                .to_owned()
-        }
-        Cause::NoSuchMember(candidate) => format!("{} was not a member of the cluster at that time.", name(candidate)),
-        Cause::NotSync { candidate, sync, is_failover } => not_sync(name(candidate), sync.as_ref(), *is_failover),
-        Cause::NoSyncStandby => "synchronous_mode was on, but there was no synchronous standby.".to_owned(),
-        Cause::NoOtherMember => "Patroni found no other member that it could query as a candidate.".to_owned(),
-        Cause::Limited { member, limitation } => limited(name(member), *limitation),
-        Cause::AddressLeadsElsewhere { member, url, answered_by } => format!(
-            "The REST API address of {member}, {url}, leads to {} instead. Patroni took that response for {member}'s. It came \
-             from a primary, which reports no replay position, so {member} seemed to lag too far behind.",
-            answered_by.as_deref().unwrap_or("a primary")
-        ),
-        Cause::TimelineBehind { member, timeline, cluster_timeline } => format!(
-            "{member} was on timeline {timeline} and the cluster on timeline {cluster_timeline}, because {member} had not \
-             followed an earlier failover."
-        ),
-        Cause::Lags { member, allowed_bytes } => {
-            let allowed = allowed_bytes.map(|bytes| format!(" ({})", size(bytes as f64))).unwrap_or_default();
-            let member = if member == UNNAMED_MEMBER { "The member that wrote the log" } else { member };
-            format!("{member} lags behind the leader by more than maximum_lag_on_failover{allowed}.")
-        }
-        Cause::CheckpointInNextSegment(release) => format!(
-            "Because of a bug in Patroni {}, all replicas seemed to lag by up to 16 MiB, although they had every commit. After a \
-             clean shutdown with archive_mode on, Patroni compares them with a checkpoint at the start of a new WAL segment. \
-             This is fixed in 2.1.0.",
-            release.map_or("before 2.1.0".to_owned(), |release| release.to_string())
-        ),
-        Cause::NamedCandidateInQuorumMode(candidate) => format!(
-            "A bug in Patroni 4.0.5 makes the leader refuse every named candidate in quorum mode. It counts only the vote of {}, \
-             which is not enough for the quorum. This is fixed in 4.0.6.",
-            name(candidate)
-        ),
-        Cause::QuorumMissed(quorum) => format!(
-            "Too few members were healthy to reach the quorum{} in the DCS key /sync.",
-            quorum.as_ref().map(|quorum| format!(" ({quorum})")).unwrap_or_default()
-        ),
-        Cause::NotAllowed(answer) => format!("The REST API denied access, because {}.", denial(answer).0),
-        Cause::DcsRefusesRequest => "Patroni could not write the request to the DCS.".to_owned(),
-        Cause::SlowShutdown { leader, seconds, waited_seconds } => format!(
-            "The shutdown of PostgreSQL on {} {}. The REST API waits only {waited_seconds} s for a new leader and then reports \
-             that the status is unknown. That response does not mean a failure.",
-            leader.as_deref().unwrap_or("the leader"),
-            seconds.map_or("was slow".to_owned(), |seconds| format!("took {seconds:.0} s"))
-        ),
-        Cause::Paused => "The cluster was paused, so automatic failover was off.".to_owned(),
-        Cause::Watchdog(reason) => format!(
-            "watchdog.mode is set to required, but Patroni could not use the watchdog{}",
-            reason.as_ref().map(|reason| format!(": {}", reason.trim_matches('\''))).unwrap_or_default()
-        ),
-        Cause::OtherAhead(member) => format!("{member} had more WAL, so a member behind it could not be promoted."),
-        Cause::PrimaryAlive(member) => format!("{member} still reported itself as a primary."),
-        Cause::NotReady(node) => format!(
-            "{} could not join the leader race while Patroni was restarting, rewinding or reinitializing its PostgreSQL.",
-            node.as_deref().unwrap_or("The node")
-        ),
-        Cause::Finding { code, message, .. } => format!("{message} ({code})"),
-        Cause::StrictWithoutStandby => {
-            "Commits block because synchronous_mode_strict is on and there is no synchronous standby.".to_owned()
-        }
-        _ => return None,
-    }))
-}
-
-/// Why the REST API gives this response to a client, and what to do about it.
-///
-/// Source: patroni/api.py, `RestApiServer.check_access`, 2.0.0 to 4.1.5.
-fn denial(answer: &str) -> (&'static str, &'static str) {
-    match answer {
-        "Access is denied" => (
-            "the client's address is not in restapi.allowlist",
-            "Send the request from an allowed host. Or add the client's address to restapi.allowlist on each member, and reload \
-             Patroni.",
-        ),
-        "client certificate required" => (
-            "restapi.verify_client requires a client certificate",
-            "Send a certificate that restapi.cafile accepts. For patronictl, set ctl.certfile and ctl.keyfile.",
-        ),
-        "HTTP 403" => (
-            "the client's address is not allowed, or it sent no certificate",
-            "Check restapi.allowlist and restapi.verify_client on the member that got the request.",
-        ),
-        _ => (
-            "the username and password were missing or wrong",
-            "Send the username and password from restapi.authentication. patronictl sends them if they are in its own \
-             configuration file, under restapi or ctl.",
-        ),
-    }
-}
-
-fn not_sync(candidate: &str, sync: Option<&crate::logs::moment::Sync>, is_failover: bool) -> String {
-    let standbys = match sync {
-        Some(sync) if sync.standbys.is_empty() => " The cluster had none.".to_owned(),
-        Some(sync) => {
-            let since = sync.since.map(|since| format!(" (since {since})")).unwrap_or_default();
-            let were = if sync.standbys.len() == 1 { "standby was" } else { "standbys were" };
-            format!(" The synchronous {were} {}{since}.", listed(&sync.standbys))
-        }
-        None => String::new(),
-    };
-    let version = if is_failover {
-        " Before 3.2.0, Patroni refuses even a manual failover to an asynchronous replica."
-    } else {
-        ""
-    };
-    format!("{candidate} was not a synchronous standby at that time.{standbys}{version}")
-}
-
-fn limited(member: &str, why: Limitation) -> String {
-    match why {
-        Limitation::NotReachable => {
-            format!("Patroni could not reach the REST API of {member}, or PostgreSQL was not running there.")
-        }
-        Limitation::NotWatchdogCapable => format!("The watchdog of {member} is required, but did not work."),
-        Limitation::NotAllowedToPromote => {
-            format!("{member} was not allowed to be promoted, because of its tag nofailover or failover_priority.")
-        }
+/// `None`: a link of the chain has the sentence.
+fn of(cause: &Cause, explanation: &Explanation) -> Option<String> {
+    match cause {
+        Cause::Finding { code, message, .. } => Some(sentence(&format!("{message} ({code})"))),
+        _ => explanation.reason(cause).map(|it| format!("{} ({})", it.message, it.code)),
     }
 }
 
@@ -308,7 +158,7 @@ pub fn remedies(
             let is_silent_race = incident.open.iter().any(|open| open.cause == Possible::NotInSync);
             let start = (is_silent_race && explanation.is_ongoing && !explanation.has_root_cause())
                 .then(|| advice(refusal::START_FORMER_LEADER));
-            (causes.flat_map(|cause| remedies_of(cause, incident, &quoted(scope))).chain(start).collect(), predicted)
+            (causes.flat_map(|cause| remedies_of(cause, explanation)).chain(start).collect(), predicted)
         }
     };
     let advice_of = |way: &Way| {
@@ -357,164 +207,23 @@ fn advice(text: impl Into<String>) -> Advice {
     Advice::from(text.into())
 }
 
-fn failover(scope: &str, candidate: &str) -> String {
-    format!("patronictl failover {scope} --candidate {}", quoted(candidate))
-}
-
-fn edit_config(scope: &str, setting: &str) -> String {
-    format!("patronictl edit-config {scope} -s {setting}")
-}
-
-/// `scope` is already quoted, here and in the functions that this one calls.
-fn remedies_of(cause: &Cause, incident: &Incident, scope: &str) -> Vec<Advice> {
-    let request = format!("patronictl switchover {scope}");
+fn remedies_of(cause: &Cause, explanation: &Explanation) -> Vec<Advice> {
     match cause {
-        Cause::OtherLeader { leader: Some(leader), .. } => {
-            vec![command(format!("If {leader} should not stay the leader, repeat the request."), request)]
-        }
-        Cause::OtherLeader { .. } | Cause::NoSuchMember(_) => {
-            vec![command("Check the member names, then repeat the request.", format!("patronictl list {scope}"))]
-        }
-        Cause::PausedWithoutCandidate => vec![
-            command("Name a candidate.", format!("{request} --candidate NODE")),
-            command("Or resume the cluster first, if the maintenance is over.", format!("patronictl resume {scope}")),
-        ],
-        Cause::NotSync { sync, is_failover, .. } => {
-            let standby = sync.as_ref().and_then(|sync| sync.standbys.first()).filter(|name| *name != "*");
-            let to_standby = standby.map(|it| {
-                command("Switch over to the synchronous standby.", format!("{request} --candidate {}", quoted(it)))
-            });
-            let forced = if *is_failover {
-                advice("To allow this failover, upgrade Patroni on the leader to 3.2.0 or newer.")
-            } else {
-                let candidate = incident.candidate.as_deref().unwrap_or("NODE");
-                command(
-                    "If you accept possible data loss, force a failover (Patroni 3.2.0 or newer).",
-                    failover(scope, candidate),
-                )
-            };
-            let off = "Or turn synchronous_mode off and try again. While it is off, a failover can lose commits.";
-            to_standby.into_iter().chain([forced, command(off, edit_config(scope, "synchronous_mode=false"))]).collect()
-        }
-        Cause::NoSyncStandby if incident.causes.len() == 1 => {
-            vec![advice("Start a standby, and repeat the request once it is synchronous.")]
-        }
-        Cause::StrictWithoutStandby => vec![
-            advice("Start a standby, and wait until it streams."),
-            command(
-                "Or allow commits without a standby. These commits can be lost if the primary fails.",
-                edit_config(scope, "synchronous_mode_strict=false"),
-            ),
-        ],
-        Cause::CheckpointInNextSegment(_) => vec![
-            command("Promote a replica manually.", failover(scope, replica(incident))),
-            command(
-                "Or raise the lag limit to 32 MiB, which is more than one WAL segment. A failover can then lose that much WAL.",
-                edit_config(scope, "maximum_lag_on_failover=33554432"),
-            ),
-            advice("To fix the bug, upgrade Patroni to 2.1.0 or newer."),
-        ],
-        Cause::NamedCandidateInQuorumMode(_) => vec![
-            command("Switch over without a candidate. Patroni then chooses the new leader.", request),
-            command(
-                "Or make commits wait for two standbys, and try again when the quorum in the DCS key /sync is 0.",
-                edit_config(scope, "synchronous_node_count=2"),
-            ),
-            advice("To fix the bug, upgrade Patroni on the leader to 4.0.6 or newer."),
-        ],
-        Cause::SlowShutdown { .. } if incident.outcome != Outcome::Accepted => {
-            vec![advice("Wait, because the switchover continues by itself. Do not change anything on the candidate.")]
-        }
-        Cause::Paused => {
-            vec![command("Resume the cluster to turn automatic failover on.", format!("patronictl resume {scope}"))]
-        }
         Cause::Finding { help, .. } => help.iter().map(advice).collect(),
-        Cause::NotAllowed(answer) => vec![advice(denial(answer).1)],
-        _ => remedies_on_member(cause, incident, scope),
-    }
-}
-
-fn remedies_on_member(cause: &Cause, incident: &Incident, scope: &str) -> Vec<Advice> {
-    match cause {
-        Cause::Limited { member, limitation } => vec![match limitation {
-            Limitation::NotReachable => {
-                advice(format!("Check the network, the firewall and restapi.connect_address of {}.", name(member)))
-            }
-            Limitation::NotWatchdogCapable => advice(format!("Repair the watchdog device on {}.", name(member))),
-            Limitation::NotAllowedToPromote => command(
-                format!(
-                    "Remove the tag nofailover (or failover_priority: 0) from {}, then reload Patroni.",
-                    name(member)
-                ),
-                format!("patronictl reload {scope}"),
-            ),
-        }],
-        // patronictl would send the reload to the wrong address, too.
-        Cause::AddressLeadsElsewhere { member, .. } => vec![command(
-            format!(
-                "In patroni.yml on {member}, set restapi.connect_address to an address that only {member} has. Then reload \
-                 Patroni on that host, with SIGHUP or with systemd."
-            ),
-            "systemctl reload patroni".to_owned(),
-        )],
-        // Without a leader there is nothing to rebuild from, and this member can have the last copy.
-        Cause::TimelineBehind { member, .. } if incident.gate != Some(Gate::Race) => vec![
-            advice(format!(
-                "Wait a minute, then read PostgreSQL's log on {member}. It switches to the new timeline by itself if it can."
-            )),
-            command(
-                format!(
-                    "If {member} stays behind, rebuild it from the leader. This deletes its data directory, with any commits that \
-                     only it has."
-                ),
-                format!("patronictl reinit {scope} {}", quoted(member)),
-            ),
-        ],
-        Cause::Lags { member, .. } | Cause::TimelineBehind { member, .. } if incident.gate == Some(Gate::Race) => {
-            let former = incident.leader.as_deref().filter(|leader| leader != member).unwrap_or("the former leader");
-            // A member's log does not show whether another one is ahead of it.
-            let promote = format!(
-                "If {former} cannot be recovered, promote the replica with the newest timeline and the least lag in patronictl \
-                 list. The commits that it has not received are lost. {}",
-                refusal::FENCE_FIRST
-            );
-            vec![
-                advice(format!("Start {former}, because it has the missing WAL.")),
-                command(promote, failover(scope, "NODE")),
-            ]
-        }
-        Cause::Lags { member, .. } if can_have_wrong_address(incident, member) => vec![command(
-            format!(
-                "If {member} lags, wait until it has caught up. If its lag stays at 0, set restapi.connect_address on {member} \
-                 to an address that only {member} has, and reload Patroni there."
-            ),
-            format!("patronictl list {scope}"),
-        )],
-        // A working leader refuses a manual failover to a lagging member too.
-        Cause::Lags { member, .. } => vec![command(
-            format!("Wait until {member} has caught up, then try again. This shows its lag."),
-            format!("patronictl list {scope}"),
-        )],
-        Cause::Watchdog(_) => vec![advice(
-            "Give Patroni access to the watchdog device. Or set watchdog.mode to automatic, which allows a leader without this \
-             protection against split-brain.",
-        )],
-        _ => Vec::new(),
+        _ => explanation.reason(cause).map(|it| it.fixes.clone()).unwrap_or_default(),
     }
 }
 
 /// What keeps it from happening again, each action on one line with its command.
-pub fn prevention(incident: &Incident) -> Vec<String> {
-    precautions(incident).iter().map(Advice::in_one_line).collect()
+pub fn prevention(incident: &Incident, explanation: &Explanation) -> Vec<String> {
+    precautions(incident, explanation).iter().map(Advice::in_one_line).collect()
 }
 
 /// What keeps it from happening again.
-pub fn precautions(incident: &Incident) -> Vec<Advice> {
-    if let [Cause::StrictWithoutStandby] = incident.causes.as_slice() {
-        return vec![advice("Keep one more standby than synchronous_node_count.")];
-    }
-    if incident.causes.iter().any(|cause| matches!(cause, Cause::AddressLeadsElsewhere { .. })) {
-        return vec![advice("Run patrolint check on the files of all nodes before you deploy them.")];
+pub fn precautions(incident: &Incident, explanation: &Explanation) -> Vec<Advice> {
+    let mut reasons = own_causes(incident, explanation).filter_map(|cause| explanation.reason(cause));
+    if let Some(reason) = reasons.find(|it| !it.prevention.is_empty()) {
+        return reason.prevention.clone();
     }
     match incident.gate {
         Some(Gate::Leader) => {
@@ -538,11 +247,6 @@ pub fn precautions(incident: &Incident) -> Vec<Advice> {
     }
 }
 
-/// A replica that is concerned.
-fn replica(incident: &Incident) -> &str {
-    incident.nodes.iter().find(|node| Some(*node) != incident.leader.as_ref()).map_or("NODE", String::as_str)
-}
-
 /// What remains possible, each with how to find out.
 pub fn open_questions(incident: &Incident, explanation: &Explanation, scope: Option<&str>) -> Vec<(String, Advice)> {
     match explanation.refusal.as_deref() {
@@ -550,12 +254,12 @@ pub fn open_questions(incident: &Incident, explanation: &Explanation, scope: Opt
             let Some(command) = refusal::deciding_command(found, incident, scope) else { return Vec::new() };
             refusal::candidates(found).into_iter().map(|candidate| (candidate, command.clone())).collect()
         }
-        None => incident.open.iter().map(|open| (possible(open), inquiry(&open.check, scope))).collect(),
+        None => incident.open.iter().map(|open| (possible(open, explanation), inquiry(&open.check, scope))).collect(),
     }
 }
 
 /// What remains possible.
-pub fn possible(open: &Open) -> String {
+fn possible(open: &Open, explanation: &Explanation) -> String {
     match &open.cause {
         Possible::Cause(Cause::AddressLeadsElsewhere { member, .. }) => {
             return format!(
@@ -563,7 +267,7 @@ pub fn possible(open: &Open) -> String {
                  as 0.0.0.0 or a virtual IP does. Its line \"Got response from {member}\" shows who responded."
             );
         }
-        Possible::Cause(cause) => return of(cause).map(|cause| format!("Not confirmed: {cause}")).unwrap_or_default(),
+        Possible::Cause(cause) => return of(cause, explanation).map(|cause| format!("Not confirmed: {cause}")).unwrap_or_default(),
         Possible::ShutdownHeldUp => {
             "The input does not show what delayed the shutdown. It can be a logical walsender that did not catch up, an \
              archive_command with a backlog, or the checkpoint."
@@ -712,17 +416,20 @@ fn allows_demotion(explanation: &Explanation) -> bool {
 /// What the incident cost: downtime, data loss, split-brain.
 pub fn impact(incident: &Incident, explanation: &Explanation) -> Vec<String> {
     let mut impact = explanation.impact.clone();
-    if incident.action == Action::Failover
-        && incident.winner.is_some()
-        && !explanation.is_routine
-        && !explanation.states_data_loss
-    {
-        impact.push("patrolint cannot tell whether there was data loss.".to_owned());
+    if incident.action == Action::Failover && incident.winner.is_some() && !explanation.states_data_loss {
+        impact.push(match explanation.is_routine {
+            true => "A clean shutdown loses no commits if the new leader was streaming at that time. Otherwise it can."
+                .to_owned(),
+            false => "patrolint cannot tell whether there was data loss.".to_owned(),
+        });
     }
     if explanation.refusal.is_some() && incident.gate == Some(Gate::Race) {
         // The finding that there is no leader is the effect of the causes.
-        impact
-            .extend(own_causes(incident, explanation).filter(|it| matches!(it, Cause::Finding { .. })).filter_map(of));
+        impact.extend(
+            own_causes(incident, explanation)
+                .filter(|it| matches!(it, Cause::Finding { .. }))
+                .filter_map(|it| of(it, explanation)),
+        );
     }
     let is_refused = incident.outcome == Outcome::Refused && incident.gate.is_some_and(|gate| gate != Gate::Race);
     if is_refused && impact.is_empty() && incident.winner.is_none() && !allows_demotion(explanation) {

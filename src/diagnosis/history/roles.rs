@@ -57,6 +57,17 @@ pub fn role_changes(timeline: &Timeline) -> BTreeMap<&str, RoleChanges> {
     all.into_iter().map(|(member, sightings)| (member, changes(sightings))).collect()
 }
 
+/// Whether a promotion of this member was cancelled, and its log never shows it as a primary afterwards.
+///
+/// Patroni takes the leader key and logs the promotion before it runs `pre_promote`, so neither proves that a member has led.
+pub(crate) fn has_failed_promotion(timeline: &Timeline, member: &str) -> bool {
+    let last = |ids: &[&str]| {
+        let own = timeline.events.iter().filter(|it| it.writer() == Some(member) && ids.iter().any(|id| it.has(id)));
+        own.map(|it| (it.span().map(|(_, last)| last), it.place)).max()
+    };
+    last(&["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"]) < last(&["patroni.pre_promote_failed"])
+}
+
 pub(super) fn role(event: &LogEvent) -> Option<LoggedRole> {
     Some(match event.id? {
         "patroni.promoted" | "patroni.promoted_with_lock" if event.text.contains("standby") => {

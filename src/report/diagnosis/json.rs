@@ -190,6 +190,7 @@ struct LinkDocument<'a> {
     time: Option<String>,
     until: Option<String>,
     link: &'static str,
+    concurrent: bool,
     symptom: bool,
     ongoing: bool,
     evidence: Option<EvidenceDocument<'a>>,
@@ -300,6 +301,7 @@ fn incident_document<'a>(
         time: link.time.map(Stamp::iso),
         until: link.until.map(Stamp::iso),
         link: link.strength.name(),
+        concurrent: link.is_concurrent,
         symptom: link.is_symptom,
         ongoing: link.is_ongoing,
         evidence: link.evidence.as_ref().map(evidence),
@@ -338,7 +340,12 @@ fn incident_document<'a>(
         nodes: &incident.nodes,
         known_bug: report.bug_of(incident).map(|(bug, rule)| KnownBugDocument::of(bug, rule)),
         ways_out,
-        prevention: explanation.prevention.iter().map(Advice::in_one_line).chain(words::prevention(incident)).collect(),
+        prevention: explanation
+            .prevention
+            .iter()
+            .map(Advice::in_one_line)
+            .chain(words::prevention(incident, explanation))
+            .collect(),
         open: candidates.chain(open).collect(),
         refusal: explanation.refusal.as_deref().map(RefusalDocument::of),
         reasons: incident

@@ -7,7 +7,7 @@ mod quotation;
 pub mod text;
 mod timeline;
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::LazyLock;
 
 use crate::assessment::{Answer, IncidentFacts};
@@ -22,8 +22,12 @@ use crate::evidence::key_changes::KeyChange;
 use crate::logs::timeline::LogEvent;
 use crate::logs::unexplained;
 use crate::report::prediction::BugRule;
+use crate::rules::causes::decisions;
+use crate::rules::causes::pages::CausePages;
 use crate::rules::finding::Finding;
 use crate::words::diagnosis as words;
+
+static OF_STATE: LazyLock<Explanation> = LazyLock::new(|| Explanation { is_ongoing: true, ..Explanation::default() });
 
 /// What `patrolint diagnose` reports.
 #[derive(Clone, Debug)]
@@ -38,7 +42,7 @@ pub struct Report {
     pub coverage: Coverage,
     /// The mistakes in settings that `patrolint check` finds in the same input.
     pub findings: Vec<Finding>,
-    /// One for each incident. Those at the end, which only the state of the cluster shows, have none.
+    /// One for each incident.
     pub(crate) explanations: Vec<Explanation>,
     /// The changes in the DCS that a capture shows, the oldest first.
     pub(crate) key_changes: Vec<KeyChange>,
@@ -59,6 +63,27 @@ pub struct Report {
 impl Report {
     /// Adds the rule on the known bug.
     pub fn new(diagnosis: Diagnosis, assumed: &[Assumed]) -> Self {
+        Self::with_explanations(diagnosis, Vec::new(), &CausePages::builtin(), assumed).0
+    }
+
+    /// The incidents at the end, which only the state of the cluster shows, need no explanation. Also returns the pages that
+    /// could not be evaluated, each with the reason.
+    pub(crate) fn with_explanations(
+        diagnosis: Diagnosis,
+        mut explanations: Vec<Explanation>,
+        pages: &CausePages,
+        assumed: &[Assumed],
+    ) -> (Self, BTreeMap<String, String>) {
+        explanations.resize(diagnosis.incidents.len(), OF_STATE.clone());
+        let mut faults = BTreeMap::new();
+        for (incident, explanation) in diagnosis.incidents.iter().zip(&mut explanations) {
+            for described in decisions::describe(incident, diagnosis.scope.as_deref(), pages) {
+                match described {
+                    Ok(reason) => explanation.reasons.push(reason),
+                    Err(fault) => faults.extend([fault]),
+                }
+            }
+        }
         let is_due = diagnosis.incidents.iter().any(is_quorum_bug);
         let bug = KnownBug::of_named_candidates().filter(|_| is_due);
         let bug = bug.and_then(|bug| BugRule::on(&bug).map(|rule| (bug, rule)));
@@ -68,7 +93,7 @@ impl Report {
             has_timeline: false,
             left_out: Vec::new(),
             findings: Vec::new(),
-            explanations: Vec::new(),
+            explanations,
             key_changes: Vec::new(),
             is_state_broken: false,
             clusters: Vec::new(),
@@ -78,7 +103,7 @@ impl Report {
             bug,
         };
         report.cover(&Snapshot::default());
-        report
+        (report, faults)
     }
 
     /// One report with the incidents of several clusters, whose places point into `files`.
@@ -150,8 +175,6 @@ impl Report {
 
     /// Each incident with its causal chain, its impact and what to do.
     pub fn explained(&self) -> impl Iterator<Item = (&Incident, &Explanation)> {
-        static OF_STATE: LazyLock<Explanation> =
-            LazyLock::new(|| Explanation { is_ongoing: true, ..Explanation::default() });
         self.diagnosis.incidents.iter().zip(self.explanations.iter().chain(std::iter::repeat(&*OF_STATE)))
     }
 
@@ -219,6 +242,7 @@ fn is_success(incident: &Incident, explanation: &Explanation) -> bool {
 pub(super) fn repeats_a_finding((incident, explanation): (&Incident, &Explanation)) -> bool {
     explanation.chain.is_empty()
         && incident.time.is_none()
+        && !incident.causes.contains(&Cause::StrictWithoutStandby)
         && incident.causes.iter().any(|cause| matches!(cause, Cause::Finding { .. }))
 }
 

@@ -200,7 +200,7 @@ impl Text<'_> {
         self.section("Impact", &words::impact(incident, explanation));
         let fixes = self.report.fixes(incident, explanation);
         self.advice("What to do", fixes);
-        let prevention = words::precautions(incident);
+        let prevention = words::precautions(incident, explanation);
         self.advice("Prevent", explanation.prevention.iter().cloned().chain(prevention).collect());
         if !is_open {
             self.open(incident, explanation);
@@ -226,16 +226,21 @@ impl Text<'_> {
 
     fn chain(&mut self, explanation: &Explanation) {
         let sentence = |link: &ChainLink| match link.strength {
-            LinkStrength::Likely if explanation.has_root_cause() => format!("{} ({}, likely)", link.message, link.code),
+            LinkStrength::Likely if explanation.has_root_cause() && !link.is_concurrent => {
+                format!("{} ({}, likely)", link.message, link.code)
+            }
             _ => format!("{} ({})", link.message, link.code),
         };
         let is_cause = |link: &&ChainLink| link.strength == LinkStrength::Root && !link.is_symptom;
         let (causes, effects): (Vec<&ChainLink>, Vec<&ChainLink>) = explanation.chain.iter().partition(is_cause);
+        let (others, effects): (Vec<_>, Vec<_>) =
+            effects.into_iter().partition(|it| it.is_concurrent && !causes.is_empty());
         self.section("Root cause", &Vec::from_iter(causes.iter().copied().map(sentence)));
         self.section(
             if causes.is_empty() { "Symptom" } else { "Led to" },
             &Vec::from_iter(effects.into_iter().map(sentence)),
         );
+        self.section("Also seen", &Vec::from_iter(others.into_iter().map(sentence)));
     }
 
     /// Each command stands on a line of its own, so that it can be copied.

@@ -84,7 +84,7 @@ impl<'a> FailedIncident<'a> {
         let (incident, explanation) = (self.incident, self.explanation);
         let mut advice = self.report.fixes(incident, explanation);
         if advice.is_empty() {
-            advice.extend(explanation.prevention.iter().cloned().chain(words::precautions(incident)));
+            advice.extend(explanation.prevention.iter().cloned().chain(words::precautions(incident, explanation)));
         }
         if !explanation.commands.is_empty() {
             let member = explanation.chain.first().and_then(|link| link.member.as_deref()).unwrap_or("each member");
@@ -162,6 +162,7 @@ impl<'a> FailedIncident<'a> {
             _ if words::is_race_first(self.incident) => "Before the leader race",
             LinkStrength::Root if link.is_symptom => "Symptom",
             LinkStrength::Root => "Root cause",
+            _ if link.is_concurrent => "Also seen",
             LinkStrength::Proved => "Effect",
             LinkStrength::Likely => "Likely effect",
         };

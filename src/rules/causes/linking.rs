@@ -29,6 +29,8 @@ pub(super) struct Graph<'p> {
     pub occurrences: Vec<Occurrence<'p>>,
     /// For each node, the occurrences that explain it.
     pub causes: Vec<BTreeMap<usize, LinkStrength>>,
+    /// The links in which the first node has brought the second about. The others only keep an incident together.
+    pub causal: BTreeSet<(usize, usize)>,
 }
 
 /// Where and when a node is.
@@ -65,12 +67,13 @@ impl<'p> Graph<'p> {
             nodes,
             by_name,
             causes: vec![BTreeMap::new(); names.len()],
+            causal: BTreeSet::new(),
         };
         (0..occurrences.len()).for_each(|cause| linker.link_declared(cause, pages));
         linker.link_same_messages();
         linker.link_nearby_symptoms();
         linker.link_to_switchovers(episodes);
-        Self { causes: linker.causes, occurrences }
+        Self { causes: linker.causes, causal: linker.causal, occurrences }
     }
 
     /// The occurrences that explain any of these nodes, directly or through others.
@@ -89,6 +92,7 @@ struct Linker<'l, 'p> {
     nodes: Vec<Node<'l>>,
     by_name: HashMap<&'l str, Vec<usize>>,
     causes: Vec<BTreeMap<usize, LinkStrength>>,
+    causal: BTreeSet<(usize, usize)>,
 }
 
 impl Linker<'_, '_> {
@@ -173,6 +177,7 @@ impl Linker<'_, '_> {
             .filter_map(|index| Some((*index, self.strength(cause, *index, &effect.same)?)))
             .collect();
         found.iter().for_each(|(index, strength)| self.link(cause, *index, *strength));
+        self.causal.extend(found.iter().filter(|_| !effect.prolongs).map(|(index, _)| (cause, *index)));
         !found.is_empty()
     }
 
@@ -226,6 +231,11 @@ impl Linker<'_, '_> {
                 sharing.iter().partition(|index| self.occurrences[**index].page.front.symptom);
             for cause in causes.into_iter().filter(|cause| !self.occurrences[*cause].page.is_always_harmless()) {
                 symptoms.iter().for_each(|symptom| self.link(cause, *symptom, LinkStrength::Proved));
+                let effects = &self.occurrences[cause].page.front.explains;
+                let is_caused = |node: &&usize| {
+                    !effects.iter().any(|it| it.prolongs && it.effect == self.occurrences[**node].page.front.slug)
+                };
+                self.causal.extend(symptoms.iter().filter(is_caused).map(|symptom| (cause, *symptom)));
             }
         }
     }

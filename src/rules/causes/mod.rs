@@ -2,9 +2,10 @@
 //!
 //! `observations` adds what is no line to the timeline, such as the `intervals` of the history. `occurrences` tries each `page` on it, with the `context` of its expressions.
 //! `linking` joins the occurrences and the episodes of `diagnosis`, and `incidents` makes an incident of each group,
-//! with its `downtime` and its `leads`.
+//! with its `downtime` and its `leads`. `decisions` fills in the pages on why Patroni refused a request or promoted nobody.
 
 mod context;
+pub(crate) mod decisions;
 mod downtime;
 mod incidents;
 mod intervals;

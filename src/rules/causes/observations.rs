@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use smol_str::{SmolStr, format_smolstr};
 
-use crate::diagnosis::history::{History, partitions};
+use crate::diagnosis::history::{History, partitions, restarts};
 use crate::diagnosis::ticket::{Ticket, setting_names};
 use crate::diagnosis::{Action, Diagnosis, Evidence, Incident, Outcome};
 use crate::evidence::{ClusterSnapshot, ReadFrom, Snapshot};
@@ -113,8 +113,13 @@ impl Observations {
         ticket: &Ticket,
     ) -> Self {
         let (mut observations, events) = (Self::default(), &diagnosis.material.timeline.events);
-        let isolated = partitions::of_isolated_servers(events);
-        events.iter().zip(0..).for_each(|(event, index)| observations.add_logged(event, isolated.contains(&index)));
+        let marked = [
+            ("history.etcd_isolated", partitions::of_isolated_servers(events)),
+            ("history.restart_pending", restarts::pending(events)),
+        ];
+        for (index, event) in events.iter().enumerate() {
+            observations.add_logged(event, marked.iter().find(|(_, own)| own.contains(&index)).map(|(id, _)| *id));
+        }
         observations.history = History::of(&diagnosis.material.timeline);
         observations.add_gaps(events);
         diagnosis.incidents.iter().for_each(|incident| observations.add_episode(incident));
@@ -230,7 +235,7 @@ impl Observations {
         self.last_in_file.get(&(event.place.file, event.program)).copied()
     }
 
-    fn add_logged(&mut self, event: &LogEvent, is_isolated: bool) {
+    fn add_logged(&mut self, event: &LogEvent, id_in_history: Option<&'static str>) {
         let mut ids: Vec<SmolStr> =
             event.id.iter().chain(&event.quoted_ids).map(|id| SmolStr::new_static(id)).collect();
         if event.is_error() {
@@ -243,7 +248,7 @@ impl Observations {
             );
         }
         ids.extend((!event.exceptions.is_empty() || !event.functions.is_empty()).then(|| "exception".into()));
-        ids.extend(is_isolated.then(|| "history.etcd_isolated".into()));
+        ids.extend(id_in_history.map(SmolStr::new_static));
         ids.extend(event.system_reason().map(|_| "system_reason".into()));
         ids.extend(is_burst(event).then(|| "burst".into()));
         if let Some(until) = event.until.map(Stamp::micros) {
@@ -360,10 +365,10 @@ impl Observations {
 
     fn add_history(&mut self, events: &[LogEvent], cluster: Option<&ClusterSnapshot>) {
         for dropped in &self.history.dropped_standbys {
-            dropped
-                .timeout
-                .iter()
-                .for_each(|(index, _)| self.all[*index].event.fields.push(("standby", dropped.members[0].clone())));
+            if let Some((index, _)) = dropped.timeout {
+                let fields = [("standby", dropped.members[0].clone()), ("standbys", dropped.members.join(" "))];
+                self.all[index].event.fields.extend(fields);
+            }
         }
         let has_rows = cluster.is_some_and(|cluster| rows(cluster).next().is_some());
         for Interval { id, member, from, until, has_ended, events: own } in intervals::of(&self.history, events) {
@@ -372,7 +377,7 @@ impl Observations {
             if has_rows && !has_ended && !intervals::is_series(id) && (id != intervals::TWO_PRIMARIES || is_listed()) {
                 continue;
             }
-            let (first, count) = (&events[own[0]], own.iter().map(|index| events[*index].count).sum());
+            let (first, count) = (&self.all[own[0]].event, own.iter().map(|index| events[*index].count).sum());
             let [time, until] = [from, until].map(|micros| first.time.map(|clock| clock.moved_to(micros)));
             let event = LogEvent { member, time, until, count, ..first.clone() };
             let interval = Some((has_ended, own));

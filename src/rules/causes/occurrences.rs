@@ -35,6 +35,8 @@ const MAX_RUNS: usize = 20;
 #[derive(Debug)]
 pub(super) struct Occurrence<'p> {
     pub page: &'p CausePage,
+    /// Its place among all occurrences.
+    pub node: usize,
     /// With its first event.
     pub subject: Subject,
     pub observations: Vec<usize>,
@@ -65,6 +67,7 @@ pub(super) fn find<'p>(pages: &'p CausePages, observations: &Observations, conte
         found.extend(occurrences);
     }
     found.sort_by_key(|it| (it.subject.period.first.map(Stamp::micros), it.subject.observation));
+    found.iter_mut().zip(0..).for_each(|(occurrence, node)| occurrence.node = node);
     found
 }
 
@@ -131,6 +134,7 @@ fn of_page<'p>(
                 let members = BTreeSet::from_iter(subject.member.clone());
                 found.push(Occurrence {
                     page,
+                    node: 0,
                     subject,
                     observations: vec![index],
                     members,

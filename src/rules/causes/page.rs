@@ -15,6 +15,9 @@ const DEFAULT_WITHIN_SECONDS: i64 = 120;
 /// A page that allows this long before an effect describes a state, such as a setting that waits for a restart.
 pub(super) const WAITING_SECONDS: i64 = 3600;
 
+/// How the ids of the reasons for Patroni's decisions begin.
+pub(super) const DECISION_PREFIX: &str = "decision.";
+
 /// A page that is ready to be evaluated.
 #[derive(Debug)]
 pub struct CausePage {
@@ -88,6 +91,9 @@ pub struct Effect {
     /// The fields that have to be equal.
     #[serde(default)]
     pub same: Vec<String>,
+    /// Whether the cause only keeps the effect from ending.
+    #[serde(default)]
+    pub prolongs: bool,
     /// Whether a symptom between the cause and this effect is missing from the input.
     #[serde(skip)]
     pub(super) is_indirect: bool,
@@ -207,6 +213,7 @@ impl CausePage {
                 || id == "exception"
                 || id.starts_with("finding.")
                 || id.starts_with("history.")
+                || id.starts_with(DECISION_PREFIX)
                 || NO_LINES.contains(&id)
                 || ENDINGS.iter().any(|(name, _)| *name == id)
                 || is_named(id)
@@ -279,6 +286,7 @@ impl Effect {
             on,
             within: Some(self.within_seconds().max(next.within_seconds())),
             same: Vec::new(),
+            prolongs: self.prolongs || next.prolongs,
             is_indirect: true,
         }
     }
@@ -321,9 +329,14 @@ fn expression<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Strin
 
 fn effects<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Effect>, D::Error> {
     let effect = |value: serde_yaml::Value| match value {
-        serde_yaml::Value::String(effect) => {
-            Ok(Effect { effect, on: OnMember::Same, within: None, same: Vec::new(), is_indirect: false })
-        }
+        serde_yaml::Value::String(effect) => Ok(Effect {
+            effect,
+            on: OnMember::Same,
+            within: None,
+            same: Vec::new(),
+            prolongs: false,
+            is_indirect: false,
+        }),
         value => serde_yaml::from_value(value).map_err(serde::de::Error::custom),
     };
     Vec::deserialize(deserializer)?.into_iter().map(effect).collect()

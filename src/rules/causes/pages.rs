@@ -57,7 +57,7 @@ impl CausePages {
     }
 
     /// All pages, by code.
-    pub fn all(&self) -> impl Iterator<Item = &CausePage> {
+    pub fn all(&self) -> impl DoubleEndedIterator<Item = &CausePage> {
         self.0.iter().map(Arc::as_ref)
     }
 

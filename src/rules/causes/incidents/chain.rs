@@ -13,7 +13,7 @@ use crate::rules::causes::occurrences::Occurrence;
 impl<'p> Maker<'_, 'p> {
     /// The root causes, and then all other occurrences in order of time. A symptom is a root only if no cause is found.
     pub(super) fn ordered(&self, nodes: &BTreeSet<usize>) -> Vec<(&Occurrence<'p>, LinkStrength)> {
-        let Graph { occurrences, causes } = self.graph;
+        let Graph { occurrences, causes, .. } = self.graph;
         let strength = |node: usize| {
             causes[node].iter().filter(|(cause, _)| nodes.contains(cause)).map(|(_, strength)| *strength).min()
         };
@@ -74,6 +74,28 @@ impl<'p> Maker<'_, 'p> {
             }
         }
         kept
+    }
+
+    /// The roots of a chain, and those of the `nodes` that a path of causal links leads to from one of them.
+    pub(super) fn effects_of_roots(
+        &self,
+        chain: &[(&Occurrence<'p>, LinkStrength)],
+        nodes: &BTreeSet<usize>,
+    ) -> BTreeSet<usize> {
+        let mut effects: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        for &node in nodes {
+            self.graph.causes[node]
+                .keys()
+                .filter(|cause| self.graph.causal.contains(&(**cause, node)))
+                .for_each(|cause| effects.entry(*cause).or_default().push(node));
+        }
+        let roots = chain.iter().filter(|(_, strength)| *strength == LinkStrength::Root);
+        let (mut found, mut waiting) = (BTreeSet::new(), Vec::from_iter(roots.map(|(it, _)| it.node)));
+        while let Some(node) = waiting.pop() {
+            found.insert(node);
+            waiting.extend(effects.remove(&node).unwrap_or_default());
+        }
+        found
     }
 
     /// A leader steps down because of what it suffered itself before. The troubles of other members, and later ones, are no roots beside that.

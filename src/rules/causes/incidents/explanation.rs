@@ -1,6 +1,7 @@
 //! Fills in the templates of a chain's pages: its links, its impact, what to do, and the causes that remain possible.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use crate::diagnosis::Action;
 use crate::diagnosis::chain::{Advice, CandidateCause, ChainLink, Explanation, LinkStrength};
@@ -38,9 +39,15 @@ impl<'p> Maker<'_, 'p> {
         if message.is_empty() { format!("{}.", occurrence.page.title) } else { message }
     }
 
-    pub(super) fn explanation(&self, chain: &[(&Occurrence<'p>, LinkStrength)]) -> Explanation {
+    pub(super) fn explanation(
+        &self,
+        chain: &[(&Occurrence<'p>, LinkStrength)],
+        nodes: &BTreeSet<usize>,
+    ) -> Explanation {
         let is_ongoing = chain.iter().any(|(it, _)| it.is_ongoing());
-        let links = chain.iter().take(MAX_LINKS).map(|(occurrence, strength)| self.link(occurrence, *strength));
+        let effects = self.effects_of_roots(chain, nodes);
+        let links =
+            chain.iter().take(MAX_LINKS).map(|(it, strength)| self.link(it, *strength, !effects.contains(&it.node)));
         let mut explanation = Explanation { chain: links.collect(), is_ongoing, ..Explanation::default() };
         // The end of a later effect confirms that of its cause.
         let last_end = chain.iter().filter_map(|(it, _)| Some(it.ended_at?.micros())).max();
@@ -73,7 +80,7 @@ impl<'p> Maker<'_, 'p> {
         explanation
     }
 
-    fn link(&self, occurrence: &Occurrence<'_>, strength: LinkStrength) -> ChainLink {
+    fn link(&self, occurrence: &Occurrence<'_>, strength: LinkStrength, is_concurrent: bool) -> ChainLink {
         let (page, subject) = (occurrence.page, &occurrence.subject);
         ChainLink {
             code: page.front.code.clone(),
@@ -84,6 +91,7 @@ impl<'p> Maker<'_, 'p> {
             time: subject.period.first,
             until: subject.period.last,
             strength,
+            is_concurrent,
             is_symptom: page.front.symptom,
             is_advisory: page.front.advisory,
             is_error_series: page.front.event.iter().any(|id| is_series(id)),

@@ -145,7 +145,7 @@ struct Maker<'m, 'p> {
 impl<'p> Maker<'_, 'p> {
     fn of_episode(&self, mut incident: Incident, nodes: &BTreeSet<usize>) -> (Incident, Explanation) {
         let chain = self.ordered(nodes);
-        let mut explanation = self.explanation(&chain);
+        let mut explanation = self.explanation(&chain, nodes);
         let has_stepped_down = !incident.is_requested() || incident.winner.is_some();
         // Patroni logs that it has promoted a member before it runs the promotion, which can fail.
         let has_no_primary =
@@ -272,8 +272,10 @@ impl<'p> Maker<'_, 'p> {
         let chain = self.ordered(nodes);
         let failures = || chain.iter().map(|(it, _)| *it).filter(|it| it.is_failure());
         let gravest = failures().min_by_key(|it| (it.page.front.incident != Some(Action::Write), !it.is_ongoing()))?;
-        let (explanation, period) =
-            (self.explanation(&chain), failures().map(|it| it.subject.period).fold(Period::default(), Period::joined));
+        let (explanation, period) = (
+            self.explanation(&chain, nodes),
+            failures().map(|it| it.subject.period).fold(Period::default(), Period::joined),
+        );
         let action = gravest.page.front.incident?;
         let leader = gravest
             .subject
