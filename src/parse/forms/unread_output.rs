@@ -6,7 +6,7 @@ use crate::input::bounds::MAX_PARTS;
 use crate::input::has_timed_lines;
 use crate::parse::forms::content::{Content, LoggedText, Passage};
 use crate::parse::forms::psql_table;
-use crate::parse::wrapping::typed_command;
+use crate::parse::wrapping::{prints_file, typed_command};
 use crate::parse::{columns, grave};
 
 const FORM: &str = "the output of a command";
@@ -22,6 +22,12 @@ pub(super) fn find(text: &str, understood: &BTreeSet<usize>, is_log: impl Fn(&st
             || lines.get(index).is_some_and(|row| columns::begins_table(lines[start], row))
             || lines[start].starts_with(' ') && lines.get(index).is_some_and(|line| psql_table::is_underline(line));
         if !is_result && command.is_none_or(|command| command.is_empty() || has_own_reader(command)) {
+            continue;
+        }
+        // A file that is printed goes on after a blank line, and a log can begin with the output of a tool.
+        let printed =
+            lines[index..].iter().take_while(|line| !line.starts_with("```") && typed_command(line).is_none());
+        if prints_file(lines[start]) && is_log(&Vec::from_iter(printed.copied()).join("\n")) {
             continue;
         }
         let goes_on = |line: &str| {
