@@ -25,6 +25,7 @@ mod parse {
 #[allow(dead_code, reason = "pages need a part of it")]
 mod model {
     pub mod action;
+    pub mod claim;
     pub mod guarantee;
     pub mod version;
 }

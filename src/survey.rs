@@ -67,6 +67,7 @@ impl Survey {
             }
             _ => None,
         };
+        covered.coverage.add_gaps(status.iter().flat_map(|status| status.readiness.claims.gaps()));
         let page = Summary::new(status.as_ref(), findings, self.diagnosis.as_ref(), &covered.coverage).front_page();
         covered.front_page = Some(Box::new(page));
         covered

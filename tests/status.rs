@@ -59,7 +59,7 @@ fn moving(written: i64, backlog: i64) -> impl Fn(&mut Value) {
 fn a_healthy_cluster_fits_on_one_screen() {
     let run = finish(program(&["status", HEALTHY]).env("COLUMNS", "80")).exits(0);
     assert!(run.stdout.starts_with("OK  Cluster demo is healthy."), "{}", run.stdout);
-    assert!(run.stdout.lines().count() <= 15, "{}", run.stdout);
+    assert!(run.stdout.lines().count() <= 24, "{}", run.stdout);
     let status = json(&format!("status --strict {HEALTHY}"), 0);
     assert_eq!(
         (&status["failover"]["winners"], &status["failover"]["can_lose_commits"]),

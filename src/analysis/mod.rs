@@ -1,5 +1,6 @@
 //! The library's way in: files in, answers out.
 
+mod claims;
 mod diagnose;
 mod ongoing_incidents;
 mod status;
@@ -10,6 +11,7 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use miette::Diagnostic;
 use thiserror::Error;
 
+use crate::assessment::claims::flaws;
 use crate::decision::api::{Kind, Request};
 use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::plan::goal::Goal;
@@ -31,7 +33,7 @@ use crate::input::RawFile;
 use crate::input::bounds::Budget;
 use crate::input::offline::{self, InputError};
 use crate::input::source_map::one_line;
-use crate::model::guarantee::VoidedGuarantee;
+use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::parse::shell::quoted;
 use crate::report::catalogue::CatalogueEntry;
 use crate::report::covered::CoveredReport;
@@ -244,6 +246,8 @@ pub struct Analysis {
     world: OnceLock<World>,
     /// What the user decided about rules and findings.
     settings: Settings,
+    /// The codes of the rules whose findings the user accepts, so that they block nothing.
+    accepted: Vec<String>,
     /// The guarantees that findings void, once a question needed them.
     voided: OnceLock<Vec<VoidedGuarantee>>,
     /// The only cluster with those guarantees, if there are any.
@@ -296,6 +300,7 @@ impl Analysis {
             registry: OnceLock::new(),
             world: OnceLock::new(),
             settings: Settings::default(),
+            accepted: Vec::new(),
             voided: OnceLock::new(),
             judged_cluster: OnceLock::new(),
         }
@@ -304,6 +309,12 @@ impl Analysis {
     /// Judges by these rules.
     pub(crate) fn with_rules(self, registry: impl Into<Arc<Registry>>) -> Self {
         Self { registry: registry.into().into(), ..self }
+    }
+
+    /// Lets the findings of these rules block nothing.
+    #[cfg(feature = "cli")]
+    pub(crate) fn accepting(self, accepted: Vec<String>) -> Self {
+        Self { accepted, ..self }
     }
 
     /// Judges by what the user decided.
@@ -320,7 +331,10 @@ impl Analysis {
     pub fn voided(&self) -> &[VoidedGuarantee] {
         self.voided.get_or_init(|| {
             let input = rules::Input { snapshot: &self.snapshot, given: self.given, settings: &self.settings };
-            rules::voided(self.registry(), input)
+            let mut voided = rules::voided(self.registry(), input);
+            // Accepting a risk of data loss does not make it go away.
+            voided.retain(|it| it.guarantee == Guarantee::NoDataLoss || !self.accepted.contains(&it.code));
+            voided
         })
     }
 
@@ -335,13 +349,16 @@ impl Analysis {
             Report::Overview(_) | Report::Chapters(_) => self.voided(),
             _ => &[],
         };
-        let is_plan = matches!(report, Report::Plan(_));
         let mut covered = CoveredReport::new(report, &self.snapshot, voided);
-        if let ([cluster], true) = (self.snapshot.clusters.as_slice(), is_plan) {
+        if let ([cluster], Report::Plan(plan)) = (self.snapshot.clusters.as_slice(), &covered.report) {
+            let findings = self.check();
             covered.deployment = Deployment::of(&self.snapshot, cluster);
+            covered.deployment.accepted.clone_from(&self.accepted);
             if !cluster.probes.is_empty() {
-                covered.readiness = Readiness::of(cluster, &self.check());
+                covered.readiness = Readiness::of(cluster, &findings);
             }
+            covered.readiness.claims = self.claims(plan, &findings).unwrap_or_default();
+            covered.coverage.add_gaps(covered.readiness.claims.gaps());
         }
         covered
     }
@@ -449,7 +466,9 @@ impl Analysis {
             (0..COURSES).map(|seed| self.simulation(seed, &goal.returning())).collect::<Result<_, _>>()?;
         let mut strangers = goal.members().iter().filter(|name| courses[0].index(name).is_none());
         strangers.try_for_each(|name| AnalysisError::need_member(cluster, name))?;
-        let mut plan = Plan::of(goal, courses, &cluster.voided);
+        let findings = self.check();
+        let flaws = flaws(cluster, &Vec::from_iter(findings.problems()));
+        let mut plan = Plan::of(goal, courses, &cluster.voided, flaws);
         plan.withdraw_guarantees(&self.predict(&Question::crash())?, &cluster.voided);
         plan.add_measured_delays(&cluster.probes);
         // What a change of the leader depends on, a plan depends on.
@@ -463,7 +482,7 @@ impl Analysis {
             // The steps change the cluster, and settings such as synchronous_mode_strict decide whether they are safe.
             depends_on.insert(0, Dependency::on_configuration(cluster));
         }
-        let hazards = plan::hazards::of(&plan, &self.snapshot, self.registry(), self.given, &self.settings);
+        let hazards = plan::hazards::of(&plan, &findings, self.registry(), self.given, &self.settings);
         let configuration = plan::USUAL_CONFIGURATION.to_owned();
         Ok(plan::Report {
             plan,

@@ -1,6 +1,7 @@
 //! The answers that `patrolint status` puts on one screen.
 
 use crate::analysis::{Analysis, AnalysisError};
+use crate::assessment::claims::Claims;
 use crate::decision::api::{Kind, Request};
 use crate::decision::prediction::{Question, Verdict, Via};
 use crate::evidence::overview::Overview;
@@ -29,6 +30,12 @@ impl Analysis {
         };
         let switchover = switchover_to(None)?;
         let named = switchover.eligible_winners().first().map(|name| switchover_to(Some(name.clone()))).transpose()?;
+        let claims = Claims::of(
+            cluster,
+            &Vec::from_iter(findings.problems()),
+            &switchover.evaluation.winners,
+            switchover.verdict,
+        );
         let overview = Overview::of(cluster, &self.snapshot.sources, self.given);
         let mut status = Status::of(cluster, overview, findings, self.predict(&Question::crash())?, switchover);
         let with_bug = named.filter(|prediction| prediction.known_bug.is_some()).map(|prediction| prediction.verdict);
@@ -36,6 +43,8 @@ impl Analysis {
         status.may_refuse_named_candidates = with_bug == Some(Verdict::Depends);
         status.coverage.cover_predictions(&self.snapshot);
         status.coverage.cover_incidents();
+        status.coverage.add_gaps(claims.gaps());
+        status.readiness.claims = claims;
         Ok(status)
     }
 }

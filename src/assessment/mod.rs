@@ -6,6 +6,7 @@
 #![deny(clippy::disallowed_methods)]
 
 mod answer;
+pub(crate) mod claims;
 pub mod codes;
 pub(crate) mod fault_tolerance;
 mod headline;

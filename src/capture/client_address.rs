@@ -2,17 +2,21 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use serde_json::{Value, json};
 
+use crate::capture::proxy::{Proxy, authority};
 use crate::input::online::OnlineError;
+use crate::input::online::address::{Address, Voucher};
 use crate::input::online::postgresql::login::{Login, Parameters};
 use crate::input::online::postgresql::{Purpose, Server, Session, SqlError};
 use crate::model::config::connection::server;
 use crate::parse::connection_string;
+use crate::parse::haproxy::{self, Backend};
 use crate::parse::probe::Probe;
 
 const MAX_HOSTS: usize = 10;
+const MAX_ROUTES: usize = 32;
 
 const QUERY: &str = "SELECT json_build_object('in_recovery', pg_is_in_recovery(), \
                      'read_only', current_setting('default_transaction_read_only')::boolean, \
@@ -26,6 +30,8 @@ pub struct ClientAddress {
     /// Whether `target_session_attrs` makes clients pass over a server that accepts no writes.
     seeks_primary: bool,
     limit: Duration,
+    /// The hosts behind a proxy that get the password; `all` stands for every member.
+    trusted_hosts: Vec<String>,
 }
 
 impl ClientAddress {
@@ -61,13 +67,54 @@ impl ClientAddress {
             login: Login::of(&given)?,
             seeks_primary: matches!(given.get("target_session_attrs"), Some("read-write" | "primary")),
             limit,
+            trusted_hosts: Vec::new(),
         })
     }
 
-    /// What a client gets: the first server that answers and that it would accept. The others are tried, too, because
-    /// the leader can move there.
-    pub async fn probe(&self) -> Probe {
-        let answers = join_all(self.servers.iter().map(|server| self.facts(server))).await;
+    /// The same with the hosts that the user trusts with passwords.
+    pub fn trusting(self, trusted_hosts: Vec<String>) -> Self {
+        Self { trusted_hosts, ..self }
+    }
+
+    /// The clients' host that has one of this proxy's ports.
+    pub(super) fn host_of(&self, proxy: &Proxy) -> Option<&str> {
+        proxy.backends.iter().find_map(|backend| self.host_for(backend))
+    }
+
+    fn host_for(&self, backend: &Backend) -> Option<&str> {
+        let mut addresses = self.servers.iter().filter_map(|server| server.address.host_and_port());
+        addresses.find(|(_, port)| backend.ports.contains(port)).map(|(host, _)| host)
+    }
+
+    /// Logs in at each server to which the proxies can send these clients. `members` are the addresses in the DCS.
+    async fn behind(&self, proxies: &[&Proxy], members: &[Address]) -> Vec<Value> {
+        let backends =
+            proxies.iter().flat_map(|proxy| &proxy.backends).filter(|backend| self.host_for(backend).is_some());
+        let routes = backends.flat_map(|backend| backend.servers.iter().map(move |server| (backend, server)));
+        let attempt = async |(backend, server): (&Backend, &haproxy::Server)| {
+            let (host, port) = server.host.as_deref().zip(server.port).filter(|_| !server.sends_proxy_header)?;
+            let address = Address::reported(&format!("postgres://{}", authority(host, port)), Voucher::default(), &[]);
+            let member = members.iter().find(|member| member.host_and_port().is_some_and(|(own, _)| own == host));
+            let is_trusted = member.is_some_and(Address::gets_secrets)
+                || self.trusted_hosts.iter().any(|it| it == "all" && member.is_some() || it.eq_ignore_ascii_case(host));
+            let address = if is_trusted { address.named_by_user() } else { address };
+            let mut facts = self.facts(&Server { address, socket_directory: None }).await;
+            // The refusal can be due to a password or a certificate that was withheld.
+            if !is_trusted && facts["is_listening"] == true {
+                facts["error"] = format!("{}; add --sql-trust {host}", SqlError::Withheld).into();
+                facts["error_kind"] = "withheld".into();
+            }
+            (facts["backend"], facts["server"]) = (backend.name.as_str().into(), server.name.as_str().into());
+            Some(facts)
+        };
+        join_all(routes.take(MAX_ROUTES).map(attempt)).await.into_iter().flatten().collect()
+    }
+
+    /// What a client gets: the first server that answers and that it would accept. The others, and those behind the
+    /// proxies, are tried, too, because the leader can move there.
+    pub async fn probe(&self, proxies: &[&Proxy], members: &[Address]) -> Probe {
+        let answers = join_all(self.servers.iter().map(|server| self.facts(server)));
+        let (answers, behind) = join(answers, self.behind(proxies, members)).await;
         let has_answered = |facts: &&Value| facts.get("in_recovery").is_some();
         let suits =
             |facts: &&Value| !self.seeks_primary || facts["in_recovery"] == false && facts["read_only"] == false;
@@ -79,6 +126,7 @@ impl ClientAddress {
         facts["refused"] = answers.iter().filter(has_refused).cloned().collect();
         facts["seeks_primary"] = self.seeks_primary.into();
         facts["hosts"] = self.servers.len().into();
+        facts["attempts"] = answers.into_iter().chain(behind).collect();
         Probe::of_tool("dsn", facts)
     }
 

@@ -19,6 +19,8 @@ pub mod log_places;
 pub mod logs;
 mod members;
 pub mod probes;
+mod progress;
+pub mod proxy;
 pub mod remote;
 pub mod sql;
 pub mod tools;

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::{OptionFuture, join};
+use futures_util::future::{OptionFuture, join, join_all};
 use futures_util::{StreamExt as _, stream};
 
 use crate::capture::client_address::ClientAddress;
 use crate::capture::clusters::CapturedCluster;
 use crate::capture::members::{Asked, MemberId, published_urls};
+use crate::capture::proxy::Proxy;
 use crate::capture::sql::SqlTarget;
 use crate::capture::{Picture, Target, file_name};
 use crate::input::RawFile;
@@ -24,6 +25,10 @@ pub struct ProbeTarget {
     pub is_sql_required: bool,
     /// The clients' address, if it is tried.
     pub client: Option<ClientAddress>,
+    /// The proxies whose running state is read, and through which the clients' way is followed.
+    pub proxies: Vec<Proxy>,
+    /// The probes of the files that the site's options name.
+    pub of_site: Vec<Probe>,
     /// The probes of this host and its programs, if it is a member's.
     pub local: Vec<Probe>,
     /// The cluster of the configuration, to which the local probes belong.
@@ -42,7 +47,7 @@ pub(super) async fn add(
     let is_own =
         |id: &MemberId| clusters.get(&id.cluster).is_some_and(|it| wanted.own_scope.as_ref() == Some(&it.name.scope));
     let sql = OptionFuture::from(wanted.sql.as_ref().map(|sql| of_members(sql, target, keys, asked, &is_own)));
-    let (sql, client) = join(sql, OptionFuture::from(wanted.client.as_ref().map(ClientAddress::probe))).await;
+    let (sql, client_path) = join(sql, of_client_path(target, keys)).await;
     let mut add = |cluster: &str, path: String, probe: &Probe| {
         let Some(CapturedCluster { folder, .. }) = clusters.get(cluster) else { return };
         let (name, bytes) = (format!("{folder}/{path}.jsonl"), probe.to_lines().into_bytes());
@@ -66,13 +71,30 @@ pub(super) async fn add(
             if probe.layer == ProbeLayer::Host { format!("host/{member}") } else { format!("tools/{member}-{index}") };
         add(&id.cluster, path, probe);
     }
-    if let Some((id, probe)) = own.or_else(|| ids().next()).zip(client.as_ref()) {
-        add(&id.cluster, "tools/client-dsn".to_owned(), probe);
+    if let Some(id) = own.or_else(|| ids().next()) {
+        client_path.iter().for_each(|(name, probe)| add(&id.cluster, format!("tools/{name}"), probe));
     }
     let failures = sql.iter().flatten().filter(|_| wanted.is_sql_required);
     picture.failures.extend(
         failures.filter_map(|(id, probe)| Some(format!("{}, PostgreSQL: {}", id.name, probe.errors.get(CONNECTION)?))),
     );
+}
+
+/// The probes of the clients' address and of the proxies, each with a name for its file.
+async fn of_client_path(target: &Target, keys: Option<&Keys>) -> Vec<(String, Probe)> {
+    let ProbeTarget { sql, client, proxies, of_site, .. } = &target.probes;
+    let proxies = Vec::from_iter(BTreeMap::from_iter(proxies.iter().map(|proxy| (&proxy.file, proxy))).into_values());
+    let login = client.as_ref().map(async |client| {
+        let published =
+            |keys| published_urls(keys, target, "conn_url", sql.as_ref().and_then(|it| it.published.as_ref()));
+        client.probe(&proxies, &Vec::from_iter(keys.map(published).unwrap_or_default().into_values().flatten())).await
+    });
+    let states =
+        proxies.iter().map(|proxy| proxy.state(client.as_ref().and_then(|it| it.host_of(proxy)), target.limits));
+    let (login, states) = join(OptionFuture::from(login), join_all(states)).await;
+    let of_proxies = states.into_iter().flatten().chain(of_site.iter().cloned()).enumerate();
+    let of_proxies = of_proxies.map(|(index, probe)| (format!("proxy.{index}"), probe));
+    of_proxies.chain(login.map(|probe| ("client-dsn".to_owned(), probe))).collect()
 }
 
 async fn of_members(

@@ -1,5 +1,6 @@
 //! Probes of the members' PostgreSQL servers: one session for each member, all at once.
 
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use futures_util::future::{join, join_all};
@@ -8,6 +9,7 @@ use serde_json::{Map, Value, json};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::capture::members::MemberId;
+use crate::capture::progress;
 use crate::input::online::OnlineError;
 use crate::input::online::address::Address;
 use crate::input::online::postgresql::login::{Login, Parameters};
@@ -39,6 +41,8 @@ pub struct SqlTarget {
     pub limit: Duration,
     /// The time between the two samples; `None`: there is one.
     pub interval: Option<Duration>,
+    /// Set once a member has asked for a password that it is not trusted with.
+    withheld: OnceLock<()>,
 }
 
 impl SqlTarget {
@@ -73,12 +77,18 @@ impl SqlTarget {
             trusted_hosts: Vec::new(),
             limit,
             interval: None,
+            withheld: OnceLock::new(),
         })
     }
 
     /// The same for another cluster than that of the configuration, whose roles Patroni does not use there.
     pub fn away_from_members(&self) -> Self {
         Self { own: None, configured_for: None, replication: None, rewind: None, ..self.clone() }
+    }
+
+    /// Whether a member was not read because its address is not trusted.
+    pub fn has_withheld(&self) -> bool {
+        self.withheld.get().is_some()
     }
 
     /// Reads one member, whose key publishes `address`.
@@ -91,6 +101,7 @@ impl SqlTarget {
         match read {
             Ok(()) => logins.into_iter().for_each(|(section, value)| probe.add(section, value)),
             Err(SqlError::Withheld) => {
+                self.withheld.get_or_init(|| ());
                 let host = address.and_then(Address::host_and_port).map_or("HOST", |(host, _)| host);
                 let reason = format!("{}; add --sql-trust {host}, or --sql-trust all", SqlError::Withheld);
                 probe.add_error(CONNECTION, reason);
@@ -158,6 +169,7 @@ impl SqlTarget {
         if let Some(interval) = self.interval {
             sleep_until(started + interval).await;
             add_answers(probe, self.ask(&session, permitted.iter().filter(|query| query.is_repeated())).await);
+            progress::watch(&session, &permitted, started, probe).await;
         }
         Ok(())
     }

@@ -34,8 +34,7 @@ pub fn below(etc: &Path) -> Vec<Probe> {
     let path = |relative: &str| etc.join(relative).to_string_lossy().into_owned();
     let mut probes = Vec::new();
 
-    let parts = [path("haproxy/haproxy.cfg")].into_iter().chain(files_in(&etc.join("haproxy/conf.d"), ".cfg"));
-    let parts: Vec<(String, String)> = parts.filter_map(read).collect();
+    let parts = haproxy_files(etc);
     let parts: Vec<(&str, &str)> = parts.iter().map(|(file, text)| (file.as_str(), text.as_str())).collect();
     if let Some((file, _)) = parts.first() {
         probes.extend(discovered("haproxy", file, forms::haproxy::facts(&haproxy::backends(&parts))));
@@ -63,7 +62,13 @@ fn discovered(kind: &str, file: &str, mut facts: Value) -> Option<Probe> {
     Some(Probe::of_tool(kind, facts))
 }
 
-fn read(file: String) -> Option<(String, String)> {
+/// The names and the texts of HAProxy's files.
+pub(super) fn haproxy_files(etc: &Path) -> Vec<(String, String)> {
+    let main = etc.join("haproxy/haproxy.cfg").to_string_lossy().into_owned();
+    [main].into_iter().chain(files_in(&etc.join("haproxy/conf.d"), ".cfg")).filter_map(read).collect()
+}
+
+pub(super) fn read(file: String) -> Option<(String, String)> {
     let bytes = read_regular(&file, MAX_CONFIGURATION_BYTES as u64);
     let bytes = bytes.inspect_err(|error| debug!(file, %error, "a usual path of the client path is not read")).ok()?;
     Some((file, String::from_utf8_lossy(&bytes).into_owned()))

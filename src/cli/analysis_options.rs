@@ -38,3 +38,11 @@ impl AnalysisOptions {
         Judge::new(found, &self.rules, Given { postgres: self.postgres.postgres_version, now: self.time.now, ..given })
     }
 }
+
+/// Option of the commands that say whether a switchover can go ahead.
+#[derive(Debug, Args)]
+pub struct AcceptOption {
+    /// Go ahead despite the findings of this rule, such as PTL654; can be repeated
+    #[arg(long, value_name = "CODE", value_delimiter = ',', help_heading = "Input")]
+    pub accept: Vec<String>,
+}

@@ -148,6 +148,7 @@ impl CheckedOptions {
 
 /// Rules, settings and releases, for any number of inputs.
 pub struct Judge {
+    accepted: Vec<String>,
     pub found: Found,
     pub given: Given,
     registry: Arc<Registry>,
@@ -168,6 +169,7 @@ impl Judge {
             ..given
         };
         Ok(Self {
+            accepted: Vec::new(),
             found,
             given,
             registry: registry.into(),
@@ -181,12 +183,25 @@ impl Judge {
         Ok(self)
     }
 
+    /// Applies `--accept`.
+    pub(super) fn accepting(mut self, names: &[String]) -> Result<Self, Failure> {
+        for name in names {
+            let unknown = || {
+                Failure::new(format!("there is no rule {name}"))
+                    .with_help("give --accept the code of a blocker, such as PTL654")
+            };
+            self.accepted.push(self.registry.find(name).ok_or_else(unknown)?.code().to_owned());
+        }
+        Ok(self)
+    }
+
     /// An input, ready to be judged.
     pub(super) fn analysis(&self, mut snapshot: Snapshot) -> Analysis {
         let settings = self.found.clone().join(&mut snapshot);
         Analysis::with_causes(snapshot, self.given, self.causes.as_ref())
             .with_rules(Arc::clone(&self.registry))
             .with_settings(settings)
+            .accepting(self.accepted.clone())
     }
 }
 

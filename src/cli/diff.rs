@@ -200,6 +200,8 @@ impl Arguments {
     /// What is read of the first side.
     fn input(&self, before: Option<&str>) -> Result<InputOptions, Failure> {
         Ok(InputOptions {
+            #[cfg(feature = "online")]
+            ssh: None,
             paths: before.map(str::to_owned).into_iter().collect(),
             choice: self.choice.clone(),
             set: Default::default(),

@@ -10,11 +10,17 @@ use clap::Args;
 use crate::analysis::{AnalysisError, Options, assume};
 #[cfg(feature = "online")]
 use crate::capture::Scale;
+#[cfg(feature = "online")]
+use crate::capture::proxy::Proxy;
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_hint::OnlineHint;
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::output_options::Series;
+#[cfg(feature = "online")]
+use crate::cli::site;
+#[cfg(feature = "online")]
+use crate::cli::ticket_options::TicketOptions;
 use crate::cli::what_if_options::{SetOption, WhatIfOptions, of_member};
 use crate::cli::whole_logs;
 use crate::cli::{Exit, Failure};
@@ -64,6 +70,11 @@ pub struct InputOptions {
     /// Which of the files count, and how.
     #[arg(skip)]
     pub selection: Selection,
+
+    /// How the members' hosts are read, if they are.
+    #[cfg(feature = "online")]
+    #[arg(skip)]
+    pub ssh: Option<TicketOptions>,
 
     /// The configuration of this machine, once it was looked for.
     #[cfg(feature = "online")]
@@ -203,6 +214,24 @@ impl InputOptions {
     /// Those of [`ClusterChoice::load`], and a problem if there is nothing beside it.
     pub fn load(&self) -> Result<Snapshot, Failure> {
         Ok(self.load_named(None)?.0)
+    }
+
+    /// For a command that needs the state of a cluster: `-c` without a path means the live cluster.
+    pub(super) fn with_state(&self) -> Self {
+        #[cfg_attr(not(feature = "online"), expect(unused_mut, reason = "there are no live clusters"))]
+        let mut input = self.clone();
+        #[cfg(feature = "online")]
+        {
+            input.online.online |= self.paths.is_empty() && self.configuration.path().is_some();
+        }
+        input
+    }
+
+    /// Applies `--ssh`, which implies `--online`.
+    #[cfg(feature = "online")]
+    pub(super) fn visit_with(&mut self, options: &TicketOptions) {
+        self.online.online |= options.ssh;
+        self.ssh = options.ssh.then(|| options.clone());
     }
 
     /// `predict crash pg1 dump.json`: what is no file is the name of a node.
@@ -351,9 +380,16 @@ impl InputOptions {
     pub(super) fn live_files(&self) -> Result<Option<Vec<RawFile>>, Failure> {
         #[cfg(feature = "online")]
         if self.online.is_asked() {
-            return Ok(Some(
-                self.online.take(self.node_configuration()?, self.choice.scope.as_deref(), Scale::Verdicts)?.files,
-            ));
+            let mut target =
+                self.online.target(self.node_configuration()?, self.choice.scope.as_deref(), Scale::Verdicts)?;
+            // A file that was only found in a directory must not choose where patrolint connects.
+            target.probes.proxies.extend(self.paths.iter().filter_map(|path| Proxy::of_file(path)));
+            let mut picture = OnlineOptions::read_and_warn(&target)?;
+            match &self.ssh {
+                Some(ssh) => ssh.add_hosts(&mut picture, &self.online, &target),
+                None => site::suggest(&picture, &target),
+            }
+            return Ok(Some(picture.files));
         }
         #[cfg(feature = "online")]
         self.online.sql.live_option().map_or(Ok(()), |option| self.need_online(option))?;

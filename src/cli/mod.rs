@@ -36,6 +36,8 @@ mod schema;
 mod seconds;
 mod settings_options;
 mod show;
+#[cfg(feature = "online")]
+mod site;
 mod sql;
 #[cfg(feature = "online")]
 mod sql_options;

@@ -79,7 +79,11 @@ impl OnlineOptions {
         scope: Option<&str>,
         scale: Scale,
     ) -> Result<Picture, Failure> {
-        let picture = Self::read(&self.target(configuration, scope, scale)?)?;
+        Self::read_and_warn(&self.target(configuration, scope, scale)?)
+    }
+
+    pub(super) fn read_and_warn(target: &Target) -> Result<Picture, Failure> {
+        let picture = Self::read(target)?;
         for failure in &picture.failures {
             Failure::new(failure).warn();
         }
@@ -145,6 +149,7 @@ impl OnlineOptions {
         };
         let member_url = self.member_url.as_deref().map(member_address).transpose()?;
         let limits = Limits { dcs: self.dcs_timeout, rest_api: self.rest_timeout, ..Limits::default() };
+        let probes = self.sql.target(&settings, scope.as_deref())?;
         Ok(Target {
             dcs: connection.dcs,
             namespace: connection.namespace,
@@ -154,7 +159,7 @@ impl OnlineOptions {
             own_api_url: member_url.or(connection.own_api_url),
             limits,
             scale,
-            probes: self.sql.target(&settings)?,
+            probes,
         })
     }
 }

@@ -6,12 +6,14 @@ pub(super) mod word_order;
 use clap::Args;
 
 use crate::analysis::Analysis;
-use crate::cli::analysis_options::AnalysisOptions;
+use crate::cli::analysis_options::{AcceptOption, AnalysisOptions};
 use crate::cli::input_options::{ForceOption, InputOptions};
 use crate::cli::output_options::{DetailOptions, OutputOptions, with_script};
 use crate::cli::plan::task::{TaskArguments, TaskOptions};
 #[cfg(feature = "online")]
 use crate::cli::sql_options::SqlDefault;
+#[cfg(feature = "online")]
+use crate::cli::ticket_options::TicketOptions;
 use crate::cli::{Exit, Failure};
 use crate::input::offline;
 use crate::parse::format_version::NewerFormat;
@@ -56,6 +58,13 @@ struct PlanOptions {
 
     #[command(flatten)]
     analysis: AnalysisOptions,
+
+    #[command(flatten)]
+    accept: AcceptOption,
+
+    #[cfg(feature = "online")]
+    #[command(flatten)]
+    ssh: TicketOptions,
 
     #[command(flatten)]
     output: OutputOptions,
@@ -104,11 +113,13 @@ impl PlanOptions {
     ) -> Result<Exit, Failure> {
         #[cfg(feature = "online")]
         let input = &{
-            let mut input = input.clone();
+            let mut input = input.with_state();
+            input.visit_with(&self.ssh);
             input.online.sql.default = SqlDefault::Measured;
             input
         };
-        let analysis = self.analysis.judge(input, input.choice.given()?)?.analysis(input.load()?);
+        let analysis =
+            self.analysis.judge(input, input.choice.given()?)?.accepting(&self.accept.accept)?.analysis(input.load()?);
         let mut report = plan(&analysis)?;
         if let Some(path) = input.node_configuration()?.path() {
             path.clone_into(&mut report.configuration);

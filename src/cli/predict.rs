@@ -6,7 +6,7 @@ use std::cell::Cell;
 use clap::{Args, Subcommand, ValueEnum};
 
 use crate::analysis::{Analysis, AnalysisError};
-use crate::cli::analysis_options::AnalysisOptions;
+use crate::cli::analysis_options::{AcceptOption, AnalysisOptions};
 use crate::cli::fleet_options::{FleetOptions, Job};
 use crate::cli::input_options::{ForceOption, InputOptions};
 use crate::cli::output_options::Series;
@@ -216,6 +216,9 @@ struct CommonOptions {
     analysis: AnalysisOptions,
 
     #[command(flatten)]
+    accept: AcceptOption,
+
+    #[command(flatten)]
     output: OutputOptions,
 
     #[command(flatten)]
@@ -343,6 +346,7 @@ impl NodeOptions {
 }
 
 fn answer(question: Question, common: &CommonOptions, input: &InputOptions) -> Result<Exit, Failure> {
+    let input = &input.with_state();
     let is_fleet = common.fleet.is_given() || input.is_of_all_scopes();
     #[cfg(feature = "online")]
     let is_fleet = is_fleet && common.watch.watch.is_none();
@@ -352,7 +356,7 @@ fn answer(question: Question, common: &CommonOptions, input: &InputOptions) -> R
     if input.choice.is_for_all_releases() {
         return Err(Failure::new("--patroni-version all works on one cluster, not on a fleet"));
     }
-    let judge = common.analysis.judge(input, input.choice.given()?)?;
+    let judge = common.analysis.judge(input, input.choice.given()?)?.accepting(&common.accept.accept)?;
     let job = Job {
         input,
         analysis: &|snapshot| judge.analysis(snapshot),
@@ -425,7 +429,7 @@ fn answer_once(
 ) -> Result<Answer, Failure> {
     let is_for_all = input.choice.is_for_all_releases();
     let given = if is_for_all { Given::default() } else { input.choice.given()? };
-    let analysis = common.analysis.judge(input, given)?.analysis(input.load()?);
+    let analysis = common.analysis.judge(input, given)?.accepting(&common.accept.accept)?.analysis(input.load()?);
     common.output.need_whole(analysis.snapshot())?;
     let failure = |error| input.failure(error);
     if let Question::Change { request, .. } = question {

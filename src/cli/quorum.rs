@@ -74,7 +74,7 @@ pub(super) fn site(text: &str) -> Result<Site, String> {
 
 /// Makes the table and prints it.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
-    let input = &arguments.input;
+    let input = &arguments.input.with_state();
     let judge = arguments.analysis.judge(input, input.choice.given()?)?;
     let is_fleet = arguments.fleet.is_given() || input.is_of_all_scopes();
     #[cfg(feature = "online")]

@@ -86,7 +86,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
 }
 
 fn show_cluster(arguments: &ClusterArguments) -> Result<Exit, Failure> {
-    let input = &arguments.input;
+    let input = &arguments.input.with_state();
     let analysis = arguments.analysis.judge(input, input.choice.given()?)?.analysis(input.load()?);
     let clusters = analysis.overview();
     if clusters.is_empty() {

@@ -6,10 +6,11 @@ use clap::Args;
 
 use crate::capture::client_address::ClientAddress;
 use crate::capture::probes::ProbeTarget;
+use crate::capture::proxy::Proxy;
 use crate::capture::sql::SqlTarget;
 use crate::capture::{host, tools};
-use crate::cli::Failure;
 use crate::cli::seconds::seconds;
+use crate::cli::{Failure, site};
 use crate::model::config::connection::text;
 use crate::model::config::effective::Section;
 use crate::model::config::postgres_access::PostgresAccess;
@@ -19,8 +20,22 @@ use crate::parse::shell::quoted;
 /// The variable with the default of `--sql-trust`.
 const TRUST_VARIABLE: &str = "PATROLINT_SQL_TRUST";
 
-/// A connection string is repeated in commands only if it has no other parameters.
-const HARMLESS: [&str; 6] = ["host", "port", "user", "dbname", "sslmode", "target_session_attrs"];
+/// Only these parameters of a connection string are repeated in commands. A password has to come from `PGPASSWORD` or `.pgpass`.
+const HARMLESS: [&str; 13] = [
+    "channel_binding",
+    "dbname",
+    "host",
+    "hostaddr",
+    "passfile",
+    "port",
+    "sslcert",
+    "sslcrl",
+    "sslkey",
+    "sslmode",
+    "sslrootcert",
+    "target_session_attrs",
+    "user",
+];
 
 /// Options of every command that can look at a live cluster.
 #[derive(Clone, Debug, Args)]
@@ -75,6 +90,19 @@ pub enum SqlDefault {
 #[derive(Clone)]
 struct ConnectionString(String);
 
+impl ConnectionString {
+    fn without_secrets(&self) -> String {
+        let parameters = connection_string::parameters(&self.0).into_iter().flatten();
+        let pairs = parameters.filter(|(name, _)| HARMLESS.contains(&name.as_str())).map(|(name, value)| {
+            match value.is_empty() || value.contains([' ', '\'', '\\']) {
+                true => format!("{name}='{}'", value.replace('\\', "\\\\").replace('\'', "\\'")),
+                false => format!("{name}={value}"),
+            }
+        });
+        pairs.collect::<Vec<_>>().join(" ")
+    }
+}
+
 impl From<String> for ConnectionString {
     fn from(text: String) -> Self {
         Self(text)
@@ -96,12 +124,7 @@ impl SqlOptions {
     /// The options that a suggested command needs to read PostgreSQL in the same way, each with a blank before it.
     pub fn repeated(&self) -> String {
         let trust = (!self.sql_trust.is_empty()).then(|| format!(" --sql-trust {}", quoted(&self.sql_trust.join(","))));
-        let has_no_secret = |dsn: &&ConnectionString| {
-            connection_string::parameters(&dsn.0)
-                .is_some_and(|all| all.keys().all(|name| HARMLESS.contains(&name.as_str())))
-        };
-        let client =
-            self.client_dsn.as_ref().filter(has_no_secret).map(|dsn| format!(" --client-dsn {}", quoted(&dsn.0)));
+        let client = self.client_dsn.as_ref().map(|dsn| format!(" --client-dsn {}", quoted(&dsn.without_secrets())));
         trust.into_iter().chain(client).chain(self.no_sql.then(|| " --no-sql".to_owned())).collect()
     }
 
@@ -110,26 +133,49 @@ impl SqlOptions {
     /// # Errors
     ///
     /// The user's: a connection string or an `sslmode` is malformed.
-    pub fn target(&self, settings: &Section) -> Result<ProbeTarget, Failure> {
+    pub fn target(&self, settings: &Section, scope: Option<&str>) -> Result<ProbeTarget, Failure> {
         let is_on_member = host::is_this_host(settings);
-        let local = is_on_member.then(|| [vec![host::probe(settings)], tools::of_this_host()].concat());
+        let mut local =
+            if is_on_member { [vec![host::probe(settings)], tools::of_this_host()].concat() } else { Vec::new() };
         let is_wanted = self.sql || !self.no_sql && self.default != SqlDefault::Off;
-        let client = self.client_dsn.as_ref().map(|dsn| ClientAddress::new(&dsn.0, self.sql_timeout));
+        let site = scope.filter(|_| is_wanted).map(site::options).transpose()?.unwrap_or_default();
+        let mut proxies = Vec::from_iter(is_on_member.then(Proxy::of_this_host).flatten());
+        let mut of_site = Vec::new();
+        for path in &site.proxies {
+            let unusable = || Failure::new(format!("{path} in site.yml cannot be read as a configuration of HAProxy"));
+            let proxy = Proxy::of_file(path).ok_or_else(unusable)?;
+            local.retain(|probe| probe.field("haproxy", "file") != path.as_str());
+            of_site.push(proxy.configuration());
+            proxies.push(proxy);
+        }
+        let (dsn, trusted_hosts) = (self.client_dsn.as_ref().map(|dsn| &dsn.0), self.trusted_hosts(&site.sql_trust));
+        let client = dsn.or(site.client_dsn.as_ref()).map(|dsn| ClientAddress::new(dsn, self.sql_timeout));
         Ok(ProbeTarget {
-            sql: is_wanted.then(|| self.sql_target(settings, is_on_member)).transpose()?,
+            sql: is_wanted.then(|| self.sql_target(settings, is_on_member, trusted_hosts.clone())).transpose()?,
             is_sql_required: self.sql,
-            client: client.transpose()?,
-            local: local.unwrap_or_default(),
+            client: client.transpose()?.map(|client| client.trusting(trusted_hosts)),
+            proxies,
+            of_site,
+            local,
             own_scope: text(settings, "scope"),
         })
     }
 
-    fn sql_target(&self, settings: &Section, is_on_member: bool) -> Result<SqlTarget, Failure> {
+    /// Those of the option, or else of the variable, or else of the site.
+    fn trusted_hosts(&self, of_site: &[String]) -> Vec<String> {
+        let lists = [self.sql_trust.join(","), std::env::var(TRUST_VARIABLE).unwrap_or_default(), of_site.join(",")];
+        let list = lists.iter().find(|list| !list.is_empty()).map_or("", String::as_str);
+        list.split(',').map(str::trim).filter(|host| !host.is_empty()).map(str::to_owned).collect()
+    }
+
+    fn sql_target(
+        &self,
+        settings: &Section,
+        is_on_member: bool,
+        trusted_hosts: Vec<String>,
+    ) -> Result<SqlTarget, Failure> {
         let mut target = SqlTarget::new(PostgresAccess::of(settings), is_on_member, self.sql_timeout)?;
-        let of_variable = std::env::var(TRUST_VARIABLE).unwrap_or_default();
-        let hosts = of_variable.split(',').filter(|_| self.sql_trust.is_empty());
-        let hosts = hosts.chain(self.sql_trust.iter().map(String::as_str)).map(str::trim);
-        target.trusted_hosts = hosts.filter(|host| !host.is_empty()).map(str::to_owned).collect();
+        target.trusted_hosts = trusted_hosts;
         target.interval = self.sql_sample.or((self.default != SqlDefault::Quick).then_some(Duration::from_secs(1)));
         Ok(target)
     }

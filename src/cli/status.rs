@@ -7,6 +7,8 @@ use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, Series, w
 #[cfg(feature = "online")]
 use crate::cli::sql_options::SqlDefault;
 #[cfg(feature = "online")]
+use crate::cli::ticket_options::TicketOptions;
+#[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;
 use crate::cli::{Exit, Failure};
 use crate::report::monitoring::command_label;
@@ -24,6 +26,10 @@ pub struct Arguments {
     #[cfg(feature = "online")]
     #[command(flatten)]
     watch: WatchOption,
+
+    #[cfg(feature = "online")]
+    #[command(flatten)]
+    ssh: TicketOptions,
 
     #[command(flatten)]
     pub output: OutputOptions,
@@ -56,6 +62,7 @@ impl Arguments {
         #[cfg(feature = "online")]
         {
             checked.input.online.online |= checked.input.paths.is_empty();
+            checked.input.visit_with(&self.ssh);
             checked.input.online.sql.default = SqlDefault::Quick;
         }
         checked

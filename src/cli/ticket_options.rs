@@ -15,9 +15,9 @@ use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::seconds::seconds;
 use crate::evidence::Snapshot;
-use crate::input::RawFile;
 use crate::input::online;
 use crate::input::online::ssh::{self, Ssh};
+use crate::input::{RawFile, Unread};
 use crate::logs::options::TimeBound;
 use crate::model::config::connection;
 use crate::parse::capture_additions::{LogSource, LogSources};
@@ -33,9 +33,9 @@ const MAX_MEMBERS_LOG_BYTES: usize = 48 << 20;
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Other members")]
 pub struct TicketOptions {
-    /// Also collect logs from every member, over ssh.
+    /// Also read every member's host, over ssh.
     ///
-    /// This includes the configuration and facts about the host. patrolint must be installed on each member.
+    /// This gets its configuration and facts about the host, and for capture and diagnose its logs. patrolint must be installed on each member.
     #[arg(long, conflicts_with = "all_scopes")]
     pub ssh: bool,
 
@@ -124,11 +124,7 @@ impl TicketOptions {
             fail(picture, failure.with_help("name each member with --ssh-host MEMBER=HOST"));
         }
         members.retain(|member| !is_local(member) || !local.sources.missing.is_empty());
-        let ssh = Ssh { command: self.ssh_command.clone(), limit: self.ssh_timeout, max_bytes: MAX_ARCHIVE_BYTES };
-        // A duration means the same on a host whose clock or time zone differs.
-        let mut command = format!("{} --output - --since {}s", self.remote_command, period.seconds().max(1));
-        let has_sql = picture.files.iter().any(|file| file.name.split('/').nth(1) == Some("sql"));
-        command.extend([(has_sql, " --sql"), (online.insecure, " --insecure")].iter().filter(|it| it.0).map(|it| it.1));
+        let (ssh, command) = self.remote_capture(picture, online, period);
         let mut all = Vec::new();
         for (member, result) in members.iter().zip(picture.visit(&ssh, &command, &members, share)) {
             let error = match result {
@@ -156,6 +152,28 @@ impl TicketOptions {
             all.insert(0, local.within(share));
         }
         all
+    }
+
+    /// Adds what the other members' hosts show now, without their logs. A host that gives nothing is a gap in the input.
+    pub(super) fn add_hosts(&self, picture: &mut Picture, online: &OnlineOptions, target: &Target) {
+        let mut members = self.members(picture, target);
+        members.retain(|member| !target.probes.local.iter().any(|probe| probe.member.as_ref() == Some(&member.name)));
+        let (ssh, command) = self.remote_capture(picture, online, &Period::last(1));
+        for (member, result) in members.iter().zip(picture.visit(&ssh, &command, &members, 0)) {
+            let Err(error) = result else { continue };
+            remote_failure(member, &error).warn();
+            let (name, unread) = (format!("the host of {}", member.name), Some(Unread::Failed(error.to_string())));
+            picture.files.push(RawFile { name, unread, ..RawFile::default() });
+        }
+    }
+
+    /// How a member is reached, and the command that prints its capture.
+    fn remote_capture(&self, picture: &Picture, online: &OnlineOptions, period: &Period) -> (Ssh, String) {
+        // A duration means the same on a host whose clock or time zone differs.
+        let mut command = format!("{} --output - --since {}s", self.remote_command, period.seconds().max(1));
+        let has_sql = picture.files.iter().any(|file| file.name.split('/').nth(1) == Some("sql"));
+        command.extend([(has_sql, " --sql"), (online.insecure, " --insecure")].iter().filter(|it| it.0).map(|it| it.1));
+        (Ssh { command: self.ssh_command.clone(), limit: self.ssh_timeout, max_bytes: MAX_ARCHIVE_BYTES }, command)
     }
 
     /// The members in the capture, and those of `--ssh-host`.

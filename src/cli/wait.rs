@@ -48,7 +48,7 @@ fn condition(text: &str) -> Result<Condition, String> {
 
 /// Reads the cluster every second until the conditions hold.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
-    if !arguments.online.is_asked() {
+    if !arguments.online.is_asked() && arguments.configuration.path().is_none() {
         return Err(Failure::new("wait requires a live cluster").suggesting(OnlineHint::default()));
     }
     let mut online = arguments.online.clone();

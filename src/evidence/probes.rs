@@ -219,14 +219,14 @@ impl ClusterSnapshot {
         })
     }
 
-    /// Whether SQL shows that a write fails, on the leader or at the clients' address.
+    /// Whether SQL shows that a write fails, on the leader or at the clients' address. A client that cannot log in cannot write.
     pub fn refuses_writes(&self) -> bool {
         let leader = self.leader().and_then(|leader| self.probes.sql.get(leader)?.sections.get("server"));
         let refuses = |facts: &Value| {
             facts["in_recovery"] == true
                 || facts["read_only"] == true
                 || facts["is_foreign"] == true
-                || facts["error_kind"].as_str().is_some_and(|kind| kind != "login")
+                || facts["error_kind"].is_string()
         };
         leader.into_iter().chain(self.probes.tools_of("dsn")).any(refuses)
     }

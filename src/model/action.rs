@@ -41,8 +41,8 @@ impl ActionKind {
     /// What has to hold for each of its members.
     pub fn needs(self) -> &'static [Guarantee] {
         match self {
-            Self::Restart => &[Guarantee::Restart, Guarantee::Absence],
-            Self::Stop => &[Guarantee::Absence],
+            Self::Restart => &[Guarantee::Restart, Guarantee::Absence, Guarantee::Shutdown],
+            Self::Stop => &[Guarantee::Absence, Guarantee::Shutdown],
             Self::Switchover => &[Guarantee::Candidate],
             Self::Reinit => &[Guarantee::Copy],
         }

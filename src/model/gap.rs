@@ -28,7 +28,7 @@ pub enum GapKind {
     NoAnswer,
     /// A log contains errors that no incident explains.
     Unexplained,
-    /// The user requires a check that could not be made.
+    /// The answer, or `--strict`, requires a check that could not be made.
     NotChecked,
     /// A log shows an incident that has not ended, and the answer does not take it into account.
     OngoingIncident,

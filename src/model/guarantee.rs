@@ -24,11 +24,13 @@ pub enum Guarantee {
     Copy,
     /// No part of the cluster has failed. Every error of a rule that names an `incident` voids it.
     Health,
+    /// A shutdown of this member does not hang.
+    Shutdown,
 }
 
 impl Guarantee {
     /// Those that a rule page can name under `voids`.
-    pub(crate) const DECLARED: [Self; 8] = [
+    pub(crate) const DECLARED: [Self; 9] = [
         Self::Writes,
         Self::NoDataLoss,
         Self::AutomaticFailover,
@@ -37,6 +39,7 @@ impl Guarantee {
         Self::Absence,
         Self::Failsafe,
         Self::Copy,
+        Self::Shutdown,
     ];
 
     /// Whether it is about now, and not about the next failure or restart.
@@ -56,6 +59,7 @@ impl Guarantee {
             Self::Failsafe => "failsafe",
             Self::Copy => "copy",
             Self::Health => "health",
+            Self::Shutdown => "shutdown",
         }
     }
 }

@@ -4,6 +4,7 @@
 
 pub mod action;
 pub mod behaviour;
+pub mod claim;
 pub mod cluster;
 pub mod command;
 pub mod config;

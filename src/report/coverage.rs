@@ -34,7 +34,7 @@ pub fn coverage_json(coverage: &Coverage) -> Value {
 
 fn title(gap: &CoverageGap) -> &'static str {
     match gap.kind {
-        GapKind::NotChecked => "Required by --strict: ",
+        GapKind::NotChecked => "Needed for a verdict: ",
         GapKind::NoAnswer => "Not reached: ",
         GapKind::OngoingIncident => "Ongoing incident in ",
         GapKind::Conflict => "Conflict: ",

@@ -238,7 +238,10 @@ impl<'a> CoveredReport<'a> {
         let needs_verdict = document.front_page.is_none();
         if needs_verdict && self.assessment().is_withheld() {
             let word = self.assessment().cell();
-            match self.report {
+            match &self.report {
+                Report::Plan(plan) if !self.readiness.claims.gaps().is_empty() => {
+                    document.replace_verdict(word, &plan.untested_headline())
+                }
                 Report::Diagnosis(_) | Report::Overview(_) | Report::Chapters(_) => {
                     document.begin_with(word, &sentence(self.doubt()))
                 }

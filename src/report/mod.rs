@@ -7,6 +7,7 @@
 pub mod catalogue;
 mod caveats;
 pub mod check;
+mod claims;
 pub mod configuration;
 mod coverage;
 pub mod covered;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use crate::assessment::claims::Claims;
 use crate::evidence::ClusterSnapshot;
 #[cfg(feature = "cli")]
 use crate::evidence::coverage::{CoverageGap, GapKind};
@@ -29,6 +30,8 @@ pub struct Readiness {
     unknown: Vec<(String, String)>,
     /// What could not be read, and why.
     unread: Vec<(String, String)>,
+    /// What a switchover rests on, if the answer is about one.
+    pub(crate) claims: Claims,
 }
 
 impl Readiness {
@@ -43,6 +46,7 @@ impl Readiness {
                 .map(named)
                 .collect(),
             unread: unread(cluster),
+            claims: Claims::default(),
         }
     }
 

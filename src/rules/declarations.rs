@@ -28,6 +28,7 @@ pub(super) fn problem(
         cluster: cluster.map(|it| (it.namespace.clone(), it.scope.clone(), it.group)),
         voids: voids(rule, subject, values, finding, member.clone()),
         member,
+        against: page.against.clone(),
         subject: names,
         is_in_file: subject.member.is_none() && subject.configuration.is_some() || subject.access_file.is_some(),
         is_error: finding.severity == Severity::Error,
@@ -56,7 +57,13 @@ fn voids(
         let value = condition.as_ref().and_then(|condition| rule.compiled().value(condition, &values).ok());
         let members = match value.unwrap_or(Value::from(true)) {
             value if !value.is_true() => Vec::new(),
-            _ if !matches!(guarantee, Guarantee::Candidate | Guarantee::Restart | Guarantee::Absence) => vec![None],
+            _ if !matches!(
+                guarantee,
+                Guarantee::Candidate | Guarantee::Restart | Guarantee::Absence | Guarantee::Shutdown
+            ) =>
+            {
+                vec![None]
+            }
             value => names_in(&value).unwrap_or_else(|| vec![own.clone()]),
         };
         found.extend(members.into_iter().map(|member| (*guarantee, member)));

@@ -22,7 +22,7 @@ impl<'a> Guard<'a> {
             // A warning means only that the member may not start.
             Guarantee::Restart => it.is_error,
             Guarantee::Candidate => it.member.is_none() || it.member.as_deref() != cluster.leader(),
-            Guarantee::Absence | Guarantee::Copy => true,
+            Guarantee::Absence | Guarantee::Copy | Guarantee::Shutdown => true,
             _ => false,
         };
         Self { cluster, voided: voided.into_iter().filter(forbids).collect() }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::input::source_map::SourceId;
 use crate::model::action::ActionKind;
+use crate::model::claim::Claim;
 use crate::model::guarantee::Guarantee;
 use crate::model::version::PatroniVersion;
 use crate::parse::tree::{Mapping, Node, Value};
@@ -68,6 +69,8 @@ pub struct Page {
     pub voids: Vec<(Guarantee, Option<Text>)>,
     /// What the help advises without giving the command.
     pub advises: Vec<ActionKind>,
+    /// The claims of a plan that its findings speak against.
+    pub against: Vec<Claim>,
     /// How the commands treat its findings.
     pub traits: Vec<Trait>,
     /// A bug that bites at an event: as a note it only shows that the release has it, and reports fold it.
@@ -227,7 +230,7 @@ pub struct PageError {
 }
 
 /// The keys of front matter.
-const KEYS: [&str; 31] = [
+const KEYS: [&str; 32] = [
     "code",
     "slug",
     "since",
@@ -251,6 +254,7 @@ const KEYS: [&str; 31] = [
     "incident",
     "voids",
     "advises",
+    "against",
     "traits",
     "latent",
     "worst",
@@ -371,6 +375,7 @@ impl Fields<'_> {
             incident: self.optional("incident")?,
             voids: self.voids()?,
             advises: self.names("advises", ActionKind::named)?,
+            against: self.names("against", Claim::named)?,
             traits: self.names("traits", Trait::named)?,
             latent: self.flag("latent")?,
             worst: match self.optional("worst")?.as_deref() {

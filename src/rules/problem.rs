@@ -8,6 +8,7 @@ use minijinja::value::ValueKind;
 
 use crate::input::source_map::SourceMap;
 use crate::model::action::AdvisedAction;
+use crate::model::claim::Claim;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::rules::finding::Finding;
 use crate::rules::traits::Trait;
@@ -31,6 +32,8 @@ pub struct Problem {
     pub is_in_file: bool,
     /// The guarantees that it voids, each for one member or for all.
     pub voids: Vec<(Guarantee, Option<String>)>,
+    /// The claims that its page speaks against.
+    pub against: Vec<Claim>,
     /// Whether the page calls it an error, whatever severity the user gives it.
     pub is_error: bool,
     /// Whether it is about the present state of a process, which a restart can change.

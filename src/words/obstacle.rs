@@ -109,10 +109,11 @@ fn unready(condition: &Condition, found: &str) -> Objection {
             "Resume the cluster first. Run patrolint plan resume on the same input for the steps.",
         )
         .with("While paused, Patroni does not stop or start PostgreSQL, and there is no automatic failover."),
-        // For these five, the value is a finding.
+        // For these six, the value is a finding.
         Aspect::InSync => finding(format!("commits would block while {member} is stopped")),
         Aspect::Key => finding(format!("the base backup for {member} would fail")),
         Aspect::Leader => finding(format!("{} would not work as the leader", condition.values)),
+        Aspect::State if condition.values == "down" => finding(format!("the shutdown of {member} would hang")),
         Aspect::State => finding(format!("{member} would not come back from a restart")),
         Aspect::Writes => finding("the cluster already has a failure".to_owned()),
         Aspect::PendingRestart if found == "untried" => Objection::new(

@@ -41,6 +41,9 @@ impl Rehearsal {
         if let Some(voided) = self.denial(Guarantee::Absence, &action.subject).filter(|_| stops) {
             return Err(obstacle(Aspect::InSync.is(&action.subject, "no"), voided));
         }
+        if let Some(voided) = self.denial(Guarantee::Shutdown, &action.subject).filter(|_| stops) {
+            return Err(obstacle(Aspect::State.is(&action.subject, "down"), voided));
+        }
         let copies = matches!(action.verb, Verb::Reinit | Verb::Add);
         if let Some(voided) = self.denial(Guarantee::Copy, &action.subject).filter(|_| copies) {
             return Err(obstacle(Aspect::Key.is(&action.subject, "present"), voided));

@@ -14,7 +14,7 @@ pub mod step;
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::plan::goal::Goal;
-use crate::decision::plan::rehearsal::Rehearsal;
+use crate::decision::plan::rehearsal::{Flaws, Rehearsal};
 use crate::decision::plan::step::{Mishap, Obstacle, Step, Writes};
 use crate::decision::simulation::Simulation;
 use crate::model::guarantee::VoidedGuarantee;
@@ -45,9 +45,10 @@ pub struct Plan {
 
 impl Plan {
     /// Plans on at least one simulation of the cluster.
-    pub(crate) fn of(goal: &Goal, courses: Vec<Simulation>, voided: &[VoidedGuarantee]) -> Self {
+    pub(crate) fn of(goal: &Goal, courses: Vec<Simulation>, voided: &[VoidedGuarantee], flaws: Flaws) -> Self {
         // A rescue takes whichever member is left.
         let mut start = Rehearsal::new(courses, if goal.is_rescue() { &[] } else { voided });
+        start.flaws = flaws.into();
         let refused = |obstacle, steps| Self {
             goal: goal.clone(),
             obstacle: Some(obstacle),

@@ -194,7 +194,15 @@ impl Rehearsal {
         able.sort_by_key(|node| {
             let is_standby = usual.cluster().sync.is_standby(&node.name);
             let has_replayed = node.upkeep.replay_backlog_bytes <= SMALL_BACKLOG_BYTES;
-            Reverse((is_standby, has_replayed, node.tags.failover_priority(), node.release))
+            let (problems, notes) = self.flaws.get(&node.name).copied().unwrap_or_default();
+            Reverse((
+                is_standby,
+                has_replayed,
+                Reverse(problems),
+                node.tags.failover_priority(),
+                node.release,
+                Reverse(notes),
+            ))
         });
         let mut names: Vec<&str> = able.iter().map(|node| node.name.as_str()).collect();
         if among.is_none() && !names.is_empty() {

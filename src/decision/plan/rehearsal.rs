@@ -1,5 +1,6 @@
 //! Tries actions one after another, in several courses at once: what goes wrong in one of them is not planned.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::decision::plan::action::{Action, Verb};
@@ -25,7 +26,11 @@ pub(super) struct Rehearsal {
     pub has_margins: bool,
     /// What findings deny.
     pub voided: Arc<[VoidedGuarantee]>,
+    pub flaws: Arc<Flaws>,
 }
+
+/// For each member, how many problems and how many notes speak against it as the next leader.
+pub(crate) type Flaws = BTreeMap<String, (usize, usize)>;
 
 /// What came of an action in one course.
 struct Outcome {
@@ -44,6 +49,7 @@ impl Rehearsal {
             is_rescue: false,
             has_margins: false,
             voided: voided.into(),
+            flaws: Arc::default(),
         };
         rehearsal.state = rehearsal.common(Aspect::Leader.of(rehearsal.usual(), ""));
         rehearsal

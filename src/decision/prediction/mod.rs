@@ -133,7 +133,7 @@ impl Prediction {
         }
         self.voided.iter().find(|voided| match voided.guarantee {
             Guarantee::Writes | Guarantee::AutomaticFailover | Guarantee::Candidate => true,
-            Guarantee::Absence | Guarantee::Failsafe => true,
+            Guarantee::Absence | Guarantee::Failsafe | Guarantee::Shutdown => true,
             Guarantee::Restart => voided.is_error,
             Guarantee::NoDataLoss | Guarantee::Copy | Guarantee::Health => false,
         })
@@ -153,6 +153,8 @@ fn relied_on(world: &World, question: &Question, evaluation: &Evaluation) -> Vec
         Question::Event { event, .. } => matches!(event, event::Event::Restart | event::Event::PostgresCrash),
         Question::Crash { .. } => false,
     };
+    let shuts_down = question.is_request()
+        || matches!(question, Question::Event { event: event::Event::Restart | event::Event::Shutdown, .. });
     let retry_seconds = world.read_by_leader().config().retry_timeout_seconds;
     let needs_failsafe = matches!(
         question,
@@ -166,6 +168,7 @@ fn relied_on(world: &World, question: &Question, evaluation: &Evaluation) -> Vec
         Guarantee::Absence => stopped.iter().any(|name| voided.denies(Guarantee::Absence, name)),
         Guarantee::Failsafe => stays && needs_failsafe,
         Guarantee::Copy => false,
+        Guarantee::Shutdown => shuts_down && stopped.iter().any(|name| voided.denies(Guarantee::Shutdown, name)),
         Guarantee::Restart => is_restart && stopped.iter().any(|name| voided.denies(Guarantee::Restart, name)),
     };
     world.voided.iter().filter(bears).cloned().collect()

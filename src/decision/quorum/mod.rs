@@ -189,7 +189,11 @@ impl QuorumReport<'_> {
 
     /// The findings that bear on this report, the gravest first.
     pub fn warnings(&self) -> impl Iterator<Item = &VoidedGuarantee> {
-        self.situation.world.voided.iter().filter(|voided| voided.guarantee != Guarantee::Restart)
+        self.situation
+            .world
+            .voided
+            .iter()
+            .filter(|voided| !matches!(voided.guarantee, Guarantee::Restart | Guarantee::Shutdown))
     }
 
     /// The finding that shows something broken now, or a failover that would not work although the votes suffice.

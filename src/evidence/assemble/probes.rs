@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::evidence::assemble::{Assembly, DEFAULT_NAMESPACE};
 use crate::evidence::probes::{IncompleteProbe, Probes};
+use crate::evidence::tools::{POOLER_PORT, is_same_host};
 use crate::evidence::{ClusterSnapshot, probe_validation};
 use crate::input::bounds::MAX_PROBES;
 use crate::parse::deployment::directory;
@@ -181,12 +182,35 @@ fn folder_and_extension(file: &str) -> (&str, &str) {
 /// Adds to the answer at the clients' address which member gave it. A server is known by the time of its start.
 fn name_answering_member(cluster: &ClusterSnapshot, probe: &mut Probe) {
     let Some(facts) = probe.sections.get_mut("dsn").and_then(|facts| facts.as_object_mut()) else { return };
+    for attempt in
+        facts.get_mut("attempts").and_then(|it| it.as_array_mut()).into_iter().flatten().filter(|it| it.is_object())
+    {
+        attempt["reached"] = attempt["started_at"].as_f64().and_then(|time| member_started_at(cluster, time)).into();
+        attempt["member"] = member_of_attempt(cluster, attempt).into();
+    }
     let Some(started_at) = facts.get("started_at").and_then(|time| time.as_f64()) else { return };
     let names = cluster.member_names();
-    let member = names.iter().find(|name| cluster.started_at(name).is_some_and(|it| (it - started_at).abs() < 0.002));
+    let member = member_started_at(cluster, started_at);
     let is_foreign = member.is_none() && names.iter().all(|name| cluster.started_at(name).is_some());
-    facts.insert("member".to_owned(), member.copied().into());
+    facts.insert("member".to_owned(), member.into());
     facts.insert("is_foreign".to_owned(), is_foreign.into());
+}
+
+fn member_started_at(cluster: &ClusterSnapshot, time: f64) -> Option<&str> {
+    cluster.member_names().into_iter().find(|name| cluster.started_at(name).is_some_and(|it| (it - time).abs() < 0.002))
+}
+
+/// The member that a login was meant for: by its address, by its host, or by the name of the proxy's server.
+fn member_of_attempt<'c>(cluster: &'c ClusterSnapshot, attempt: &serde_json::Value) -> Option<&'c str> {
+    let (host, port) = attempt["address"].as_str()?.rsplit_once(':')?;
+    let (names, port) = (cluster.member_names(), port.parse::<u16>().ok()?);
+    let endpoints = names.iter().filter_map(|name| Some((*name, cluster.postgres_endpoint(name)?)));
+    let on_host =
+        Vec::from_iter(endpoints.filter(|(name, it)| is_same_host(&it.host, host) || is_same_host(name, host)));
+    // Any other port in the clients' own address can be that of a proxy on the member's host.
+    let is_pooler = on_host.len() == 1 && (attempt["backend"].is_string() || port == POOLER_PORT);
+    let by_address = on_host.iter().find(|(_, it)| is_pooler || it.port == port).map(|(name, _)| *name);
+    by_address.or_else(|| names.into_iter().find(|name| attempt["server"] == *name))
 }
 
 /// How PostgreSQL shows a `cluster_name`. It keeps 63 bytes, and replaces those that are not printable ASCII: up to 15 with a question

@@ -16,6 +16,7 @@ pub mod etcd_grpc;
 mod etcd_health;
 pub mod etcd_history;
 mod etcd_servers;
+pub mod haproxy;
 pub mod host;
 pub mod http;
 pub mod journal;

@@ -18,7 +18,7 @@
 
 -- @section server
 SELECT jsonb_build_object(
-  'revision', 2,
+  'revision', 3,
   'version_num', current_setting('server_version_num')::int,
   'version', substring(current_setting('server_version') FROM '^[0-9a-z.]+'),
   'in_recovery', pg_is_in_recovery(),
@@ -59,6 +59,7 @@ SELECT jsonb_object_agg(name, jsonb_strip_nulls(jsonb_build_object(
   'setting', CASE WHEN vartype <> 'string' OR setting IN ('', '(disabled)') OR is_harmless THEN setting ELSE '(set)' END,
   'shown', CASE WHEN unit IS NOT NULL THEN current_setting(name) END,
   'unit', unit,
+  'is_default', nullif(setting = boot_val, false),
   'program', CASE WHEN name = 'archive_command' THEN substring(setting FROM '^ *(?:[[:alnum:]_./-]*/)?([[:alnum:]_.:-]+)(?:[ ;]|$)') END,
   'source', source,
   'file', substring(sourcefile FROM '[^/]*$'),
@@ -330,6 +331,7 @@ SELECT coalesce(jsonb_agg(s), '[]') FROM (
     a.datname IS NOT NULL AS is_logical, slot.slot_name AS slot,
     CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END
       - CASE WHEN a.datname IS NULL THEN r.write_lsn ELSE coalesce(r.flush_lsn, r.write_lsn) END AS lag_bytes,
+    coalesce(r.flush_lsn, r.write_lsn) - '0/0' AS confirmed,
     round(extract(epoch FROM clock_timestamp() - (to_jsonb(r) ->> 'reply_time')::timestamptz)) AS silent_seconds
   FROM pg_stat_replication r
     LEFT JOIN pg_stat_activity a ON a.pid = r.pid
@@ -350,6 +352,36 @@ SELECT jsonb_build_object(
   'count', count(*),
   'with_tls', count(*) FILTER (WHERE ssl))
 FROM pg_stat_activity LEFT JOIN pg_stat_ssl USING (pid) WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()
+
+-- @section clients monitor revision=3
+-- Who is connected, as pg_hba.conf sees it. `groups` are the roles that a line with + would match. Patroni's own sessions stay on their
+-- member. An expired password counts only where one is asked for, so that is left to the rule.
+SELECT coalesce(jsonb_agg(to_jsonb(c) - 'usesysid' - 'datid' || jsonb_build_object(
+  'groups', (WITH RECURSIVE groups (id) AS (SELECT usesysid UNION SELECT roleid FROM pg_auth_members, groups WHERE member = id)
+             SELECT jsonb_agg(pg_get_userbyid(id)) FROM groups),
+  'may_connect', coalesce(rolcanlogin AND datallowconn AND has_database_privilege(r.oid, d.oid, 'CONNECT')
+                          AND (rolsuper OR rolconnlimit <> 0 AND datconnlimit <> 0), false),
+  'is_expired', coalesce(rolvaliduntil < now(), false))), '[]')
+FROM (
+  SELECT usename AS user, datname AS database, host(client_addr) AS address, coalesce(ssl, false) AS tls, usesysid, datid,
+    bool_and(application_name = 'psql' AND state = 'idle') IS TRUE AS is_idle_psql
+  FROM pg_stat_activity LEFT JOIN pg_stat_ssl USING (pid)
+  WHERE backend_type IN ('client backend', 'walsender') AND usename IS NOT NULL AND datname IS NOT NULL
+    AND pid <> pg_backend_pid() AND application_name !~ '^(patrolint$|Patroni( |$))'
+  GROUP BY 1, 2, 3, 4, 5, 6 ORDER BY 1, 2, 3, 4 LIMIT 2000) c
+  LEFT JOIN pg_roles r ON r.oid = usesysid
+  LEFT JOIN pg_database d ON d.oid = datid
+
+-- @section access superuser revision=3
+-- The valid lines of pg_hba.conf, and the roles whose password is stored in a form that SCRAM cannot use.
+SELECT jsonb_build_object(
+  'lines', (SELECT coalesce(jsonb_agg(l), '[]') FROM (
+    SELECT coalesce(to_jsonb(rule) ->> 'file_name', current_setting('hba_file')) AS file, line_number AS line, type,
+      database AS databases, user_name AS users, address, netmask, auth_method AS method,
+      EXISTS (SELECT FROM unnest(options) option WHERE option LIKE 'clientcert=%') AS needs_certificate
+    FROM pg_hba_file_rules rule WHERE type IS NOT NULL LIMIT 2000) l),
+  'md5_roles', (SELECT coalesce(jsonb_agg(rolname), '[]') FROM (
+    SELECT rolname FROM pg_authid WHERE rolpassword LIKE 'md5%' ORDER BY 1 LIMIT 2000) r))
 
 -- @section transactions monitor
 -- The oldest transactions of clients. `exclusive_locks` counts relations that are locked as DDL locks them.
@@ -430,10 +462,11 @@ SELECT coalesce(jsonb_agg(e), '[]') FROM (
   FROM pg_extension x WHERE extname <> 'plpgsql' ORDER BY 2 LIMIT 200) e
 
 -- @section unlogged databases
--- Sizes come from the last VACUUM or ANALYZE, because measuring them would wait for locks.
+-- Sizes come from the last VACUUM or ANALYZE, because measuring them would wait for locks. A table that has got rows since then
+-- counts as one page.
 SELECT coalesce(jsonb_agg(u), '[]') FROM (
   SELECT current_database() AS database, count(*) AS count, (array_agg(oid::regclass::text ORDER BY relpages DESC, oid))[1:3] AS tables,
-    sum(relpages::bigint) * current_setting('block_size')::int AS bytes
+    sum(greatest(relpages, least(pg_stat_get_live_tuples(oid), 1))) * current_setting('block_size')::int AS bytes
   FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' HAVING count(*) > 0) u
 
 -- @section foreign_servers databases revision=2

@@ -49,6 +49,8 @@ pub enum CheckKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BodyTest {
+    /// JSON without a blank after the colon, which Patroni never writes.
+    Compact,
     /// A word that the answer of every running server has, such as `master` in `postmaster_start_time`.
     Common,
     /// The role `master`.
@@ -191,6 +193,8 @@ impl BodyTest {
     fn of(pattern: &str) -> Self {
         if ["postmaster_start_time", "running"].iter().any(|word| word.contains(pattern)) {
             Self::Common
+        } else if pattern.contains("\":\"") && !pattern.contains('|') {
+            Self::Compact
         } else if pattern.contains("master") == pattern.contains("primary") {
             Self::Other
         } else if pattern.contains("master") {

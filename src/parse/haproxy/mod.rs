@@ -4,16 +4,18 @@
 
 mod health_check;
 pub mod server;
+pub mod statistics;
 mod words;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use serde::{Deserialize, Serialize};
 
 use crate::parse::haproxy::health_check::CheckSettings;
 pub use crate::parse::haproxy::health_check::{BodyTest, CheckKind, HealthCheck};
 pub use crate::parse::haproxy::server::Server;
-use crate::parse::haproxy::words::{harmless_name, milliseconds, words};
+use crate::parse::haproxy::statistics::StatisticsSource;
+use crate::parse::haproxy::words::{harmless_name, host_and_port, milliseconds, words};
 
 /// The keywords that begin a section.
 const SECTIONS: [&str; 19] = [
@@ -49,6 +51,15 @@ pub struct Backend {
     pub line: usize,
     /// The names of the frontends that use it.
     pub frontends: Vec<String>,
+    /// The names of the frontends that use no other backend.
+    #[serde(default)]
+    pub sole_frontends: Vec<String>,
+    /// The ports on which its clients arrive.
+    #[serde(default)]
+    pub ports: Vec<u16>,
+    /// What keeps clients from arriving, or HAProxy from starting.
+    #[serde(default)]
+    pub faults: Vec<Fault>,
     /// Whether it has `mode http`.
     pub is_http: bool,
     /// Whether the whole section is `disabled`.
@@ -67,6 +78,21 @@ pub struct Backend {
     pub has_unknown_servers: bool,
 }
 
+/// A mistake on the way from a port to the servers of a backend.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Fault {
+    /// Each section that leads to it is disabled, or has no `bind`.
+    NoListener,
+    /// Another section binds the same address, so the kernel gives it some of the clients.
+    SharedPort,
+    /// Two servers have one name.
+    RepeatedServer,
+}
+
+/// An address as it is written, without a wildcard, and its port.
+type Bind = (String, Option<u16>);
+
 /// Any section that can have the settings of a proxy.
 #[derive(Clone, Default)]
 struct Section {
@@ -79,6 +105,10 @@ struct Section {
     tunnel_timeout_ms: Option<u64>,
     used_backends: Vec<String>,
     is_conditional: bool,
+    binds: Vec<Bind>,
+    sockets: Vec<String>,
+    statistics_uri: Option<String>,
+    has_statistics_login: bool,
 }
 
 /// The keywords of the sections in a text; `None` if it is anything but a configuration of HAProxy.
@@ -105,11 +135,18 @@ pub fn backends(files: &[(&str, &str)]) -> Vec<Backend> {
     for section in &sections {
         section.used_backends.iter().for_each(|name| frontends.entry(name).or_default().push(section));
     }
+    let mut binders: HashMap<&Bind, usize> = HashMap::new();
+    for section in sections.iter().filter(|section| !section.backend.is_disabled && !section.is_conditional) {
+        let own: HashSet<&Bind> = section.binds.iter().filter(|(_, port)| port.is_some()).collect();
+        own.into_iter().for_each(|bind| *binders.entry(bind).or_default() += 1);
+    }
     let is_fragment = !sections.iter().any(|section| matches!(section.keyword.as_str(), "defaults" | "global"));
     let with_servers = sections.iter().filter(|section| matches!(section.keyword.as_str(), "backend" | "listen"));
     let mut backends: Vec<Backend> = with_servers
         .map(|section| {
-            let mut backend = section.finish(frontends.get(section.backend.name.as_str()).map_or(&[], Vec::as_slice));
+            let frontends = frontends.get(section.backend.name.as_str()).map_or(&[][..], Vec::as_slice);
+            let mut backend = section.finish(frontends);
+            backend.faults = if is_fragment { Vec::new() } else { section.faults(frontends, &binders) };
             // The defaults of a file in conf.d are in another file.
             if section.is_conditional || is_fragment && backend.check.kind == CheckKind::Connect {
                 backend.check.kind = CheckKind::Custom;
@@ -119,6 +156,17 @@ pub fn backends(files: &[(&str, &str)]) -> Vec<Backend> {
         .collect();
     follow_tracking(&mut backends);
     backends
+}
+
+/// The sockets and the pages that offer the statistics of a configuration.
+pub fn statistics_sources(files: &[(&str, &str)]) -> Vec<StatisticsSource> {
+    let sections = sections(files);
+    let sockets = sections.iter().flat_map(|section| &section.sockets).filter(|path| path.starts_with('/'));
+    let pages = sections.iter().filter(|it| it.backend.is_http && !it.has_statistics_login).filter_map(|section| {
+        let uri = section.statistics_uri.clone().filter(|uri| uri.starts_with('/'))?;
+        Some(StatisticsSource::Page { port: section.binds.iter().find_map(|(_, port)| *port)?, uri })
+    });
+    sockets.cloned().map(StatisticsSource::Socket).chain(pages).collect()
 }
 
 fn sections(files: &[(&str, &str)]) -> Vec<Section> {
@@ -181,6 +229,16 @@ impl Section {
             ["server", name, address, options @ ..] if !is_defaults => {
                 self.backend.servers.push(self.default_server.with(name, address, options, line));
             }
+            ["bind", addresses, ..] => {
+                let bind = |text: &str| {
+                    (text.trim_start_matches('*').trim_start_matches("0.0.0.0").to_owned(), host_and_port(text).1)
+                };
+                self.binds.extend(addresses.split(',').map(bind));
+            }
+            ["stats", "socket", path, ..] => self.sockets.push(path.trim_start_matches("unix@").to_owned()),
+            ["stats", "enable"] => _ = self.statistics_uri.get_or_insert_with(|| "/haproxy?stats".to_owned()),
+            ["stats", "uri", uri] => self.statistics_uri = Some((*uri).to_owned()),
+            ["stats", "auth", ..] => self.has_statistics_login = true,
             ["server-template", ..] => self.backend.has_unknown_servers = true,
             _ => self.check.read(words, line),
         }
@@ -199,12 +257,29 @@ impl Section {
         }
     }
 
+    /// `binders` says how many sections bind each address.
+    fn faults(&self, frontends: &[&Self], binders: &HashMap<&Bind, usize>) -> Vec<Fault> {
+        let entries = Vec::from_iter(frontends.iter().copied().chain((self.keyword == "listen").then_some(self)));
+        let binds = Vec::from_iter(entries.iter().filter(|it| !it.backend.is_disabled).flat_map(|it| &it.binds));
+        let names: HashSet<&String> = self.backend.servers.iter().map(|server| &server.name).collect();
+        let faults = [
+            (Fault::NoListener, !entries.is_empty() && binds.is_empty()),
+            (Fault::SharedPort, binds.iter().any(|bind| binders.get(bind).is_some_and(|count| 1 < *count))),
+            (Fault::RepeatedServer, names.len() < self.backend.servers.len() && !names.contains(&"?".to_owned())),
+        ];
+        faults.into_iter().filter(|(_, holds)| *holds && !self.is_conditional).map(|(fault, _)| fault).collect()
+    }
+
     fn finish(&self, frontends: &[&Self]) -> Backend {
         let mut backend = self.backend.clone();
         backend.check = self.check.finish();
         backend.has_unknown_servers |= self.is_conditional;
         backend.frontends = frontends.iter().map(|frontend| frontend.backend.name.clone()).collect();
         let own = (self.keyword == "listen").then_some(self);
+        let sole = frontends.iter().filter(|frontend| frontend.used_backends.len() == 1);
+        backend.sole_frontends = sole.map(|frontend| frontend.backend.name.clone()).collect();
+        backend.ports =
+            frontends.iter().copied().chain(own).flat_map(|it| &it.binds).filter_map(|(_, port)| *port).collect();
         let of_clients = frontends.iter().copied().chain(own).filter_map(|section| section.client_timeout_ms);
         backend.idle_timeout_ms = self.tunnel_timeout_ms.or(of_clients.chain(self.server_timeout_ms).min());
         for server in &mut backend.servers {

@@ -20,6 +20,8 @@ pub struct FrontPage {
     pub coverage: String,
     /// Failover, switchover, data loss and downtime.
     pub tiles: Vec<SummaryTile>,
+    /// What a switchover rests on, each with its standing.
+    pub claims: Vec<(Cell, String)>,
     /// The most urgent first.
     pub actions: Vec<ActionItem>,
     /// What to say below the actions, or in their place.
@@ -109,6 +111,7 @@ impl FrontPage {
         for tile in &self.tiles {
             out.field(tile.title, [tile.value.clone(), Cell::new(format!(". {}", tile.detail))]);
         }
+        out.claims(&self.claims);
         for action in &self.actions {
             out.gap();
             out.field(action.label.text(), &action.problem);

@@ -13,6 +13,7 @@ pub(super) fn front_page(page: &FrontPage, chapters: &[&str]) -> String {
     let incidents =
         section("What happened", &page.incidents.iter().map(|it| incident(it, chapters)).collect::<String>());
     let (first, last) = if page.tiles.is_empty() { (incidents, String::new()) } else { (String::new(), incidents) };
+    let claim = |(word, statement): &(Cell, String)| element("p", "claim", &(badge(word) + &plain(statement)));
     let verdict = [
         text("p", "word", page.assessment.word()),
         text("p", "sentence", &page.verdict),
@@ -25,6 +26,7 @@ pub(super) fn front_page(page: &FrontPage, chapters: &[&str]) -> String {
         element("div", "tiles", &tiles),
         text("p", "small", &page.coverage),
         section("What to do", &(element("ol", "actions", &actions) + &text("p", "rest", &page.after_actions))),
+        section("What a switchover rests on", &page.claims.iter().map(claim).collect::<String>()),
         section("Topology", &element("div", "topology", &followers(&page.members, None))),
         last,
     ]

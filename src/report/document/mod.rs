@@ -149,6 +149,13 @@ impl<'a> Document<'a> {
         self.blocks.extend(rest);
     }
 
+    /// Replaces the verdict and its text.
+    pub(crate) fn replace_verdict(&mut self, word: Cell, text: &str) {
+        self.blocks.retain(|block| !matches!(block, Block::Line(line) if line.role == Role::Verdict));
+        self.verdict(word, text);
+        self.blocks.rotate_right(1);
+    }
+
     /// Replaces the verdict by a weaker one, and keeps its text as what the rest of the input shows.
     pub fn qualify(&mut self, word: Cell, reason: &str) {
         let verdict = self.blocks.iter_mut().find_map(|block| match block {
@@ -191,6 +198,18 @@ impl<'a> Document<'a> {
             self.heading(indent, title);
         }
         self.line(Role::Field, indent, self.title(if is_long { "" } else { title }), Some(indent + width), text);
+    }
+
+    /// Adds a list of claims, each behind the word for its standing.
+    pub(crate) fn claims(&mut self, rows: &[(Cell, String)]) {
+        let (indent, width) = self.titles;
+        if !rows.is_empty() {
+            self.gap();
+        }
+        for (word, text) in rows {
+            let padding = Cell::new(" ".repeat(width.saturating_sub(word.text().len())));
+            self.line(Role::Field, indent, [word.clone(), padding], Some(indent + width), text);
+        }
     }
 
     /// Adds texts behind one title.

@@ -128,7 +128,9 @@ impl Commands<'_> {
             _ => return None,
         };
         let sql = if self.deployment.has_sql { " --sql" } else { "" };
-        Some(format!("patrolint predict {} {}{}{sql}", action.verb.name(), candidate(named), self.live()))
+        let accepted: String =
+            self.deployment.accepted.iter().map(|code| format!(" --accept {}", quoted(code))).collect();
+        Some(format!("patrolint predict {} {}{}{sql}{accepted}", action.verb.name(), candidate(named), self.live()))
     }
 
     /// The command that waits for conditions, if there are any.

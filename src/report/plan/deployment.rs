@@ -40,6 +40,8 @@ pub(crate) struct Deployment {
     pub proxy_delay_seconds: Option<f64>,
     /// Options that the suggested commands of patrolint repeat, each with a blank before it.
     pub options: String,
+    /// The codes of the blockers that the user has accepted.
+    pub accepted: Vec<String>,
 }
 
 impl Deployment {
@@ -81,6 +83,7 @@ impl Deployment {
                 .collect(),
             proxy_delay_seconds: probes.proxy_delay_seconds(),
             options: String::new(),
+            accepted: Vec::new(),
         }
     }
 }

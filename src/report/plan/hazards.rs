@@ -26,14 +26,14 @@ const USUAL_ABSENCE_SECONDS: f64 = 300.0;
 /// Each finding with the number of steps after which it appears.
 pub fn of(
     plan: &Plan,
-    snapshot: &Snapshot,
+    now: &check::Report<'_>,
     registry: &Registry,
     given: Given,
     settings: &Settings,
 ) -> Vec<(usize, Finding)> {
     let judge = |snapshot: &Snapshot| check::judged(snapshot, registry, given, settings).findings;
     let counts = |finding: &Finding| Severity::Warning <= finding.severity && finding.caused_by.is_none();
-    let now = check::judged(snapshot, registry, given, settings);
+    let snapshot = now.snapshot;
     let mut known: Vec<String> = now.findings.iter().filter(|it| counts(it)).map(|it| it.code.clone()).collect();
     let mut hazards: Vec<(usize, Finding)> = Vec::new();
     let stops_postgres = plan.obstacle.is_some()

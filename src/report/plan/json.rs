@@ -65,6 +65,7 @@ pub(crate) fn write(
         "errors": report.hazards_after(0, &[Severity::Error]).collect::<Vec<_>>(),
         "warnings": report.hazards_after(0, &[Severity::Warning]).collect::<Vec<_>>(),
         "findings": report.findings().into_iter().map(|(blocks, it)| finding_json(it, blocks)).collect::<Value>(),
+        "claims": readiness.claims.json(),
         "checks": readiness.json(),
         "access": report.commands(deployment).access(&plan.steps),
         "before": texts(&plan.before),

@@ -92,6 +92,14 @@ impl Report {
         }
     }
 
+    /// The headline if a test of one of its claims has failed to give a result.
+    pub(crate) fn untested_headline(&self) -> String {
+        format!(
+            "A test gave no result, so it is not known whether you can safely {}.",
+            words::task(&self.plan.goal, &self.scope)
+        )
+    }
+
     /// The headline with the blocker and the remedy, where nothing else is printed.
     fn summary(&self) -> String {
         let rest = self.objection().into_iter().flat_map(|it| it.details.into_iter().chain([it.remedy]));

@@ -32,12 +32,16 @@ type Field = (&'static str, String);
 pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness, detail: Detail) -> Document<'static> {
     let (assessment, mut out) = (report.assessment(), Document::default());
     out.titles = PLAN_TITLES;
+    let reach =
+        readiness.claims.reach().filter(|_| assessment.is_good()).map(|it| format!(" {it}")).unwrap_or_default();
     if detail == Detail::Brief {
-        out.verdict(assessment.cell(), &one_line(&report.summary()));
+        out.verdict(assessment.cell(), &one_line(&(report.summary() + &reach)));
         add_fields(readiness.rows(detail), &mut out);
         return out;
     }
-    out.verdict(assessment.cell(), &one_line(&report.headline()));
+    out.verdict(assessment.cell(), &one_line(&(report.headline() + &reach)));
+    let claims = readiness.claims.rows();
+    out.claims(&claims);
     let mut preface =
         [safer_option(report, deployment), notes(report), findings(report, deployment), readiness.rows(detail)]
             .concat();
@@ -51,13 +55,13 @@ pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness,
         out.gap();
         caveats::add_missing(&dependency.missing, &mut out);
     }
-    let is_short = preface.is_empty() && report.plan.steps.len() == 1;
+    let is_short = preface.is_empty() && claims.is_empty() && report.plan.steps.len() == 1;
     if !preface.is_empty() {
         out.gap();
         add_fields(preface, &mut out);
     }
     // Steps that rest on a guess must not be followed.
-    if !assessment.is_undetermined() || detail == Detail::Full {
+    if !assessment.is_undetermined() && readiness.claims.gaps().is_empty() || detail == Detail::Full {
         for index in 0..report.plan.steps.len() {
             if !is_short {
                 out.gap();

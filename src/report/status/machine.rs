@@ -64,6 +64,7 @@ pub fn json(status: &Status) -> Value {
         "findings": status.findings.iter().map(|it| finding_json(it, blocks(it))).collect::<Value>(),
         "incidents": voided::json(&status.incidents),
         "other_warnings": status.other_warnings,
+        "claims": status.readiness.claims.json(),
         "checks": status.readiness.json(),
         "coverage": coverage_json(&status.coverage),
     })

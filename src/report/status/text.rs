@@ -36,6 +36,11 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         }
         out.gap();
         add_predictions(status, &mut out);
+        let claims = status.readiness.claims.rows();
+        out.claims(&claims);
+        if !claims.is_empty() {
+            out.gap();
+        }
         if !status.incidents.is_empty() {
             out.gap();
         }
@@ -136,6 +141,8 @@ fn add_lookup(status: &Status, out: &mut Document<'_>) {
             let (text, commands) = lookup(&dependency.missing);
             (sentence(&text), commands)
         }
+        // The gap names the option that settles it.
+        _ if !status.readiness.claims.gaps().is_empty() => return,
         _ if status.has_unread_evidence() => (words::READ_YOURSELF.to_owned(), Vec::new()),
         _ => (words::COLLECT.to_owned(), vec![words::COLLECT_COMMAND.to_owned()]),
     };

@@ -69,6 +69,7 @@ impl<'a> Summary<'a> {
             reason,
             coverage: coverage::layers(self.coverage),
             tiles: self.tiles(),
+            claims: self.status.map(|status| status.readiness.claims.rows()).unwrap_or_default(),
             actions,
             after_actions,
             members: self.status.map(topology::member_cards).unwrap_or_default(),

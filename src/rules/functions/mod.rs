@@ -140,6 +140,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("refused_by_resource", security::hba::refused_by_resource),
     ("refused_by_stored_list", security::hba::refused_by_stored_list),
     ("refused_by_the_validator", schema::values::refused_by_the_validator),
+    ("refused_clients", clients::sessions::refused),
     ("refused_failsafe_senders", security::allowlist::refused_failsafe_senders),
     ("refused_fields", operators::refused_fields),
     ("refused_lines", security::hba::refused_lines),

@@ -1,14 +1,19 @@
 """The cluster is healthy after the switchover, but the clients do not reach the new leader."""
+import json
+import os
 import re
+import socket
 
-from hazard import Planted, hazards_of
+from hazard import Planted, expect, guarantees_of, hazards_of
 from lab import owner
-from servers import SECRET, end
+from servers import SECRET, binary, end
 from stage import WRITE, holds_for
 
 hazard = hazards_of('clients')
+guarantee = guarantees_of('clients')
 HAPROXY = """global
     maxconn 100
+    stats socket {socket} level admin
 
 defaults
     mode tcp
@@ -17,6 +22,11 @@ defaults
     timeout client 30m
     timeout server 30m
     timeout check 5s
+
+listen statistics
+    bind {address}:{statistics}
+    mode http
+    stats uri /
 
 listen primary
     bind {address}:{port}
@@ -57,7 +67,14 @@ class Proxy:
 class HAProxy(Proxy):
     def __init__(self, stage, **mistakes):
         super().__init__(stage, 'haproxy.cfg')
+        self.socket, self.statistics = stage.shared / f'haproxy-{self.port}.sock', stage.servers.free_port()
         self.configure(**mistakes)
+
+    def set_candidate(self, state):
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.connect(str(self.socket))
+            connection.sendall(f'set server primary/{self.stage.replica.name} state {state}\n'.encode())
+            connection.recv(100)
 
     def configure(self, candidate='{0}:5432 check port 8008', **mistakes):
         primary, replica = self.stage.primary, self.stage.replica
@@ -65,7 +82,7 @@ class HAProxy(Proxy):
         if candidate:
             servers.append(f'    server {replica.name} {candidate.format(replica.address)}')
         values = {'endpoint': '/primary', 'expect': 'status 200', 'timing': 'inter 500ms fall 2',
-                  'on_down': 'on-marked-down shutdown-sessions', **mistakes}
+                  'on_down': 'on-marked-down shutdown-sessions', 'socket': self.socket, 'statistics': self.statistics, **mistakes}
         self.run(HAPROXY.format(address=self.address, port=self.port, servers='\n'.join(servers), **values), 'haproxy', '-db', '-f')
 
 
@@ -171,3 +188,49 @@ def dsn_takes_any_member(stage):
 def dsn_on_replica(stage):
     """The clients connect to a replica that is not the candidate."""
     return connecting_to(stage, stage.members[2])
+
+
+@hazard('PTL794', by_hand='state ready')
+def haproxy_candidate_in_maint(stage):
+    """Somebody disabled the candidate through HAProxy's socket."""
+    proxy = HAProxy(stage)
+    proxy.set_candidate('maint')
+    return cut_off(stage, lambda: proxy.dsn, 'closed the connection', lambda: proxy.set_candidate('ready'), lambda: [proxy.file])
+
+
+@guarantee()
+def options_of_a_site(stage):
+    """The first run prints the site's file. With it, one command shows every claim, and reads HAProxy's statistics page."""
+    stage.boot()
+    proxy, file = HAProxy(stage), stage.primary.make(stage.shared / 'patrolint') / 'site.yml'
+
+    def plan():
+        variables = {'XDG_CONFIG_HOME': str(stage.shared)}
+        return stage.online('plan', 'switchover', '--strict', '--json', trust=None, variables=variables)
+    first = plan()
+    expect(first.code == 3 and str(file) in first.stderr, f'the first run: {first.text}')
+    printed = re.search(r'clusters:\n( .*\n)+', first.stderr)[0]
+    file.write_text(f'{printed}    client_dsn: {proxy.dsn} password={SECRET}\n    proxies: [{proxy.file}]\n')
+    full = plan()
+    standings = {claim['standing'] for claim in full.json['claims']}
+    expect(full.code == 0 and standings <= {'shown', 'not_applicable'}, f'the full check: {json.dumps(full.json)}')
+    proxy.set_candidate('drain')
+    proxy.socket.unlink()
+    expect('PTL794' in plan().stdout, 'the statistics page was not read')
+
+
+@guarantee()
+def passwords_of_clients(stage):
+    """No untrusted server behind the proxy gets the clients' password. A script lacks it, and then changes nothing."""
+    stage.boot()
+    proxy = HAProxy(stage)
+    way = 'plan', 'switchover', '--online', proxy.file, '--client-dsn', f'{proxy.dsn} password={SECRET}'
+    untrusted = stage.online(*way, '--no-sql', '--json', trust=None)
+    expect(untrusted.code == 3 and f'--sql-trust {stage.replica.address}' in untrusted.stdout, untrusted.text)
+    script = stage.online(*way, '--format', 'sh').stdout
+    variables = {'PLAN_PATIENCE': '3', 'PLAN_HOOK': 'true', 'PATH': f'{os.path.dirname(binary())}:{stage.environment}/bin:/usr/bin:/bin'}
+    stopped = stage.run_on(stage.primary, 'sh', '-c', script, 'plan', '--execute', variables=variables)
+    expect('STOPPED at step 1' in stopped.stderr and stage.primary.leads(), stopped.text)
+    variables.update(PGPASSWORD=SECRET, PLAN_PATIENCE='30')
+    done = stage.run_on(stage.primary, 'sh', '-c', script, 'plan', '--execute', variables=variables)
+    expect('Done.' in done.stdout and stage.replica.leads() and not stage.write_error(proxy.dsn), done.text)

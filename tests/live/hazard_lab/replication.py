@@ -2,7 +2,7 @@
 import re
 import signal
 
-from hazard import OLD, Planted, hazards_of
+from hazard import OLD, Planted, expect, hazards_of
 from servers import SECRET, end
 from stage import WRITE, Stage, holds_for
 
@@ -142,6 +142,27 @@ def stuck_wal_receiver(stage):
     receiver.send_signal(signal.SIGSTOP)
     stage.execute(member, *[WRITE, 'SELECT pg_switch_wal()'] * 3)
     stage.wait_for_replay()
+
+    def stop():
+        end(receiver)
+        stage.wait(lambda: not member.sql(is_there))
+    return Planted(hangs_in_shutdown(member), stop, then=stop)
+
+
+@hazard('PTL659', maintenance='restart', prepare=lambda stage: stage.start_with(wal_level='logical'))
+def stuck_subscriber(stage):
+    """A logical consumer is only a few bytes behind, but confirms nothing."""
+    member = stage.primary
+    stage.set({'ignore_slots': [{'type': 'logical'}]})
+    stage.loop(2)
+    receiver = stage.client_of('pg_recvlogical', '-h', member.address, '-d', 'postgres', '--slot', f'cdc{stage.rounds}', '--create-slot',
+                               '--start', '--no-loop', '-s', '1', '-F', '1', '-f', '-')
+    is_there = "SELECT 1 FROM pg_stat_replication WHERE application_name = 'pg_recvlogical' AND state = 'streaming'"
+    stage.wait(lambda: member.sql(is_there))
+    stage.execute(member, WRITE)
+    expect(stage.plan(maintenance='restart').code == 0, 'a subscriber that advances blocks the restart')
+    receiver.send_signal(signal.SIGSTOP)
+    stage.execute(member, WRITE)
 
     def stop():
         end(receiver)

@@ -34,7 +34,7 @@ def candidate_waits_for_absent_standby(stage):
     return Planted(commit_hangs, lambda: stage.alter_system(stage.replica, 'synchronous_standby_names', None))
 
 
-@hazard('PTL649', prepare=Stage.start_with_own_hba, by_hand=r'copy line \d+ of')
+@hazard('PTL792', prepare=Stage.start_with_own_hba, by_hand=r'copy line \d+ of')
 def candidate_refuses_clients(stage):
     """Only the leader's pg_hba.conf admits the application."""
     user = f'shop{stage.rounds}'
@@ -48,6 +48,8 @@ def candidate_refuses_clients(stage):
     for member in stage.members:
         stage.edit_hba(member, lambda text: text.replace('host all all all', 'host all postgres,rewinder all'))
     admit(stage.primary)
+    stage.client_of('psql', '-X', f'host={stage.primary.address} user={user} dbname=postgres application_name=shop', '-c', r'\! sleep 600')
+    stage.wait(lambda: stage.primary.sql(f"SELECT 1 FROM pg_stat_activity WHERE usename = '{user}'"))
     return Planted(lambda: stage.replica.leads() and 'no pg_hba.conf entry' in error(), lambda: admit(stage.replica), lambda: not error())
 
 

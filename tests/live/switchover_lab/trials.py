@@ -68,7 +68,9 @@ class Trials:
             capture = stage.shared / f"capture-{number}.tar.zst"
             captured = options.keep and stage.online("capture", "--sql", "-o", capture, *way)
             harm = observer.switch_over(site, stage.primary, stage.replica, options.patience)
-            blockers = sorted({line.split()[0] for line in plan.json["errors"]}) if plan.code in VERDICTS else plan.stderr.split()
+            blockers = plan.stderr.split()
+            if plan.code in VERDICTS:
+                blockers = sorted({finding["code"] for finding in plan.json["findings"] if finding["is_blocker"]})
             result = Result(number, change, VERDICTS.get(plan.code, "ERROR"), blockers, before, harm)
             if options.keep and result.is_miss():
                 self.keep(result, plan, capture, captured)

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::evidence::tools::{POOLER_PORT, is_loopback, is_name, is_other_host, is_same_host};
 use crate::model::version::PatroniVersion;
+use crate::parse::haproxy::statistics::ServerState;
 use crate::parse::haproxy::{Backend, BodyTest, CheckKind, HealthCheck, Server};
 use crate::parse::python;
 use crate::rules::facts::Subject;
@@ -116,7 +117,9 @@ impl<'a> Related<'a> {
         if !routes.iter().any(is_evidence) {
             return None;
         }
-        let names = [&backend.name].into_iter().chain(&backend.frontends);
+        // Clients know only the frontend, so one that is named for writes decides.
+        let for_writes = backend.sole_frontends.iter().filter(|name| Purpose::of_name(name) == Purpose::Writes);
+        let names = for_writes.chain([&backend.name]).chain(&backend.frontends);
         let purpose = names.map(|name| Purpose::of_name(name)).find(|purpose| *purpose != Purpose::Unknown);
         Some(Self {
             backend,
@@ -133,6 +136,7 @@ impl<'a> Related<'a> {
 
     fn facts(&self, subject: &Subject<'_>, file: &str, members: &[MemberAddress], is_presumed: bool) -> Value {
         let backend = self.backend;
+        let states = running_states(subject, file, &backend.name);
         let file = backend.file.as_deref().unwrap_or(file);
         let mut facts = json!(backend);
         facts["file"] = file.into();
@@ -140,7 +144,7 @@ impl<'a> Related<'a> {
         facts["passes"] = json!(self.passes);
         facts["is_for_writes"] = (self.is_for_writes() || is_presumed).into();
         facts["is_named_for_writes"] = (self.purpose == Purpose::Writes).into();
-        facts["routes"] = self.routes.iter().map(|route| route.facts(self, subject)).collect();
+        facts["routes"] = self.routes.iter().map(|route| route.facts(self, subject, &states)).collect();
         let is_routed = |server: &&Server| self.routes.iter().any(|route| std::ptr::eq(route.server, *server));
         let others: Vec<&Server> = backend.servers.iter().filter(|server| !is_routed(server)).collect();
         let absent = members.iter().filter(|member| {
@@ -226,7 +230,7 @@ impl<'a> Route<'a> {
         self.member.is_candidate && limits.is_some_and(|(own, of_leader)| own < of_leader / 2)
     }
 
-    fn facts(&self, backend: &Related<'_>, subject: &Subject<'_>) -> Value {
+    fn facts(&self, backend: &Related<'_>, subject: &Subject<'_>, states: &[Vec<ServerState>]) -> Value {
         let (server, member, check) = (self.server, self.member, &self.server.check);
         let is_in_use = !server.is_disabled && !server.is_drained && !backend.backend.is_disabled;
         let is_http = backend.backend.check.kind == CheckKind::Http && check.is_enabled;
@@ -250,12 +254,42 @@ impl<'a> Route<'a> {
             ("asked", json!(asked.map(|asked| &asked.name))),
             ("asks_another", json!(asked.is_some_and(|asked| asked.name != member.name))),
             ("misses_api", json!(is_http && self.misses_the_api())),
+            ("running_fault", json!(states.iter().find_map(|running| running_fault(server, running)))),
             ("has_wrong_tls", json!(has_wrong_tls)),
             ("cannot_talk", json!(is_in_use && cannot_talk)),
         ] {
             facts[name] = value;
         }
         facts
+    }
+}
+
+/// The servers of a backend in each running HAProxy of this file.
+fn running_states(subject: &Subject<'_>, file: &str, backend: &str) -> Vec<Vec<ServerState>> {
+    let all = subject.scene.cluster.iter().flat_map(|cluster| cluster.probes.tools_of("haproxy_state"));
+    let own = all
+        .filter(|facts| facts["file"] == file)
+        .filter_map(|facts| Vec::<ServerState>::deserialize(&facts["servers"]).ok());
+    own.map(|servers| servers.into_iter().filter(|server| server.backend == backend).collect()).collect()
+}
+
+/// Why the running HAProxy would send no clients to this server even if it were the leader.
+fn running_fault(server: &Server, running: &[ServerState]) -> Option<&'static str> {
+    let Some(state) = running.iter().find(|state| state.name == server.name) else { return Some("absent") };
+    let has_moved = state.port.zip(server.port).is_some_and(|(now, own)| now != own)
+        || state.host.as_ref().zip(server.host.as_ref()).is_some_and(|(now, own)| is_other_host(now, own));
+    // A healthy replica fails the check with a status or a body.
+    let is_unanswered = state
+        .check
+        .as_deref()
+        .is_some_and(|it| matches!(it, "L4CON" | "L4TOUT" | "L6RSP" | "L6TOUT" | "L7TOUT" | "SOCKERR"));
+    match state.status.as_str() {
+        "MAINT" => Some("maint"),
+        "DRAIN" => Some("drain"),
+        _ if state.weight == Some(0) => Some("weight"),
+        _ if has_moved => Some("moved"),
+        "DOWN" if is_unanswered => Some("unanswered"),
+        _ => None,
     }
 }
 
@@ -294,6 +328,7 @@ fn passes(check: &HealthCheck, release: PatroniVersion) -> Option<Passes> {
         Some(_) if method != "GET" => Some(Passes::Nobody),
         Some(BodyTest::Common) => Some(by_status),
         Some(BodyTest::Other) => None,
+        Some(BodyTest::Compact) => Some(Passes::Nobody),
         Some(role) if (role == BodyTest::Primary) != reports_primary => Some(Passes::Nobody),
         Some(_) if matches!(by_status, Passes::Everybody | Passes::Leader | Passes::Primary) => Some(Passes::Primary),
         Some(_) => Some(Passes::Nobody),

@@ -5,6 +5,7 @@
 pub(super) mod haproxy;
 pub(super) mod pgbouncer;
 mod rest_endpoint;
+pub(super) mod sessions;
 pub(super) mod vip_manager;
 
 use minijinja::Value;

@@ -1,0 +1,38 @@
+//! The claims of a plan that moves the leader.
+
+use std::collections::BTreeSet;
+
+use crate::analysis::Analysis;
+use crate::assessment::claims::Claims;
+use crate::decision::api::{Kind, Request};
+use crate::decision::plan::Plan;
+use crate::decision::plan::action::Verb;
+use crate::decision::plan::condition::Aspect;
+use crate::decision::plan::goal::Goal;
+use crate::decision::prediction::{Question, Verdict, Via};
+use crate::report::check;
+use crate::report::plan;
+
+impl Analysis {
+    /// `None` if the plan has no switchover, and none was asked for.
+    pub(super) fn claims(&self, report: &plan::Report, findings: &check::Report<'_>) -> Option<Claims> {
+        let (candidates, request) = match &report.plan {
+            Plan { goal, .. } if goal.is_rescue() => return None,
+            Plan { obstacle: None, steps, .. } => {
+                let states =
+                    steps.iter().filter(|step| step.action.verb == Verb::Switchover).flat_map(|step| &step.after);
+                let leaders = states.filter(|it| it.aspect == Aspect::Leader).flat_map(|it| it.values.split(','));
+                (Vec::from_iter(BTreeSet::from_iter(leaders.map(str::to_owned))), report.verdict())
+            }
+            Plan { goal: Goal::SwitchSite(site), .. } if site.members.len() <= 1 => {
+                let request = Request { candidate: site.members.first().cloned(), ..Request::default() };
+                let prediction =
+                    self.predict(&Question::Change { kind: Kind::Switchover, request, via: Via::Ctl }).ok()?;
+                let is_open = site.members.is_empty() && prediction.verdict == Verdict::Accepted;
+                (if is_open { prediction.evaluation.winners } else { site.members.clone() }, prediction.verdict)
+            }
+            _ => return None,
+        };
+        Some(Claims::of(self.cluster().ok()?, &Vec::from_iter(findings.problems()), &candidates, request))
+    }
+}

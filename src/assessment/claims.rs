@@ -1,0 +1,234 @@
+//! Whether each claim of a switchover is shown, refuted or not shown. A finding speaks against a claim, but only a test that passed shows one.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::decision::prediction::Verdict;
+use crate::evidence::{ClusterSnapshot, RestAnswer};
+use crate::model::claim::Claim;
+use crate::model::guarantee::Guarantee;
+use crate::parse::probe::Probe;
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::problem::Problem;
+
+/// From the best to the worst.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Standing {
+    NotApplicable,
+    Shown,
+    /// A test was not tried, which limits a GO.
+    NotTried(MissingTest),
+    /// These rules warn, but do not block.
+    Doubted(Vec<String>),
+    /// A test was tried and gave no result, which prevents a GO.
+    Failed(FailedTest),
+    /// These rules block. There is none if Patroni itself refuses.
+    Refuted(Vec<String>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum MissingTest {
+    /// A fact that Patroni's decision depends on.
+    Fact,
+    /// A login at the clients' address for the candidate.
+    ClientLogin,
+    /// The state of a running HAProxy.
+    ProxyState,
+    /// A replication login at the candidate from another host.
+    ReplicationLogin,
+    /// Watching whether the WAL consumers advance.
+    Progress,
+    Host(String),
+    /// Some of the queries on this member.
+    Queries(String),
+    Postgresql(String),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum FailedTest {
+    ClientLogin { address: String, reason: String },
+    ReplicationLogin { member: String },
+    RestApi { member: String },
+    Postgresql { member: String, reason: String },
+}
+
+/// The claims of one switchover. With several possible candidates, each claim has the worst standing.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Claims {
+    pub leader: String,
+    pub candidates: Vec<String>,
+    pub standings: Vec<(Claim, Standing)>,
+}
+
+type Problems<'a> = [(&'a Problem, &'a Finding)];
+
+impl Claims {
+    /// `request` is what Patroni would do. Without a leader or a candidate there are no claims.
+    pub(crate) fn of(
+        cluster: &ClusterSnapshot,
+        problems: &Problems<'_>,
+        candidates: &[String],
+        request: Verdict,
+    ) -> Self {
+        let Some(leader) = cluster.leader() else { return Self::default() };
+        let candidates = Vec::from_iter(candidates.iter().filter(|name| *name != leader).cloned());
+        let worst = |claim| {
+            let each = candidates.iter().map(|candidate| Switchover { cluster, problems, leader, candidate, request });
+            Some((claim, each.map(|switchover| switchover.standing(claim)).max()?))
+        };
+        Self { leader: leader.to_owned(), standings: Claim::ALL.into_iter().filter_map(worst).collect(), candidates }
+    }
+}
+
+/// For each member, how many problems and how many notes speak against it as the next leader.
+pub(crate) fn flaws(cluster: &ClusterSnapshot, problems: &Problems<'_>) -> BTreeMap<String, (usize, usize)> {
+    let is_unread = |name: &&str| cluster.probes.unreached.contains_key(*name) || is_silent(cluster, name);
+    let unread = cluster.member_names().into_iter().filter(is_unread);
+    let mut flaws = BTreeMap::from_iter(unread.map(|name| (name.to_owned(), (usize::MAX, 0))));
+    for (problem, finding) in problems.iter().filter(|(problem, _)| !problem.against.is_empty()) {
+        let Some(member) = &problem.member else { continue };
+        let (serious, notes) = flaws.entry(member.clone()).or_default();
+        let count = if finding.severity == Severity::Note { notes } else { serious };
+        *count = count.saturating_add(1);
+    }
+    flaws
+}
+
+/// Whether a member's REST API was asked in vain, and the user has stated nothing about that member instead.
+fn is_silent(cluster: &ClusterSnapshot, member: &str) -> bool {
+    matches!(cluster.rest.get(member), Some(RestAnswer::Unreachable { .. }))
+        && !cluster.assumed.iter().any(|fact| fact.members().iter().any(|name| *name == member))
+}
+
+struct Switchover<'a> {
+    cluster: &'a ClusterSnapshot,
+    problems: &'a Problems<'a>,
+    leader: &'a str,
+    candidate: &'a str,
+    request: Verdict,
+}
+
+/// A test has passed, or this is the standing of its claim instead.
+type Tested<T = ()> = Result<T, Standing>;
+
+impl Switchover<'_> {
+    fn standing(&self, claim: Claim) -> Standing {
+        let (mut blocking, mut doubting) = (Vec::new(), Vec::new());
+        for (problem, finding) in self.problems.iter().filter(|(_, finding)| Severity::Warning <= finding.severity) {
+            let mut voided = problem.voided(finding).filter(|it| match it.guarantee {
+                Guarantee::Candidate | Guarantee::Writes => {
+                    it.denies(it.guarantee, self.candidate)
+                        && claim == problem.against.first().copied().unwrap_or(Claim::Writes)
+                }
+                Guarantee::Shutdown => claim == Claim::Shutdown && it.denies(it.guarantee, self.leader),
+                Guarantee::Restart => claim == Claim::Restart && it.denies(it.guarantee, self.leader),
+                _ => false,
+            });
+            let is_near = problem.member.as_deref().is_none_or(|name| name == self.leader || name == self.candidate);
+            // The user can have accepted a blocker, and a warning on a restart is none.
+            let is_in_force =
+                self.cluster.voided.iter().any(|it| it.code == finding.code && it.guarantee != Guarantee::NoDataLoss);
+            let codes = match voided.next() {
+                Some(it) if is_in_force && (it.is_error || it.guarantee != Guarantee::Restart) => &mut blocking,
+                Some(_) => &mut doubting,
+                None if is_near && problem.voids.is_empty() && problem.against.contains(&claim) => &mut doubting,
+                None => continue,
+            };
+            codes.extend((!codes.contains(&finding.code)).then(|| finding.code.clone()));
+        }
+        let tested = self.test(claim).err().unwrap_or(Standing::Shown);
+        match (blocking.is_empty(), doubting.is_empty()) {
+            (false, _) => Standing::Refuted(blocking),
+            (true, false) => tested.max(Standing::Doubted(doubting)),
+            (true, true) => tested,
+        }
+    }
+
+    fn test(&self, claim: Claim) -> Tested {
+        match claim {
+            Claim::Request => match self.request {
+                Verdict::Accepted if is_silent(self.cluster, self.candidate) => {
+                    Err(Standing::Failed(FailedTest::RestApi { member: self.candidate.to_owned() }))
+                }
+                Verdict::Accepted => Ok(()),
+                Verdict::Refused => Err(Standing::Refuted(Vec::new())),
+                Verdict::Depends => Err(Standing::NotTried(MissingTest::Fact)),
+            },
+            Claim::Shutdown => {
+                let leader = self.sql(self.leader, &["senders", "archive_backlog"])?;
+                let is_behind = |sender: &Value| sender["is_logical"] == true && sender["lag_bytes"] != 0;
+                let mut senders = leader.sections["senders"].as_array().into_iter().flatten();
+                need(leader.sections.contains_key("progress") || !senders.any(is_behind), MissingTest::Progress)
+            }
+            Claim::Writes => {
+                // Only a probe that has `clients` is new enough for a comparison of all settings.
+                self.sql(self.candidate, &["settings", "file_settings", "recovery", "clients"])?;
+                self.sql(self.leader, &["settings", "file_settings", "extensions"]).map(drop)
+            }
+            Claim::Clients => {
+                let by_hba = self.sql(self.candidate, &["access"]).and(self.sql(self.leader, &["clients", "access"]));
+                by_hba.err().max(self.client_login().err()).map_or(Ok(()), Err)
+            }
+            Claim::Replicas => {
+                let candidate = self.sql(self.candidate, &[])?;
+                let result = &candidate.field("logins", "replication")["result"];
+                if result == "other" {
+                    return Err(Standing::Failed(FailedTest::ReplicationLogin { member: self.candidate.to_owned() }));
+                }
+                self.sql(self.candidate, &["slots", "hba"]).and(self.sql(self.leader, &["slots"]))?;
+                need(
+                    result == "ok" && candidate.field("logins", "from_member") != self.candidate,
+                    MissingTest::ReplicationLogin,
+                )
+            }
+            Claim::Archiving => {
+                if self.sql(self.leader, &["settings"])?.field("settings", "archive_mode")["setting"] == "off" {
+                    return Err(Standing::NotApplicable);
+                }
+                self.sql(self.candidate, &["settings"])?;
+                self.host(self.candidate)
+            }
+            Claim::Restart => {
+                self.sql(self.leader, &["file_errors", "hba"])?;
+                self.host(self.leader)
+            }
+        }
+    }
+
+    /// The probe of a member, if it has these sections whole.
+    fn sql(&self, member: &str, sections: &[&str]) -> Tested<&Probe> {
+        let (probes, name) = (&self.cluster.probes, || member.to_owned());
+        if let Some(reason) = probes.unreached.get(member) {
+            return Err(Standing::Failed(FailedTest::Postgresql { member: name(), reason: reason.clone() }));
+        }
+        let probe = probes.sql.get(member).ok_or_else(|| Standing::NotTried(MissingTest::Postgresql(name())))?;
+        let is_whole = |section: &&str| probe.sections.contains_key(*section) && !probe.errors.contains_key(*section);
+        need(sections.iter().all(is_whole), MissingTest::Queries(name())).map(|()| probe)
+    }
+
+    fn host(&self, member: &str) -> Tested {
+        let is_read = self.cluster.probes.hosts.get(member).is_some_and(|probe| probe.errors.is_empty());
+        need(is_read, MissingTest::Host(member.to_owned()))
+    }
+
+    /// Whether the clients' login has reached the candidate by one of their addresses.
+    fn client_login(&self) -> Tested {
+        let probes = &self.cluster.probes;
+        let attempts = || probes.tools_of("dsn").flat_map(|facts| facts["attempts"].as_array()).flatten();
+        if let Some(reached) = attempts().find(|attempt| attempt["reached"] == self.candidate) {
+            let has_state = probes.tools_of("haproxy_state").next().is_some();
+            return need(has_state || reached["backend"].is_null(), MissingTest::ProxyState);
+        }
+        let mut own = attempts().filter(|attempt| attempt["member"].as_str().is_none_or(|name| name == self.candidate));
+        let failure = own.find_map(|attempt| {
+            let (address, reason) = (attempt["address"].as_str()?.to_owned(), attempt["error"].as_str()?.to_owned());
+            Some(FailedTest::ClientLogin { address, reason })
+        });
+        Err(failure.map_or(Standing::NotTried(MissingTest::ClientLogin), Standing::Failed))
+    }
+}
+
+fn need(is_tested: bool, missing: MissingTest) -> Tested {
+    if is_tested { Ok(()) } else { Err(Standing::NotTried(missing)) }
+}

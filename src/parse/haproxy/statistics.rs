@@ -1,0 +1,66 @@
+//! The state of each server in the CSV of a running HAProxy.
+
+use serde::{Deserialize, Serialize};
+
+use crate::parse::haproxy::words::{harmless_name, host_and_port};
+
+/// Where a configuration offers its statistics.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StatisticsSource {
+    /// The path of a Unix socket.
+    Socket(String),
+    /// A page that needs no password.
+    Page {
+        /// Its TCP port.
+        port: u16,
+        /// Its path, with a query if it has one.
+        uri: String,
+    },
+}
+
+/// A server as the running HAProxy has it.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub struct ServerState {
+    /// The name of its backend.
+    pub backend: String,
+    /// Its own name.
+    pub name: String,
+    /// `UP`, `DOWN`, `MAINT`, `DRAIN` or the like.
+    pub status: String,
+    /// It gets no sessions with 0.
+    pub weight: Option<u32>,
+    /// The result of its last health check, such as `L7STS`.
+    pub check: Option<String>,
+    /// Where its sessions go. A page shows that only with `stats show-legends`.
+    pub host: Option<String>,
+    /// The same for the port.
+    pub port: Option<u16>,
+}
+
+/// The servers in the output of `show stat`. Of any other text there are none.
+pub fn servers(text: &str) -> Vec<ServerState> {
+    let mut lines = text.lines();
+    let header = Vec::from_iter(lines.next().unwrap_or_default().trim_start_matches("# ").split(','));
+    let server = |line: &str| {
+        let mut is_quoted = false;
+        let cells = Vec::from_iter(line.split(|letter| {
+            is_quoted ^= letter == '"';
+            letter == ',' && !is_quoted
+        }));
+        let cell = |name: &str| cells.get(header.iter().position(|column| *column == name)?).copied();
+        // A star marks a check that is running.
+        let word =
+            |name: &str| harmless_name(cell(name)?.trim_start_matches("* ").split(' ').next()?).map(str::to_owned);
+        let (host, port) = host_and_port(cell("addr").unwrap_or_default());
+        Some(ServerState {
+            backend: word("pxname")?,
+            name: word("svname").filter(|_| cell("type") == Some("2"))?,
+            status: word("status")?,
+            weight: cell("weight")?.parse().ok(),
+            check: word("check_status"),
+            host,
+            port,
+        })
+    };
+    lines.filter_map(server).collect()
+}

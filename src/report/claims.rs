@@ -1,0 +1,149 @@
+//! The claims of a switchover, for `status`, plans and the report.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use crate::assessment::claims::{Claims, FailedTest, MissingTest, Standing};
+use crate::evidence::coverage::{CoverageGap, GapKind};
+use crate::input::source_map::one_line;
+use crate::model::claim::Claim;
+use crate::report::document::Cell;
+use crate::report::palette::Tone;
+use crate::words::phrase::listed;
+
+impl Claims {
+    /// The standing of each claim, and its sentence. There are none if nothing but Patroni was read.
+    pub(crate) fn rows(&self) -> Vec<(Cell, String)> {
+        let row = |(claim, standing): &(Claim, Standing)| {
+            let word = match standing {
+                Standing::NotApplicable => return None,
+                Standing::Shown => Tone::Good.of("yes"),
+                Standing::Refuted(_) => Tone::Bad.of("NO"),
+                _ => Tone::Open.of("not shown"),
+            };
+            let evidence = evidence(*claim, standing).map(|text| format!(" ({text})")).unwrap_or_default();
+            Some((word, one_line(&format!("{}{evidence}", self.statement(*claim))).into_owned()))
+        };
+        if self.is_only_of_patroni() { Vec::new() } else { self.standings.iter().filter_map(row).collect() }
+    }
+
+    /// The field `claims` of a JSON report.
+    pub(crate) fn json(&self) -> Value {
+        let object = |(claim, standing): &(Claim, Standing)| {
+            let (name, codes) = match standing {
+                Standing::NotApplicable => ("not_applicable", &[][..]),
+                Standing::Shown => ("shown", &[][..]),
+                Standing::NotTried(_) | Standing::Failed(_) => ("not_shown", &[][..]),
+                Standing::Doubted(codes) => ("not_shown", &codes[..]),
+                Standing::Refuted(codes) => ("refuted", &codes[..]),
+            };
+            json!({"claim": claim.name(), "standing": name, "statement": self.statement(*claim), "evidence": evidence(*claim, standing), "codes": codes})
+        };
+        self.standings.iter().map(object).collect()
+    }
+
+    /// The sentence on how far a GO reaches, unless every claim is shown.
+    pub(crate) fn reach(&self) -> Option<String> {
+        let open = self.standings.iter().filter(|(_, standing)| Standing::Shown < *standing);
+        let topics = Vec::from_iter(open.map(|(claim, _)| topic(*claim).to_owned()));
+        match topics.as_slice() {
+            [] => None,
+            _ if self.is_only_of_patroni() => Some("PostgreSQL and its clients were not checked.".to_owned()),
+            topics => Some(format!("This does not cover {}.", listed(topics))),
+        }
+    }
+
+    /// The tests that were tried and gave no result. Each takes an all-clear away.
+    pub(crate) fn gaps(&self) -> Vec<CoverageGap> {
+        let failed =
+            self.standings.iter().filter_map(|(_, it)| if let Standing::Failed(test) = it { Some(test) } else { None });
+        let gap = |test: &FailedTest| {
+            let (input, reason) = match test {
+                FailedTest::Postgresql { member, reason } => {
+                    (format!("PostgreSQL on {member}"), format!("{reason}. To check only Patroni, use --no-sql"))
+                }
+                FailedTest::ReplicationLogin { member } => (
+                    format!("the replication login at {member}"),
+                    "it failed; check the TLS settings of that role".to_owned(),
+                ),
+                FailedTest::RestApi { member } => (
+                    format!("the REST API of {member}"),
+                    "it did not answer, and Patroni promotes only a member that does".to_owned(),
+                ),
+                FailedTest::ClientLogin { address, reason } => {
+                    (format!("the clients' login at {address}"), reason.clone())
+                }
+            };
+            CoverageGap::new(input, GapKind::NotChecked, reason)
+        };
+        BTreeSet::from_iter(failed).into_iter().map(gap).collect()
+    }
+
+    fn is_only_of_patroni(&self) -> bool {
+        let mut others = self.standings.iter().filter(|(claim, _)| *claim != Claim::Request);
+        others.all(|(_, standing)| matches!(standing, Standing::NotTried(MissingTest::Postgresql(_))))
+    }
+
+    fn statement(&self, claim: Claim) -> String {
+        match claim {
+            Claim::Request => "Patroni accepts the request".to_owned(),
+            Claim::Shutdown => format!("{} stops promptly", self.leader),
+            Claim::Writes => match self.candidates.as_slice() {
+                [candidate] => format!("{candidate} takes writes"),
+                _ => "Each candidate takes writes".to_owned(),
+            },
+            Claim::Clients => "Today's clients get in".to_owned(),
+            Claim::Replicas => "Replicas follow".to_owned(),
+            Claim::Archiving => "Archiving continues".to_owned(),
+            Claim::Restart => format!("{} comes back", self.leader),
+        }
+    }
+}
+
+fn topic(claim: Claim) -> &'static str {
+    match claim {
+        Claim::Request => "Patroni's decision",
+        Claim::Shutdown => "the leader's shutdown",
+        Claim::Writes => "the candidate's settings",
+        Claim::Clients => "the clients",
+        Claim::Replicas => "replication",
+        Claim::Archiving => "archiving",
+        Claim::Restart => "the leader's restart",
+    }
+}
+
+fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
+    Some(match standing {
+        Standing::NotApplicable => "the leader does not archive".to_owned(),
+        Standing::Shown => proof(claim)?.to_owned(),
+        Standing::Refuted(codes) if codes.is_empty() => return None,
+        Standing::Refuted(codes) | Standing::Doubted(codes) => format!("see {}", codes.join(", ")),
+        Standing::Failed(FailedTest::Postgresql { member, .. }) => format!("{member} could not be read"),
+        Standing::Failed(FailedTest::ReplicationLogin { .. }) => "the replication login failed".to_owned(),
+        Standing::Failed(FailedTest::ClientLogin { address, .. }) => format!("the login at {address} failed"),
+        Standing::Failed(FailedTest::RestApi { member }) => format!("the REST API of {member} did not answer"),
+        Standing::NotTried(missing) => match missing {
+            MissingTest::Fact => "a fact is missing".to_owned(),
+            MissingTest::ClientLogin => "needs --client-dsn, with haproxy.cfg or all hosts".to_owned(),
+            MissingTest::ProxyState => "HAProxy's running state was not read".to_owned(),
+            MissingTest::ReplicationLogin => "needs a run on the leader with --sql-trust".to_owned(),
+            MissingTest::Progress => "add --sql-sample 1 to watch its subscribers".to_owned(),
+            MissingTest::Host(member) => format!("add --ssh to read the host of {member}"),
+            MissingTest::Queries(member) => format!("not all queries ran on {member}"),
+            MissingTest::Postgresql(member) => format!("PostgreSQL on {member} was not read"),
+        },
+    })
+}
+
+fn proof(claim: Claim) -> Option<&'static str> {
+    Some(match claim {
+        Claim::Request => return None,
+        Claim::Shutdown => "no archiver or subscriber is stuck",
+        Claim::Writes => "no setting that matters differs",
+        Claim::Clients => "pg_hba admits them; a login works",
+        Claim::Replicas => "the replication login works",
+        Claim::Archiving => "its settings and files are in place",
+        Claim::Restart => "its files and libraries are in place",
+    })
+}

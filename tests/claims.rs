@@ -1,0 +1,116 @@
+//! A GO names the claims that it rests on, and no claim is shown without its test. `tests/live/switchover_lab` judges them live.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::cli::{Run, file, finish, folder, program};
+use crate::schema::assert_valid;
+
+const HEALTHY: &str = "fixtures/status/healthy";
+
+fn probe(member: &str, section: &str, field: &str, value: Value) -> Value {
+    json!({"patrolint_probe": 1, "layer": "sql", "member": member, "section": section, field: value})
+}
+
+/// The healthy recording, in which pg3 would take over, with more lines in the probes of its members.
+fn input(test: &str, lines: &[Value]) -> Vec<String> {
+    let root = folder(test);
+    let probes = ["pg1", "pg2", "pg3"].map(|member| {
+        let own = Vec::from_iter(lines.iter().filter(|line| line["member"] == member));
+        let recorded = fs::read_to_string(format!("{HEALTHY}/sql/{member}.jsonl")).expect("the recording");
+        let recorded = recorded.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
+        let kept = recorded
+            .filter(|old| own.iter().all(|new| new["section"] != old["section"] && new["section"] != "connection"));
+        let text: String = kept.chain(own.iter().copied().cloned()).map(|line| format!("{line}\n")).collect();
+        file(&root, &format!("{member}.jsonl"), text)
+    });
+    ["capture.json", "dcs", "rest"].map(|name| format!("{HEALTHY}/{name}")).into_iter().chain(probes).collect()
+}
+
+fn run(command: &str, input: &[String]) -> Run {
+    finish(program(&Vec::from_iter(command.split(' '))).args(input))
+}
+
+fn standing(command: &str, input: &[String], code: i32, claim: &str) -> Value {
+    let answer: Value =
+        serde_json::from_str(&run(&format!("{command} --json"), input).exits(code).stdout).expect("JSON");
+    assert_valid(&format!("{}.schema.json", command.split(' ').next().expect("a word")), &answer);
+    answer["claims"].as_array().expect("a list").iter().find(|it| it["claim"] == claim).expect("the claim")["standing"]
+        .clone()
+}
+
+#[test]
+fn a_go_says_how_far_it_reaches() {
+    let whole = input("claims-reach", &[]);
+    assert_eq!(standing("plan switchover", &whole, 0, "replicas"), "shown");
+    assert_eq!(standing("plan switchover", &whole[..3], 0, "replicas"), "not_shown");
+    assert!(run("plan switchover -q", &whole).stdout.contains("This does not cover"));
+}
+
+#[test]
+fn only_a_member_that_the_switchover_needs_has_to_be_read() {
+    for (member, code) in [("pg1", 3), ("pg2", 0), ("pg3", 3)] {
+        let input = input("claims-unread", &[probe(member, "connection", "error", json!("it refuses the password"))]);
+        for command in ["status", "report", "plan switchover", "plan switchover --format sh"] {
+            let output = run(command, &input).exits(code).stdout;
+            assert!(code == 0 || output.contains("--no-sql") && !output.contains("You can"), "{output}");
+        }
+    }
+}
+
+#[test]
+fn a_client_in_use_blocks_until_the_user_accepts_that() {
+    let access = |user| {
+        let line = json!({"file": "pg_hba.conf", "line": 1, "type": "host", "databases": ["all"], "users": [user], "address": "all", "method": "md5", "needs_certificate": false});
+        json!({"lines": [line], "md5_roles": []})
+    };
+    for (is_idle_psql, code) in [(true, 0), (false, 1)] {
+        let client = json!({"user": "batch", "database": "shop", "address": "10.0.4.7", "tls": false, "groups": [], "is_idle_psql": is_idle_psql, "may_connect": true, "is_expired": false});
+        let lines = [
+            probe("pg1", "clients", "value", json!([client])),
+            probe("pg1", "access", "value", access("all")),
+            probe("pg3", "access", "value", access("web")),
+        ];
+        let input = input("claims-client", &lines);
+        for command in ["status", "plan switchover pg3"] {
+            assert_eq!(standing(command, &input, code, "clients") == "refuted", code == 1);
+        }
+        assert_eq!(standing("plan switchover pg3 --accept PTL792", &input, 0, "clients"), "not_shown");
+        assert!(run("plan switchover pg3 --accept PTL792 --format sh", &input).stdout.contains("--accept PTL792"));
+        run("predict switchover --accept PTL792", &input).exits(0);
+        run("plan switchover pg3 --accept PTL654", &input).exits(code);
+        run("plan switchover pg3 --accept nothing", &input).exits(2);
+    }
+}
+
+#[test]
+fn a_subscriber_that_does_not_advance_blocks_a_shutdown_but_no_failover() {
+    let recorded = fs::read_to_string(format!("{HEALTHY}/sql/pg1.jsonl")).expect("the recording");
+    let mut senders: Value =
+        serde_json::from_str(recorded.lines().find(|line| line.contains("\"senders\"")).expect("it has them"))
+            .expect("JSON");
+    let subscriber = json!({"pid": 7, "name": "cdc", "address": null, "state": "streaming", "sync_state": "async", "is_logical": true, "lag_bytes": 8, "silent_seconds": 1});
+    senders["value"].as_array_mut().expect("a list").push(subscriber);
+    assert_eq!(
+        standing("status", &input("claims-progress", std::slice::from_ref(&senders)), 0, "shutdown"),
+        "not_shown"
+    );
+    for (stalled, code, expected) in [(json!([]), 0, "shown"), (json!([7]), 1, "refuted")] {
+        let progress = probe("pg1", "progress", "value", json!({"seconds": 21, "stalled": stalled}));
+        let input = input("claims-progress", &[senders.clone(), progress]);
+        assert_eq!(standing("plan switchover", &input, code, "shutdown"), expected);
+        run("predict crash", &input).exits(0);
+    }
+}
+
+#[cfg(feature = "online")]
+#[test]
+fn a_mistake_in_the_options_of_a_site_is_named_without_their_values() {
+    let home = folder("claims-site");
+    fs::create_dir_all(home.join("patrolint")).expect("writable");
+    file(&home, "patrolint/site.yml", "clusters:\n  demo: host=db password=sesame\n");
+    let mut command = program(&["status", "--dcs", "etcd3://127.0.0.1:1", "--scope", "demo"]);
+    let output = finish(command.env("XDG_CONFIG_HOME", &home)).exits(2).output();
+    assert!(output.contains("site.yml") && !output.contains("sesame"), "{output}");
+}
