@@ -17,6 +17,8 @@ pub struct Catalog {
     pub name: Option<String>,
     /// What is wrong with its repositories, in words.
     pub faults: Vec<String>,
+    /// The numbers of the repositories that have no backup.
+    pub empty_repositories: Vec<u64>,
     /// Whether a backup is being taken.
     pub is_running: bool,
     /// The system identifier that each repository expects.

@@ -446,6 +446,9 @@ fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Res
     } else if let Some(content) = read.read_as(Shape::Text) {
         return content;
     }
+    if pgbackrest::is_plain_info(plain) {
+        return Err(Problem::Unknown("the output of pgbackrest info without --output=json"));
+    }
     let look = other_tools::of_text(file, plain);
     if MAX_CONFIGURATION_BYTES < text.len() && (file.is_yaml() || access::is_ident(file, text).is_some()) {
         return Err(Problem::Exceeds(format!("it is larger than {} MiB", MAX_CONFIGURATION_BYTES >> 20)));

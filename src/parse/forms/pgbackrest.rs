@@ -28,6 +28,12 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     Some(Ok(Content::Probes(vec![Probe::of_tool("pgbackrest", facts(&catalogs))])))
 }
 
+/// Whether a text is what `pgbackrest info` prints for people. That lacks the system identifier.
+pub(super) fn is_plain_info(text: &str) -> bool {
+    let second_line = text.trim_start().strip_prefix("stanza: ").and_then(|rest| rest.lines().nth(1));
+    second_line.is_some_and(|line| line.starts_with("    status: "))
+}
+
 fn catalog(stanza: &Node) -> Option<Catalog> {
     let name = stanza.get("name")?.as_str()?;
     let code = integer(stanza.at(&["status", "code"])?)?;
@@ -54,9 +60,11 @@ fn catalog(stanza: &Node) -> Option<Catalog> {
     if faults.is_empty() {
         faults.extend(fault(code).map(str::to_owned));
     }
+    let empty = list("repo").iter().filter(|it| it.at(&["status", "code"]).and_then(integer) == Some(2));
     Some(Catalog {
         name: Some(name.to_owned()),
         faults,
+        empty_repositories: empty.filter_map(|it| integer(it.get("key")?)).collect(),
         is_running: is_true(stanza.at(&["status", "lock", "backup", "held"])),
         system_ids: current.values().map(|(_, identifier)| identifier.to_string()).collect::<BTreeSet<_>>(),
         archive_timeline: archived.max(),

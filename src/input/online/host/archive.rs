@@ -1,6 +1,6 @@
 //! What the program of `archive_command` needs on this machine. A replica does not run it, so a fault shows only after a promotion.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
@@ -34,7 +34,12 @@ fn needs(node: &Node, words: &[String]) -> Option<Vec<Value>> {
             variables(node, assignments).and_then(|variables| pgbackrest::needs(node, arguments, &variables))
         }
         "wal-g" => {
-            let path = node.data_dir.join(wal_g_configuration(arguments)?);
+            let path = match wal_g_configuration(arguments) {
+                Some(named) => node.data_dir.join(named),
+                // Every setting is also an option.
+                None if arguments.iter().any(|word| word.starts_with("--")) => return None,
+                None => wal_g_default(Path::new(node.account.home.as_ref()?)),
+            };
             variables(node, assignments).map(|variables| wal_g_needs(node, &path, &variables))
         }
         _ => return None,
@@ -57,9 +62,16 @@ fn wal_g_configuration(arguments: &[String]) -> Option<&str> {
     separate.or_else(|| arguments.iter().find_map(|word| word.strip_prefix("--config=")))
 }
 
+/// Source: WAL-G, `ReadConfigFromFile`, which takes `.walg` with any extension that Viper reads.
+fn wal_g_default(home: &Path) -> PathBuf {
+    let extensions = "json toml yaml yml properties props prop hcl tfvars dotenv env ini".split(' ');
+    let mut files = extensions.map(|extension| home.join(format!(".walg.{extension}")));
+    files.find(|path| path.exists()).unwrap_or_else(|| home.join(".walg.json"))
+}
+
 fn wal_g_needs(node: &Node, path: &Path, variables: &Variables) -> Vec<Value> {
-    // WAL-G can also take its storage from a variable such as WALG_S3_PREFIX.
-    if variables.keys().any(|name| name.starts_with("WAL") && name.ends_with("_PREFIX")) {
+    // WAL-G can also take its storage from a variable such as WALG_S3_PREFIX, or from a file that a variable names.
+    if variables.keys().any(|name| name.starts_with("WAL") && name.ends_with("_PREFIX") || name == "WALG_CONFIG_PATH") {
         return Vec::new();
     }
     vec![examine(&node.account, path, Need::Read).entry(&node.account, "configuration", path, Need::Read)]

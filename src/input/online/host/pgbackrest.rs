@@ -2,7 +2,7 @@
 //!
 //! Source: pgBackRest 2.45, observed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
@@ -26,6 +26,17 @@ const ALIASES: [(&str, &str); 8] = [
     ("repo-type", "repo1-type"),
 ];
 
+/// The options of `archive-push` that take `y` or `n`, without the number of a repository. It ignores those of other commands.
+const SWITCHES: &str = "archive-async archive-check archive-header-check archive-mode-check compress log-subprocess \
+    log-timestamp neutral-umask repo-storage-verify-tls sck-keep-alive";
+
+/// Its usual options that take one value.
+const SINGLE_VALUES: &str = "archive-push-queue-max archive-timeout buffer-size compress-level compress-level-network \
+    compress-type db-timeout io-timeout lock-path log-level-console log-level-file log-level-stderr log-path pg-path \
+    process-max protocol-timeout repo-azure-account repo-azure-container repo-azure-key repo-cipher-pass repo-cipher-type \
+    repo-gcs-bucket repo-gcs-key repo-host repo-host-port repo-host-type repo-host-user repo-path repo-s3-bucket \
+    repo-s3-endpoint repo-s3-key repo-s3-key-secret repo-s3-region repo-s3-uri-style repo-type spool-path";
+
 /// The options by name, each with the file that sets it. An option that is reset is empty. The values may be secrets.
 #[derive(Default)]
 struct Options(BTreeMap<String, (String, Option<PathBuf>)>);
@@ -39,7 +50,16 @@ pub fn needs(node: &Node, arguments: &[String], variables: &Variables) -> Option
         return Some(entries);
     }
     let texts: Option<Vec<_>> = files.iter().map(|file| Some((file.as_path(), read_text(file).ok()?))).collect();
-    options.add_files(&texts?, &stanza);
+    if let Err(refusal) = options.add_files(&texts?, &stanza) {
+        return Some(vec![refusal]);
+    }
+    let locks = Path::new(options.get("lock-path").unwrap_or("/tmp/pgbackrest"));
+    for name in [stanza.as_str(), "all"] {
+        let path = locks.join(format!("{name}.stop"));
+        entries.extend(
+            path.exists().then(|| json!({"what": "lock", "problem": "stopped", "path": path.to_string_lossy()})),
+        );
+    }
     // With an absolute path of the WAL file, pg1-path is optional.
     if arguments.iter().any(|word| word == "%p") {
         entries.push(data_path(node, &options, main.as_deref()));
@@ -142,6 +162,24 @@ fn spool(node: &Node, path: &Path, stanza: &str) -> Value {
     found.entry(&node.account, "spool", directory, Need::Create)
 }
 
+/// Why `archive-push` refuses this value of an option in a file.
+fn value_problem(name: &str, value: &str, is_repeated: bool) -> Option<&'static str> {
+    let (group, rest) = name.split_at(name.find('-').unwrap_or(0));
+    let name = [group.trim_end_matches(|it: char| it.is_ascii_digit()), rest].concat();
+    let is_among = |names: &str| names.split(' ').any(|known| known == name);
+    match value {
+        _ if !is_among(SWITCHES) && !is_among(SINGLE_VALUES) => None,
+        _ if is_repeated => Some("repeated"),
+        "" => Some("empty"),
+        "y" | "n" => None,
+        _ => is_among(SWITCHES).then_some("not_boolean"),
+    }
+}
+
+fn current_name(name: &str) -> &str {
+    ALIASES.iter().find(|(former, _)| *former == name).map_or(name, |(_, current)| current)
+}
+
 impl Options {
     /// The command line comes before the environment.
     fn of_command(arguments: &[String], variables: &Variables) -> Self {
@@ -165,29 +203,42 @@ impl Options {
         options
     }
 
-    /// Adds the sections that apply, the most specific one first.
-    fn add_files(&mut self, texts: &[(&Path, String)], stanza: &str) {
+    /// Adds the sections that apply, the most specific one first. The error is the entry of a line that pgBackRest refuses.
+    fn add_files(&mut self, texts: &[(&Path, String)], stanza: &str) -> Result<(), Value> {
+        let lines = texts
+            .iter()
+            .flat_map(|(file, text)| text.lines().zip(1_usize..).map(|(line, number)| (*file, number, line.trim())));
+        let lines = lines.filter(|(.., line)| !line.is_empty() && !line.starts_with('#'));
         for wanted in [&format!("{stanza}:archive-push"), stanza, "global:archive-push", "global"] {
             // The files are read as one text, so a section goes on in the next file.
-            let mut section = "";
-            for (file, line) in texts.iter().flat_map(|(file, text)| text.lines().map(|line| (*file, line.trim()))) {
+            let (mut section, mut added) = ("", BTreeSet::new());
+            for (file, number, line) in lines.clone() {
                 if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
                     section = name;
-                } else if let Some((name, value)) = line.split_once('=').filter(|_| section == wanted) {
-                    let is_ignored = wanted.split(':').next() == Some("global")
-                        && (name.starts_with("pg") || name.starts_with("db"));
-                    if !is_ignored && !name.starts_with('#') {
-                        self.add(name.trim(), value.trim(), Some(file));
+                    continue;
+                }
+                let refusal = |problem: &str, option: Option<&str>| {
+                    let path = file.to_string_lossy();
+                    json!({"what": "line", "problem": problem, "path": path, "line": number, "option": option})
+                };
+                let (name, value) = line.split_once('=').ok_or_else(|| refusal("syntax", None))?;
+                let (name, value) = (current_name(name.trim()), value.trim());
+                let is_ignored = wanted.split(':').next() == Some("global") && name.starts_with("pg");
+                let is_overridden = self.0.contains_key(name) && !added.contains(name);
+                if section == wanted && !is_ignored && !is_overridden {
+                    if let Some(problem) = value_problem(name, value, !added.insert(name)) {
+                        return Err(refusal(problem, Some(name)));
                     }
+                    self.add(name, value, Some(file));
                 }
             }
         }
+        Ok(())
     }
 
     /// The first value of an option counts.
     fn add(&mut self, name: &str, value: &str, file: Option<&Path>) {
-        let name = ALIASES.iter().find(|(former, _)| *former == name).map_or(name, |(_, current)| current);
-        self.0.entry(name.to_owned()).or_insert_with(|| (value.to_owned(), file.map(Path::to_owned)));
+        self.0.entry(current_name(name).to_owned()).or_insert_with(|| (value.to_owned(), file.map(Path::to_owned)));
     }
 
     fn get(&self, name: &str) -> Option<&str> {
