@@ -99,6 +99,21 @@ fn addresses_that_cannot_be_compared_prove_nothing() {
 }
 
 #[test]
+fn a_pooler_with_an_unread_include_is_not_checked() {
+    let text = "[databases]\nreplica = port=20702\n%include more.ini\n";
+    let file = folder("clients_path", "include", &[("pgbouncer.ini", text)]).join("pgbouncer.ini");
+    assert!(run(&["check", "--format", "json"], "etcd.json", &file).contains("includes was not read"));
+    assert!(run(&["status"], "etcd.json", &file).contains("Checked: the cluster state."));
+}
+
+#[test]
+fn the_plain_output_of_pgbackrest_names_the_option() {
+    let text = "stanza: demo\n    status: error (missing stanza path)\n";
+    let file = folder("clients_path", "plain", &[("info.txt", text)]).join("info.txt");
+    assert!(run(&["check"], "etcd.json", &file).contains("--output=json"));
+}
+
+#[test]
 fn vip_manager_is_read_in_every_spelling() {
     let current = "ip: 10.0.0.9\ntrigger-key: /service/KEY/leader\ntrigger-value: pg2\netcd-password: hunter2\n";
     let old = "ip: 10.0.0.9\niface: eth0\nkey: /service/KEY/leader\nnodename: pg2\n";

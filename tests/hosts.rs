@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use patrolint::capture::host;
+use patrolint::capture::{host, tools};
 use patrolint::input::RawFile;
 use patrolint::model::config::connection;
 use patrolint::model::config::effective::Section;
@@ -146,6 +146,45 @@ fn pgbackrest_needs_its_configuration_the_data_directory_and_the_stanza() {
         let text = format!("{elsewhere}\nrepo1-path=TOP/gone\n[demo]\npg1-path=TOP/data");
         assert_eq!(found(named, &text), [] as [&str; 0]);
     }
+}
+
+#[test]
+fn pgbackrest_refuses_only_the_lines_that_archive_push_reads() {
+    let member = Member::new("pgbackrest-lines", &[("stopped/demo.stop", "")]);
+    for (lines, expected) in [
+        ("process-max=1\nprocess-max=1", "line: repeated"),
+        ("db-path=TOP/data", "line: repeated"),
+        ("archive-async=true", "line: not_boolean"),
+        ("process-max=", "line: empty"),
+        ("; hunter2", "line: syntax"),
+        ("lock-path=TOP/stopped", "lock: stopped"),
+        ("start-fast=true\nstart-fast=y", ""),
+        ("process-max=1\n[global]\nprocess-max=2\nprocess-max=2", ""),
+        ("[other]\narchive-async=true", ""),
+    ] {
+        let text = format!("[global]\nrepo1-host=backup\nlock-path=TOP\n[demo]\npg1-path=TOP/data\n{lines}\n");
+        fs::write(member.0.join("b.conf"), text.replace("TOP", member.0.to_str().unwrap())).unwrap();
+        let found = member.archive_problems("pgbackrest --stanza=demo --config=TOP/b.conf archive-push %p");
+        assert_eq!(found.join(", "), expected, "{lines}");
+    }
+}
+
+#[test]
+fn the_includes_of_pgbouncer_are_followed() {
+    let etc = folder("hosts", "includes", &[("pgbouncer/pgbouncer.ini", "")]);
+    let part = etc.join("databases.ini");
+    let include = format!("%include {}\n", part.display());
+    fs::write(etc.join("pgbouncer/pgbouncer.ini"), format!("[databases]\napp = port=5432\n{include}")).unwrap();
+    let facts = || tools::below(&etc)[0].sections["pgbouncer"].clone();
+    assert_eq!(facts()["is_partial"], true);
+
+    fs::write(&part, "app = host=10.0.0.1 password=hunter2\n").unwrap();
+    let database = json!({"name": "app", "file": part, "line": 1, "hosts": ["10.0.0.1"], "port": 5432});
+    assert_eq!(facts()["databases"], json!([database]));
+    assert_eq!(facts()["is_partial"], false);
+
+    fs::write(&part, include.repeat(3)).unwrap();
+    assert_eq!(facts()["is_partial"], true);
 }
 
 #[test]

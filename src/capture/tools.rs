@@ -42,7 +42,9 @@ pub fn below(etc: &Path) -> Vec<Probe> {
     }
 
     if let Some((file, text)) = read(path("pgbouncer/pgbouncer.ini")) {
-        probes.extend(forms::pgbouncer::facts(&text).and_then(|facts| discovered("pgbouncer", &file, facts)));
+        let included = forms::pgbouncer::included(&text, |path| Some(read(path.to_owned())?.1));
+        probes
+            .extend(forms::pgbouncer::facts(&text, &included).and_then(|facts| discovered("pgbouncer", &file, facts)));
     }
 
     // Debian's unit vip-manager@.service has a file for each cluster.

@@ -89,7 +89,10 @@ impl Coverage {
         let with_state = stores.filter(|dcs| dcs.settles_state() && !dcs.lacks_leader_object());
         let parsed = snapshot.configurations.iter().filter(|file| file.document.is_some());
         let nodes: BTreeSet<_> = parsed.map(|file| (file.source, &file.node)).collect();
-        let has_client_path = |cluster: &&ClusterSnapshot| cluster.client_path().any(|(_, is_compared)| is_compared);
+        let has_client_path = |cluster: &&ClusterSnapshot| {
+            cluster.client_path().any(|(_, is_compared)| is_compared)
+                && !cluster.probes.tools_of("pgbouncer").any(|facts| facts["is_partial"] == true)
+        };
         let layer = |layer, checked: usize, known: usize| LayerCoverage { layer, checked, known: known.max(checked) };
         let layers = vec![
             layer(Layer::Configuration, nodes.len(), members),

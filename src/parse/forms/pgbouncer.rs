@@ -1,5 +1,7 @@
 //! The configuration of PgBouncer. Of a connection string only hosts and ports are kept.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -20,11 +22,16 @@ pub(super) const FORM: Form = Form {
 /// Source: PgBouncer 1.18, etc/pgbouncer.ini.
 const TIMES: [(&str, f64); 3] = [("dns_max_ttl", 15.0), ("query_wait_timeout", 120.0), ("server_login_retry", 15.0)];
 
+/// No more files are included, which also ends a circle.
+const MAX_INCLUDES: usize = 32;
+
 /// A line of the section `[databases]`.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Database {
     /// The name that clients ask for, or `*`.
     pub name: String,
+    /// The included file that has it; `None` for the main file.
+    pub file: Option<String>,
     /// The line of the file.
     pub line: usize,
     /// The hosts that it leads to in turn; `localhost` for a socket.
@@ -34,15 +41,57 @@ pub struct Database {
 }
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    let facts = facts(text.text).filter(|_| text.is_finished_configuration())?;
+    let facts = facts(text.text, &BTreeMap::new()).filter(|_| text.is_finished_configuration())?;
     Some(Ok(Content::Probes(vec![Probe::of_tool("pgbouncer", facts)])))
 }
 
-/// The facts of a text; `None` if it is anything but a configuration of PgBouncer.
-pub fn facts(text: &str) -> Option<Value> {
+/// The texts of the files that a configuration includes, by their paths.
+pub fn included(text: &str, read: impl Fn(&str) -> Option<String>) -> BTreeMap<String, String> {
+    let paths = |text: &str| text.lines().filter_map(included_path).map(str::to_owned).collect::<Vec<_>>();
+    let (mut files, mut wanted) = (BTreeMap::new(), paths(text));
+    for _ in 0..MAX_INCLUDES {
+        // A relative path depends on the directory in which PgBouncer was started.
+        if let Some(path) = wanted.pop().filter(|path| path.starts_with('/'))
+            && let Some(text) = read(&path)
+        {
+            wanted.extend(paths(&text));
+            files.insert(path, text);
+        }
+    }
+    files
+}
+
+fn included_path(line: &str) -> Option<&str> {
+    line.trim().strip_prefix("%include").map(str::trim)
+}
+
+/// Each line with its file and number. An `%include` is replaced by the lines of its file, if that is known.
+fn lines<'a>(
+    text: &'a str,
+    included: &'a BTreeMap<String, String>,
+) -> impl Iterator<Item = (&'a str, Option<&'a str>, usize)> {
+    let (mut open, mut budget) = (vec![(None, text.lines().zip(1..))], 0..MAX_INCLUDES);
+    std::iter::from_fn(move || {
+        loop {
+            let (file, rest) = open.last_mut()?;
+            let Some((line, number)) = rest.next() else {
+                open.pop();
+                continue;
+            };
+            match included_path(line).and_then(|path| included.get_key_value(path)).filter(|_| budget.next().is_some())
+            {
+                Some((path, text)) => open.push((Some(path.as_str()), text.lines().zip(1..))),
+                None => return Some((line.trim(), *file, number)),
+            }
+        }
+    })
+}
+
+/// The facts of a text and the files that it includes; `None` if it is anything but a configuration of PgBouncer.
+pub fn facts(text: &str, included: &BTreeMap<String, String>) -> Option<Value> {
     let (mut section, mut has_main_section, mut has_includes) = (None, false, false);
     let (mut databases, mut settings) = (Vec::new(), Vec::new());
-    for (line, number) in text.lines().map(str::trim).zip(1_usize..) {
+    for (line, file, number) in lines(text, included) {
         if line.is_empty() || line.starts_with([';', '#']) {
             continue;
         }
@@ -54,12 +103,17 @@ pub fn facts(text: &str) -> Option<Value> {
         } else {
             let (name, value) = line.split_once('=')?;
             match section? {
-                "databases" => databases.extend(database(name.trim(), value, number)),
-                "pgbouncer" => settings.push((name.trim(), value.trim(), number)),
+                "databases" => databases.extend(database(name.trim(), value, file, number)),
+                "pgbouncer" => settings.push((name.trim(), value.trim(), file, number)),
                 _ => {}
             }
         }
     }
+    // The last definition of a database counts.
+    let mut names = BTreeSet::new();
+    databases.reverse();
+    databases.retain(|database| names.insert(database.name.clone()));
+    databases.reverse();
     // An inventory of Ansible can have groups of these names, but no setting of PgBouncer.
     let is_setting = |name: &str| ["auth_", "listen_", "pool_", "unix_"].iter().any(|start| name.starts_with(start));
     let has_settings = has_main_section && settings.iter().any(|(name, ..)| is_setting(name));
@@ -67,7 +121,7 @@ pub fn facts(text: &str) -> Option<Value> {
         return None;
     }
     let setting = |wanted: &str| settings.iter().rfind(|(name, ..)| *name == wanted);
-    let text_of = |name: &str| setting(name).map(|(_, value, _)| *value).unwrap_or_default();
+    let text_of = |name: &str| setting(name).map(|(_, value, ..)| *value).unwrap_or_default();
     let list = |name: &str| text_of(name).split(',').map(str::trim).filter(|item| is_name(item)).collect::<Vec<_>>();
     let addresses: Vec<String> = databases
         .iter()
@@ -77,6 +131,7 @@ pub fn facts(text: &str) -> Option<Value> {
         "addresses": addresses,
         "databases": databases,
         "has_includes": has_includes,
+        "is_partial": has_includes,
         "has_settings": has_settings,
         "listen_addresses": list("listen_addr"),
         "listen_port": text_of("listen_port").parse::<u16>().unwrap_or(6432),
@@ -84,14 +139,21 @@ pub fn facts(text: &str) -> Option<Value> {
     });
     for (name, default) in TIMES {
         let seconds = text_of(name).parse::<f64>().unwrap_or(default).ceil() as u32;
-        facts[name] = json!({"seconds": seconds, "line": setting(name).map(|(.., line)| line)});
+        let (file, line) = setting(name).map(|(.., file, line)| (file, line)).unzip();
+        facts[name] = json!({"seconds": seconds, "file": file, "line": line});
     }
     Some(facts)
 }
 
-fn database(name: &str, connection: &str, line: usize) -> Option<Database> {
+fn database(name: &str, connection: &str, file: Option<&str>, line: usize) -> Option<Database> {
     let name = Some(name.trim_matches('"')).filter(|name| *name == "*" || is_name(name))?;
-    let mut database = Database { name: name.to_owned(), line, hosts: vec!["localhost".to_owned()], port: 5432 };
+    let mut database = Database {
+        name: name.to_owned(),
+        file: file.map(str::to_owned),
+        line,
+        hosts: vec!["localhost".to_owned()],
+        port: 5432,
+    };
     let mut rest = connection;
     while let Some((key, tail)) = rest.split_once('=') {
         let value;

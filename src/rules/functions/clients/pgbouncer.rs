@@ -16,14 +16,17 @@ struct Configuration {
     listen_port: u16,
     #[serde(default)]
     discovered: bool,
+    #[serde(default)]
+    is_partial: bool,
+    file: String,
 }
 
-/// Each database that is not named for reads and leads to members, as `item`: `name`, `line`, `members`, and `is_local`, which
+/// Each database that is not named for reads and leads to members, as `item`: `name`, `file`, `line`, `members`, and `is_local`, which
 /// says whether PgBouncer runs on that member, and is none if nothing shows where it runs.
 pub fn databases(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let (configuration, members): (Configuration, _) = (fact(subject, "tool")?, MemberAddress::all(subject)?);
     let tools: Vec<Value> = fact(subject, "tools")?;
-    let mut hits = Vec::new();
+    let (mut hits, mut are_all_local) = (Vec::new(), true);
     for database in configuration.databases.iter().filter(|it| Purpose::of_name(&it.name) != Purpose::Reads) {
         let is_target = |member: &&MemberAddress| {
             [member.port, POOLER_PORT].contains(&database.port) && database.hosts.iter().any(|host| member.is_on(host))
@@ -36,7 +39,12 @@ pub fn databases(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
             _ => Some(false),
         };
         let names: Vec<&str> = targets.iter().map(|member| member.name.as_str()).collect();
-        hits.push(item(&json!({"name": database.name, "line": database.line, "members": names, "is_local": is_local})));
+        let (name, file, line) = (&database.name, database.file.as_ref().unwrap_or(&configuration.file), database.line);
+        hits.push(item(&json!({"name": name, "file": file, "line": line, "members": names, "is_local": is_local})));
+        are_all_local &= is_local == Some(true);
+    }
+    if configuration.is_partial && are_all_local {
+        return Err(vec![format!("a file that {} includes was not read", configuration.file)]);
     }
     Ok(hits)
 }
