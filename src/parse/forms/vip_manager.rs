@@ -27,6 +27,7 @@ const KEY: &[&str] = &["trigger-key", "key"];
 const VALUE: &[&str] = &["trigger-value", "nodename", "host"];
 const DCS_TYPE: &[&str] = &["dcs-type", "endpoint-type", "type"];
 const ENDPOINTS: &[&str] = &["dcs-endpoints", "endpoints", "endpoint"];
+const MANDATORY: [&[&str]; 3] = [&["ip"], &["netmask", "mask"], &["interface", "iface"]];
 
 /// A setting under its name in YAML. The items of a list are joined by commas.
 struct Setting {
@@ -60,6 +61,7 @@ pub fn facts(text: &str) -> Option<Value> {
         return None;
     }
     let endpoints = value(ENDPOINTS).unwrap_or_default().split(',').filter_map(without_credentials);
+    let missing = MANDATORY.into_iter().filter(|names| find(names).is_none()).map(|names| names[0]);
     Some(json!({
         "ip": value(&["ip"]).filter(|ip| is_plain(ip)),
         "key": key,
@@ -68,6 +70,7 @@ pub fn facts(text: &str) -> Option<Value> {
         "value_line": line(VALUE),
         "dcs_type": dcs_type,
         "endpoints": endpoints.collect::<Vec<_>>(),
+        "missing": missing.collect::<Vec<_>>(),
         "interval_ms": value(&["interval"]).and_then(|time| time.parse::<u32>().ok()).unwrap_or(1000),
         "has_old_names": find(KEY).is_some_and(|setting| setting.name == "key"),
     }))

@@ -28,6 +28,7 @@ struct Configuration {
 /// - `leader_key`, the key that Patroni writes;
 /// - `value` and `dcs`, the trigger value and Patroni's DCS, each undefined if it is not known;
 /// - `member_names`, also of members that are down, and `host_member`, the one on vip-manager's host if that is known;
+/// - `listed_members`, the member whose REST API each endpoint is, or none;
 /// - `passes`, who answers 200 if the key is a path of the REST API;
 /// - `misses_endpoints`, whether every endpoint is known to be none of this cluster, and `known_endpoints`, those that are.
 pub fn watch(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
@@ -48,7 +49,17 @@ pub fn watch(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
         let configured = cluster.configured.values().flat_map(|addresses| addresses.of_dcs());
         servers.chain(configured).filter_map(endpoint).collect()
     };
-    let own: Vec<Endpoint> = configuration.endpoints.iter().filter_map(|url| endpoint(url)).collect();
+    let mut own: Vec<Endpoint> = configuration.endpoints.iter().filter_map(|url| endpoint(url)).collect();
+    let member_at = |own: &Endpoint| {
+        let is_there =
+            |api: Endpoint| !is_loopback(&own.host) && is_same_host(&own.host, &api.host) && own.port == api.port;
+        cluster.member_names().into_iter().find(|name| cluster.api_endpoint(name).is_some_and(is_there))
+    };
+    let listed_members: Vec<_> = own.iter().map(member_at).collect();
+    if configuration.dcs_type == "patroni" {
+        // vip-manager asks only the first.
+        own.truncate(1);
+    }
     let are_all_different = own.iter().all(|own| known.iter().all(|known| is_other_endpoint(own, known)));
     let urls: BTreeSet<String> = known.iter().map(url).collect();
     let mut names = cluster.member_names();
@@ -57,6 +68,7 @@ pub fn watch(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let mut facts = json!({
         "member_names": names.into_iter().collect::<BTreeSet<_>>(),
         "host_member": host_member,
+        "listed_members": listed_members,
         "leader_key": leader_key,
         "passes": Passes::of("GET", &configuration.key, subject.scene.version()),
         "misses_endpoints": !own.is_empty() && !known.is_empty() && are_all_different,
