@@ -24,11 +24,15 @@ pub enum Guarantee {
     Copy,
     /// No part of the cluster has failed. Every error of a rule that names an `incident` voids it.
     Health,
+    /// Patroni itself starts again on this member after it was stopped.
+    PatroniStart,
+    /// The members keep running while a server of the DCS restarts.
+    DcsRestart,
 }
 
 impl Guarantee {
     /// Those that a rule page can name under `voids`.
-    pub(crate) const DECLARED: [Self; 8] = [
+    pub(crate) const DECLARED: [Self; 10] = [
         Self::Writes,
         Self::NoDataLoss,
         Self::AutomaticFailover,
@@ -37,6 +41,8 @@ impl Guarantee {
         Self::Absence,
         Self::Failsafe,
         Self::Copy,
+        Self::PatroniStart,
+        Self::DcsRestart,
     ];
 
     /// Whether it is about now, and not about the next failure or restart.
@@ -56,6 +62,8 @@ impl Guarantee {
             Self::Failsafe => "failsafe",
             Self::Copy => "copy",
             Self::Health => "health",
+            Self::PatroniStart => "patroni_start",
+            Self::DcsRestart => "dcs_restart",
         }
     }
 }

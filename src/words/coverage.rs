@@ -81,6 +81,8 @@ pub fn consequence(voided: &VoidedGuarantee) -> String {
         Guarantee::AutomaticFailover => "Automatic failover is at risk".to_owned(),
         Guarantee::Candidate => format!("Do not promote {}", member.unwrap_or("any member")),
         Guarantee::Absence => format!("Commits block while {} is stopped", member.unwrap_or("a replica")),
+        Guarantee::PatroniStart => format!("Patroni would not start again on {}", member.unwrap_or("a member")),
+        Guarantee::DcsRestart => "A restart of the DCS would stop a member".to_owned(),
         Guarantee::Copy => "Reinitializing or adding a member would fail".to_owned(),
         Guarantee::Failsafe => "Failsafe mode would not keep the primary running".to_owned(),
         Guarantee::Restart if voided.is_error => {
@@ -106,6 +108,8 @@ pub fn lost_guarantee(voided: &VoidedGuarantee) -> String {
         Guarantee::Restart => format!("{member} may not start again"),
         Guarantee::Absence => format!("commits would block while {member} is down"),
         Guarantee::Writes => "writes are already failing".to_owned(),
+        Guarantee::PatroniStart => format!("Patroni would not start again on {member}"),
+        Guarantee::DcsRestart => "a restart of the DCS would stop a member".to_owned(),
         Guarantee::Copy => "the base backup would fail".to_owned(),
         _ => "the change of leader may fail".to_owned(),
     }

@@ -136,6 +136,7 @@ impl Prediction {
             Guarantee::Absence | Guarantee::Failsafe => true,
             Guarantee::Restart => voided.is_error,
             Guarantee::NoDataLoss | Guarantee::Copy | Guarantee::Health => false,
+            Guarantee::PatroniStart | Guarantee::DcsRestart => false,
         })
     }
 }
@@ -165,7 +166,7 @@ fn relied_on(world: &World, question: &Question, evaluation: &Evaluation) -> Vec
         Guarantee::Candidate => voided.denies_failover_to(winners),
         Guarantee::Absence => stopped.iter().any(|name| voided.denies(Guarantee::Absence, name)),
         Guarantee::Failsafe => stays && needs_failsafe,
-        Guarantee::Copy => false,
+        Guarantee::Copy | Guarantee::PatroniStart | Guarantee::DcsRestart => false,
         Guarantee::Restart => is_restart && stopped.iter().any(|name| voided.denies(Guarantee::Restart, name)),
     };
     world.voided.iter().filter(bears).cloned().collect()

@@ -189,7 +189,8 @@ impl QuorumReport<'_> {
 
     /// The findings that bear on this report, the gravest first.
     pub fn warnings(&self) -> impl Iterator<Item = &VoidedGuarantee> {
-        self.situation.world.voided.iter().filter(|voided| voided.guarantee != Guarantee::Restart)
+        const OF_RESTARTS: [Guarantee; 3] = [Guarantee::Restart, Guarantee::PatroniStart, Guarantee::DcsRestart];
+        self.situation.world.voided.iter().filter(|voided| !OF_RESTARTS.contains(&voided.guarantee))
     }
 
     /// The finding that shows something broken now, or a failover that would not work although the votes suffice.

@@ -20,6 +20,7 @@ mod services;
 mod shell;
 pub mod systemctl;
 mod tls_files;
+mod unit_start;
 
 use std::sync::mpsc;
 use std::thread;

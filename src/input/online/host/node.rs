@@ -248,7 +248,13 @@ impl Node {
             return Ok(Some(unit));
         }
         let Some(patroni) = &self.settings.patroni else {
-            let candidates: Vec<&Unit> = units.iter().filter(is_patroni).collect();
+            let mut candidates: Vec<&Unit> = units.iter().filter(is_patroni).collect();
+            if 1 < candidates.len() {
+                // Debian installs patroni.service also where only patroni@.service is used.
+                let is_absent = |path: String| matches!(Path::new(&path).try_exists(), Ok(false));
+                candidates
+                    .retain(|unit| !unit.patroni_command().and_then(|it| it.configuration).is_some_and(is_absent));
+            }
             return Ok(if let [only] = candidates[..] { Some(only) } else { None });
         };
         let own = patroni.command.configuration.as_deref().and_then(|path| patroni.resolve(path));

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
+use crate::input::online::host::accounts::Account;
 use crate::input::online::host::node::{HostError, Node, SectionResult, list};
 use crate::input::online::host::permissions::{Need, Problem, Usability, examine, examine_or_parent};
 use crate::input::online::host::postgresql_conf::Parameters;
@@ -34,7 +35,7 @@ pub fn binaries(node: &Node) -> SectionResult {
     let mut programs = Vec::new();
     for name in PROGRAMS {
         let path = path_of(name)?;
-        programs.push(runnable(node, &path).entry(&node.account, name, &path, Need::Execute));
+        programs.push(runnable(&node.account, &path).entry(&node.account, name, &path, Need::Execute));
     }
     let postgres = path_of("postgres")?;
     let mut section = json!({
@@ -179,7 +180,7 @@ fn script(node: &Node, setting: &str, command: &str, launcher: Launcher) -> Opti
     } else {
         node.settings.resolve(word)?
     };
-    let mut usability = runnable(node, &path);
+    let mut usability = runnable(&node.account, &path);
     if launcher == Launcher::Patroni {
         usability = usability.and_then(|| match head(&path, 4) {
             Some(start) if start.is_ascii() && !start.starts_with(b"#!") && start != b"\x7fELF" => {
@@ -227,8 +228,8 @@ fn archive_directory(command: &str) -> Option<&Path> {
 }
 
 /// Whether the user may run a program, and the interpreter of a script exists.
-fn runnable(node: &Node, path: &Path) -> Usability {
-    examine(&node.account, path, Need::Execute).and_then(|| {
+pub fn runnable(account: &Account, path: &Path) -> Usability {
+    examine(account, path, Need::Execute).and_then(|| {
         let start = head(path, 256).unwrap_or_default();
         let Some(line) = start.strip_prefix(b"#!") else { return Usability::Usable };
         // To the kernel, the carriage return of a Windows line end is part of the interpreter's name.
@@ -236,7 +237,7 @@ fn runnable(node: &Node, path: &Path) -> Usability {
         let interpreter = line.trim_start_matches([' ', '\t']).split([' ', '\t', '\n']).next().unwrap_or_default();
         match Path::new(interpreter).try_exists() {
             Ok(false) => Usability::Unusable(Problem::NoInterpreter, path.to_owned()),
-            _ => examine(&node.account, path, Need::Read),
+            _ => examine(account, path, Need::Read),
         }
     })
 }

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use crate::input::online::host::node::{CLOCK_UNITS, COMPANION_UNITS, Node, SectionResult, list, read_text};
 use crate::input::online::host::systemctl::{self, Unit};
+use crate::input::online::host::unit_start;
 
 /// systemd's default for the highest number of a system user.
 const SYSTEM_UID_MAX: u32 = 999;
@@ -28,7 +29,21 @@ pub fn patroni(node: &Node) -> SectionResult {
         "needs_reload": unit.get("NeedDaemonReload") == "yes",
         "kill_mode": unit.get("KillMode"),
         "stop_timeout_seconds": unit.stop_timeout_seconds(),
+        "start": unit_start::needs(node, unit),
+        "stops_with": dcs_dependencies(unit),
     })))
+}
+
+/// The units of a DCS whose stop or restart systemd passes on to this unit.
+fn dcs_dependencies(unit: &Unit) -> Vec<Value> {
+    let is_dcs = |name: &&str| {
+        let program = name.strip_suffix(".service").and_then(|name| name.split('@').next());
+        program.is_some_and(|it| ["etcd", "etcd2", "etcd3", "etcd-member", "consul", "zookeeper"].contains(&it))
+    };
+    let named = |setting: &'static str| {
+        unit.get(setting).split(' ').filter(is_dcs).map(move |name| json!({"setting": setting, "unit": name}))
+    };
+    ["Requires", "Requisite", "BindsTo", "PartOf"].into_iter().flat_map(named).collect()
 }
 
 /// The section `services`: `rivals` that start PostgreSQL at boot, `companions` that run now, and `RemoveIPC`.

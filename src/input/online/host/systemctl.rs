@@ -13,7 +13,8 @@ use crate::input::online::host::process::PatroniCommand;
 pub const PATRONI_UNITS: [&str; 3] = ["patroni.service", "percona-patroni.service", "patroni@*.service"];
 
 const PROPERTIES: &str = "Id,LoadState,ActiveState,UnitFileState,NeedDaemonReload,ExecStart,ExecStartPre,Environment,\
-                          EnvironmentFiles,WorkingDirectory,RuntimeDirectory,KillMode,TimeoutStopUSec,WantedBy,RequiredBy";
+                          EnvironmentFiles,WorkingDirectory,RuntimeDirectory,KillMode,TimeoutStopUSec,WantedBy,RequiredBy,\
+                          Requires,Requisite,BindsTo,PartOf,Type,User,RootDirectory,RootImage";
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -55,7 +56,8 @@ pub fn is_container() -> bool {
 pub fn show(names: &[&str]) -> Result<Vec<Unit>, SystemctlError> {
     let program = ["/usr/bin/systemctl", "/bin/systemctl"].into_iter().find(|path| Path::new(path).exists());
     let mut command = Command::new(program.unwrap_or("systemctl"));
-    command.args(["show", "--no-pager", "--property", PROPERTIES, "--"]).args(names);
+    // Without --all, a pattern does not match inactive units.
+    command.args(["show", "--all", "--no-pager", "--property", PROPERTIES, "--"]).args(names);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn().map_err(|error| SystemctlError::Start(error.kind()))?;
     let (sender, receiver) = mpsc::channel();
@@ -107,7 +109,7 @@ impl Unit {
 
     /// The values of a property that has a line for each, such as `ExecStartPre`.
     pub fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
-        self.0.iter().filter(move |(known, _)| known == name).map(|(_, value)| value.as_str())
+        self.0.iter().filter(move |(known, value)| known == name && !value.is_empty()).map(|(_, value)| value.as_str())
     }
 
     /// Whether it is running.
@@ -158,6 +160,12 @@ impl Unit {
     /// The paths of `EnvironmentFile=`.
     pub fn environment_files(&self) -> impl Iterator<Item = &str> {
         self.all("EnvironmentFiles").map(|line| line.rsplit_once(" (ignore_errors=").map_or(line, |(path, _)| path))
+    }
+
+    /// The programs of a property such as `ExecStartPre`, without those whose failure is ignored.
+    pub fn required_programs<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        let required = self.all(name).filter(|line| line.contains(" ; ignore_errors=no"));
+        required.filter_map(|line| line.strip_prefix("{ path=")?.split(" ; ").next())
     }
 
     /// How it starts Patroni, also behind a wrapper such as `env`; `None` if it starts something else.
