@@ -56,7 +56,13 @@ fn voids(
         let value = condition.as_ref().and_then(|condition| rule.compiled().value(condition, &values).ok());
         let members = match value.unwrap_or(Value::from(true)) {
             value if !value.is_true() => Vec::new(),
-            _ if !matches!(guarantee, Guarantee::Candidate | Guarantee::Restart | Guarantee::Absence) => vec![None],
+            _ if !matches!(
+                guarantee,
+                Guarantee::Candidate | Guarantee::Restart | Guarantee::Absence | Guarantee::PatroniStart
+            ) =>
+            {
+                vec![None]
+            }
             value => names_in(&value).unwrap_or_else(|| vec![own.clone()]),
         };
         found.extend(members.into_iter().map(|member| (*guarantee, member)));

@@ -41,6 +41,13 @@ impl Rehearsal {
         if let Some(voided) = self.denial(Guarantee::Absence, &action.subject).filter(|_| stops) {
             return Err(obstacle(Aspect::InSync.is(&action.subject, "no"), voided));
         }
+        let starts_patroni = action.ends_absence() || action.verb == Verb::Start;
+        if let Some(voided) = self.denial(Guarantee::PatroniStart, &action.subject).filter(|_| starts_patroni) {
+            return Err(obstacle(Aspect::State.is(&action.subject, "up"), voided));
+        }
+        if let Some(voided) = self.denial(Guarantee::DcsRestart, "").filter(|_| action.verb == Verb::RestartDcs) {
+            return Err(obstacle(Aspect::State.is("", "up"), voided));
+        }
         let copies = matches!(action.verb, Verb::Reinit | Verb::Add);
         if let Some(voided) = self.denial(Guarantee::Copy, &action.subject).filter(|_| copies) {
             return Err(obstacle(Aspect::Key.is(&action.subject, "present"), voided));
