@@ -41,6 +41,48 @@ fn a_loopback_address_does_not_reboot_the_operators_machine() {
     assert_eq!(plan("reboot pg3", "sync-415-3n")["steps"][1]["command"], "ssh pg3 sudo systemctl reboot");
 }
 
+/// The plan for the recorded pods, renamed to pg-1 and so on, in a StatefulSet and with these further labels.
+fn plan_of_pods(words: &str, labels: &[(&str, &str)]) -> Value {
+    let text = include_str!("../fixtures/outputs/kubectl/endpoints/all.json");
+    let text = text.replace("pg1", "pg-1").replace("pg2", "pg-2").replace("pg3", "pg-10");
+    // kubectl printed a warning first.
+    let mut list: Value = serde_json::from_str(&text[text.find('{').unwrap()..]).unwrap();
+    for pod in list["items"].as_array_mut().unwrap().iter_mut().filter(|item| item["kind"] == "Pod") {
+        pod["metadata"]["ownerReferences"] = json!([{"kind": "StatefulSet", "name": "pg"}]);
+        labels.iter().for_each(|(name, value)| pod["metadata"]["labels"][name] = json!(value));
+    }
+    let top = crate::folder::folder(
+        "plans",
+        &format!("{words} {}", labels.len()),
+        &[("all.json", list.to_string().as_str())],
+    );
+    let run = finish(program(&["plan"]).args(words.split(' ')).arg("--format=json").arg(top.join("all.json")));
+    serde_json::from_str(&run.stdout).expect("a plan")
+}
+
+const CRUNCHY: &[(&str, &str)] = &[("postgres-operator.crunchydata.com/instance-set", "a")];
+const ZALANDO: &[(&str, &str)] = &[("application", "spilo"), ("team", "acid")];
+
+#[test]
+fn a_pod_is_removed_only_if_scaling_down_takes_that_one() {
+    assert_eq!(plan_of_pods("remove pg-10", &[])["verdict"], "go");
+    assert!(plan_of_pods("remove pg-2", &[])["obstacle"].to_string().contains("would remove pg-10 instead"));
+    assert!(plan_of_pods("remove pg-10", CRUNCHY)["obstacle"].to_string().contains("could remove pg-2 instead"));
+}
+
+#[test]
+fn what_an_operator_would_undo_is_changed_in_its_resource() {
+    for (words, labels, is_undone) in
+        [("pause", CRUNCHY, true), ("pause", ZALANDO, false), ("change-mode off", ZALANDO, true)]
+    {
+        let plan = plan_of_pods(words, labels);
+        assert_eq!(each(&plan["steps"], "title")[0].contains("spec.patroni"), is_undone, "{plan}");
+        assert_eq!(plan["steps"][0]["command"].is_null(), is_undone, "{plan}");
+        assert_eq!(each(&plan["findings"], "code").contains(&"PTL572"), is_undone, "{plan}");
+    }
+    assert_eq!(plan_of_pods("change-mode quorum", ZALANDO)["verdict"], "no-go");
+}
+
 #[test]
 fn a_member_that_is_down_is_named() {
     assert!(run("plan reboot -q --down pg3", "async-415-3n").stdout.contains("down: pg3"));

@@ -451,6 +451,9 @@ impl Analysis {
         strangers.try_for_each(|name| AnalysisError::need_member(cluster, name))?;
         let mut plan = Plan::of(goal, courses, &cluster.voided);
         plan.withdraw_guarantees(&self.predict(&Question::crash())?, &cluster.voided);
+        if let Some(dcs) = &cluster.dcs {
+            plan.respect_owners(&dcs.owners);
+        }
         plan.add_measured_delays(&cluster.probes);
         // What a change of the leader depends on, a plan depends on.
         let question = match cluster.leader().filter(|_| !goal.is_rescue()) {

@@ -130,6 +130,8 @@ impl Writer<'_> {
             told.extend(key.revision.map(|revision| ("revision".to_owned(), revision.into())));
             told.extend(key.lease.as_ref().map(|lease| ("lease".to_owned(), lease.as_str().into())));
             told.extend(key.ttl_seconds.map(|ttl| ("ttl_seconds".to_owned(), ttl.into())));
+            let details = keys.details.get(&key.path).into_iter().flatten();
+            told.extend(details.map(|(name, value)| ((*name).to_owned(), value.as_str().into())));
             (key.path.clone(), Value::Object(told))
         };
         json!({

@@ -69,6 +69,11 @@ fn translate(lists: &Lists, settings: &Settings) -> Result<Keys, OnlineError> {
             ));
             continue;
         }
+        if let Some(owner) = key.owner {
+            let operator = owner.operator.map(|operator| ("operator", operator.name().to_owned()));
+            keys.details
+                .insert(path.clone(), operator.into_iter().chain(owner.set.map(|set| ("pod_set", set))).collect());
+        }
         let revision = key.revision;
         keys.keys.push(StoredKey { path, value: value.into_bytes(), revision, lease: None, ttl_seconds });
     }

@@ -59,6 +59,7 @@ use crate::model::guarantee::VoidedGuarantee;
 use crate::model::version::PatroniVersion;
 use crate::parse::forms::content::{Releases, ViewKind};
 use crate::parse::forms::problem::DocumentError;
+use crate::parse::pod_owner::{Operator, PodOwner};
 use crate::parse::tree::{Mapping, Node, Span};
 
 pub use crate::evidence::assemble::{LoadOptions, SnapshotError, WholeLogs};
@@ -245,6 +246,11 @@ pub struct ClusterSnapshot {
 }
 
 impl ClusterSnapshot {
+    /// The operator that runs its pods.
+    pub(crate) fn operator(&self) -> Option<Operator> {
+        self.dcs.as_ref()?.owners.values().find_map(|owner| owner.operator)
+    }
+
     /// Whether the input has the key or the REST answer of this member.
     pub(crate) fn has_member(&self, name: &str) -> bool {
         self.rest.contains_key(name)
@@ -281,6 +287,8 @@ pub struct Dcs {
     pub incomplete: Option<String>,
     /// Why the data may be stale or inconsistent, in words: for example, it was read without a majority.
     pub doubts: Vec<String>,
+    /// What controls the pod of each member, in Kubernetes.
+    pub owners: BTreeMap<String, PodOwner>,
 }
 
 /// Which keys an input would show if they existed: only then is the absence of one a fact.

@@ -10,6 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use crate::input::bounds::MAX_KEYS;
 pub use crate::input::dcs_server::DcsServer;
 use crate::input::source_map::one_line;
+use crate::parse::pod_owner::PodOwner;
 use crate::parse::python;
 use crate::parse::tree::{Node, Value, size_of_json};
 
@@ -108,6 +109,8 @@ pub struct DumpedKey {
     pub ttl_seconds: Option<i64>,
     /// When the key expires, as written, if the dump contains it.
     pub expiration: Option<String>,
+    /// What controls the pod, if this is a member key in Kubernetes.
+    pub owner: Option<Box<PodOwner>>,
 }
 
 /// A value as far as the dump holds it.
@@ -193,7 +196,7 @@ impl KeyDump {
 
 impl DumpedKey {
     pub(super) fn new(value: StoredValue) -> Self {
-        Self { value, tree_bytes: 0, revision: None, lease: None, ttl_seconds: None, expiration: None }
+        Self { value, tree_bytes: 0, revision: None, lease: None, ttl_seconds: None, expiration: None, owner: None }
     }
 }
 

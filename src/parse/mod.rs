@@ -30,6 +30,7 @@ pub mod own_output;
 pub mod pasted;
 pub mod pins;
 pub mod placeholder;
+pub mod pod_owner;
 pub mod probe;
 pub mod purpose;
 pub mod python;

@@ -3,6 +3,7 @@
 use crate::decision::plan::Progress;
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
+use crate::decision::plan::owners;
 use crate::decision::plan::step::{Mishap, Obstacle};
 use crate::words::phrase::size;
 use crate::words::plan::action;
@@ -109,10 +110,11 @@ fn unready(condition: &Condition, found: &str) -> Objection {
             "Resume the cluster first. Run patrolint plan resume on the same input for the steps.",
         )
         .with("While paused, Patroni does not stop or start PostgreSQL, and there is no automatic failover."),
-        // For these five, the value is a finding.
+        // For these, the value is a finding.
         Aspect::InSync => finding(format!("commits would block while {member} is stopped")),
         Aspect::Key => finding(format!("the base backup for {member} would fail")),
         Aspect::Leader => finding(format!("{} would not work as the leader", condition.values)),
+        Aspect::State if member.is_empty() => finding("systemd would restart Patroni too".to_owned()),
         Aspect::State => finding(format!("{member} would not come back from a restart")),
         Aspect::Writes => finding("the cluster already has a failure".to_owned()),
         Aspect::PendingRestart if found == "untried" => Objection::new(
@@ -144,6 +146,24 @@ fn failure(failing: &Action, mishap: &Mishap) -> Objection {
             ),
         )
         .with("Patroni reinitializes only a replica on which it is running, and only while there is a leader."),
+        Mishap::Misses(other, found) if found == owners::REMOVED => Objection::new(
+            format!("Kubernetes would remove {} instead", other.member),
+            format!(
+                "To shrink the cluster, plan the removal of {}. To replace the data of {}, use patrolint plan reinit.",
+                other.member, failing.subject
+            ),
+        )
+        .with("A deleted pod is created again, and a StatefulSet shrinks by removing the pod with the highest number."),
+        Mishap::Misses(other, found) if found == owners::CHOSEN => Objection::new(
+            format!("the operator could remove {} instead", other.member),
+            "If any replica may go, lower replicas under spec.instances in the operator's resource.",
+        )
+        .with("A deleted pod is created again, and the operator chooses which replica of an instance set it removes."),
+        Mishap::Misses(_, found) if found == owners::RESET => Objection::new(
+            "Zalando's operator does not support quorum mode",
+            "Use synchronous mode instead. Run patrolint plan change-mode on for the steps.",
+        )
+        .with("The operator sets synchronous_mode from its manifest, which allows only true and false."),
         Mishap::Refused(status) => {
             let status = status.map(|status| format!(" with HTTP {status}")).unwrap_or_default();
             let objection = if matches!(failing.verb, Verb::Switchover | Verb::Failover) {

@@ -7,6 +7,7 @@ pub mod condition;
 pub mod estimates;
 pub mod goal;
 mod guarantees;
+pub(crate) mod owners;
 mod recipe;
 mod rehearsal;
 pub mod step;

@@ -119,7 +119,7 @@ impl Assembly {
             DcsKind::Unknown => self.kind(&part.file, &id.1),
             kind => kind,
         };
-        let mut keys = BTreeMap::new();
+        let (mut keys, mut owners) = (BTreeMap::new(), BTreeMap::new());
         let mut tree_bytes = 0;
         for (name, key) in part.keys {
             let path = [&base, "/", &name].concat();
@@ -150,6 +150,7 @@ impl Assembly {
             let lease = key.lease.or_else(|| stat.and_then(|stat| stat.session.clone()));
             let of_lease = || lease.as_ref().and_then(|lease| self.lease_ttls.get(lease)).copied();
             let ttl_seconds = key.ttl_seconds.or_else(of_lease);
+            owners.extend(key.owner.zip(name.strip_prefix("members/")).map(|(owner, pod)| (pod.to_owned(), *owner)));
             keys.insert(name, DcsKey { revision, lease, ttl_seconds, ..DcsKey::new(source, value, json) });
         }
         Dcs {
@@ -163,6 +164,7 @@ impl Assembly {
             read_from: BTreeSet::from([ReadFrom::Dump]),
             incomplete: part.incomplete,
             doubts: part.doubts,
+            owners,
             ..Dcs::default()
         }
     }

@@ -32,6 +32,7 @@ pub mod tls;
 #[cfg(feature = "zookeeper")]
 pub mod zookeeper;
 
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::pin::Pin;
 use std::time::Duration;
@@ -79,6 +80,8 @@ pub struct Keys {
     pub withheld: Option<String>,
     /// What the addresses in them are good for.
     pub voucher: Voucher,
+    /// Further fields that a capture stores with a key, by its path.
+    pub details: BTreeMap<String, Vec<(&'static str, String)>>,
 }
 
 impl Keys {

@@ -25,6 +25,7 @@ use crate::parse::forms::content::Content;
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, NOWHERE, Shape, Text, keys};
 use crate::parse::json;
+use crate::parse::pod_owner::{Operator, PodOwner};
 use crate::parse::tree::{Mapping, Node, Value};
 
 pub(super) const FORM: Form = Form {
@@ -238,6 +239,18 @@ impl<'a> Object<'a> {
         STATES.into_iter().find(|state| shown.clone().any(|shown| shown.as_str() == Some(state)))
     }
 
+    /// Source: Crunchy's internal/naming/labels.go, and `labelsSet` in Zalando's pkg/cluster/util.go.
+    fn owner(&self) -> Option<PodOwner> {
+        if let Some(set) = self.label("postgres-operator.crunchydata.com/instance-set") {
+            return PodOwner::new(Some(Operator::Crunchy), Some(set));
+        }
+        // Spilo also runs without the operator, which adds the team.
+        let is_zalando = self.label("application") == Some("spilo") && self.label("team").is_some();
+        let owners = self.metadata.get("ownerReferences").and_then(Node::as_sequence).unwrap_or_default();
+        let set = owners.iter().find(|owner| owner.get("kind").and_then(Node::as_str) == Some("StatefulSet"));
+        PodOwner::new(is_zalando.then_some(Operator::Zalando), set.and_then(|set| set.get("name")?.as_str()))
+    }
+
     fn is_written_by_patroni(&self) -> bool {
         ["config", "history", "initialize", "leader", "optime", "sync_standby"]
             .iter()
@@ -399,6 +412,7 @@ impl Translation<'_> {
     fn add(&mut self, object: &Object<'_>, key: &str, value: String) -> Result<(), Malformed> {
         let mut stored = DumpedKey::new(StoredValue::Text(value));
         stored.revision = object.revision();
+        stored.owner = object.owner().filter(|_| object.kind == Kind::Pod).map(Box::new);
         self.insert(key, stored)
     }
 

@@ -9,6 +9,7 @@ use crate::parse::dump::{self, DcsKind, DumpedKey, KeyDump, Malformed, StoredVal
 use crate::parse::forms::content::Content;
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, Shape, Text, keys};
+use crate::parse::pod_owner::{Operator, PodOwner};
 use crate::parse::tree::{Node, Value};
 
 pub(super) const FORM: Form = Form {
@@ -42,6 +43,8 @@ fn read_keys(document: &Node) -> Result<KeyDump, Malformed> {
         key.revision = unsigned(entry.value.get("revision"));
         key.lease = entry.value.get("lease").and_then(Node::as_str).map(str::to_owned);
         key.ttl_seconds = entry.value.get("ttl_seconds").and_then(integer).and_then(|ttl| i64::try_from(ttl).ok());
+        let text = |name: &str| entry.value.get(name).and_then(Node::as_str);
+        key.owner = PodOwner::new(text("operator").and_then(Operator::named), text("pod_set")).map(Box::new);
         dump.insert(path, key)?;
     }
     Ok(dump)

@@ -91,6 +91,9 @@ impl Commands<'_> {
 
     /// The same if patronictl does it.
     pub fn patronictl(&self, action: &Action, step: &Step) -> Option<String> {
+        if self.deployment.operator.is_some_and(|operator| action.is_undone_by(operator)) {
+            return None;
+        }
         let (subject, value) = (quoted(&action.subject), quoted(&action.value));
         let (command, rest) = match action.verb {
             Verb::Restart | Verb::RestartFirst => ("restart", format!("{subject} --force")),

@@ -10,6 +10,7 @@ use crate::evidence::probes::Endpoint;
 use crate::evidence::world::World;
 use crate::evidence::{ClusterSnapshot, Snapshot, namespace};
 use crate::model::command::CommandTarget;
+use crate::parse::pod_owner::Operator;
 
 /// Where a cluster runs, and what depends on it. The default is a cluster on hosts, of which nothing else is known.
 #[derive(Clone, Debug, Default)]
@@ -18,6 +19,8 @@ pub(crate) struct Deployment {
     pub kubernetes: Option<String>,
     /// The context of the kubeconfig through which it was read, unless that is the current one.
     pub kubernetes_context: Option<String>,
+    /// The operator that runs its pods.
+    pub operator: Option<Operator>,
     /// The port of each member's PostgreSQL.
     pub ports: BTreeMap<String, u16>,
     /// The systemd unit that runs each member, where its host was read.
@@ -60,6 +63,7 @@ impl Deployment {
             stopped: stopped.map(|(name, _)| name.clone()).collect(),
             kubernetes: namespace::of_pods(snapshot, cluster).map(str::to_owned),
             kubernetes_context: None,
+            operator: cluster.operator(),
             units: (probes.hosts.iter())
                 .filter_map(|(name, host)| Some((name.clone(), host.field("systemd", "unit").as_str()?.to_owned())))
                 .collect(),

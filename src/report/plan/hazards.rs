@@ -6,9 +6,9 @@ use crate::decision::plan::Plan;
 use crate::decision::plan::action::Verb;
 use crate::decision::plan::estimates::TimeAway;
 use crate::decision::plan::step::Step;
-use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
 use crate::evidence::wal_retention::WalRetention;
+use crate::evidence::{ClusterSnapshot, Snapshot};
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::report::check;
 use crate::rules::finding::{Confidence, Finding, Severity};
@@ -19,6 +19,9 @@ use crate::words::plan as words;
 
 /// The rule whose page explains how long WAL is kept.
 const WAL_RETENTION: (&str, &str) = ("PTL451", "no-wal-kept-for-absent-replica");
+
+/// The rule whose page explains what operators overwrite.
+const OPERATOR: (&str, &str) = ("PTL572", "operator-overrides-setting");
 
 /// A reboot or an upgrade usually takes no longer.
 const USUAL_ABSENCE_SECONDS: f64 = 300.0;
@@ -53,6 +56,11 @@ pub fn of(
             false => finding.severity == Severity::Error && !hazards.iter().any(is_named),
         };
         hazards.extend(is_wanted.then(|| (0, finding.clone())));
+    }
+    let operator = snapshot.clusters.first().and_then(ClusterSnapshot::operator);
+    if operator.is_some_and(|operator| plan.steps.iter().any(|step| step.action.is_undone_by(operator))) {
+        let message = "the operator would revert a change made with patronictl, so this plan changes its resource";
+        hazards.push((0, finding(OPERATOR, Severity::Warning, message.to_owned(), None)));
     }
     let mut upgraded = snapshot.clone();
     for (index, Step { action, .. }) in plan.steps.iter().enumerate() {
@@ -94,9 +102,19 @@ fn time_away(snapshot: &Snapshot, member: &str, given: Given) -> Option<(Finding
         let limits = time.kept_seconds.filter(|_| !retention.restores).into_iter().chain(time.disk_seconds);
         limits.fold(f64::INFINITY, f64::min) < USUAL_ABSENCE_SECONDS
     });
-    let finding = |severity, message, help: Option<&str>| Finding {
-        code: WAL_RETENTION.0.to_owned(),
-        slug: WAL_RETENTION.1.to_owned(),
+    let help = "wait for a quieter time, or check the free disk space and raise the setting shown under \"Time limit\"";
+    let warning = measured
+        .clone()
+        .filter(|_| is_short)
+        .map(|message| finding(WAL_RETENTION, Severity::Warning, message, Some(help)));
+    let sentences: Vec<String> = [words::time_away(member, retention)].into_iter().chain(measured).collect();
+    Some((finding(WAL_RETENTION, Severity::Note, sentences.join(". "), None), warning))
+}
+
+fn finding((code, slug): (&str, &str), severity: Severity, message: String, help: Option<&str>) -> Finding {
+    Finding {
+        code: code.to_owned(),
+        slug: slug.to_owned(),
         severity,
         confidence: Confidence::High,
         message,
@@ -106,9 +124,5 @@ fn time_away(snapshot: &Snapshot, member: &str, given: Given) -> Option<(Finding
         fix: None,
         caused_by: None,
         latent_in: None,
-    };
-    let help = "wait for a quieter time, or check the free disk space and raise the setting shown under \"Time limit\"";
-    let warning = measured.clone().filter(|_| is_short).map(|message| finding(Severity::Warning, message, Some(help)));
-    let sentences: Vec<String> = [words::time_away(member, retention)].into_iter().chain(measured).collect();
-    Some((finding(Severity::Note, sentences.join(". "), None), warning))
+    }
 }

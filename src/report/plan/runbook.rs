@@ -3,6 +3,7 @@
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::step::{Step, Writes};
 use crate::model::time::human_duration;
+use crate::parse::pod_owner::Operator;
 use crate::report::plan::deployment::Deployment;
 use crate::report::terminal::Detail;
 use crate::words::phrase::listed;
@@ -10,6 +11,9 @@ use crate::words::plan;
 
 /// What to do, as an imperative. In Kubernetes a pod is deleted instead of stopped.
 pub fn title(action: &Action, deployment: &Deployment) -> String {
+    if let Some(operator) = deployment.operator.filter(|operator| action.is_undone_by(*operator)) {
+        return in_resource(action, operator);
+    }
     let Action { verb, subject, value } = action;
     match verb {
         _ if deployment.kubernetes.is_none() => plan::action_in_unit(action, &deployment.unit(&action.subject)),
@@ -27,6 +31,26 @@ pub fn title(action: &Action, deployment: &Deployment) -> String {
             verb.name()
         ),
         _ => plan::action(action),
+    }
+}
+
+/// A change of the dynamic configuration as a change of the operator's resource.
+fn in_resource(Action { verb, subject, value }: &Action, operator: Operator) -> String {
+    let (section, resource) = match operator {
+        Operator::Crunchy => ("spec.patroni.dynamicConfiguration", "the PostgresCluster or PerconaPGCluster"),
+        Operator::Zalando => ("spec.patroni", "the postgresql resource"),
+    };
+    let set = |name: &str, value: &str| format!("Set {section}.{name} to {value} in {resource}");
+    match (verb, value.as_str()) {
+        (Verb::Pause, _) => set("pause", "true"),
+        (Verb::Resume, _) => {
+            format!("Remove {section}.pause from {resource}, or run patronictl resume if it is not there")
+        }
+        (Verb::PromoteCluster, _) => format!("Set spec.standby.enabled to false in {resource}"),
+        (Verb::DemoteCluster, _) => format!("Enable spec.standby with host {subject} and port {value} in {resource}"),
+        (_, "on") => set(subject, "true"),
+        (_, "off") => set(subject, "false"),
+        _ => set(subject, value),
     }
 }
 

@@ -1,0 +1,41 @@
+//! What controls the pod of a member in Kubernetes.
+
+/// An operator that writes the dynamic configuration from its own resource.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Operator {
+    /// Crunchy's operator, or Percona's, which is built on it. It replaces the whole dynamic configuration.
+    Crunchy,
+    /// Zalando's operator. It resets the settings that its manifest has fields for.
+    Zalando,
+}
+
+/// What a pod's labels and `ownerReferences` show.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PodOwner {
+    /// Its operator.
+    pub operator: Option<Operator>,
+    /// The pods that are scaled together: an instance set of Crunchy's operator, or else a StatefulSet.
+    pub set: Option<String>,
+}
+
+impl Operator {
+    /// Its name in a capture.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Crunchy => "crunchy",
+            Self::Zalando => "zalando",
+        }
+    }
+
+    /// The operator of this name.
+    pub fn named(name: &str) -> Option<Self> {
+        [Self::Crunchy, Self::Zalando].into_iter().find(|operator| operator.name() == name)
+    }
+}
+
+impl PodOwner {
+    /// `None` if neither is known.
+    pub fn new(operator: Option<Operator>, set: Option<&str>) -> Option<Self> {
+        (operator.is_some() || set.is_some()).then(|| Self { operator, set: set.map(str::to_owned) })
+    }
+}
