@@ -470,6 +470,9 @@ impl Analysis {
         let flaws = flaws(cluster, &Vec::from_iter(findings.problems()));
         let mut plan = Plan::of(goal, courses, &cluster.voided, flaws);
         plan.withdraw_guarantees(&self.predict(&Question::crash())?, &cluster.voided);
+        if let Some(dcs) = &cluster.dcs {
+            plan.respect_owners(&dcs.owners);
+        }
         plan.add_measured_delays(&cluster.probes);
         // What a change of the leader depends on, a plan depends on.
         let question = match cluster.leader().filter(|_| !goal.is_rescue()) {

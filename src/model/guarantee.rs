@@ -26,11 +26,15 @@ pub enum Guarantee {
     Health,
     /// A shutdown of this member does not hang.
     Shutdown,
+    /// Patroni itself starts again on this member after it was stopped.
+    PatroniStart,
+    /// The members keep running while a server of the DCS restarts.
+    DcsRestart,
 }
 
 impl Guarantee {
     /// Those that a rule page can name under `voids`.
-    pub(crate) const DECLARED: [Self; 9] = [
+    pub(crate) const DECLARED: [Self; 11] = [
         Self::Writes,
         Self::NoDataLoss,
         Self::AutomaticFailover,
@@ -40,6 +44,8 @@ impl Guarantee {
         Self::Failsafe,
         Self::Copy,
         Self::Shutdown,
+        Self::PatroniStart,
+        Self::DcsRestart,
     ];
 
     /// Whether it is about now, and not about the next failure or restart.
@@ -60,6 +66,8 @@ impl Guarantee {
             Self::Copy => "copy",
             Self::Health => "health",
             Self::Shutdown => "shutdown",
+            Self::PatroniStart => "patroni_start",
+            Self::DcsRestart => "dcs_restart",
         }
     }
 }

@@ -59,7 +59,11 @@ fn voids(
             value if !value.is_true() => Vec::new(),
             _ if !matches!(
                 guarantee,
-                Guarantee::Candidate | Guarantee::Restart | Guarantee::Absence | Guarantee::Shutdown
+                Guarantee::Candidate
+                    | Guarantee::Restart
+                    | Guarantee::Absence
+                    | Guarantee::Shutdown
+                    | Guarantee::PatroniStart
             ) =>
             {
                 vec![None]

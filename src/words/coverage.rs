@@ -82,6 +82,8 @@ pub fn consequence(voided: &VoidedGuarantee) -> String {
         Guarantee::Candidate => format!("Do not promote {}", member.unwrap_or("any member")),
         Guarantee::Absence => format!("Commits block while {} is stopped", member.unwrap_or("a replica")),
         Guarantee::Shutdown => format!("A shutdown of {} would hang", member.unwrap_or("a member")),
+        Guarantee::PatroniStart => format!("Patroni would not start again on {}", member.unwrap_or("a member")),
+        Guarantee::DcsRestart => "A restart of the DCS would stop a member".to_owned(),
         Guarantee::Copy => "Reinitializing or adding a member would fail".to_owned(),
         Guarantee::Failsafe => "Failsafe mode would not keep the primary running".to_owned(),
         Guarantee::Restart if voided.is_error => {
@@ -108,6 +110,8 @@ pub fn lost_guarantee(voided: &VoidedGuarantee) -> String {
         Guarantee::Absence => format!("commits would block while {member} is down"),
         Guarantee::Writes => "writes are already failing".to_owned(),
         Guarantee::Shutdown => format!("the shutdown of {member} would hang"),
+        Guarantee::PatroniStart => format!("Patroni would not start again on {member}"),
+        Guarantee::DcsRestart => "a restart of the DCS would stop a member".to_owned(),
         Guarantee::Copy => "the base backup would fail".to_owned(),
         _ => "the change of leader may fail".to_owned(),
     }
