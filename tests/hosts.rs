@@ -188,6 +188,19 @@ fn the_includes_of_pgbouncer_are_followed() {
 }
 
 #[test]
+fn only_the_names_of_a_poolers_users_are_kept() {
+    let etc = crate::cli::folder("pooler-users");
+    fs::create_dir_all(etc.join("pgbouncer")).unwrap();
+    let list = crate::cli::file(&etc, "users.txt", "\"web\" \"hunter2\"\n;\"old\" \"x\"\n\"cut hunter2\"\n");
+    for (more, users) in [("", json!(["web"])), ("auth_user = web\n", json!(null))] {
+        let text = format!("[databases]\nshop = port=5432\n[pgbouncer]\nauth_file = {list}\n{more}");
+        fs::write(etc.join("pgbouncer/pgbouncer.ini"), text).unwrap();
+        let probe = tools::pooler_access(&etc, "pg1").unwrap();
+        assert_eq!(probe.sections["pooler_access"], json!({"member": "pg1", "user": users, "database": ["shop"]}));
+    }
+}
+
+#[test]
 fn wal_g_and_envdir_need_what_they_name() {
     let member = Member::new("wal-g", &[("env/AWS_SECRET_ACCESS_KEY", "hunter2")]);
     assert_eq!(member.archive_problems("envdir TOP/env wal-g wal-push %p"), [] as [&str; 0]);

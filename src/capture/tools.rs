@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tracing::debug;
 
 use crate::input::bounds::MAX_CONFIGURATION_BYTES;
@@ -52,6 +52,17 @@ pub fn below(etc: &Path) -> Vec<Probe> {
         probes.extend(forms::vip_manager::facts(&text).and_then(|facts| discovered("vip_manager", &file, facts)));
     }
     probes
+}
+
+/// The users and the databases that the PgBouncer on a member's host admits, for a comparison with that of the leader.
+pub fn pooler_access(etc: &Path, member: &str) -> Option<Probe> {
+    let text_of = |path: &str| Some(read(path.to_owned())?.1);
+    let text = text_of(&etc.join("pgbouncer/pgbouncer.ini").to_string_lossy())?;
+    let included = forms::pgbouncer::included(&text, text_of);
+    let facts = forms::pgbouncer::facts(&text, &included).filter(|facts| facts["is_partial"] == false)?;
+    let databases = Vec::from_iter(facts["databases"].as_array()?.iter().map(|database| &database["name"]));
+    let users = forms::pgbouncer::users(&text, &included, text_of);
+    Some(Probe::of_tool("pooler_access", json!({"member": member, "user": users, "database": databases})))
 }
 
 /// The probe of a file; `None` if it routes nowhere, as the file that a package installs.

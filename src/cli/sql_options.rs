@@ -1,5 +1,6 @@
 //! Whether and how PostgreSQL itself is read.
 
+use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
@@ -137,6 +138,9 @@ impl SqlOptions {
         let is_on_member = host::is_this_host(settings);
         let mut local =
             if is_on_member { [vec![host::probe(settings)], tools::of_this_host()].concat() } else { Vec::new() };
+        let member = local.first().and_then(|probe| probe.member.as_deref());
+        let has_pooler = local.iter().any(|probe| probe.sections.contains_key("pgbouncer"));
+        local.extend(member.filter(|_| has_pooler).and_then(|member| tools::pooler_access(Path::new("/etc"), member)));
         let is_wanted = self.sql || !self.no_sql && self.default != SqlDefault::Off;
         let site = scope.filter(|_| is_wanted).map(site::options).transpose()?.unwrap_or_default();
         let mut proxies = Vec::from_iter(is_on_member.then(Proxy::of_this_host).flatten());

@@ -87,6 +87,21 @@ fn lines<'a>(
     })
 }
 
+/// The names in the `auth_file` of a configuration. `None` if that cannot be read, or if other users can log in, too.
+pub fn users(text: &str, included: &BTreeMap<String, String>, read: impl Fn(&str) -> Option<String>) -> Option<BTreeSet<String>> {
+    let lines = Vec::from_iter(lines(text, included).map(|(line, ..)| line).filter(|line| !line.starts_with([';', '#'])));
+    let setting = |wanted: &str| {
+        let pairs = lines.iter().filter_map(|line| line.split_once('='));
+        pairs.rev().find(|(name, _)| name.trim() == wanted).map(|(_, value)| value.trim())
+    };
+    let admits_others = matches!(setting("auth_type"), Some("any" | "hba" | "ldap" | "pam"))
+        || lines.iter().any(|line| line.contains("auth_user") || included_path(line).is_some());
+    let list = read(setting("auth_file").filter(|path| path.starts_with('/') && !admits_others)?)?;
+    let names = list.lines().filter_map(|line| line.trim().strip_prefix('"')?.split('"').next());
+    // With a quote missing, the text would run into the password.
+    Some(names.filter(|name| !name.contains(char::is_whitespace)).map(str::to_owned).collect())
+}
+
 /// The facts of a text and the files that it includes; `None` if it is anything but a configuration of PgBouncer.
 pub fn facts(text: &str, included: &BTreeMap<String, String>) -> Option<Value> {
     let (mut section, mut has_main_section, mut has_includes) = (None, false, false);
