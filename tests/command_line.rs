@@ -190,16 +190,18 @@ fn with_check_a_path_can_have_the_name_of_a_task() {
 }
 
 #[test]
-fn a_configuration_alone_suggests_the_same_command_with_online() {
+fn a_configuration_alone_goes_online_or_suggests_it() {
     for command in ["quorum", "predict crash", "plan reboot", "show cluster"] {
         let suggestion = format!(" patrolint {command} -c {CONFIGURATION} --online\n");
-        assert_prints(&format!("{command} -c {CONFIGURATION}"), &[&suggestion]);
+        assert_prints(&format!("{command} -c {CONFIGURATION}"), &["cannot read the cluster"]);
         assert_prints(&format!("{command} {CONFIGURATION}"), &[&suggestion]);
     }
     assert_prints(&format!("status {CONFIGURATION}"), &[&format!("status -c {CONFIGURATION} --online\n")]);
     assert_prints(&format!("diagnose -c {CONFIGURATION}"), &[&format!("diagnose -c {CONFIGURATION} --online\n")]);
-    for secret in ["--set password=hunter2", "--client-dsn=password=hunter2", "--member-url me:hunter2@host"] {
-        let output = run(&format!("quorum -c {CONFIGURATION} {secret}")).exits(2).output();
+    for (secret, code) in
+        [("--set password=hunter2", 3), ("--client-dsn=password=hunter2", 2), ("--member-url me:hunter2@host", 3)]
+    {
+        let output = run(&format!("quorum {CONFIGURATION} {secret}")).exits(code).output();
         assert!(output.contains("add --online") && !output.contains("hunter2"), "{output}");
     }
 }

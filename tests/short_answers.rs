@@ -22,10 +22,11 @@ fn the_quorum_of_a_healthy_cluster_says_who_counts() {
 }
 
 #[test]
-fn the_go_for_a_switchover_fits_15_rows() {
+fn the_go_for_a_switchover_and_its_reach_fit_16_rows() {
     for capture in ["async-415-3n", "sync-415-3n", "quorum-415-3n-nc1"] {
         let text = text("plan switchover", capture);
-        assert!(text.starts_with("GO  ") && text.lines().count() <= 15, "{text}");
+        assert!(words("plan switchover", capture).contains("PostgreSQL and its clients were not checked."), "{text}");
+        assert!(text.starts_with("GO  ") && text.lines().count() <= 16, "{text}");
         assert!(["Risk", "Run", "Wait", "Rollback"].iter().all(|title| text.contains(title)), "{text}");
     }
 }

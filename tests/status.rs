@@ -103,12 +103,12 @@ fn the_output_of_psql_gives_the_same_findings_without_naming_the_members() {
 #[test]
 fn what_was_not_checked_is_said_and_fails_only_with_strict() {
     let line =
-        r#"{"patrolint_probe":1,"layer":"sql","member":"pg3","section":"connection","error":"no answer within 3 s"}"#;
-    let silent = file(&folder("status-silent"), "pg3.jsonl", line);
-    let input = format!("{} {HEALTHY}/sql/pg1.jsonl {HEALTHY}/sql/pg2.jsonl {silent}", patroni_alone(HEALTHY));
-    assert!(run(&format!("status {input}")).exits(0).stdout.contains("but PostgreSQL was not checked on pg3"));
+        r#"{"patrolint_probe":1,"layer":"sql","member":"pg2","section":"connection","error":"no answer within 3 s"}"#;
+    let silent = file(&folder("status-silent"), "pg2.jsonl", line);
+    let input = format!("{} {HEALTHY}/sql/pg1.jsonl {HEALTHY}/sql/pg3.jsonl {silent}", patroni_alone(HEALTHY));
+    assert!(run(&format!("status {input}")).exits(0).stdout.contains("but PostgreSQL was not checked on pg2"));
     assert!(
-        run(&format!("plan switchover {input}")).exits(0).stdout.contains("PostgreSQL on pg3: no answer within 3 s")
+        run(&format!("plan switchover {input}")).exits(0).stdout.contains("PostgreSQL on pg2: no answer within 3 s")
     );
     assert_eq!(json(&format!("plan switchover --strict {input}"), 3)["verdict"], "depends");
     assert_eq!(json(&format!("status --strict {input}"), 3)["verdict"], "undetermined");
@@ -300,7 +300,8 @@ const HARMLESS_CALLS: &str = "\
     pg_has_role pg_is_in_recovery pg_is_wal_replay_paused pg_last_wal_receive_lsn pg_last_wal_replay_lsn \
     pg_ls_archive_statusdir pg_ls_dir pg_options_to_table pg_postmaster_start_time pg_read_file pg_sleep \
     pg_stat_file pg_tablespace_location quote_ident regexp_matches regexp_replace replace round row_number \
-    split_part string_to_array substr substring sum to_json to_jsonb unnest using v values wanted where";
+    split_part string_to_array substr substring sum to_json to_jsonb unnest using v values wanted where \
+    bool_and groups least now pg_get_userbyid pg_stat_get_live_tuples";
 
 /// The parts of a script that are not known to only read. A read-only transaction still allows `pg_terminate_backend` and the like.
 fn possible_writes(script: &str) -> Vec<String> {

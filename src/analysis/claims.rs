@@ -19,7 +19,9 @@ impl Analysis {
         let (candidates, request) = match &report.plan {
             Plan { goal, .. } if goal.is_rescue() => return None,
             // In the middle of the work, the next leader can be the member that is being rebooted.
-            Plan { steps, .. } if report.progress.is_some() && steps.first()?.action.verb != Verb::Switchover => return None,
+            Plan { steps, .. } if report.progress.is_some() && steps.first()?.action.verb != Verb::Switchover => {
+                return None;
+            }
             Plan { obstacle: None, steps, .. } => {
                 let states =
                     steps.iter().filter(|step| step.action.verb == Verb::Switchover).flat_map(|step| &step.after);

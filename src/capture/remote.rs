@@ -170,15 +170,36 @@ impl Picture {
                 _ => continue,
             };
             let name = format!("{}/{path}", member.folder);
+            let mut bytes = file.bytes.clone();
             if path.starts_with("sql/") {
+                bytes = self.with_local_logins(&name, text).map_or(bytes, String::into_bytes);
                 // The session that failed from here has been made there.
                 self.failures.retain(|failure| !failure.starts_with(&format!("{}, PostgreSQL: ", member.name)));
             }
             self.files.retain(|known| known.name != name);
-            self.files.push(RawFile { name, bytes: file.bytes.clone(), ..RawFile::default() });
+            self.files.push(RawFile { name, bytes, ..RawFile::default() });
             others += 1;
         }
         Ok(logs)
+    }
+
+    fn probes_in(&self, name: &str) -> Option<Vec<Probe>> {
+        let file = self.files.iter().find(|file| file.name == name)?;
+        Probe::read_all(str::from_utf8(&file.bytes).ok()?).ok()
+    }
+
+    /// A remote SQL probe with the logins that were tried from here. A member's login to itself crosses no firewall.
+    fn with_local_logins(&self, name: &str, remote: &str) -> Option<String> {
+        let logins = self.probes_in(name)?.pop()?.sections.remove("logins")?;
+        logins.get("replication")?;
+        let mut probe = Probe::read_all(remote).ok()?.pop()?;
+        // Only its own login shows that the member's configuration has wrong credentials.
+        let is_refused = |role| matches!(probe.field("logins", role)["result"].as_str(), Some("password" | "role"));
+        if is_refused("replication") || is_refused("rewind") {
+            return None;
+        }
+        probe.sections.insert("logins".to_owned(), logins);
+        Some(probe.to_lines())
     }
 
     /// Where a remote probe goes in the folder of its cluster; `None`: it is not taken.
@@ -190,9 +211,8 @@ impl Picture {
         match kind {
             "host" if is_own(ProbeLayer::Host) => Some(path),
             "sql" if is_own(ProbeLayer::Sql) => {
-                let local = self.files.iter().find(|file| file.name == format!("{}/{path}", member.folder));
-                let local = local.and_then(|file| Probe::read_all(str::from_utf8(&file.bytes).ok()?).ok());
-                let has_answers = |probe: &Probe| !probe.sections.is_empty();
+                let local = self.probes_in(&format!("{}/{path}", member.folder));
+                let has_answers = |probe: &Probe| probe.sections.contains_key("server");
                 (probes.iter().any(has_answers) && !local.iter().flatten().any(has_answers)).then_some(path)
             }
             "tools" if probes.iter().all(|probe| probe.layer == ProbeLayer::Tool) => {
@@ -269,6 +289,24 @@ mod tests {
         let mut picture = Picture::default();
         let logs = picture.merge(&member, &archive)?;
         Ok((picture.files.into_iter().map(|it| it.name).collect(), logs.files.into_iter().map(|it| it.0).collect()))
+    }
+
+    #[test]
+    fn a_login_that_failed_from_here_outlives_the_remote_session() {
+        let lines = |result: &str| {
+            let mut probe = Probe { member: Some("pg2".to_owned()), ..Probe::new(ProbeLayer::Sql) };
+            probe.add("logins", serde_json::json!({"replication": {"user": "replicator", "result": result}}));
+            probe.to_lines()
+        };
+        let mut picture = Picture::default();
+        assert_eq!(picture.with_local_logins("pg2.jsonl", &lines("ok")), None);
+        picture.files.push(RawFile {
+            name: "pg2.jsonl".to_owned(),
+            bytes: lines("other").into(),
+            ..RawFile::default()
+        });
+        assert_eq!(picture.with_local_logins("pg2.jsonl", &lines("ok")), Some(lines("other")));
+        assert_eq!(picture.with_local_logins("pg2.jsonl", &lines("password")), None);
     }
 
     #[test]

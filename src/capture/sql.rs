@@ -98,8 +98,12 @@ impl SqlTarget {
         let own = self.own.iter().filter(|(name, _)| *name == id.name).flat_map(|(_, local)| local);
         let servers: Vec<&Server> = own.chain(&published).collect();
         let (read, logins) = join(self.read(&servers, leader, &mut probe), self.logins(published.as_ref())).await;
+        // Only a login from another member shows whether replicas can follow, so it is kept for a session over ssh.
+        if read.is_ok() || self.own.is_some() {
+            logins.into_iter().for_each(|(section, value)| probe.add(section, value));
+        }
         match read {
-            Ok(()) => logins.into_iter().for_each(|(section, value)| probe.add(section, value)),
+            Ok(()) => {}
             Err(SqlError::Withheld) => {
                 self.withheld.get_or_init(|| ());
                 let host = address.and_then(Address::host_and_port).map_or("HOST", |(host, _)| host);

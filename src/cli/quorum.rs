@@ -89,15 +89,13 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         return arguments.fleet.run(&job, &arguments.output, arguments.detail.detail());
     }
     #[cfg(feature = "online")]
-    return arguments
-        .watch
-        .run(&arguments.input, &arguments.output, command_label("quorum"), || answer(arguments, &judge));
+    return arguments.watch.run(input, &arguments.output, command_label("quorum"), || answer(arguments, input, &judge));
     #[cfg(not(feature = "online"))]
-    return arguments.output.deliver(&answer(arguments, &judge)?);
+    return arguments.output.deliver(&answer(arguments, input, &judge)?);
 }
 
-fn answer(arguments: &Arguments, judge: &Judge) -> Result<Answer, Failure> {
-    let analysis = judge.analysis(arguments.input.load()?);
+fn answer(arguments: &Arguments, input: &InputOptions, judge: &Judge) -> Result<Answer, Failure> {
+    let analysis = judge.analysis(input.load()?);
     arguments.output.need_whole(analysis.snapshot())?;
     let report = analysis.covered(report(arguments, &analysis)?);
     let exit = report.assessment().exit(None).of_input(analysis.snapshot());

@@ -65,7 +65,7 @@ impl Claims {
                 }
                 FailedTest::ReplicationLogin { member } => (
                     format!("the replication login at {member}"),
-                    "it failed; check the TLS settings of that role".to_owned(),
+                    "it failed; check the firewall, and the TLS settings of that role".to_owned(),
                 ),
                 FailedTest::RestApi { member } => (
                     format!("the REST API of {member}"),

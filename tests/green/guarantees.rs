@@ -69,6 +69,8 @@ fn claims(analysis: &Analysis, voided: &VoidedGuarantee) -> Vec<String> {
                     .filter(|text| voided.is_error || !text.contains(&voided.code)),
             ]
         }
+        Guarantee::PatroniStart | Guarantee::Shutdown => vec![plan(Goal::Reboot(member.into_iter().collect()))],
+        Guarantee::DcsRestart => vec![plan(Goal::Dcs)],
         Guarantee::Absence => vec![plan(Goal::Reboot(member.into_iter().collect())), quorum(Some(1))],
         Guarantee::Failsafe => {
             vec![predict(Question::Event { event: Event::DcsOutage { seconds: Some(600) }, nodes: Vec::new() })]

@@ -88,8 +88,13 @@ fn lines<'a>(
 }
 
 /// The names in the `auth_file` of a configuration. `None` if that cannot be read, or if other users can log in, too.
-pub fn users(text: &str, included: &BTreeMap<String, String>, read: impl Fn(&str) -> Option<String>) -> Option<BTreeSet<String>> {
-    let lines = Vec::from_iter(lines(text, included).map(|(line, ..)| line).filter(|line| !line.starts_with([';', '#'])));
+pub fn users(
+    text: &str,
+    included: &BTreeMap<String, String>,
+    read: impl Fn(&str) -> Option<String>,
+) -> Option<BTreeSet<String>> {
+    let lines =
+        Vec::from_iter(lines(text, included).map(|(line, ..)| line).filter(|line| !line.starts_with([';', '#'])));
     let setting = |wanted: &str| {
         let pairs = lines.iter().filter_map(|line| line.split_once('='));
         pairs.rev().find(|(name, _)| name.trim() == wanted).map(|(_, value)| value.trim())

@@ -36,11 +36,6 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         }
         out.gap();
         add_predictions(status, &mut out);
-        let claims = status.readiness.claims.rows();
-        out.claims(&claims);
-        if !claims.is_empty() {
-            out.gap();
-        }
         if !status.incidents.is_empty() {
             out.gap();
         }
@@ -51,6 +46,11 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         }
         if state == State::Unknown {
             add_lookup(status, &mut out);
+        }
+        let claims = status.readiness.claims.rows();
+        out.claims(&claims);
+        if !claims.is_empty() {
+            out.gap();
         }
     }
     let mut last = "";
