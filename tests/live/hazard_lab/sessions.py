@@ -109,11 +109,11 @@ def only_reads(stage):
 
 @guarantee(setup=MIDDLE)
 def bounded_wait(stage):
-    """A PostgreSQL that hangs or refuses costs a bounded wait, and leaves a GO unless --strict is given."""
+    """A candidate whose PostgreSQL hangs or refuses costs a bounded wait, and makes the plan UNDETERMINED."""
     def is_not_checked(what):
         lenient, strict = stage.plan(), stage.plan('--strict')
         expect(max(lenient.seconds, strict.seconds) < usual + BOUND_SECONDS, f'{what}: {lenient.seconds:.0f} s, not {usual:.0f} s')
-        expect((lenient.code, lenient.json['verdict']) == (0, 'go'), f'{what}: exit code {lenient.code}, {summary(lenient.json)}')
+        expect((lenient.code, lenient.json['verdict']) == (3, 'depends'), f'{what}: exit code {lenient.code}, {summary(lenient.json)}')
         expect(lenient.json['coverage'] != complete, f'{what}: the coverage does not show it')
         expect(strict.code == 3, f'{what}: exit code {strict.code} with --strict')
     stage.boot()
