@@ -383,3 +383,44 @@ fn every_stalled_standby_is_named() {
     let answer = text("history-stalled", &lines);
     assert!(answer.contains("pg2, pg3 stopped answering"), "{answer}");
 }
+
+fn server_line(second: u32, message: &str) -> String {
+    format!("2026-05-19 10:{:02}:{:02}.000 UTC [51] LOG:  {message}\n", second / 60, second % 60)
+}
+
+#[test]
+fn a_promoted_standby_no_longer_waits_for_wal() {
+    let lines = [
+        server_line(1, "received promote request"),
+        server_line(2, "waiting for WAL to become available at 0/1057090"),
+        server_line(3, "selected new timeline ID: 2"),
+        server_line(3, "database system is ready to accept connections"),
+    ];
+    assert!(text("history-waiting", &lines[1..2]).contains("waits for WAL"));
+    assert!(!text("history-promoted", &lines).contains("waits for WAL"));
+}
+
+#[test]
+fn a_start_within_a_second_ends_the_time_out_of_service() {
+    let lines = [
+        loops("pg1", 0..40, &following("pg2")),
+        line(40, "WARNING: Postgresql is not running."),
+        line(40, "INFO: starting as a secondary"),
+        loops("pg1", 40..200, &following("pg2")),
+    ];
+    let answer = text("history-quick-start", &lines);
+    assert!(!answer.contains("150 s"), "{answer}");
+}
+
+#[test]
+fn the_end_of_a_shutdown_does_not_tell_when_writes_stopped() {
+    let lines = [
+        loops("pg1", 0..40, LEADS),
+        server_line(50, "database system is shut down"),
+        line(51, "WARNING: Postgresql is not running."),
+        line(51, "INFO: starting primary after failure"),
+        server_line(55, "database system is ready to accept connections"),
+        loops("pg1", 60..120, LEADS),
+    ];
+    assert_eq!(incidents("history-shut-down", &lines)[0]["writes_down"], json!({"min_seconds": 5, "max_seconds": 25}));
+}

@@ -164,8 +164,10 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
         "postgres.ready" => Sign::AcceptsWrites,
         "patroni.demotes" | "patroni.demoted_without_dcs" => Sign::Demotes,
         "postgres.shutdown_requested" => Sign::ShutsDown,
-        "postgres.shut_down" | "postgres.terminating_after_crash" | "postgres.postmaster_died" => Sign::Crashes,
-        "patroni.postgres_not_running"
+        "postgres.terminating_after_crash" | "postgres.postmaster_died" => Sign::Crashes,
+        // A shutdown refuses clients from its start, which can be long before its end.
+        "postgres.shut_down"
+        | "patroni.postgres_not_running"
         | "patroni.postmaster_started"
         | "patroni.leader_key_released"
         | "patroni.not_promoted_key_not_renewed"

@@ -93,6 +93,11 @@ pub(super) fn streams(event: &LogEvent) -> Option<bool> {
     }
 }
 
+/// A loop that began just before PostgreSQL died still reports the old role, unless Patroni itself has logged the failure.
+fn can_be_stale(event: &LogEvent, failure: &LogEvent) -> bool {
+    event.class == EventClass::State && event.program != failure.program
+}
+
 fn interruptions(mut points: Vec<Point>, events: &[LogEvent]) -> Vec<Interruption> {
     points.sort_unstable();
     let mut found = Vec::<Interruption>::new();
@@ -100,8 +105,7 @@ fn interruptions(mut points: Vec<Point>, events: &[LogEvent]) -> Vec<Interruptio
     for (time, event, works) in points.into_iter().skip_while(|(.., works)| !works) {
         promoted_at = if events[event].has("postgres.promote_requested") { Some(time) } else { promoted_at };
         match found.last_mut() {
-            // A loop that began just before PostgreSQL died still reports the old role.
-            Some(last) if works && events[event].class == EventClass::State && time < last.from + SECOND => {}
+            Some(last) if works && time < last.from + SECOND && can_be_stale(&events[event], &events[last.event]) => {}
             Some(last) if works => _ = last.until.get_or_insert(time),
             _ if works || promoted_at.is_some_and(|at| time - at < RELAPSE_MICROS) => {}
             Some(last) if last.until.is_none_or(|until| time - until < RELAPSE_MICROS) => last.until = None,

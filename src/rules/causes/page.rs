@@ -142,7 +142,13 @@ pub(super) const ENDINGS: [(&str, &[&str]); 3] = [
     ),
     (
         "streams",
-        &["postgres.streaming_started", "postgres.promote_requested", "patroni.promoted", "patroni.promoted_with_lock"],
+        &[
+            "postgres.streaming_started",
+            "postgres.promote_requested",
+            "postgres.timeline_selected",
+            "patroni.promoted",
+            "patroni.promoted_with_lock",
+        ],
     ),
     (
         "loops",
