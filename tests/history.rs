@@ -404,6 +404,7 @@ fn a_promoted_standby_no_longer_waits_for_wal() {
 fn a_start_within_a_second_ends_the_time_out_of_service() {
     let lines = [
         loops("pg1", 0..40, &following("pg2")),
+        line(40, "INFO: No PostgreSQL configuration items changed, nothing to reload."),
         line(40, "WARNING: Postgresql is not running."),
         line(40, "INFO: starting as a secondary"),
         loops("pg1", 40..200, &following("pg2")),
