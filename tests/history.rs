@@ -425,3 +425,34 @@ fn the_end_of_a_shutdown_does_not_tell_when_writes_stopped() {
     ];
     assert_eq!(incidents("history-shut-down", &lines)[0]["writes_down"], json!({"min_seconds": 5, "max_seconds": 25}));
 }
+
+#[test]
+fn logs_that_end_during_a_promotion_do_not_show_its_result() {
+    let promoting = |second| line(second, "INFO: updated leader lock during promote");
+    let lines = [
+        loops("pg1", 0..40, &following("pg2")),
+        line(41, "INFO: Cleaning up failover key after acquiring leader lock..."),
+        line(41, "INFO: promoted self to leader by acquiring session lock"),
+        promoting(42),
+        (52..100).step_by(10).map(promoting).collect(),
+    ];
+    let (early, late) = (text("history-promoting", &lines[..4]), text("history-promoting-long", &lines));
+    assert!(early.starts_with("UNDETERMINED"), "{early}");
+    assert!(late.starts_with("ONGOING"), "{late}");
+}
+
+#[test]
+fn a_failure_that_has_missed_two_turns_may_have_ended() {
+    let refused = |second| {
+        server_line(second, "could not access file \"pg_absent\": No such file or directory").replace("LOG:", "FATAL:")
+    };
+    let is_ongoing = |end: u32| {
+        let folder = folder(&format!("history-missed-turns-{end}"));
+        let leads = (0..end).step_by(2).map(|second| line(second, &format!("INFO: no action. I am (pg2), {LEADS}")));
+        let leader = file(&folder, "pg2/patroni.log", leads.collect::<String>());
+        let replica = file(&folder, "pg1/postgresql.log", (30..=50).step_by(5).map(refused).collect::<String>());
+        finish(&mut program(&["diagnose", &leader, &replica])).stdout.starts_with("ONGOING")
+    };
+    assert!(is_ongoing(56));
+    assert!(!is_ongoing(64));
+}

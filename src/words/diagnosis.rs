@@ -304,6 +304,9 @@ pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
         Some(link) if !is_change && explanation.is_unconfirmed => {
             format!("{} The logs do not show whether this has ended.", state(link))
         }
+        Some(link) if explanation.is_unconfirmed && incident.outcome == Outcome::Accepted => {
+            format!("{} {}", change(incident, explanation), link.message)
+        }
         Some(link) if !is_change => format!("{} This problem has since ended.", state(link)),
         Some(link) if link.is_ongoing && !is_race_first(incident) => {
             format!("{} {}", state(link), change(incident, explanation))
@@ -388,6 +391,7 @@ fn leader_change(incident: &Incident, explanation: &Explanation) -> String {
     let is_scheduled = incident.evidence.iter().any(|line| line.text.starts_with("Manual scheduled "));
     let scheduled = if is_scheduled { " (scheduled)" } else { "" };
     let result = match (incident.outcome, incident.gate, &incident.winner) {
+        (Outcome::Accepted, _, Some(_)) if explanation.is_unconfirmed => "moved the leader key".to_owned(),
         (Outcome::Accepted, _, Some(_)) => "was completed".to_owned(),
         (Outcome::Accepted, _, None) => "was accepted".to_owned(),
         (Outcome::Unknown, _, Some(leader)) => {

@@ -224,6 +224,27 @@ impl Occurrence<'_> {
         self.subject.seconds = (length + SECOND / 2) / SECOND;
         self.is_harmless =
             self.page.front.harmless.as_ref().is_some_and(|harmless| context.holds(self.page, harmless, &self.subject));
+        self.is_unconfirmed |= end.is_none() && !is_out_of_service && self.may_still_end_in_time(observations, context);
+    }
+
+    /// Whether it is normal for a moment, such as a promotion, and the logs end before the loop that would show its end.
+    fn may_still_end_in_time(&self, observations: &Observations, context: &Context) -> bool {
+        let (history, subject) = (&observations.history, &self.subject);
+        let Some((member, (first, last))) = subject.member.as_deref().zip(subject.period.micros()) else {
+            return false;
+        };
+        let is_harmless_after = |seconds| {
+            let ended = Subject { is_ended: true, seconds, ..subject.clone() };
+            self.page.front.harmless.as_ref().is_some_and(|harmless| context.holds(self.page, harmless, &ended))
+        };
+        // An excerpt that begins with it does not show how long it has lasted.
+        let shows_its_start = history.loops.has_log(member, first - history.loops.loop_micros - SECOND);
+        !self.is_harmless
+            && shows_its_start
+            && last - first <= SAME_LOOP_MICROS
+            && history.end - last <= history.loops.loop_micros + SECOND
+            && is_harmless_after(subject.seconds)
+            && !is_harmless_after(PAUSE_MICROS / SECOND)
     }
 
     /// The primary's log does not show when a standby that it does not name has recovered. Its own later events do not date that.
@@ -324,7 +345,7 @@ impl Occurrence<'_> {
         let is_retried_start = self.is_about_start() && self.subject.count > 2;
         let pause = match self.page.front.incident {
             Some(Action::Loop) if self.page.front.symptom && self.subject.count > 2 => 2 * interval,
-            _ if is_retried_start => (3 * interval).max(RETRY_MICROS),
+            _ if is_retried_start => 2 * interval + SECOND,
             // The host fails only the calls that need what it lacks, so its errors have no rhythm.
             _ if is_of_host && self.page.front.ends.is_empty() && !self.page.front.symptom => RETRY_MICROS,
             _ => (3 * interval).max(if is_steady { RETRY_MICROS } else { SLOWEST_RETRY_MICROS }),
