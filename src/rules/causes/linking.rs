@@ -282,7 +282,8 @@ impl Linker<'_, '_> {
         let failures: Vec<usize> = (0..self.occurrences.len())
             .filter(|index| {
                 let occurrence = &self.occurrences[*index];
-                occurrence.is_ongoing() && !occurrence.is_interval
+                (occurrence.is_ongoing() || occurrence.is_failure() && occurrence.has_just_begun)
+                    && !occurrence.is_interval
             })
             .collect();
         for (episode, node) in episodes

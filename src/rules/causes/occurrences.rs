@@ -48,6 +48,8 @@ pub(super) struct Occurrence<'p> {
     pub is_interval: bool,
     /// Whether the logs go on, but can show neither that it lasts nor that it has ended.
     pub is_unconfirmed: bool,
+    /// Whether the logs end too soon after its start to call it a failure. It is then unconfirmed, too.
+    pub has_just_begun: bool,
 }
 
 pub(super) fn find<'p>(pages: &'p CausePages, observations: &Observations, context: &Context) -> Vec<Occurrence<'p>> {
@@ -142,6 +144,7 @@ fn of_page<'p>(
                     is_harmless: false,
                     is_interval: observations.all[index].interval.is_some(),
                     is_unconfirmed: false,
+                    has_just_begun: false,
                 });
             }
         }
@@ -224,7 +227,8 @@ impl Occurrence<'_> {
         self.subject.seconds = (length + SECOND / 2) / SECOND;
         self.is_harmless =
             self.page.front.harmless.as_ref().is_some_and(|harmless| context.holds(self.page, harmless, &self.subject));
-        self.is_unconfirmed |= end.is_none() && !is_out_of_service && self.may_still_end_in_time(observations, context);
+        self.has_just_begun = end.is_none() && !is_out_of_service && self.may_still_end_in_time(observations, context);
+        self.is_unconfirmed |= self.has_just_begun;
     }
 
     /// Whether it is normal for a moment, such as a promotion, and the logs end before the loop that would show its end.

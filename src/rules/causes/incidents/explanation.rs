@@ -32,7 +32,7 @@ impl<'p> Maker<'_, 'p> {
     pub(super) fn message(&self, occurrence: &Occurrence<'_>) -> String {
         // What may have ended is told in the past tense.
         let subject = Subject {
-            is_ended: occurrence.subject.is_ended || occurrence.is_unconfirmed,
+            is_ended: occurrence.subject.is_ended || occurrence.is_unconfirmed && !occurrence.has_just_begun,
             ..occurrence.subject.clone()
         };
         let message = self.context.text(occurrence.page, &occurrence.page.front.message, &subject);
@@ -49,12 +49,19 @@ impl<'p> Maker<'_, 'p> {
         let links =
             chain.iter().take(MAX_LINKS).map(|(it, strength)| self.link(it, *strength, !effects.contains(&it.node)));
         let mut explanation = Explanation { chain: links.collect(), is_ongoing, ..Explanation::default() };
-        // The end of a later effect confirms that of its cause.
-        let last_end = chain.iter().filter_map(|(it, _)| Some(it.ended_at?.micros())).max();
+        // The end of a later effect confirms that of its cause. The end of the same failure on another member does not.
+        let last_end = |own: &Occurrence<'_>| {
+            let others = chain
+                .iter()
+                .filter(|(it, _)| it.page.front.code != own.page.front.code || it.subject.member == own.subject.member);
+            others.filter_map(|(it, _)| Some(it.ended_at?.micros())).max()
+        };
         let is_open = |it: &Occurrence<'_>| {
             it.is_failure()
                 && it.is_unconfirmed
-                && (it.outlasts_restart(self.observations) || last_end < it.subject.period.last.map(|it| it.micros()))
+                && (it.has_just_begun
+                    || it.outlasts_restart(self.observations)
+                    || last_end(it) < it.subject.period.last.map(|it| it.micros()))
         };
         explanation.is_unconfirmed = !is_ongoing && chain.iter().any(|(it, _)| is_open(it));
         let has_root_cause = explanation.has_root_cause();
