@@ -35,6 +35,10 @@ pub(crate) enum MissingTest {
     ClientLogin,
     /// The state of a running HAProxy.
     ProxyState,
+    /// The same from its socket, because its statistics page does not show a replica in DRAIN.
+    ProxySocket,
+    /// The way of a connected client at this address, which is not that of `--client-dsn`.
+    DirectClient(String),
     /// A replication login at the candidate from another host.
     ReplicationLogin,
     /// Watching whether the WAL consumers advance.
@@ -168,7 +172,7 @@ impl Switchover<'_> {
             }
             Claim::Clients => {
                 let by_hba = self.sql(self.candidate, &["access"]).and(self.sql(self.leader, &["clients", "access"]));
-                by_hba.err().max(self.client_login().err()).map_or(Ok(()), Err)
+                by_hba.err().max(self.client_login().err()).max(self.direct_clients().err()).map_or(Ok(()), Err)
             }
             Claim::Replicas => {
                 let candidate = self.sql(self.candidate, &[])?;
@@ -212,13 +216,29 @@ impl Switchover<'_> {
         need(is_read, MissingTest::Host(member.to_owned()))
     }
 
+    /// A client without a proxy may try every member that runs, and gives up at one that refuses it.
+    fn direct_clients(&self) -> Tested {
+        let (cluster, clients) = (self.cluster, &self.sql(self.leader, &["clients"])?.sections["clients"]);
+        let clients = clients.as_array().into_iter().flatten().filter(|client| client["is_idle_psql"] != true);
+        let direct = clients.filter_map(|client| client["address"].as_str()).find(|it| cluster.is_direct_client(it));
+        let Some(address) = direct else { return Ok(()) };
+        for member in cluster.probes.unreached.keys().filter(|member| cluster.started_at(member).is_some()) {
+            self.sql(member, &[])?;
+        }
+        need(
+            cluster.probes.tools_of("dsn").any(|facts| facts["seeks_primary"] == true),
+            MissingTest::DirectClient(address.to_owned()),
+        )
+    }
+
     /// Whether the clients' login has reached the candidate by one of their addresses.
     fn client_login(&self) -> Tested {
         let probes = &self.cluster.probes;
         let attempts = || probes.tools_of("dsn").flat_map(|facts| facts["attempts"].as_array()).flatten();
         if let Some(reached) = attempts().find(|attempt| attempt["reached"] == self.candidate) {
-            let has_state = probes.tools_of("haproxy_state").next().is_some();
-            return need(has_state || reached["backend"].is_null(), MissingTest::ProxyState);
+            let (mut states, is_direct) = (probes.tools_of("haproxy_state").peekable(), reached["backend"].is_null());
+            need(is_direct || states.peek().is_some(), MissingTest::ProxyState)?;
+            return need(is_direct || states.all(|state| state["is_from_page"] != true), MissingTest::ProxySocket);
         }
         let mut own = attempts().filter(|attempt| attempt["member"].as_str().is_none_or(|name| name == self.candidate));
         let failure = own.find_map(|attempt| {

@@ -64,7 +64,11 @@ impl Proxy {
             // The file can be a copy from another host, while this one runs another HAProxy.
             servers.retain(|server| self.backends.iter().any(|backend| backend.name == server.backend));
             if !servers.is_empty() {
-                return Some(Probe::of_tool("haproxy_state", json!({"file": self.file, "servers": servers})));
+                let is_from_page = matches!(source, StatisticsSource::Page { .. });
+                return Some(Probe::of_tool(
+                    "haproxy_state",
+                    json!({"file": self.file, "servers": servers, "is_from_page": is_from_page}),
+                ));
             }
         }
         None

@@ -83,7 +83,7 @@ impl Probes {
     }
 
     /// Adds a probe of a member. Of two the later one counts, and an answer counts before a failure.
-    pub fn add(&mut self, member: String, probe: Probe) {
+    pub fn add(&mut self, member: String, mut probe: Probe) {
         let known = match (probe.layer, probe.errors.get(CONNECTION)) {
             (ProbeLayer::Tool, _) => return self.tools.push((member, probe)),
             (ProbeLayer::Sql, Some(reason)) => {
@@ -94,6 +94,7 @@ impl Probes {
             }
             (ProbeLayer::Sql, None) => {
                 self.unreached.remove(&member);
+                use_servers_read_only(&mut probe);
                 &mut self.sql
             }
             (ProbeLayer::Host, _) => &mut self.hosts,
@@ -133,6 +134,20 @@ impl Probes {
     /// The longest time that a proxy takes to notice a new leader.
     pub fn proxy_delay_seconds(&self) -> Option<f64> {
         self.tools_of("haproxy").filter_map(|facts| facts["detection_seconds"].as_f64()).reduce(f64::max)
+    }
+}
+
+/// A setting of the reader's own role hides the server's `default_transaction_read_only`. Only the files show what clients get then.
+fn use_servers_read_only(probe: &mut Probe) {
+    const NAME: &str = "default_transaction_read_only";
+    let source =
+        probe.field("server", "read_only_source").as_str().or(probe.field("settings", NAME)["source"].as_str());
+    let is_hidden = matches!(source, Some("user" | "database user" | "client"));
+    let is_on = probe.field("file_settings", NAME)["setting"] == "on";
+    let is_hidden = is_hidden || source == Some("database") && is_on;
+    if let Some(server) = probe.sections.get_mut("server").filter(|server| is_hidden && server.is_object()) {
+        (server["read_only"], server["read_only_source"]) =
+            (is_on.into(), is_on.then_some("configuration file").into());
     }
 }
 
@@ -217,6 +232,19 @@ impl ClusterSnapshot {
             let (_, facts) = probe.sections.iter().find(|(kind, _)| CLIENT_PATH.contains(&kind.as_str()))?;
             Some((facts["file"].as_str().unwrap_or(file), facts["error_kind"] != "login" && self.is_named_by(probe)))
         })
+    }
+
+    /// Whether a client of the leader at this address comes without the proxy or pooler that `--client-dsn` leads through.
+    /// It has to find the next leader by itself, and may try any member. Without `--client-dsn` that is unknown.
+    pub fn is_direct_client(&self, address: &str) -> bool {
+        let is_of_member = |name: &str| self.postgres_endpoint(name).is_some_and(|it| it.host == address);
+        let is_bypassed = |facts: &Value| {
+            let is_proxy = facts["seeks_primary"] != true;
+            facts.get("seen_as").is_some_and(|own| !is_proxy || own != address)
+        };
+        self.probes.tools_of("dsn").any(is_bypassed)
+            && !tools::is_loopback(address)
+            && !self.member_names().into_iter().any(is_of_member)
     }
 
     /// Whether SQL shows that a write fails, on the leader or at the clients' address. A client that cannot log in cannot write.

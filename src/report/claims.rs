@@ -127,6 +127,8 @@ fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
             MissingTest::Fact => "a fact is missing".to_owned(),
             MissingTest::ClientLogin => "needs --client-dsn, with haproxy.cfg or all hosts".to_owned(),
             MissingTest::ProxyState => "HAProxy's running state was not read".to_owned(),
+            MissingTest::ProxySocket => "only HAProxy's socket shows a replica in DRAIN".to_owned(),
+            MissingTest::DirectClient(address) => format!("{address} does not come by way of --client-dsn"),
             MissingTest::ReplicationLogin => "needs a run on the leader with --sql-trust".to_owned(),
             MissingTest::Progress => "add --sql-sample 1 to watch its subscribers".to_owned(),
             MissingTest::Host(member) => format!("add --ssh to read the host of {member}"),

@@ -1,4 +1,4 @@
-//! The statistics of a running HAProxy, as CSV. Source: HAProxy 2.6, doc/management.txt, `show stat`.
+//! The statistics of a running HAProxy, as CSV. Source: HAProxy 2.6, doc/management.txt, `show stat` and `show servers state`.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ pub async fn from_socket(path: &str, limit: Duration) -> Option<String> {
     const MAX_BYTES: u64 = 8 << 20;
     let read = async {
         let (mut socket, mut text) = (tokio::net::UnixStream::connect(path).await.ok()?, String::new());
-        socket.write_all(b"show stat\n").await.ok()?;
+        socket.write_all(b"show stat;show servers state\n").await.ok()?;
         let length = socket.take(MAX_BYTES).read_to_string(&mut text).await.ok()?;
         ((length as u64) < MAX_BYTES).then_some(text)
     };

@@ -18,7 +18,7 @@
 
 -- @section server
 SELECT jsonb_build_object(
-  'revision', 3,
+  'revision', 4,
   'version_num', current_setting('server_version_num')::int,
   'version', substring(current_setting('server_version') FROM '^[0-9a-z.]+'),
   'in_recovery', pg_is_in_recovery(),
@@ -236,13 +236,29 @@ SELECT jsonb_strip_nulls(jsonb_build_object(
   'huge_page_bytes', coalesce((value ->> 'Hugetlb')::bigint, (value ->> 'HugePages_Total')::bigint * (value ->> 'Hugepagesize')::bigint) * 1024))
 FROM kernel
 
+-- @section suspended since=110000 superuser revision=4
+-- The server's processes that a signal has stopped, on Linux. A young process is left out, because it may end while its file is read.
+SELECT coalesce(jsonb_agg(jsonb_build_object('pid', pid, 'name', backend_type)), '[]')
+FROM (SELECT pid, backend_type FROM pg_stat_activity WHERE backend_start < now() - interval '2 s' ORDER BY datid NULLS FIRST LIMIT 2000) a
+WHERE pg_read_file('/proc/' || pid || '/stat', 0, 64, true) LIKE '%) T %'
+
+-- @section ports since=110000 superuser revision=4
+-- The TCP ports on which a Linux host listens, and whether another host is connected to each. Ephemeral ports are left out.
+WITH sockets AS (
+  SELECT ('x' || field[2])::bit(16)::int AS port, field[4] = '0A' AS listens, field[1] <> field[3] AS is_remote
+  FROM unnest(ARRAY['tcp', 'tcp6']) file,
+    regexp_matches(pg_read_file('/proc/net/' || file, 0, 262144, true), ': ([0-9A-F]+):([0-7]...) ([0-9A-F]+):.... (0[1A]) ', 'g') field
+  WHERE field[1] !~ '7F$|^0{24}01000000$')
+SELECT coalesce(jsonb_agg(p), '[]') FROM (
+  SELECT port, bool_or(is_remote AND NOT listens) AS is_used FROM sockets GROUP BY 1 HAVING bool_or(listens) ORDER BY 1 LIMIT 200) p
+
 -- @section hba superuser
 -- pg_hba.conf as it is on disk. A line that only cannot match, such as hostssl without TLS, has an error too, but keeps its type.
 -- `rules` has a row for each database and user of a line that can match over IPv4. `first` and `last` are the ends of its network, as
 -- lists of four numbers. What cannot be decided here (a host name, a pattern, an unknown role) matches if it admits, and not if it rejects.
-WITH lines AS (SELECT row_number() OVER () AS position, * FROM pg_hba_file_rules),
+WITH lines AS (SELECT row_number() OVER () AS position, to_jsonb(rule) ->> 'file_name' AS file, * FROM pg_hba_file_rules rule),
 rules AS (
-  SELECT position, line_number, db, role, address, auth_method <> 'reject' AS admits,
+  SELECT position, file, line_number, db, role, address, auth_method <> 'reject' AS admits,
     CASE WHEN netmask IS NULL THEN address ELSE address || '/' || masklen(inet_merge(address::inet & netmask::inet, address::inet | ~ netmask::inet)) END AS network,
     CASE WHEN netmask IS NOT NULL THEN address::inet & netmask::inet ELSE '0.0.0.0' END AS first,
     CASE WHEN netmask IS NOT NULL THEN address::inet | ~ netmask::inet ELSE '255.255.255.255' END AS last
@@ -254,9 +270,11 @@ rules AS (
 SELECT jsonb_build_object(
   'path', current_setting('hba_file'),
   'lines', (SELECT count(*) FROM lines),
-  'invalid_lines', (SELECT coalesce(jsonb_agg(line_number), '[]') FROM lines WHERE type IS NULL),
+  'invalid_file', (SELECT min(file) FROM lines WHERE type IS NULL),
+  'invalid_lines', (SELECT coalesce(jsonb_agg(line_number), '[]') FROM lines
+                    WHERE type IS NULL AND file IS NOT DISTINCT FROM (SELECT min(file) FROM lines WHERE type IS NULL)),
   'rules', (SELECT coalesce(jsonb_agg(r), '[]') FROM (
-    SELECT line_number AS line, db AS database, role AS user, network, admits,
+    SELECT file, line_number AS line, db AS database, role AS user, network, admits,
       string_to_array(host(first), '.')::int[] AS first, string_to_array(host(last), '.')::int[] AS last,
       db = 'replication' AND 'replication' = ANY (purposes) AS for_replication,
       (db IN ('all', 'postgres', current_database()) OR admits AND db ~ '^(/|same)') AND 'rewind' = ANY (purposes) AS for_rewind
@@ -388,13 +406,16 @@ SELECT jsonb_build_object(
 WITH old AS (
   SELECT * FROM pg_stat_activity
   WHERE backend_type = 'client backend' AND pid <> pg_backend_pid() AND xact_start < clock_timestamp() - interval '2 s'
-  ORDER BY xact_start LIMIT 20)
+  ORDER BY xact_start LIMIT 20),
+locks AS (
+  SELECT pid FROM pg_locks
+  WHERE locktype = 'relation' AND granted AND mode IN ('AccessExclusiveLock', 'ExclusiveLock', 'ShareRowExclusiveLock', 'ShareLock'))
 SELECT coalesce(jsonb_agg(jsonb_build_object(
   'pid', pid, 'user', usename, 'database', datname, 'application', application_name, 'state', state,
   'seconds', round(extract(epoch FROM clock_timestamp() - xact_start)),
   'has_written', backend_xid IS NOT NULL,
-  'exclusive_locks', (SELECT count(*) FROM pg_locks l WHERE l.pid = old.pid AND locktype = 'relation' AND granted
-                        AND mode IN ('AccessExclusiveLock', 'ExclusiveLock', 'ShareRowExclusiveLock', 'ShareLock')))
+  -- Each read of pg_locks copies the whole lock table. This subquery does not depend on the row, so it runs at most once.
+  'exclusive_locks', cardinality(array_positions(ARRAY(SELECT pid FROM locks), pid)))
   ORDER BY xact_start), '[]')
 FROM old
 

@@ -1,5 +1,7 @@
 //! The state of each server in the CSV of a running HAProxy.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::parse::haproxy::words::{harmless_name, host_and_port};
@@ -37,9 +39,22 @@ pub struct ServerState {
     pub port: Option<u16>,
 }
 
+/// The servers that `show servers state` has in DRAIN. `show stat` says only DOWN while its check fails, as that of a replica does.
+fn drained(text: &str) -> BTreeSet<(&str, &str)> {
+    const FORCED_OR_INHERITED: u32 = 0x08 | 0x10;
+    let lines = text.lines().skip_while(|line| !line.starts_with("# be_id be_name "));
+    let servers = lines.filter_map(|line| match Vec::from_iter(line.split(' '))[..] {
+        [_, backend, _, name, _, _, flags, ..] if flags.parse::<u32>().ok()? & FORCED_OR_INHERITED != 0 => {
+            Some((backend, name))
+        }
+        _ => None,
+    });
+    servers.collect()
+}
+
 /// The servers in the output of `show stat`. Of any other text there are none.
 pub fn servers(text: &str) -> Vec<ServerState> {
-    let mut lines = text.lines();
+    let (mut lines, drained) = (text.lines(), drained(text));
     let header = Vec::from_iter(lines.next().unwrap_or_default().trim_start_matches("# ").split(','));
     let server = |line: &str| {
         let mut is_quoted = false;
@@ -55,7 +70,11 @@ pub fn servers(text: &str) -> Vec<ServerState> {
         Some(ServerState {
             backend: word("pxname")?,
             name: word("svname").filter(|_| cell("type") == Some("2"))?,
-            status: word("status")?,
+            status: if drained.contains(&(cell("pxname")?, cell("svname")?)) {
+                "DRAIN".to_owned()
+            } else {
+                word("status")?
+            },
             weight: cell("weight")?.parse().ok(),
             check: word("check_status"),
             host,
@@ -63,4 +82,14 @@ pub fn servers(text: &str) -> Vec<ServerState> {
         })
     };
     lines.filter_map(server).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_replica_in_drain_is_not_just_down() {
+        let text = "# pxname,svname,status,weight,type\np,a,DOWN,1,2\np,b,DOWN,1,2\n\n1\n\
+                    # be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state\n2 p 1 a - 0 8\n2 p 2 b - 0 0\n";
+        assert_eq!(Vec::from_iter(super::servers(text).into_iter().map(|it| it.status)), ["DRAIN", "DOWN"]);
+    }
 }

@@ -85,6 +85,7 @@ pub fn refused(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let (leader, candidate): (Server, Server) = (fact(subject, "primary")?, fact(subject, "sql")?);
     let members = MemberAddress::all(subject).unwrap_or_default();
     let addresses = |name: &str| members.iter().find(|it| it.name == name).map_or(&[][..], |it| &it.addresses);
+    let tried_from_here = tried_from(subject, &candidate.name, &members);
     let (mut hits, mut seen) = (Vec::new(), BTreeSet::new());
     for client in &leader.clients {
         let (former, lines) = (leader.access.lines_for(client), candidate.access.lines_for(client));
@@ -97,10 +98,12 @@ pub fn refused(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
             refusal = Refusal::Unknown;
         }
         let Client { user, database, address, is_idle_psql, .. } = client;
-        if seen.insert((user, database, is_idle_psql, refusal, former.last().map(|it| it.line))) {
+        let is_direct =
+            subject.scene.cluster.zip(address.as_ref()).is_some_and(|(cluster, it)| cluster.is_direct_client(it));
+        if seen.insert((user, database, is_idle_psql, is_direct, refusal, former.last().map(|it| it.line))) {
             hits.push(item(&json!({
                 "name": format!("{user}@{database}"), "user": user, "database": database, "address": address,
-                "is_idle_psql": is_idle_psql, "refusal": refusal, "line": lines.last(),
+                "is_idle_psql": is_idle_psql, "is_direct": is_direct, "tried_from_here": tried_from_here, "refusal": refusal, "line": lines.last(),
                 "former": former.iter().find(|it| it.method != "reject"),
             })));
         }
@@ -112,6 +115,16 @@ pub fn refused(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
         });
     }
     Ok(hits)
+}
+
+/// The candidates that a client with a list of hosts may try after this member, and the member itself. `--client-dsn` can show the order.
+fn tried_from<'m>(subject: &Subject<'_>, member: &str, members: &'m [MemberAddress]) -> Vec<&'m str> {
+    let lists =
+        subject.scene.cluster.iter().flat_map(|it| it.probes.tools_of("dsn")).filter(|it| it["seeks_primary"] == true);
+    let order = Vec::from_iter(lists.filter_map(|it| it["attempts"].as_array()).flatten().map(|it| &it["member"]));
+    let earlier = &order[..order.iter().position(|name| *name == member).unwrap_or(0)];
+    let candidates = members.iter().filter(|it| it.is_candidate).map(|it| it.name.as_str());
+    candidates.filter(|name| earlier.iter().all(|other| *other != name)).collect()
 }
 
 impl Access {

@@ -21,6 +21,7 @@ struct Configuration {
     value: Option<String>,
     #[serde(default)]
     discovered: bool,
+    host_member: Option<String>,
 }
 
 /// One `item`, unless the file is about another group of Citus:
@@ -64,7 +65,8 @@ pub fn watch(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let urls: BTreeSet<String> = known.iter().map(url).collect();
     let mut names = cluster.member_names();
     names.extend(subject.scene.configurations.iter().filter_map(|file| file.node.as_deref()));
-    let host_member = only(cluster.probes.hosts.keys()).filter(|_| configuration.discovered);
+    let host_member =
+        configuration.host_member.as_ref().or(only(cluster.probes.hosts.keys()).filter(|_| configuration.discovered));
     let mut facts = json!({
         "member_names": names.into_iter().collect::<BTreeSet<_>>(),
         "host_member": host_member,
