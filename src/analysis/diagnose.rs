@@ -77,8 +77,8 @@ impl Analysis {
     }
 
     /// Makes the printed commands use this configuration, which is a word of the shell.
-    pub(crate) fn with_live_configuration(mut self, path: Option<String>) -> Self {
-        self.snapshot.live_configuration = path;
+    pub(crate) fn with_live_configuration(mut self, path: Option<String>, context: Option<String>) -> Self {
+        (self.snapshot.live_configuration, self.snapshot.kubernetes_context) = (path, context);
         self
     }
 

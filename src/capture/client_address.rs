@@ -1,5 +1,6 @@
 //! Asks the server at the clients' address whether it would accept a write, without writing.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use futures_util::future::{join, join_all};
@@ -20,6 +21,7 @@ const MAX_ROUTES: usize = 32;
 
 const QUERY: &str = "SELECT json_build_object('in_recovery', pg_is_in_recovery(), \
                      'read_only', current_setting('default_transaction_read_only')::boolean, \
+                     'seen_as', host(inet_client_addr()), \
                      'started_at', extract(epoch FROM pg_postmaster_start_time()))";
 
 /// The connection string that the applications use.
@@ -46,7 +48,7 @@ impl ClientAddress {
             OnlineError::Settings(format!("--client-dsn needs a connection string with a host, such as '{example}'"))
         };
         let mut given = Parameters(connection_string::parameters(text).ok_or_else(malformed)?);
-        given = given.or(&Parameters::of_environment());
+        given = given.with_defaults()?;
         // libpq's default database is that of the role's name.
         if let (None, Some(user)) = (given.get("dbname"), given.get("user").map(str::to_owned)) {
             given.0.insert("dbname".to_owned(), user);
@@ -114,7 +116,8 @@ impl ClientAddress {
     /// proxies, are tried, too, because the leader can move there.
     pub async fn probe(&self, proxies: &[&Proxy], members: &[Address]) -> Probe {
         let answers = join_all(self.servers.iter().map(|server| self.facts(server)));
-        let (answers, behind) = join(answers, self.behind(proxies, members)).await;
+        let (mut answers, behind) = join(answers, self.behind(proxies, members)).await;
+        answers.iter_mut().zip(0..).for_each(|(facts, position)| facts["position"] = position.into());
         let has_answered = |facts: &&Value| facts.get("in_recovery").is_some();
         let suits =
             |facts: &&Value| !self.seeks_primary || facts["in_recovery"] == false && facts["read_only"] == false;
@@ -148,6 +151,7 @@ impl ClientAddress {
         Ok(json!({
             "in_recovery": flag("in_recovery")?,
             "read_only": flag("read_only")?,
+            "seen_as": answer["seen_as"].as_str().and_then(|it| it.parse::<IpAddr>().ok()).map(|it| it.to_string()),
             "started_at": answer["started_at"].as_f64(),
         }))
     }

@@ -55,7 +55,12 @@ impl Writer<'_> {
             clusters.entry(&asked.id.cluster).or_default().asked.push(asked);
         }
         let taken_at = self.ended as u64;
-        let mut picture = Picture { files: Vec::new(), failures: failures(taken), taken_at };
+        let mut picture = Picture {
+            files: Vec::new(),
+            failures: failures(taken),
+            denied: taken.asked.iter().filter_map(Asked::denial).collect(),
+            taken_at,
+        };
         for (base, captured) in captured {
             let cluster = clusters.remove(base.as_str()).unwrap_or_default();
             self.write_cluster(captured, &cluster, taken, &mut picture.files);
@@ -86,7 +91,8 @@ impl Writer<'_> {
             add("dcs/servers.json", pretty(&json!({ "patrolint_servers": CAPTURE_VERSION, "servers": servers })));
         }
         let mut statuses = Map::new();
-        for asked in &cluster.asked {
+        // A member that could not be asked has not failed to answer.
+        for asked in cluster.asked.iter().filter(|asked| asked.denial().is_none()) {
             let mut status = Map::new();
             for (path, answer) in &asked.answers {
                 let told = match answer {

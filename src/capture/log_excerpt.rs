@@ -63,6 +63,16 @@ pub(super) struct Excerpt {
 }
 
 impl Period {
+    /// The same for a log whose times are in UTC unless they name a zone.
+    pub(super) fn in_utc(&self) -> Self {
+        Self { zone: TimeZone::UTC, ..self.clone() }
+    }
+
+    /// Whether a log reaches back to its start.
+    pub(super) fn begins_in(&self, text: &str) -> bool {
+        text.lines().take(MAX_SEARCHED_LINES).find_map(|line| self.is_after(line)) == Some(true)
+    }
+
     /// The last so many seconds.
     pub fn last(seconds: u32) -> Self {
         let now = clock::now() as i64;

@@ -10,10 +10,12 @@ use crate::capture::{Progress, Scale, Target};
 use crate::input::online::address::Address;
 use crate::input::online::clock::Stopwatch;
 use crate::input::online::http::Answer;
+use crate::input::online::pods::Pods;
 use crate::input::online::rest_api::Members;
 use crate::input::online::settings::Limits;
 use crate::input::online::{Keys, OnlineError};
 use crate::input::source_map::SourceId;
+use crate::input::{RawFile, Unread};
 use crate::parse::json;
 use crate::parse::key_layout::ClusterName;
 use crate::parse::tree::Node;
@@ -47,6 +49,13 @@ pub struct Asked {
 }
 
 impl Asked {
+    /// The gap in the input, if the request for its status did not get past the API server.
+    pub fn denial(&self) -> Option<RawFile> {
+        let (_, Err(OnlineError::Gateway(reason))) = self.answers.first()? else { return None };
+        let (name, unread) = (format!("the REST API of {}", self.id.name), Some(Unread::Failed(reason.clone())));
+        Some(RawFile { name, unread, ..RawFile::default() })
+    }
+
     pub fn answer(&self, path: &str) -> Option<&Answer> {
         self.answers.iter().find(|(asked, _)| *asked == path)?.1.as_ref().ok()
     }
@@ -102,6 +111,7 @@ pub async fn api_urls_of_view(
 /// Queries members, some at a time and as far as the limits allow; the others are in the result with the bound.
 pub async fn ask_all(
     members: &Members,
+    pods: Option<&dyn Pods>,
     urls: BTreeMap<MemberId, Option<Address>>,
     limits: Limits,
     scale: Scale,
@@ -117,7 +127,7 @@ pub async fn ask_all(
     };
     let asked = stream::iter(urls.into_iter().enumerate()).map(async |(index, (id, url))| match bound(index) {
         Some(bound) => Asked { id, url, answers: vec![(STATUS, Err(OnlineError::Bound(bound)))] },
-        None => ask(members, id, url, scale).await,
+        None => ask(members, pods, id, url, scale).await,
     });
     let mut asked = pin!(asked.buffered(limits.members_at_once));
     let mut done = Vec::new();
@@ -141,7 +151,7 @@ fn judged(Asked { id, url, answers }: Asked) -> Asked {
 }
 
 /// Queries a member, everything in parallel.
-async fn ask(members: &Members, id: MemberId, url: Option<Address>, scale: Scale) -> Asked {
+async fn ask(members: &Members, pods: Option<&dyn Pods>, id: MemberId, url: Option<Address>, scale: Scale) -> Asked {
     let Some(address) = &url else {
         let error = OnlineError::Settings("its member key in the DCS has no api_url".to_owned());
         return Asked { id, url, answers: vec![(STATUS, Err(error))] };
@@ -152,8 +162,11 @@ async fn ask(members: &Members, id: MemberId, url: Option<Address>, scale: Scale
         Scale::Everything => &MORE,
     };
     let paths = std::iter::once(STATUS).chain(more.iter().copied());
-    // Its own URL unchanged, because Patroni uses that.
-    let ask = async |path| (path, members.get(address, (path != STATUS).then_some(path)).await);
+    let ask = async |path| match pods {
+        Some(pods) => (path, pods.get(&id.name, address, path).await),
+        // Its own URL unchanged, because Patroni uses that.
+        None => (path, members.get(address, (path != STATUS).then_some(path)).await),
+    };
     let answers = join_all(paths.map(ask)).await;
     Asked { id, url, answers }
 }
@@ -216,7 +229,7 @@ mod tests {
             let id = |name: &str| MemberId { cluster: "demo".to_owned(), name: name.to_owned() };
             let urls = BTreeMap::from([(id("pg1"), None), (id("pg2"), None)]);
             let members = Members::new(&Tls::default(), limits).expect("the settings are sound");
-            let asked = online::run(ask_all(&members, urls, limits, Scale::Verdicts, &Unseen)).expect("it runs");
+            let asked = online::run(ask_all(&members, None, urls, limits, Scale::Verdicts, &Unseen)).expect("it runs");
             let reasons = asked.iter().filter_map(|asked| asked.answers[0].1.as_ref().err().map(ToString::to_string));
             assert_eq!(reasons.collect::<Vec<_>>(), expect);
         };

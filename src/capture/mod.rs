@@ -18,6 +18,7 @@ pub mod log_excerpt;
 pub mod log_places;
 pub mod logs;
 mod members;
+mod pod_logs;
 pub mod probes;
 mod progress;
 pub mod proxy;
@@ -39,6 +40,7 @@ use crate::input::RawFile;
 use crate::input::dcs_server::DcsServer;
 use crate::input::online::address::{Address, WITHHELD};
 use crate::input::online::clock;
+use crate::input::online::pods::{self, Pods};
 use crate::input::online::rest_api::Members;
 use crate::input::online::settings::{Dcs, Limits, Tls};
 use crate::input::online::{self, DcsReader, Keys, OnlineError, raft};
@@ -89,6 +91,8 @@ pub struct Picture {
     pub files: Vec<RawFile>,
     /// What did not work, in words.
     pub failures: Vec<String>,
+    /// What patrolint was given no access to, as files that could not be read.
+    pub denied: Vec<RawFile>,
     /// When it was taken, in seconds since 1970.
     pub taken_at: u64,
 }
@@ -182,7 +186,7 @@ pub async fn take(target: &Target, progress: &dyn Progress) -> Result<Picture, C
     }
     let clusters = target.clusters(taken.keys.as_ref().ok(), &taken.asked);
     let mut picture = Writer { target, started, ended: clock::now() }.write(&taken, &clusters);
-    probes::add(target, &clusters, taken.keys.as_ref().ok(), &taken.asked, &mut picture).await;
+    probes::add(target, &clusters, taken.keys.as_ref().ok(), &taken.asked, readers.pods.as_deref(), &mut picture).await;
     Ok(picture)
 }
 
@@ -211,6 +215,7 @@ struct Readers {
     keys: Box<dyn DcsReader>,
     servers: Box<dyn DcsReader>,
     members: Members,
+    pods: Option<Box<dyn Pods>>,
 }
 
 impl Readers {
@@ -221,6 +226,7 @@ impl Readers {
             keys: reader(target, target.limits)?,
             servers: reader(target, half)?,
             members: Members::new(&target.rest_api, target.limits)?,
+            pods: pods::of(&target.dcs, target.limits),
         })
     }
 
@@ -293,7 +299,7 @@ async fn keys_and_members(
     let withheld = is_withheld.then(|| format!("members were queried without the client certificate; {WITHHELD}"));
     let needs_views = is_read_through_members && keys.is_ok();
     let scale = if needs_views && target.scale == Scale::Verdicts { Scale::Views } else { target.scale };
-    let mut asked = members::ask_all(members, urls, target.limits, scale, progress).await;
+    let mut asked = members::ask_all(members, readers.pods.as_deref(), urls, target.limits, scale, progress).await;
     if needs_views {
         keep_one_view(&mut asked);
     }

@@ -14,6 +14,7 @@ use crate::capture::{Picture, Target, file_name};
 use crate::input::RawFile;
 use crate::input::online::Keys;
 use crate::input::online::clock::Stopwatch;
+use crate::input::online::pods::Pods;
 use crate::parse::probe::{CONNECTION, Probe, ProbeLayer};
 
 /// What is read beside the DCS and the REST APIs.
@@ -41,12 +42,13 @@ pub(super) async fn add(
     clusters: &BTreeMap<String, CapturedCluster>,
     keys: Option<&Keys>,
     asked: &[Asked],
+    pods: Option<&dyn Pods>,
     picture: &mut Picture,
 ) {
     let wanted = &target.probes;
     let is_own =
         |id: &MemberId| clusters.get(&id.cluster).is_some_and(|it| wanted.own_scope.as_ref() == Some(&it.name.scope));
-    let sql = OptionFuture::from(wanted.sql.as_ref().map(|sql| of_members(sql, target, keys, asked, &is_own)));
+    let sql = OptionFuture::from(wanted.sql.as_ref().map(|sql| of_members(sql, target, keys, asked, pods, &is_own)));
     let (sql, client_path) = join(sql, of_client_path(target, keys)).await;
     let mut add = |cluster: &str, path: String, probe: &Probe| {
         let Some(CapturedCluster { folder, .. }) = clusters.get(cluster) else { return };
@@ -102,6 +104,7 @@ async fn of_members(
     target: &Target,
     keys: Option<&Keys>,
     asked: &[Asked],
+    pods: Option<&dyn Pods>,
     is_own: &dyn Fn(&MemberId) -> bool,
 ) -> BTreeMap<MemberId, Probe> {
     let published = |keys| published_urls(keys, target, "conn_url", sql.published.as_ref());
@@ -119,10 +122,12 @@ async fn of_members(
             return (id.clone(), probe);
         }
         let sql = if is_own(id) { sql } else { &elsewhere };
-        (
-            id.clone(),
-            sql.probe(id, addresses.get(id).and_then(Option::as_ref), leaders.get(id.cluster.as_str()).copied()).await,
-        )
+        let leader = leaders.get(id.cluster.as_str()).copied();
+        let probe = match pods {
+            Some(pods) => sql.probe_pod(pods, id, leader).await,
+            None => sql.probe(id, addresses.get(id).and_then(Option::as_ref), leader).await,
+        };
+        (id.clone(), probe)
     };
     stream::iter(asked.iter().enumerate()).map(read).buffer_unordered(limits.members_at_once).collect().await
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::input::online::postgresql::Session;
+use crate::input::online::postgresql::Database;
 use crate::model::postgresql::queries::Query;
 use crate::parse::probe::Probe;
 
@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_secs(21);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Adds the section `progress`: on a primary for its logical consumers, and on a standby for its replay.
-pub(super) async fn watch(session: &Session, queries: &[Query], started: Instant, probe: &mut Probe) {
+pub(super) async fn watch(database: &dyn Database, queries: &[Query], started: Instant, probe: &mut Probe) {
     let is_standby = probe.field("server", "in_recovery") == true;
     let (section, position) = if is_standby { ("sample", "replayed") } else { ("senders", "confirmed") };
     let query = queries.iter().find(|query| query.section == section);
@@ -26,7 +26,7 @@ pub(super) async fn watch(session: &Session, queries: &[Query], started: Instant
         false => rows.iter().filter(|sender| should_confirm(sender)).cloned().collect(),
     };
     while !stalled.is_empty() {
-        let now = match session.json(&query.text()).await {
+        let now = match database.answer(query.text().to_string()).await {
             Ok(now) => now,
             Err(error) => return probe.add_error("progress", error.to_string()),
         };

@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use futures_util::future::{join, join_all};
+use futures_util::future::join;
 use futures_util::{StreamExt as _, stream};
 use serde_json::{Map, Value, json};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -12,14 +12,15 @@ use crate::capture::members::MemberId;
 use crate::capture::progress;
 use crate::input::online::OnlineError;
 use crate::input::online::address::Address;
+use crate::input::online::pods::Pods;
 use crate::input::online::postgresql::login::{Login, Parameters};
-use crate::input::online::postgresql::{Purpose, Server, Session, SqlError};
+use crate::input::online::postgresql::psql::Psql;
+use crate::input::online::postgresql::{Database, Purpose, Server, Session, SqlError};
 use crate::model::config::postgres_access::PostgresAccess;
 use crate::model::postgresql::queries::{self, Query};
 use crate::parse::probe::{CONNECTION, Probe, ProbeLayer};
 
-/// The leader's other databases are read up to this number, and so many at a time.
-const MAX_DATABASES: usize = 50;
+/// So many of the leader's other databases are read at a time.
 const DATABASES_AT_ONCE: usize = 4;
 
 /// How PostgreSQL is read.
@@ -52,7 +53,7 @@ impl SqlTarget {
     ///
     /// The user's: a role has an invalid `sslmode`.
     pub fn new(access: PostgresAccess, is_on_member: bool, limit: Duration) -> Result<Self, OnlineError> {
-        let environment = Parameters::of_environment();
+        let environment = Parameters::default().with_defaults()?;
         let superuser = access.superuser.unwrap_or_default();
         let is_patronis = superuser.get("password").is_some()
             && environment.get("user").is_none_or(|user| Some(user) == superuser.get("user"));
@@ -96,7 +97,9 @@ impl SqlTarget {
         let mut probe = Probe { member: Some(id.name.clone()), ..Probe::new(ProbeLayer::Sql) };
         let published = address.map(|address| self.server(address));
         let own = self.own.iter().filter(|(name, _)| *name == id.name).flat_map(|(_, local)| local);
-        let servers: Vec<&Server> = own.chain(&published).collect();
+        let mut servers: Vec<&Server> = own.chain(&published).collect();
+        // With peer authentication, the socket refuses every user but Patroni's, and the server logs that.
+        servers.sort_by_key(|server| self.configured_for.is_some() && server.is_socket_of_another_user());
         let (read, logins) = join(self.read(&servers, leader, &mut probe), self.logins(published.as_ref())).await;
         // Only a login from another member shows whether replicas can follow, so it is kept for a session over ssh.
         if read.is_ok() || self.own.is_some() {
@@ -111,6 +114,17 @@ impl SqlTarget {
                 probe.add_error(CONNECTION, reason);
             }
             Err(error) => probe.add_error(CONNECTION, error.to_string()),
+        }
+        probe
+    }
+
+    /// Reads one member with psql in its pod.
+    pub(super) async fn probe_pod(&self, pods: &dyn Pods, id: &MemberId, leader: Option<&str>) -> Probe {
+        let mut probe = Probe { member: Some(id.name.clone()), ..Probe::new(ProbeLayer::Sql) };
+        let first =
+            Psql { pods, pod: &id.name, user: &self.reader.user, database: &self.reader.database, limit: self.limit };
+        if let Err(error) = self.read_sections(&first, Route::Pod(&first), leader, &mut probe).await {
+            probe.add_error(CONNECTION, error.to_string());
         }
         probe
     }
@@ -140,11 +154,16 @@ impl SqlTarget {
     async fn connect<'a>(&self, servers: &[&'a Server]) -> Result<(&'a Server, Session), SqlError> {
         let mut failure = SqlError::NoAddress;
         for server in servers {
+            // Only the socket may do without the password.
+            if failure == SqlError::Password && server.socket_directory.is_none() {
+                continue;
+            }
             match Session::open(server, &self.reader, Purpose::Database(&self.reader.database), self.limit).await {
                 Ok(session) => return Ok((server, session)),
                 // The other addresses lead to the same server.
-                Err(error @ (SqlError::Timeout(_) | SqlError::Password)) => return Err(error),
-                Err(error) => failure = error,
+                Err(error @ SqlError::Timeout(_)) => return Err(error),
+                Err(error) if failure != SqlError::Password => failure = error,
+                Err(_) => {}
             }
         }
         Err(failure)
@@ -152,10 +171,21 @@ impl SqlTarget {
 
     async fn read(&self, servers: &[&Server], leader: Option<&str>, probe: &mut Probe) -> Result<(), SqlError> {
         let (server, session) = self.connect(servers).await?;
+        self.read_sections(&session, Route::Server(server), leader, probe).await?;
+        session.certificate_not_after.into_iter().for_each(|time| probe.add("tls", json!({"not_after": time})));
+        Ok(())
+    }
+
+    async fn read_sections(
+        &self,
+        session: &dyn Database,
+        route: Route<'_>,
+        leader: Option<&str>,
+        probe: &mut Probe,
+    ) -> Result<(), SqlError> {
         let mut all = queries::all();
         let first = all.next().expect("probe.sql has sections");
-        probe.add(first.section, session.json(&first.text()).await?);
-        session.certificate_not_after.into_iter().for_each(|time| probe.add("tls", json!({"not_after": time})));
+        probe.add(first.section, session.answer(first.text().to_string()).await?);
         let version = probe.field("server", "version_num").as_u64().ok_or(SqlError::Protocol)?;
         let mut permitted = Vec::new();
         for query in all.filter(|query| query.versions().contains(&version)) {
@@ -168,44 +198,48 @@ impl SqlTarget {
         let leads = probe.member.as_deref() == leader || probe.field("server", "in_recovery") == false;
         permitted.retain(|query| leads || !query.is_per_database());
         let started = Instant::now();
-        add_answers(probe, self.ask(&session, permitted.iter()).await);
-        self.read_other_databases(server, &permitted, probe).await;
+        add_answers(probe, self.ask(session, permitted.iter()).await);
+        self.read_other_databases(route, &permitted, probe).await;
         if let Some(interval) = self.interval {
             sleep_until(started + interval).await;
-            add_answers(probe, self.ask(&session, permitted.iter().filter(|query| query.is_repeated())).await);
-            progress::watch(&session, &permitted, started, probe).await;
+            add_answers(probe, self.ask(session, permitted.iter().filter(|query| query.is_repeated())).await);
+            progress::watch(session, &permitted, started, probe).await;
         }
         Ok(())
     }
 
-    async fn ask(&self, session: &Session, queries: impl Iterator<Item = &Query>) -> Answers {
+    async fn ask(&self, session: &dyn Database, queries: impl Iterator<Item = &Query>) -> Answers {
         let literal = |login: &Option<Login>| {
             let name = login.as_ref().map_or("", |login| &login.user);
             format!("E'{}'", name.replace('\\', "\\\\").replace('\'', "''"))
         };
         let (replication, rewind) = (literal(&self.replication), literal(&self.rewind));
-        let ask = async |query: &Query| {
+        let complete = |query: &Query| {
             // One pass, so that a role's name is never taken for a variable.
             let text = query.text();
             let parts = text.split(":'replication_user'").map(|part| part.replace(":'rewind_user'", &rewind));
-            (query.section, session.json(&parts.collect::<Vec<_>>().join(&replication)).await)
+            (query.section, parts.collect::<Vec<_>>().join(&replication))
         };
-        join_all(queries.map(ask)).await
+        let (sections, texts): (Vec<_>, Vec<_>) = queries.map(complete).unzip();
+        sections.into_iter().zip(session.answers(&texts).await).collect()
     }
 
-    async fn read_other_databases(&self, server: &Server, permitted: &[Query], probe: &mut Probe) {
+    async fn read_other_databases(&self, route: Route<'_>, permitted: &[Query], probe: &mut Probe) {
         let queries: Vec<&Query> = permitted.iter().filter(|query| query.is_per_database()).collect();
         let listed = probe.field("server", "databases").as_array().into_iter().flatten().filter_map(Value::as_str);
         let names: Vec<String> =
             listed.filter(|name| *name != self.reader.database && !queries.is_empty()).map(str::to_owned).collect();
-        let read = async |name: &String| match Session::open(server, &self.reader, Purpose::Database(name), self.limit)
-            .await
-        {
-            Ok(session) => self.ask(&session, queries.iter().copied()).await,
-            Err(error) => queries.iter().map(|query| (query.section, Err(error.clone()))).collect(),
+        let read = async |name: &String| match route {
+            Route::Pod(first) => self.ask(&Psql { database: name, ..*first }, queries.iter().copied()).await,
+            Route::Server(server) => {
+                match Session::open(server, &self.reader, Purpose::Database(name), self.limit).await {
+                    Ok(session) => self.ask(&session, queries.iter().copied()).await,
+                    Err(error) => queries.iter().map(|query| (query.section, Err(error.clone()))).collect(),
+                }
+            }
         };
         let mut done = 0;
-        let all = stream::iter(names.iter().take(MAX_DATABASES)).map(read).buffered(DATABASES_AT_ONCE);
+        let all = stream::iter(&names).map(read).buffered(DATABASES_AT_ONCE);
         let all = all.for_each(|answers| {
             add_answers(probe, answers);
             done += 1;
@@ -214,7 +248,10 @@ impl SqlTarget {
         // What has arrived by then is kept, and the rest is counted.
         let _ = timeout(self.limit, all).await;
         for query in queries.iter().filter(|_| done < names.len()) {
-            probe.add_error(query.section, format!("{} of the databases were not read", names.len() - done));
+            probe.add_error(
+                query.section,
+                format!("{} of the databases were not read; raise --sql-timeout", names.len() - done),
+            );
         }
     }
 
@@ -246,6 +283,13 @@ impl SqlTarget {
         let tls = not_after.map(|not_after| ("tls", json!({"not_after": not_after})));
         [("logins", Value::Object(logins))].into_iter().chain(tls).collect()
     }
+}
+
+/// The way to a member's other databases.
+#[derive(Clone, Copy)]
+enum Route<'a> {
+    Server(&'a Server),
+    Pod(&'a Psql<'a>),
 }
 
 type Answers = Vec<(&'static str, Result<Value, SqlError>)>;

@@ -116,7 +116,9 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let live_configuration =
         arguments.live.configuration_path().filter(|_| captured.is_some()).map(crate::parse::shell::quoted);
     #[cfg(not(feature = "online"))]
-    let live_configuration = None;
+    let (live_configuration, context) = (None, None);
+    #[cfg(feature = "online")]
+    let context = arguments.live.kubernetes().context();
     files.extend(captured.into_iter().flatten());
     let refused = |file: &RawFile| match &file.unread {
         Some(Unread::Failed(reason)) => Some(Failure::new(format!("cannot read {}: {reason}", one_line(&file.name)))),
@@ -127,11 +129,13 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let choice = &arguments.choice;
     let given = Given { postgres: arguments.postgres.postgres_version, now: arguments.time.now, ..choice.given()? };
     let options = choice.options(given);
+    #[cfg(feature = "online")]
+    let options = crate::Options { scope: arguments.live.kubernetes().scope().or(options.scope), ..options };
     let (registry, pages) = (arguments.rules.registry()?, arguments.rules.causes()?);
     let facts = [arguments.set.facts.clone(), choice.facts()].concat();
     let mut diagnosis = Analysis::with_logs(files, logs, &options, choice.budget())?
         .with_rules(registry)
-        .with_live_configuration(live_configuration)
+        .with_live_configuration(live_configuration, context)
         .assuming(&facts)?
         .take_diagnosis(Some(&pages), &facts);
     let count = diagnosis.diagnosis.incidents.len();

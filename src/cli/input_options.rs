@@ -310,7 +310,7 @@ impl InputOptions {
             let render = |job: &Job<'_>| programs.render(job);
             let only_deployed = entries == Entries::OfRepository;
             let renderer: Option<Renderer<'_>> = self.selection.renders.then_some(&render);
-            self.choice.assemble(
+            self.resolved_choice().assemble(
                 files,
                 &self.paths,
                 LoadOptions { whole_logs, only_deployed, renderer, ..LoadOptions::default() },
@@ -319,6 +319,10 @@ impl InputOptions {
         let given = self.choice.given().unwrap_or_default();
         let named = self.node_configuration()?.add_to(&mut snapshot, self.is_live(), node, given)?;
         snapshot.live_configuration = self.node_configuration()?.path().filter(|_| self.is_live()).map(quoted);
+        #[cfg(feature = "online")]
+        {
+            snapshot.kubernetes_context = self.online.kubernetes.context();
+        }
         self.need_paths(&snapshot)?;
         // What was wrong in the past is of no interest.
         if prints_problems && self.selection.past.is_none() {
@@ -326,6 +330,28 @@ impl InputOptions {
         }
         assume(&mut snapshot, &self.facts()).map_err(|error| self.failure(error))?;
         Ok((snapshot, named))
+    }
+
+    /// With Patroni's scope in place of the name that an operator has for the cluster.
+    fn resolved_choice(&self) -> ClusterChoice {
+        #[cfg(feature = "online")]
+        if let scope @ Some(_) = self.online.kubernetes.scope() {
+            return ClusterChoice { scope, ..self.choice.clone() };
+        }
+        self.choice.clone()
+    }
+
+    /// `status -n NAMESPACE CLUSTER`: a first word that is no file is the name of the cluster.
+    #[cfg(feature = "online")]
+    pub(super) fn take_cluster_name(&mut self) {
+        let is_name =
+            |word: &String| word != "-" && !word.contains(['/', '.']) && !std::path::Path::new(word).is_file();
+        if self.online.kubernetes.namespace.is_some()
+            && self.choice.scope.is_none()
+            && self.paths.first().is_some_and(is_name)
+        {
+            self.choice.scope = Some(self.paths.remove(0));
+        }
     }
 
     /// Refuses the name of a cluster or a member where a path is expected.
@@ -361,7 +387,7 @@ impl InputOptions {
     /// The user's: this machine has no configuration, or several.
     pub fn node_configuration(&self) -> Result<&ConfigurationOptions, Failure> {
         #[cfg(feature = "online")]
-        if self.online.online && self.online.dcs.is_none() {
+        if self.online.online && !self.online.has_address() {
             if let Some(known) = self.discovered.get() {
                 return Ok(known);
             }
@@ -389,7 +415,7 @@ impl InputOptions {
                 Some(ssh) => ssh.add_hosts(&mut picture, &self.online, &target),
                 None => site::suggest(&picture, &target),
             }
-            return Ok(Some(picture.files));
+            return Ok(Some(picture.files.into_iter().chain(picture.denied).collect()));
         }
         #[cfg(feature = "online")]
         self.online.sql.live_option().map_or(Ok(()), |option| self.need_online(option))?;

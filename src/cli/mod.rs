@@ -18,6 +18,8 @@ mod fleet_options;
 mod help;
 mod hints;
 mod input_options;
+#[cfg(feature = "online")]
+mod kubernetes_options;
 mod lsp;
 mod lsp_transport;
 mod man;

@@ -8,11 +8,12 @@ use indicatif::{ProgressBar, ProgressStyle};
 use crate::capture::{Picture, Progress, Scale, Target, take};
 use crate::cli::Failure;
 use crate::cli::configuration_options::ConfigurationOptions;
+use crate::cli::kubernetes_options::KubernetesOptions;
 use crate::cli::seconds::seconds;
 use crate::cli::sql_options::SqlOptions;
 use crate::input::online;
 use crate::input::online::address::Address;
-use crate::input::online::settings::{Dcs, Limits};
+use crate::input::online::settings::{Dcs, Limits, Tls};
 use crate::model::config::{connection, consul_variables};
 
 /// Options of every command that can look at a live cluster.
@@ -31,6 +32,9 @@ pub struct OnlineOptions {
     /// The URL can end with /NAMESPACE, as for patronictl. It replaces the configured DCS and implies --online.
     #[arg(short, long, visible_alias = "dcs-url", value_name = "URL")]
     pub dcs: Option<String>,
+
+    #[command(flatten)]
+    pub kubernetes: KubernetesOptions,
 
     /// Query this member's REST API instead of the local one.
     ///
@@ -65,7 +69,12 @@ pub struct OnlineOptions {
 impl OnlineOptions {
     /// Whether a live cluster is requested.
     pub fn is_asked(&self) -> bool {
-        self.online || self.dcs.is_some()
+        self.online || self.has_address()
+    }
+
+    /// Whether these options lead to a cluster without a configuration.
+    pub(super) fn has_address(&self) -> bool {
+        self.dcs.is_some() || self.kubernetes.namespace.is_some()
     }
 
     /// Takes a snapshot of the cluster, and reports failures on standard error.
@@ -93,6 +102,9 @@ impl OnlineOptions {
     /// The context of the kubeconfig through which the cluster is read, unless that is the current one.
     #[cfg(feature = "kubernetes")]
     pub(super) fn kubernetes_context(&self, configuration: &ConfigurationOptions) -> Result<Option<String>, Failure> {
+        if self.kubernetes.namespace.is_some() {
+            return Ok(self.kubernetes.context());
+        }
         let (files, environment) = configuration.read()?;
         let settings = connection::settings(&files, environment.as_ref())?;
         Ok(match connection::connection(&settings, self.dcs.as_deref())?.dcs {
@@ -116,6 +128,28 @@ impl OnlineOptions {
         scope: Option<&str>,
         scale: Scale,
     ) -> Result<Target, Failure> {
+        let limits = Limits { dcs: self.dcs_timeout, rest_api: self.rest_timeout, ..Limits::default() };
+        if let Some(namespace) = self.kubernetes.namespace.clone() {
+            if configuration.is_given() {
+                return Err(
+                    Failure::new("-n and a configuration both name the cluster").with_help("leave out one of them")
+                );
+            }
+            let (scope, settings) = self.kubernetes.find(scope, self.insecure, limits)?;
+            let probes = self.sql.target(&connection::settings(&[], None)?, Some(&scope))?;
+            let (dcs, scope, rest_api) = (Dcs::Kubernetes(settings), Some(scope), Tls::default());
+            return Ok(Target {
+                dcs,
+                namespace,
+                scope,
+                group: None,
+                rest_api,
+                own_api_url: None,
+                limits,
+                scale,
+                probes,
+            });
+        }
         if !configuration.is_given() && self.dcs.is_none() {
             return Err(Failure::new("the address of the cluster is missing")
                 .with_help("name Patroni's or patronictl's configuration with -c, or the DCS with --dcs"));
@@ -148,7 +182,6 @@ impl OnlineOptions {
             }
         };
         let member_url = self.member_url.as_deref().map(member_address).transpose()?;
-        let limits = Limits { dcs: self.dcs_timeout, rest_api: self.rest_timeout, ..Limits::default() };
         let probes = self.sql.target(&settings, scope.as_deref())?;
         Ok(Target {
             dcs: connection.dcs,

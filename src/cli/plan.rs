@@ -125,6 +125,7 @@ impl PlanOptions {
             path.clone_into(&mut report.configuration);
         }
         let mut report = analysis.covered(Report::Plan(Box::new(report)));
+        report.deployment.has_configuration = input.node_configuration()?.is_given();
         #[cfg(feature = "online")]
         {
             report.deployment.options = input.online.sql.repeated();

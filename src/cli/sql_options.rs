@@ -22,13 +22,14 @@ use crate::parse::shell::quoted;
 const TRUST_VARIABLE: &str = "PATROLINT_SQL_TRUST";
 
 /// Only these parameters of a connection string are repeated in commands. A password has to come from `PGPASSWORD` or `.pgpass`.
-const HARMLESS: [&str; 13] = [
+const HARMLESS: [&str; 14] = [
     "channel_binding",
     "dbname",
     "host",
     "hostaddr",
     "passfile",
     "port",
+    "service",
     "sslcert",
     "sslcrl",
     "sslkey",
@@ -141,6 +142,10 @@ impl SqlOptions {
         let member = local.first().and_then(|probe| probe.member.as_deref());
         let has_pooler = local.iter().any(|probe| probe.sections.contains_key("pgbouncer"));
         local.extend(member.filter(|_| has_pooler).and_then(|member| tools::pooler_access(Path::new("/etc"), member)));
+        let member = local.first().and_then(|probe| probe.member.clone());
+        for facts in local.iter_mut().filter_map(|probe| probe.sections.get_mut("vip_manager")) {
+            facts["host_member"] = member.clone().into();
+        }
         let is_wanted = self.sql || !self.no_sql && self.default != SqlDefault::Off;
         let site = scope.filter(|_| is_wanted).map(site::options).transpose()?.unwrap_or_default();
         let mut proxies = Vec::from_iter(is_on_member.then(Proxy::of_this_host).flatten());

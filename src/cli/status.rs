@@ -62,6 +62,7 @@ impl Arguments {
         #[cfg(feature = "online")]
         {
             checked.input.online.online |= checked.input.paths.is_empty();
+            checked.input.take_cluster_name();
             checked.input.visit_with(&self.ssh);
             checked.input.online.sql.default = SqlDefault::Quick;
         }

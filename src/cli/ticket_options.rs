@@ -15,8 +15,8 @@ use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::seconds::seconds;
 use crate::evidence::Snapshot;
-use crate::input::online;
 use crate::input::online::ssh::{self, Ssh};
+use crate::input::online::{self, pods};
 use crate::input::{RawFile, Unread};
 use crate::logs::options::TimeBound;
 use crate::model::config::connection;
@@ -36,7 +36,7 @@ pub struct TicketOptions {
     /// Also read every member's host, over ssh.
     ///
     /// This gets its configuration and facts about the host, and for capture and diagnose its logs. patrolint must be installed on each member.
-    #[arg(long, conflicts_with = "all_scopes")]
+    #[arg(long, conflicts_with_all = ["all_scopes", "namespace"])]
     pub ssh: bool,
 
     /// Use this command instead of ssh, such as 'ssh -l admin -p 2222'; it must accept ssh's options
@@ -72,10 +72,8 @@ impl TicketOptions {
     /// The options lead nowhere, or no server answers and no logs are wanted.
     pub fn collect(&self, access: &Access<'_>, since: Option<TimeBound>) -> Result<Picture, Failure> {
         let Access { online, scope, .. } = *access;
-        let configuration = &match online.dcs {
-            Some(_) => access.configuration.clone(),
-            None => access.configuration.or_discovered()?,
-        };
+        let configuration =
+            &if online.has_address() { access.configuration.clone() } else { access.configuration.or_discovered()? };
         let Some(since) = since.or(self.ssh.then_some(DEFAULT_SINCE)) else {
             let mut picture = online.take(configuration, scope, Scale::Everything)?;
             picture.files.extend(configuration_file(configuration, &picture)?);
@@ -96,10 +94,17 @@ impl TicketOptions {
         if let Some(failure) = online::run(picture.add_key_history(&target))? {
             fail(&mut picture, Failure::new(failure));
         }
-        let (files, environment) = configuration.read()?;
-        let installation = Installation::of(configuration.path(), connection::settings(&files, environment.as_ref())?);
-        let local = picture.masked(local_logs::collect(&installation, &target.dcs, &period));
-        let all = if self.ssh { self.visit(&mut picture, online, &target, &period, local) } else { vec![local] };
+        let all = if let Some(pods) = pods::of(&target.dcs, target.limits) {
+            let all = online::run(picture.pod_logs(&*pods, &period))?;
+            let share = MAX_MEMBERS_LOG_BYTES / all.len().max(1);
+            all.into_iter().map(|logs| logs.within(share)).collect()
+        } else {
+            let (files, environment) = configuration.read()?;
+            let installation =
+                Installation::of(configuration.path(), connection::settings(&files, environment.as_ref())?);
+            let local = picture.masked(local_logs::collect(&installation, &target.dcs, &period));
+            if self.ssh { self.visit(&mut picture, online, &target, &period, local) } else { vec![local] }
+        };
         for logs in all {
             report(&mut picture, &logs.sources, self.ssh);
             picture.add_member_logs(logs);

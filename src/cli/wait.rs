@@ -13,6 +13,7 @@ use crate::cli::seconds::seconds;
 use crate::cli::sql_options::SqlDefault;
 use crate::cli::{Exit, Failure, watch};
 use crate::decision::plan::condition::{Aspect, Condition};
+use crate::input::Unread;
 use crate::words::plan::{conditions, difference};
 
 #[derive(Debug, Args)]
@@ -56,17 +57,28 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         online.sql.default = SqlDefault::Quick;
     }
     let configuration =
-        if online.dcs.is_some() { arguments.configuration.clone() } else { arguments.configuration.or_discovered()? };
+        if online.has_address() { arguments.configuration.clone() } else { arguments.configuration.or_discovered()? };
     let target = online.target(&configuration, arguments.scope.as_deref(), Scale::Verdicts)?;
-    let mut unchecked = None;
+    let (mut unchecked, mut denied) = (None, Vec::new());
     let unmet = watch::repeat(arguments.timeout, Vec::is_empty, || {
-        let files = OnlineOptions::read(&target)?.files.into_iter().map(File);
-        let options = Options { scope: arguments.scope.clone(), group: arguments.group, ..Options::default() };
+        let picture = OnlineOptions::read(&target)?;
+        denied = picture.denied;
+        let files = picture.files.into_iter().map(File);
+        let options = Options {
+            scope: online.kubernetes.scope().or_else(|| arguments.scope.clone()),
+            group: arguments.group,
+            ..Options::default()
+        };
         let analysis = Analysis::of(files, options)?;
         let cluster = analysis.snapshot().clusters.first();
         unchecked = cluster.and_then(|cluster| cluster.probes.unreached.get(cluster.leader()?)).cloned();
         Ok(analysis.unmet(&arguments.conditions)?)
     })?;
+    for file in denied {
+        if let Some(Unread::Failed(reason)) = file.unread {
+            Failure::new(format!("{} was not read, because {reason}", file.name)).warn();
+        }
+    }
     if let Some(reason) = unchecked {
         Failure::new(format!("only Patroni was asked about writes, and not PostgreSQL on the leader: {reason}")).warn();
     }

@@ -56,6 +56,7 @@ use crate::model::command::CommandTarget;
 use crate::model::config::effective::Environment;
 use crate::model::dcs_key::{DcsKey, RawValue};
 use crate::model::guarantee::VoidedGuarantee;
+use crate::model::kubectl::Kubectl;
 use crate::model::version::PatroniVersion;
 use crate::parse::forms::content::{Releases, ViewKind};
 use crate::parse::forms::problem::DocumentError;
@@ -116,13 +117,21 @@ pub struct Snapshot {
     pub mentioned_releases: BTreeSet<PatroniVersion>,
     /// The path of the configuration through which a live cluster was read, as a word of the shell.
     pub live_configuration: Option<String>,
+    /// The context of the kubeconfig through which it was read with `-n`.
+    pub kubernetes_context: Option<String>,
 }
 
 impl Snapshot {
     /// What a command needs to reach this cluster, or one of its members.
     pub fn command_target<'a>(&'a self, cluster: &'a ClusterSnapshot, member: Option<&str>) -> CommandTarget<'a> {
         let unit = member.and_then(|name| cluster.probes.hosts.get(name)?.field("systemd", "unit").as_str());
+        let (context, operator) = (self.kubernetes_context.as_deref(), cluster.operator());
+        let kubernetes = (context.is_some() || operator.is_some()).then(|| {
+            let pod = cluster.leader().or_else(|| cluster.member_names().into_iter().next()).unwrap_or("POD");
+            (Kubectl { namespace: &cluster.namespace, context, operator }, pod)
+        });
         CommandTarget {
+            kubernetes,
             configuration: self.live_configuration.as_deref(),
             scope: cluster.name(),
             group: cluster.group,

@@ -6,6 +6,8 @@
 //! Source: patroni/ctl.py, `option_citus_group` and `option_default_citus_group`, 3.0.0 to 4.1.5.
 
 use crate::model::action::{ActionKind, AdvisedAction};
+use crate::model::kubectl::{Kubectl, changes_in};
+use crate::parse::pod_owner::Operator;
 use crate::parse::shell::quoted;
 
 const PROGRAM: &str = "patronictl ";
@@ -41,6 +43,8 @@ pub struct CommandTarget<'a> {
     pub group: Option<u32>,
     /// The systemd unit of the member concerned.
     pub unit: Option<&'a str>,
+    /// Its place in Kubernetes, and a pod in which patronictl can run.
+    pub kubernetes: Option<(Kubectl<'a>, &'a str)>,
 }
 
 impl CommandTarget<'_> {
@@ -49,7 +53,29 @@ impl CommandTarget<'_> {
         let configuration = self.configuration.map(|path| format!("-c {path} ")).unwrap_or_default();
         let scope = if names_scope { format!(" {}", quoted(self.scope)) } else { String::new() };
         let group = self.group.map(|group| format!(" --group {group}")).unwrap_or_default();
-        format!("{PROGRAM}{configuration}{subcommand}{scope}{group}")
+        let exec = self.kubernetes.filter(|_| self.configuration.is_none()).map(|(kubectl, pod)| kubectl.exec(pod));
+        format!("{}{PROGRAM}{configuration}{subcommand}{scope}{group}", exec.unwrap_or_default())
+    }
+
+    /// The same with the text behind the subcommand.
+    fn completed(&self, subcommand: &str, names_scope: bool, text: &str) -> String {
+        let mut command = self.patronictl(subcommand, names_scope);
+        let Some((kubectl, _)) = self.kubernetes else { return command + text };
+        if !text.contains("--force") {
+            // patronictl may ask for a confirmation.
+            command = command.replacen(" exec ", " exec -it ", 1);
+        }
+        let (changes, rest) = changes_in(text);
+        match kubectl.change(self.scope, &changes).filter(|_| subcommand == "edit-config") {
+            // Zalando's operator leaves a value alone once its resource no longer has it.
+            Some(change)
+                if kubectl.operator == Some(Operator::Zalando) && changes.iter().any(|(_, value)| value == "null") =>
+            {
+                format!("{change} && {command}{text}")
+            }
+            Some(change) => change + rest,
+            None => command + text,
+        }
     }
 
     /// The unit as a word of the shell.
@@ -65,10 +91,12 @@ impl CommandTarget<'_> {
         let mut parts = advice.split(PROGRAM);
         let mut rendered = parts.next().unwrap_or_default().to_owned();
         for part in parts {
-            match split_command(&rendered, part, self.scope) {
+            match split_command(&rendered, part, self.scope)
+                .filter(|_| self.kubernetes.is_none() || !rendered.ends_with(" -- "))
+            {
                 Some((subcommand, names_scope, rest)) => {
                     let target = Self { group: self.group.filter(|_| !rest.contains("--group ")), ..*self };
-                    rendered.extend([&target.patronictl(subcommand, names_scope), rest]);
+                    rendered.push_str(&target.completed(subcommand, names_scope, rest));
                 }
                 None => rendered.extend([PROGRAM, part]),
             }
@@ -141,6 +169,7 @@ mod tests {
             scope: "demo",
             group: None,
             unit: Some("patroni@16-a.service"),
+            kubernetes: None,
         };
         let rendered = target.render("run patronictl reload demo pg1, then `systemctl restart patroni`");
         assert_eq!(
@@ -148,6 +177,25 @@ mod tests {
             "run patronictl -c '/etc/my db.yml' reload demo pg1, then `systemctl restart patroni@16-a`"
         );
         assert_eq!(target.render(&rendered), rendered);
+    }
+
+    #[test]
+    fn a_change_goes_to_the_resource_of_an_operator_that_would_undo_it() {
+        let render = |operator, text| {
+            let kubernetes = Some((Kubectl { namespace: "pg", context: None, operator: Some(operator) }, "a-0"));
+            CommandTarget { scope: "a-ha", kubernetes, ..CommandTarget::default() }.render(text)
+        };
+        assert_eq!(
+            render(Operator::Percona, "run patronictl edit-config a-ha -s ttl=60 --force, and wait"),
+            r#"run kubectl -n pg patch perconapgcluster a --type merge -p '{"spec":{"patroni":{"leaderLeaseDurationSeconds":60}}}', and wait"#
+        );
+        assert_eq!(
+            render(Operator::Zalando, "patronictl edit-config -p cron.host='a b'."),
+            r#"kubectl -n pg patch postgresql a-ha --type merge -p '{"spec":{"postgresql":{"parameters":{"cron.host":"a b"}}}}'."#
+        );
+        assert_eq!(render(Operator::Crunchy, "patronictl edit-config"), "kubectl -n pg edit postgrescluster a");
+        let kept = "patronictl edit-config -s check_timeline=true";
+        assert_eq!(render(Operator::Zalando, kept), format!("kubectl -n pg exec -it a-0 -- {kept}"));
     }
 
     #[test]

@@ -12,6 +12,7 @@ pub mod dcs_key;
 pub mod disclosure;
 pub mod gap;
 pub mod guarantee;
+pub mod kubectl;
 pub mod network;
 pub mod postgresql;
 pub mod time;

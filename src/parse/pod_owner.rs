@@ -3,8 +3,10 @@
 /// An operator that writes the dynamic configuration from its own resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operator {
-    /// Crunchy's operator, or Percona's, which is built on it. It replaces the whole dynamic configuration.
+    /// Crunchy's operator. It replaces the whole dynamic configuration.
     Crunchy,
+    /// Percona's operator, which is built on Crunchy's, but has a resource of its own.
+    Percona,
     /// Zalando's operator. It resets the settings that its manifest has fields for.
     Zalando,
 }
@@ -23,13 +25,14 @@ impl Operator {
     pub fn name(self) -> &'static str {
         match self {
             Self::Crunchy => "crunchy",
+            Self::Percona => "percona",
             Self::Zalando => "zalando",
         }
     }
 
     /// The operator of this name.
     pub fn named(name: &str) -> Option<Self> {
-        [Self::Crunchy, Self::Zalando].into_iter().find(|operator| operator.name() == name)
+        [Self::Crunchy, Self::Percona, Self::Zalando].into_iter().find(|operator| operator.name() == name)
     }
 }
 

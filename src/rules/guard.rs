@@ -92,7 +92,11 @@ pub(super) fn guard_advice<'a>(snapshot: &Snapshot, problems: impl Iterator<Item
             guard.check_finding(described);
             let (target, finding) =
                 (snapshot.command_target(cluster, described.problem.member.as_deref()), &mut described.finding);
-            if target.configuration.is_some() || target.group.is_some() || target.unit.is_some() {
+            if target.configuration.is_some()
+                || target.group.is_some()
+                || target.unit.is_some()
+                || target.kubernetes.is_some()
+            {
                 finding.help.iter_mut().chain(&mut finding.notes).for_each(|text| *text = target.render(text));
             }
         }

@@ -3,6 +3,7 @@
 use clap::Args;
 
 use crate::cli::configuration_options::ConfigurationOptions;
+use crate::cli::kubernetes_options::KubernetesOptions;
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::ticket_options::{Access, DEFAULT_SINCE, TicketOptions};
@@ -28,6 +29,10 @@ pub(super) struct LiveOptions {
 }
 
 impl LiveOptions {
+    pub(super) fn kubernetes(&self) -> &KubernetesOptions {
+        &self.online.kubernetes
+    }
+
     /// The path of `-c`.
     pub(super) fn configuration_path(&self) -> Option<&str> {
         self.configuration.path()

@@ -33,7 +33,7 @@ impl Action {
     pub(crate) fn is_undone_by(&self, operator: Operator) -> bool {
         match self.verb {
             Verb::Set => true,
-            Verb::Pause | Verb::Resume | Verb::PromoteCluster | Verb::DemoteCluster => operator == Operator::Crunchy,
+            Verb::Pause | Verb::Resume | Verb::PromoteCluster | Verb::DemoteCluster => operator != Operator::Zalando,
             _ => false,
         }
     }
@@ -46,7 +46,7 @@ fn mishap(Step { action, after, .. }: &Step, owners: &BTreeMap<String, PodOwner>
     }
     let own = owners.get(&action.subject).filter(|own| action.verb == Verb::Retire && own.set.is_some())?;
     let mut pods = owners.iter().filter(|(_, owner)| owner.set == own.set).map(|(pod, _)| pod);
-    let (removed, state) = if own.operator == Some(Operator::Crunchy) {
+    let (removed, state) = if matches!(own.operator, Some(Operator::Crunchy | Operator::Percona)) {
         // Its function podsToKeep spares only the primary.
         (pods.find(|pod| **pod != action.subject && !after.contains(&Aspect::Leader.is("", pod)))?, CHOSEN)
     } else {

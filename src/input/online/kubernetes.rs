@@ -1,5 +1,8 @@
 //! Kubernetes' API, as Patroni's section `kubernetes` uses it: lists of objects, as they are.
 
+pub mod discovery;
+mod pods;
+
 use std::cell::{Cell, RefCell};
 use std::error::Error;
 use std::path::{Path, PathBuf};
@@ -44,6 +47,8 @@ pub struct Kubernetes {
     limits: Limits,
     /// The API of the kubeconfig, and the client for it.
     server: RefCell<Option<Server>>,
+    /// Held while the client is made, so that the credentials program runs only once.
+    connecting: tokio::sync::Mutex<()>,
     /// The status with which the API asked to repeat the current request, which explains a timeout.
     postponed: Cell<Option<u16>>,
 }
@@ -80,7 +85,13 @@ impl Kubernetes {
     /// Sends no request yet.
     pub fn new(settings: &Settings, limits: Limits) -> Self {
         tls::use_ring();
-        Self { settings: settings.clone(), limits, server: RefCell::default(), postponed: Cell::default() }
+        Self {
+            settings: settings.clone(),
+            limits,
+            server: RefCell::default(),
+            connecting: Default::default(),
+            postponed: Cell::default(),
+        }
     }
 
     /// The objects of a cluster; `None`: of every cluster in the namespace.
@@ -159,8 +170,12 @@ impl Kubernetes {
             Some(scope) => format!("{}={scope}", self.settings.scope_label),
             None => self.settings.scope_label.clone(),
         });
+        self.select(kind, &selector.join(",")).await
+    }
+
+    async fn select(&self, kind: &str, selector: &str) -> Result<Answer, OnlineError> {
         let path = format!("/api/v1/namespaces/{}/{kind}", self.settings.namespace);
-        let answer = self.get(path, ListParams::default().labels(&selector.join(","))).await;
+        let answer = self.get(path, ListParams::default().labels(selector)).await;
         answer.map_err(|error| match error {
             OnlineError::Denied { endpoint, reason } if reason == FORBIDDEN => {
                 let namespace = &self.settings.namespace;
@@ -222,6 +237,7 @@ impl Kubernetes {
     }
 
     async fn connect(&self) -> Result<Server, OnlineError> {
+        let _turn = self.connecting.lock().await;
         if let Some(server) = self.server.borrow().as_ref() {
             return Ok(server.clone());
         }
@@ -285,6 +301,9 @@ pub fn context(settings: &Settings) -> Option<&str> {
 ///
 /// Source: patroni/dcs/kubernetes.py, `K8sConfig.load_incluster_config`, 4.1.5. Unlike kubectl, it needs no file `namespace`.
 fn as_pod(settings: &Settings) -> Option<Result<Config, String>> {
+    if settings.prefers_kubeconfig && kubeconfigs().iter().any(|path| path.exists()) {
+        return None;
+    }
     let variable = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
     let (host, port) = (variable("KUBERNETES_SERVICE_HOST")?, variable("KUBERNETES_SERVICE_PORT")?);
     let authorities = settings.authorities.as_deref().filter(|path| !path.is_empty()).unwrap_or(POD_AUTHORITIES);

@@ -23,6 +23,7 @@ pub mod journal;
 #[cfg(feature = "kubernetes")]
 pub mod kubernetes;
 pub mod log_files;
+pub mod pods;
 pub mod postgresql;
 pub mod raft;
 pub mod rest_api;
@@ -140,6 +141,9 @@ pub enum OnlineError {
     /// Settings that lead nowhere.
     #[error("{0}")]
     Settings(String),
+    /// The API server of Kubernetes gave no access to a pod.
+    #[error("{0}")]
+    Gateway(String),
     /// An answer was not read, because all answers together have reached a bound.
     #[error("it was not read, because the limit is {0}")]
     Bound(String),
@@ -258,6 +262,7 @@ pub fn run<T>(work: impl Future<Output = T>) -> Result<T, OnlineError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().enable_time().build();
     let runtime = runtime.map_err(|error| OnlineError::Settings(format!("cannot wait for answers: {error}")))?;
     let result = runtime.block_on(work);
+    runtime.block_on(postgresql::close_sessions());
     // Dropping the runtime would wait for a name lookup that has been given up.
     runtime.shutdown_background();
     Ok(result)

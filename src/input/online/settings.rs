@@ -236,4 +236,8 @@ pub struct Kubernetes {
     pub authorities: Option<String>,
     /// Whether any certificate of the API is accepted.
     pub insecure: bool,
+    /// Whether a kubeconfig counts before the service account of a pod, as it does for kubectl.
+    pub prefers_kubeconfig: bool,
+    /// Patroni's container, if the members are reached through the API server.
+    pub container: Option<String>,
 }

@@ -308,7 +308,7 @@ fn kubernetes(section: &Section, settings: &Section) -> Result<Kubernetes, Conne
             value => Some(python::exposed(&value)),
         }),
         authorities: text(section, "cacert"),
-        insecure: false,
+        ..Kubernetes::default()
     })
 }
 

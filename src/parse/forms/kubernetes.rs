@@ -242,7 +242,8 @@ impl<'a> Object<'a> {
     /// Source: Crunchy's internal/naming/labels.go, and `labelsSet` in Zalando's pkg/cluster/util.go.
     fn owner(&self) -> Option<PodOwner> {
         if let Some(set) = self.label("postgres-operator.crunchydata.com/instance-set") {
-            return PodOwner::new(Some(Operator::Crunchy), Some(set));
+            let is_percona = self.label("pgv2.percona.com/version").is_some();
+            return PodOwner::new(Some(if is_percona { Operator::Percona } else { Operator::Crunchy }), Some(set));
         }
         // Spilo also runs without the operator, which adds the team.
         let is_zalando = self.label("application") == Some("spilo") && self.label("team").is_some();

@@ -6,6 +6,7 @@ use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::plan::step::Step;
 use crate::model::command::CommandTarget;
+use crate::model::kubectl::Kubectl;
 use crate::parse::shell::quoted;
 use crate::report::plan::deployment::Deployment;
 use crate::report::plan::runbook;
@@ -29,7 +30,10 @@ impl Commands<'_> {
         if let Some(kubectl) = self.kubectl() {
             let pod = quoted(&action.subject);
             return match action.verb {
-                Verb::Stop => Some(format!("{kubectl} delete pod {pod}")),
+                Verb::Stop => Some(format!("kubectl {} delete pod {pod}", kubectl.options())),
+                Verb::Set if kubectl.operator.is_some() => {
+                    kubectl.change(self.scope, &[(action.subject.clone(), action.value.clone())])
+                }
                 _ => self.patronictl(action, step),
             };
         }
@@ -51,7 +55,7 @@ impl Commands<'_> {
         let port = self.deployment.ports.get(subject).filter(|port| **port != 5432);
         let psql = format!("psql -X{} -c CHECKPOINT", port.map(|port| format!(" -p {port}")).unwrap_or_default());
         runbook::stops_primary(step).then(|| match self.kubectl() {
-            Some(kubectl) => format!("{kubectl} exec {} -- {psql} -U postgres", quoted(subject)),
+            Some(kubectl) => format!("{}{psql} -U postgres", kubectl.exec(subject)),
             None => format!("ssh {} sudo -iu postgres {psql}", host(step)),
         })
     }
@@ -82,11 +86,9 @@ impl Commands<'_> {
         conditions.iter().filter(|it| self.deployment.kubernetes.is_none() || !is_down(it)).cloned().collect()
     }
 
-    fn kubectl(&self) -> Option<String> {
-        let namespace = quoted(self.deployment.kubernetes.as_ref()?);
-        // The current context may lead to another Kubernetes cluster, with pods of the same names.
-        let context = self.deployment.kubernetes_context.as_ref().map(|name| format!(" --context {}", quoted(name)));
-        Some(format!("kubectl{} -n {namespace}", context.unwrap_or_default()))
+    fn kubectl(&self) -> Option<Kubectl<'_>> {
+        let Deployment { kubernetes, kubernetes_context, operator, .. } = self.deployment;
+        Some(Kubectl { namespace: kubernetes.as_ref()?, context: kubernetes_context.as_deref(), operator: *operator })
     }
 
     /// The same if patronictl does it.
@@ -113,14 +115,15 @@ impl Commands<'_> {
         // The pod of the next leader is sure to run, and its environment names Patroni's configuration.
         let leaders = step.after.iter().filter(|it| it.aspect == Aspect::Leader).flat_map(|it| it.values.split(','));
         let pod = leaders.chain(self.deployment.ports.keys().map(String::as_str)).find(|name| *name != "none");
-        let exec = self.kubectl().zip(pod).map(|(kubectl, pod)| format!("{kubectl} exec {} -- ", quoted(pod)));
+        let kubernetes = self.kubectl().zip(pod);
         let target = CommandTarget {
-            configuration: exec.is_none().then_some(&self.config),
+            configuration: kubernetes.is_none().then_some(&self.config),
             scope: self.scope,
             group: self.group,
             unit: None,
+            kubernetes,
         };
-        Some(format!("{}{} {rest}", exec.unwrap_or_default(), target.patronictl(command, true)))
+        Some(format!("{} {rest}", target.patronictl(command, true)))
     }
 
     /// The command that succeeds if Patroni is going to accept the request of a step.
@@ -168,7 +171,11 @@ impl Commands<'_> {
 
     /// The options with which patrolint reads the cluster.
     pub fn live(&self) -> String {
-        format!("--online -c {} --scope {}{}", self.config, self.cluster(), self.deployment.options)
+        let way = match self.kubectl().filter(|_| !self.deployment.has_configuration) {
+            Some(kubectl) => kubectl.options(),
+            None => format!("--online -c {}", self.config),
+        };
+        format!("{way} --scope {}{}", self.cluster(), self.deployment.options)
     }
 
     fn cluster(&self) -> String {

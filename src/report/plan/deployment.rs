@@ -19,6 +19,8 @@ pub(crate) struct Deployment {
     pub kubernetes: Option<String>,
     /// The context of the kubeconfig through which it was read, unless that is the current one.
     pub kubernetes_context: Option<String>,
+    /// Whether patrolint had a configuration of Patroni, which its suggested commands can then use.
+    pub has_configuration: bool,
     /// The operator that runs its pods.
     pub operator: Option<Operator>,
     /// The port of each member's PostgreSQL.
@@ -65,6 +67,7 @@ impl Deployment {
             stopped: stopped.map(|(name, _)| name.clone()).collect(),
             kubernetes: namespace::of_pods(snapshot, cluster).map(str::to_owned),
             kubernetes_context: None,
+            has_configuration: false,
             operator: cluster.operator(),
             units: (probes.hosts.iter())
                 .filter_map(|(name, host)| Some((name.clone(), host.field("systemd", "unit").as_str()?.to_owned())))

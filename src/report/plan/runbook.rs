@@ -37,7 +37,8 @@ pub fn title(action: &Action, deployment: &Deployment) -> String {
 /// A change of the dynamic configuration as a change of the operator's resource.
 fn in_resource(Action { verb, subject, value }: &Action, operator: Operator) -> String {
     let (section, resource) = match operator {
-        Operator::Crunchy => ("spec.patroni.dynamicConfiguration", "the PostgresCluster or PerconaPGCluster"),
+        Operator::Crunchy => ("spec.patroni.dynamicConfiguration", "the PostgresCluster"),
+        Operator::Percona => ("spec.patroni.dynamicConfiguration", "the PerconaPGCluster"),
         Operator::Zalando => ("spec.patroni", "the postgresql resource"),
     };
     let set = |name: &str, value: &str| format!("Set {section}.{name} to {value} in {resource}");

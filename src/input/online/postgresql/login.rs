@@ -5,9 +5,9 @@ use std::path::Path;
 
 use crate::input::online::OnlineError;
 use crate::input::online::address::{Address, Hidden};
-use crate::input::online::postgresql::Server;
 use crate::input::online::postgresql::password_file::{Entry, PasswordFile};
 use crate::input::online::postgresql::ssl_options::Ssl;
+use crate::input::online::postgresql::{Server, service_file};
 
 /// A role with its credentials.
 #[derive(Clone, Debug)]
@@ -57,8 +57,22 @@ const HOME_FILES: [(&str, &str); 5] = [
 ];
 
 impl Parameters {
+    /// These with libpq's defaults: first those of the service, then those of the environment.
+    ///
+    /// # Errors
+    ///
+    /// The user's: no service file defines the service.
+    pub fn with_defaults(&self) -> Result<Self, OnlineError> {
+        let name = self.get("service").map(str::to_owned).or_else(|| std::env::var("PGSERVICE").ok());
+        let service = name.filter(|name| !name.is_empty()).map(|name| {
+            let reason = "the connection service is missing or malformed in ~/.pg_service.conf; check its name, PGSERVICE and PGSERVICEFILE";
+            service_file::find(&name).ok_or_else(|| OnlineError::Settings(reason.to_owned()))
+        });
+        Ok(self.without(&["service"]).or(&Self(service.transpose()?.unwrap_or_default())).or(&Self::of_environment()))
+    }
+
     /// What libpq takes from the environment of this process and from the home directory.
-    pub fn of_environment() -> Self {
+    fn of_environment() -> Self {
         let home = std::env::var("HOME").ok();
         let files = HOME_FILES.iter().filter_map(|(name, path)| Some((*name, format!("{}/{path}", home.as_ref()?))));
         let variables = VARIABLES.iter().filter_map(|(name, variable)| Some((*name, std::env::var(variable).ok()?)));

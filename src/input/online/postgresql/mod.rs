@@ -4,27 +4,63 @@
 
 pub mod login;
 mod password_file;
+pub mod psql;
+mod service_file;
 mod ssl_options;
 mod tls;
 mod wire;
 
+use std::cell::RefCell;
 use std::error::Error as _;
 use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt as _;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use serde_json::Value;
+use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tokio_postgres::config::{ChannelBinding, SslMode as DriverSslMode, SslNegotiation};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::{Client, Config, SimpleQueryMessage};
 
+use crate::input::online::Pending;
 use crate::input::online::address::Address;
+use crate::input::online::host::accounts;
 use crate::input::online::postgresql::login::Login;
 use crate::input::online::postgresql::ssl_options::SslMode;
 use crate::input::online::postgresql::wire::{Established, Wire};
 
 /// The `application_name` of every session.
 const APPLICATION_NAME: &str = "patrolint";
+
+thread_local! {
+    /// The tasks that drive this thread's connections. Each says goodbye to its server when its session is dropped.
+    static CONNECTIONS: RefCell<Vec<JoinHandle<()>>> = RefCell::default();
+}
+
+/// Lets the dropped sessions end in order, because a server logs an error for a connection that just breaks off.
+pub(super) async fn close_sessions() {
+    const PATIENCE: Duration = Duration::from_millis(200);
+    let _ = timeout(PATIENCE, join_all(CONNECTIONS.take())).await;
+}
+
+/// A database that answers queries, each of which returns one JSON value.
+pub trait Database {
+    /// One result for each query. They run in this order, in one session.
+    fn answers<'a>(&'a self, queries: &'a [String]) -> Pending<'a, Vec<Result<Value, SqlError>>>;
+
+    /// The same for one query.
+    fn answer(&self, query: String) -> Pending<'_, Result<Value, SqlError>> {
+        Box::pin(async move { self.answers(&[query]).await.pop().unwrap_or(Err(SqlError::Protocol)) })
+    }
+}
+
+impl Database for Session {
+    fn answers<'a>(&'a self, queries: &'a [String]) -> Pending<'a, Vec<Result<Value, SqlError>>> {
+        Box::pin(join_all(queries.iter().map(|query| self.json(query))))
+    }
+}
 
 /// Where a server listens.
 #[derive(Clone, Debug)]
@@ -33,6 +69,16 @@ pub struct Server {
     pub address: Address,
     /// The directory of its Unix socket, which is then used instead of TCP.
     pub socket_directory: Option<String>,
+}
+
+impl Server {
+    /// Whether it is the Unix socket of a server that runs as another user than patrolint.
+    pub fn is_socket_of_another_user(&self) -> bool {
+        let socket = self.socket_directory.as_ref().zip(self.address.host_and_port());
+        let metadata =
+            socket.and_then(|(directory, (_, port))| std::fs::metadata(format!("{directory}/.s.PGSQL.{port}")).ok());
+        metadata.is_some_and(|metadata| metadata.uid() != accounts::own_uid())
+    }
 }
 
 /// Why a session or a query failed. The environment or the settings are to blame.
@@ -50,6 +96,9 @@ pub enum SqlError {
     /// TLS does not work.
     #[error("{0}")]
     Tls(String),
+    /// psql could not be run in a pod, or could not log in there.
+    #[error("{0}")]
+    Pod(String),
     /// The server wants a password, and its address is not trusted with one.
     #[error("the address is not trusted with the password")]
     Withheld,
@@ -162,7 +211,7 @@ impl Session {
         }
         match config.connect_raw(wire, Established).await {
             Ok((client, connection)) => {
-                tokio::spawn(connection);
+                CONNECTIONS.with_borrow_mut(|all| all.push(tokio::spawn(async { drop(connection.await) })));
                 Ok(Self { client, limit, certificate_not_after })
             }
             Err(error) if !lacks_password(&error) => Err((classify_login(&error), used_tls)),
@@ -177,13 +226,8 @@ impl Session {
     ///
     /// The server refuses it, or does not answer in time.
     pub async fn json(&self, query: &str) -> Result<Value, SqlError> {
-        // The statements of one message are one transaction. `default_transaction_read_only` stays as it is, because its
-        // value is one of the facts.
-        let (statement_ms, lock_ms) = ((self.limit.as_millis() / 2).max(1), (self.limit.as_millis() / 10).max(1));
-        let text = format!(
-            "SET TRANSACTION READ ONLY, ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = {statement_ms}; \
-             SET LOCAL lock_timeout = {lock_ms}; SET LOCAL search_path = pg_catalog; SELECT ({query}\n)::text"
-        );
+        // The statements of one message are one transaction.
+        let text = read_only(query, self.limit);
         let answer = timeout(self.limit, self.client.simple_query(&text)).await;
         let messages = answer.map_err(|_| SqlError::Timeout(self.limit))?.map_err(|error| classify(&error))?;
         let row = messages.iter().find_map(|it| if let SimpleQueryMessage::Row(row) = it { Some(row) } else { None });
@@ -193,6 +237,15 @@ impl Session {
             _ => Err(SqlError::Protocol),
         }
     }
+}
+
+/// The statements of a query's transaction. `default_transaction_read_only` stays as it is, because its value is one of the facts.
+fn read_only(query: &str, limit: Duration) -> String {
+    let (statement_ms, lock_ms) = ((limit.as_millis() / 2).max(1), (limit.as_millis() / 10).max(1));
+    format!(
+        "SET TRANSACTION READ ONLY, ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = {statement_ms}; \
+         SET LOCAL lock_timeout = {lock_ms}; SET LOCAL search_path = pg_catalog; SELECT ({query}\n)::text"
+    )
 }
 
 /// The driver has no variant for it.
@@ -209,13 +262,14 @@ fn classify_login(error: &tokio_postgres::Error) -> SqlError {
 }
 
 fn classify(error: &tokio_postgres::Error) -> SqlError {
-    let Some(error) = error.as_db_error() else { return SqlError::Protocol };
-    match *error.code() {
+    error.as_db_error().map_or(SqlError::Protocol, |error| of_state(error.code(), error.routine()))
+}
+
+fn of_state(state: &SqlState, routine: Option<&str>) -> SqlError {
+    match *state {
         SqlState::INVALID_PASSWORD => SqlError::Password,
         // The message may be translated, but the name of the function is not.
-        SqlState::INVALID_AUTHORIZATION_SPECIFICATION if error.routine() == Some("InitializeSessionUserId") => {
-            SqlError::Role
-        }
+        SqlState::INVALID_AUTHORIZATION_SPECIFICATION if routine == Some("InitializeSessionUserId") => SqlError::Role,
         SqlState::INVALID_AUTHORIZATION_SPECIFICATION => SqlError::Hba,
         SqlState::TOO_MANY_CONNECTIONS => SqlError::TooMany,
         SqlState::CANNOT_CONNECT_NOW => SqlError::NotReady,

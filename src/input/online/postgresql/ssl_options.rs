@@ -114,7 +114,7 @@ fn is_met(name: &str, value: &str, mode: SslMode) -> bool {
         "ssl_min_protocol_version" => {
             ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"].iter().any(|version| version.eq_ignore_ascii_case(value))
         }
-        // A service file can hold any parameter, and patrolint does not read it.
+        // libpq refuses a service that names another service.
         "require_auth" | "requirepeer" | "service" => false,
         _ => !name.to_ascii_lowercase().starts_with("ssl"),
     }
