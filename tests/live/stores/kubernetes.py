@@ -35,9 +35,9 @@ def token(user):
 
 
 class ApiServer:
-    """The server, with RBAC."""
+    """The server, with RBAC. `flags` are further options of kube-apiserver."""
 
-    def __init__(self, servers, host=HOST):
+    def __init__(self, servers, host=HOST, users=USERS, flags=None):
         self.servers, self.host, self.port = servers, host, servers.free_port()
         self.url = f"https://{host}:{self.port}"
         self.etcd = Etcd(servers)
@@ -45,7 +45,7 @@ class ApiServer:
         self.folder.chmod(0o755)
         key, tokens, self.authority = (self.folder / name for name in ("accounts.key", "tokens.csv", "ca.crt"))
         subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
-        tokens.write_text("".join(f"{token(user)},{user},{user},{'system:masters' if user == 'admin' else 'people'}\n" for user in USERS))
+        tokens.write_text("".join(f"{token(user)},{user},{user},{'system:masters' if user == 'admin' else 'people'}\n" for user in users))
         options = {
             "etcd-servers": self.etcd.endpoints[0],
             "bind-address": host,
@@ -62,6 +62,7 @@ class ApiServer:
             "authorization-mode": "RBAC",
             # No controller creates the default service account.
             "disable-admission-plugins": "ServiceAccount",
+            **(flags or {}),
         }
         command = [binaries() / "kube-apiserver", *(f"--{name}={value}" for name, value in options.items())]
         self.process = servers.start(command, self.folder / "log", env={"PATH": os.defpath})
