@@ -60,10 +60,18 @@ class Machine:
     def __init__(self, pid):
         self.pid = pid
 
+    def path(self, inside):
+        """Where the host sees a file of the machine."""
+        return pathlib.Path(f"/proc/{self.pid}/root{inside}")
+
+    def enter(self, *command):
+        """The command line that runs a command inside as root."""
+        variables = "env", "-i", "PATH=/usr/local/bin:/usr/sbin:/usr/bin"
+        return ["nsenter", "-t", str(self.pid), "-m", "-p", "-n", "-u", "-i", "-r", "-w", *variables, *command]
+
     def run(self, *command, check=True, text=""):
         """Runs a command inside as root, with `text` as its input."""
-        enter = ["nsenter", "-t", str(self.pid), "-m", "-p", "-n", "-u", "-i", "-r", "-w", "env", "-i", "PATH=/usr/sbin:/usr/bin"]
-        result = subprocess.run([*enter, *command], input=text, capture_output=True, text=True, timeout=PATIENCE_SECONDS)
+        result = subprocess.run(self.enter(*command), input=text, capture_output=True, text=True, timeout=PATIENCE_SECONDS)
         if check and result.returncode:
             raise AssertionError(f"{command} exited with {result.returncode}:\n{result.stdout}{result.stderr}")
         return result

@@ -442,7 +442,7 @@ class Certificates:
     def __init__(self, servers):
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=servers.folder, prefix='tls-'))
         self.authority, self.authority_key = self.path('ca.crt'), self.path('ca.key')
-        self.openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', '2',
+        self.openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', '3650',
                      '-subj', '/CN=authority', '-out', self.authority, '-keyout', self.authority_key)
         # Only `openssl ca` can date back, in every release.
         self.path('ca.cnf').write_text(

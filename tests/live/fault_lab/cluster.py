@@ -79,10 +79,13 @@ class Cluster:
             self.etcd = Etcd(self.servers, members, namespaces=hosts, options=lambda _: ETCD_TIMEOUTS)
         else:
             self.etcd = Etcd(self.servers, host=self.network.address)
-        self.members = [Member(self, f'pg{number}', host) for number, host in enumerate(hosts, 1)]
+        self.members = [self.new_member(f'pg{number}', host) for number, host in enumerate(hosts, 1)]
         self.primary, self.replica = self.members[0], self.members[-1]
         self.ctl_section, self.is_reusable = self.etcd.section, True
         self.forget()
+
+    def new_member(self, name, host):
+        return Member(self, name, host)
 
     def forget(self):
         # Commands with their output, further files for the ticket, and what has to hold after the fix.
@@ -262,11 +265,12 @@ class Member:
     def send_query(self, query):
         self.cluster.transcript.append(f'postgres@{self.name}:~$ psql -c "{query}"\n{self.psql("-c", query).stdout}')
 
+    def all_variables(self):
+        return {'PATH': '/usr/sbin:/usr/bin:/bin', 'HOME': str(self.etc), 'LC_ALL': 'C.UTF-8', 'PYTHONUNBUFFERED': '1', **self.variables}
+
     def spawn(self, *command, log=os.devnull, ending=None):
         """Starts a program on its host."""
-        variables = {'PATH': '/usr/sbin:/usr/bin:/bin', 'HOME': str(self.etc), 'LC_ALL': 'C.UTF-8', 'PYTHONUNBUFFERED': '1'}
-        return self.cluster.servers.start([*self.host.inside(self.user), *command], log, ending, cwd=self.etc,
-                                          env={**variables, **self.variables})
+        return self.cluster.servers.start([*self.host.inside(self.user), *command], log, ending, cwd=self.etc, env=self.all_variables())
 
     def tool(self, name, *arguments):
         """Runs a program of PostgreSQL."""

@@ -6,7 +6,7 @@ from fault_lab.run import operate
 from hazard import expect
 
 SQL = r'(?:ALTER|SELECT|GRANT|SET) '
-PROGRAM = r'(?:patronictl|chmod|chown|pgbackrest) '
+PROGRAM = r'(?:patronictl|chmod|chown|pgbackrest|systemctl) '
 # A statement ends with a semicolon. A command line is in backticks, or ends where the sentence goes on.
 COMMAND = rf'\b({SQL}[^;`]+;)|`({PROGRAM}[^`]+)`|\b({PROGRAM}.+?)(?=[,;] | and |$)'
 
@@ -23,7 +23,8 @@ def carry_out(stage, member, command):
         error = outcome.code and outcome.text
     else:
         # The files belong to postgres, so chown and chmod need no more rights than that.
-        outcome = stage.run_on(member, 'sh', '-c', command, variables=member.variables)
+        user = 'root' if command.startswith('systemctl ') else 'postgres'
+        outcome = stage.run_on(member, 'sh', '-c', command, variables=member.variables, user=user)
         error = outcome.code and outcome.text
     expect(not error, f'`{command}` failed: {error}')
 

@@ -5,9 +5,9 @@ import re
 import socket
 
 from hazard import Planted, expect, guarantees_of, hazards_of
-from lab import owner
-from servers import SECRET, binary, end
+from servers import SECRET, binary
 from stage import WRITE, holds_for
+from systemd import Unit, systemctl
 
 hazard = hazards_of('clients')
 guarantee = guarantees_of('clients')
@@ -52,15 +52,15 @@ class Proxy:
     """A program between the clients and the cluster."""
 
     def __init__(self, stage, file):
-        self.stage, self.file, self.process = stage, stage.shared / file, None
+        self.stage, self.file = stage, stage.shared / file
+        self.log = stage.folder / f'{self.file.stem}-{stage.rounds}.log'
         self.address, self.port = stage.network.address, stage.servers.free_port()
         self.dsn = f'host={self.address} port={self.port} user=postgres dbname=postgres'
 
-    def run(self, text, *command):
-        if self.process:
-            end(self.process)
+    def run(self, text, command):
         self.file.write_text(text)
-        self.process = self.stage.client_of(*command, self.file, name=self.file.stem, **owner())
+        unit = Unit(self.stage, self.file.stem, self.log, Type='notify', KillMode='mixed', ExecStart=f'{command} {self.file}')
+        systemctl('restart', unit.name)
         self.stage.wait(lambda: not self.stage.write_error(self.dsn))
 
 
@@ -83,7 +83,7 @@ class HAProxy(Proxy):
             servers.append(f'    server {replica.name} {candidate.format(replica.address)}')
         values = {'endpoint': '/primary', 'expect': 'status 200', 'timing': 'inter 500ms fall 2',
                   'on_down': 'on-marked-down shutdown-sessions', 'socket': self.socket, 'statistics': self.statistics, **mistakes}
-        self.run(HAPROXY.format(address=self.address, port=self.port, servers='\n'.join(servers), **values), 'haproxy', '-db', '-f')
+        self.run(HAPROXY.format(address=self.address, port=self.port, servers='\n'.join(servers), **values), 'haproxy -Ws -f')
 
 
 class PgBouncer(Proxy):
@@ -149,7 +149,7 @@ def haproxy_keeps_sessions(stage):
 
     def ends_with(answer):
         def condition():
-            is_down = re.search(rf'Server primary/{stage.primary.name} is DOWN', proxy.process.log.read_text())
+            is_down = re.search(rf'Server primary/{stage.primary.name} is DOWN', proxy.log.read_text())
             return is_down and answer in client.log.read_text().rstrip().rpartition('\n')[2]
         return holds_for(3, condition)
     return Planted(ends_with('read-only'), lambda: proxy.configure(timing=timing), ends_with('INSERT 0 1'), lambda: [proxy.file])

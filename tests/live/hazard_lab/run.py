@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Plants hazards in real clusters. `patrolint plan` has to name each, its fix has to work, and ignoring it has to do harm.
 
-Needs root and Linux. Everything runs in new namespaces for processes, mounts and the network, which end with the run.
+Needs root, systemd and cgroup2. The lab boots a systemd in new namespaces, and runs itself again in there.
 """
 import argparse
 import collections
@@ -13,23 +13,25 @@ import re
 import shutil
 import subprocess
 import sys
-import tempfile
 import time
 
 LIVE = pathlib.Path(__file__).resolve().parent.parent
 sys.path += [str(LIVE), str(LIVE / 'fault_lab')]
 
 import advice  # noqa: E402
-from cluster import programs  # noqa: E402
+import machine  # noqa: E402
+import programs  # noqa: E402
 from hazard import GUARANTEES, HAZARDS, Hazard, Miss, expect  # noqa: E402
 from lab import environment  # noqa: E402
-from network import run  # noqa: E402
 from servers import binary, wait_for  # noqa: E402
-from stage import Stage, summary  # noqa: E402
+from stage import summary  # noqa: E402
+from systemd import SystemdStage  # noqa: E402
 
-MODULES = 'startup', 'replication', 'workload', 'archive', 'clients', 'healthy', 'sessions'
+MODULES = 'startup', 'replication', 'workload', 'archive', 'clients', 'host', 'healthy', 'sessions', 'logs'
 # How long a cluster may take to show the harm, or to settle after a fix.
 SECONDS = 40
+# These paths are inside the machine.
+PROGRAM, TARGET, KEPT = map(pathlib.Path, ('/usr/local/bin/patrolint', '/var/target', '/var/misses'))
 
 
 class Trial:
@@ -107,29 +109,22 @@ class Trial:
 
 def attempt(case, options):
     started = time.monotonic()
-    with contextlib.closing(Stage(case.setup, case.members)) as stage:
+    with contextlib.closing(SystemdStage(case.setup, case.members)) as stage:
         trial = Trial(stage, case, options)
         try:
             trial.run()
         except Exception as error:
             trial.misses['lab'] = f'{type(error).__name__}: {error}'
         if trial.misses and options.keep:
-            (options.keep / case.name).mkdir(parents=True, exist_ok=True)
+            (KEPT / case.name).mkdir(parents=True, exist_ok=True)
             for log in [*stage.folder.glob('*.log'), *stage.folder.glob('*-log/*')]:
-                shutil.copy(log, options.keep / case.name / '-'.join(log.relative_to(stage.folder).parts))
+                shutil.copy(log, KEPT / case.name / '-'.join(log.relative_to(stage.folder).parts))
     lines = ''.join(f'\n       {step}: {text}' for step, text in trial.misses.items())
     print(f'{"MISS" if lines else "ok":4} {time.monotonic() - started:3.0f} s  {case.name}{lines}', flush=True)
     return trial
 
 
 def run_all(cases, options):
-    tempfile.tempdir = options.scratch
-    for folder, mode in ((options.scratch, 755), ('/run', 755), ('/dev/shm', 1777)):
-        run('mount', '-t', 'tmpfs', '-o', f'mode={mode}', 'tmpfs', folder)
-    run('ip', 'link', 'set', 'lo', 'up')
-    if options.plan:
-        # The user postgres may not be able to reach the original.
-        os.environ['PATROLINT'] = shutil.copy(binary(), f'{options.scratch}/patrolint')
     trials = [attempt(case, options) for case in cases]
     passed = collections.Counter(step for trial in trials for step in trial.passed)
     hazards = sum(isinstance(case, Hazard) for case in cases)
@@ -139,6 +134,26 @@ def run_all(cases, options):
     return not any(trial.misses for trial in trials)
 
 
+def run_in_machine(cases, options):
+    """Runs this script again in a new machine, and returns its exit code."""
+    # There is no network inside, so everything is installed and built first.
+    for release, major in {case.setup for case in cases}:
+        environment(release)
+        programs.postgresql(major)
+    with machine.boot(LIVE, programs.folder()) as host:
+        if options.plan:
+            shutil.copy(binary(), host.path(PROGRAM))
+        # The host's folder is read-only inside, and programs.py writes lock files beside the programs.
+        host.run('mkdir', '-p', KEPT, TARGET / 'live')
+        host.run('ln', '-s', *filter(pathlib.Path.is_dir, programs.folder().iterdir()), TARGET / 'live')
+        lab = '/usr/bin/python3', pathlib.Path(__file__).resolve(), *sys.argv[1:], '--inside'
+        try:
+            return subprocess.run(host.enter('env', f'PATROLINT={PROGRAM}', f'CARGO_TARGET_DIR={TARGET}', *lab)).returncode
+        finally:
+            if options.keep:
+                shutil.copytree(host.path(KEPT), options.keep, dirs_exist_ok=True)
+
+
 def main():
     arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     arguments.add_argument('--list', action='store_true', help='list the hazards and guarantees')
@@ -146,7 +161,7 @@ def main():
     arguments.add_argument('--no-plan', dest='plan', action='store_false', help='only plant, repair and observe, without patrolint')
     arguments.add_argument('--verbose', action='store_true', help='print the blockers and warnings of each plan, and the help')
     arguments.add_argument('--keep', type=pathlib.Path, metavar='DIR', help='save the logs of each miss here')
-    arguments.add_argument('--scratch', help=argparse.SUPPRESS)
+    arguments.add_argument('--inside', action='store_true', help=argparse.SUPPRESS)
     options = arguments.parse_args()
     for module in MODULES:
         importlib.import_module(module)
@@ -158,20 +173,11 @@ def main():
         for case in cases:
             print(f'{case.kind:12} {case.name:36} {getattr(case, "code", ""):7} {case.setup[0]:7} {case.setup[1]}  {case.what}')
         return 0
-    if options.scratch:
+    if options.inside:
         return 0 if run_all(cases, options) else 1
     if os.geteuid() != 0:
         arguments.error('the lab needs root for its namespaces and mounts')
-    # There is no network inside, so everything is installed and built first.
-    for setup in {case.setup for case in cases}:
-        environment(setup[0])
-        programs(setup)
-    if options.plan:
-        binary()
-    with tempfile.TemporaryDirectory(prefix='hazards-') as scratch:
-        # Bash is process 1 there, and reaps the postmasters that Patroni detaches.
-        return subprocess.run(['unshare', '--mount', '--net', '--ipc', '--pid', '--kill-child', '--mount-proc', 'bash', '-c',
-                               '"$@"; exit $?', 'lab', sys.executable, __file__, *sys.argv[1:], '--scratch', scratch]).returncode
+    return run_in_machine(cases, options)
 
 
 if __name__ == '__main__':

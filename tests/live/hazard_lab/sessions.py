@@ -12,7 +12,7 @@ from cluster import Log
 from hazard import MIDDLE, NEW, OLD, expect, guarantees_of
 from programs import postgresql
 from servers import SECRET, Certificates, Etcd
-from stage import Stage, summary
+from stage import WRITE, Stage, summary
 
 guarantee = guarantees_of('sessions')
 # What a PostgreSQL that does not answer may add to a run.
@@ -274,6 +274,23 @@ def wait_for_writes(stage):
     stage.alter_system(stage.primary, 'default_transaction_read_only', 'on')
     outcome = wait()
     expect(outcome.code == 1, f'exit code {outcome.code} on a read-only leader: {outcome.text}')
+
+
+@guarantee(setup=MIDDLE)
+def read_only_except_for_own_role(stage):
+    """The leader is read-only, but patrolint's role overrides that. `wait writes=yes` does not succeed, and status is not OK."""
+    stage.boot()
+    stage.execute(stage.primary, f"CREATE ROLE shop LOGIN PASSWORD '{SECRET}'", 'GRANT INSERT ON orders TO shop',
+                  'ALTER ROLE postgres SET default_transaction_read_only = off')
+    wait = 'wait', 'writes=yes', '--online', '--timeout', '3'
+    outcome = stage.online(*wait)
+    expect(outcome.code == 0, f'exit code {outcome.code} on a writable leader: {outcome.text}')
+    stage.alter_system(stage.primary, 'default_transaction_read_only', 'on')
+    stage.wait(lambda: 'read-only transaction' in stage.write_error(f'host={stage.primary.address} user=shop dbname=postgres'))
+    stage.execute(stage.primary, WRITE)
+    waited, status = stage.online(*wait), stage.online('status')
+    expect(waited.code in (1, 3) and status.code in (1, 3) and not status.stdout.startswith('OK'),
+           f'wait exits with {waited.code}, and status with {status.code}:\n{waited.text}{status.text}')
 
 
 def answers_every_query(stage):

@@ -128,29 +128,30 @@ class Stage(Cluster):
         variables = {'PGPASSWORD': SECRET, 'PGCONNECT_TIMEOUT': '5', 'LC_ALL': 'C'}
         return subprocess.run([self.programs / 'psql', '-Xq', dsn, '-c', WRITE], capture_output=True, text=True, env=variables).stderr
 
-    def run_on(self, member, *command, variables=None, stdin=''):
-        """Runs a program as the user postgres, with the network and the files that this member's Patroni sees."""
+    def run_on(self, member, *command, variables=None, stdin='', user='postgres'):
+        """Runs a program with the network and the files that this member's Patroni sees."""
         entry = ['nsenter', '--target', member.process.pid, '--mount', '--net', f'--wd={member.etc}',
-                 'setpriv', '--reuid', 'postgres', '--regid', 'postgres', '--init-groups']
+                 'setpriv', '--reuid', user, '--regid', user, '--init-groups']
         usual = {'PATH': f'{self.programs}:{self.environment}/bin:/usr/sbin:/usr/bin:/bin', 'HOME': str(member.etc), 'LC_ALL': 'C.UTF-8'}
         started = time.monotonic()
         ran = subprocess.run(list(map(str, [*entry, *command])), input=stdin, capture_output=True, text=True, timeout=PATIENCE_SECONDS,
                              env={**usual, **(variables or {})})
         return Outcome(ran.returncode, ran.stdout, ran.stderr, time.monotonic() - started)
 
-    def patrolint(self, *arguments, on=None, variables=None):
-        outcome = self.run_on(on or self.primary, binary(), *arguments, variables=variables)
+    def patrolint(self, *arguments, on=None, **options):
+        outcome = self.run_on(on or self.primary, binary(), *arguments, **options)
         for banned in (SECRET, 'panicked'):
             expect(banned not in outcome.text, f'patrolint {arguments[0]} shows {banned}: {outcome.text}')
         return outcome
 
-    def online(self, *arguments, on=None, trust='all', variables=None):
+    def online(self, *arguments, on=None, trust='all', **options):
         """Runs a command of patrolint with the configuration of the member `on`."""
         way = ['-c', (on or self.primary).file, *(['--sql-trust', trust] if trust else [])]
-        return self.patrolint(*arguments, *way, on=on, variables=variables)
+        return self.patrolint(*arguments, *way, on=on, **options)
 
     def plan(self, *arguments, maintenance='switchover', **options):
-        what = {'switchover': ['--candidate', self.replica.name], 'restart': [self.primary.name], 'reinit': [self.replica.name]}
+        what = {'switchover': ['--candidate', self.replica.name], 'restart': [self.primary.name], 'reinit': [self.replica.name],
+                'reboot': [self.primary.name]}
         return self.online('plan', maintenance, *what[maintenance], *arguments, '--online', '--format', 'json', **options)
 
     def capture(self, *arguments, **options):
