@@ -119,7 +119,7 @@ REST_ROWS = [
     insecure('version 1 on P-521, a bad signature', 'v1-p521-damaged', cacert='p521-ca.crt', refused='no trusted authority'),
     # etcd does not start with such a key.
     *(insecure(f'a bad handshake: {name}', name, refused='BadSignature') for name in ('wrong-key', 'p521-wrong-key', 'v1-wrong-key')),
-    insecure('version 1, below an intermediate', 'v1-below-intermediate', differs='add the authority that signed it to cacert'),
+    insecure('version 1, below an intermediate', 'v1-below-intermediate'),
     insecure('version 1, the intermediate in cacert', 'v1-below-intermediate', cacert='intermediate.crt+ca.crt'),
     insecure('a wrong name', 'wrong-name'),
     insecure('another authority', 'stranger', refused=UNTRUSTED),

@@ -105,11 +105,11 @@ class Pki:
         blocks = pathlib.Path(self.file(name)).read_text().split('-----BEGIN ')
         return [line for block in blocks if 'PRIVATE KEY' in block for line in block.splitlines() if len(line) == 64]
 
-    def issue(self, name, key='p256', issuer='ca', extensions=NAMES, subject=None, options='', damage=None):
+    def issue(self, name, key='p256', issuer='ca', extensions=NAMES, subject=None, options='', damage=None, organization=''):
         self.openssl(f'genpkey -algorithm {KEYS[key]} -out {name}.key')
         key = self.folder / f'{name}.key'
         key.chmod(0o644)
-        self.openssl(f'req -new -key {key} -subj /CN={subject or name} -out {name}.csr')
+        self.openssl(f'req -new -key {key} -subj {organization}/CN={subject or name} -out {name}.csr')
         signer = f'-CA {self.file(f"{issuer}.crt")} -CAkey {self.file(f"{issuer}.key")} -CAcreateserial' if issuer else f'-signkey {key}'
         if extensions:
             (self.folder / f'{name}.ext').write_text(extensions)

@@ -62,7 +62,7 @@ fn an_authority_that_may_not_sign_is_refused() {
     for server in every_server() {
         server.read(any_name("ca-expired.crt")).assert_refused("put a valid authority into cacert");
         server.read(any_name("ca-unmarked.crt")).assert_refused("put a valid authority into cacert");
-        let reason = if server.kind == "v3" { "NameConstraintViolation" } else { "without name constraints" };
+        let reason = if server.kind == "v3" { "NameConstraintViolation" } else { "has name constraints" };
         server.read(any_name("ca-constrained.crt")).assert_refused(reason);
     }
 }

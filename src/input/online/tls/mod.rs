@@ -1,12 +1,15 @@
 //! TLS as Patroni's clients have it: the authorities of the settings, and the own certificate for servers that may see it.
 //!
 //! Patroni uses OpenSSL, which accepts more certificates and keys than rustls. The modules here close the gaps that can be closed
-//! without verifying less, and [`explain`] names the others.
+//! without verifying less, and [`explain`] names the others. They also refuse the chains that only rustls would accept.
 
+mod authorities;
+mod chain;
 mod failure;
 mod identity;
 mod p521;
 mod revocation;
+mod signature;
 mod verifier;
 
 use std::sync::{Arc, LazyLock};

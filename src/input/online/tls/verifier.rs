@@ -1,53 +1,25 @@
 //! Verifies the certificate of a server.
 
-use std::sync::Arc;
-
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::client::verify_server_name;
 use rustls::crypto::verify_tls13_signature_with_raw_key;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName, SignatureVerificationAlgorithm, TrustAnchor, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, RootCertStore, SignatureScheme};
-use x509_cert::der::oid::db::rfc5280::{ID_CE_NAME_CONSTRAINTS, ID_CE_SUBJECT_ALT_NAME, ID_KP_SERVER_AUTH};
+use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
+use x509_cert::der::oid::db::rfc5280::ID_CE_SUBJECT_ALT_NAME;
 use x509_cert::der::{Decode, Encode};
-use x509_cert::ext::pkix::{BasicConstraints, ExtendedKeyUsage, KeyUsage};
-use x509_cert::spki::{AlgorithmIdentifierOwned, ObjectIdentifier, SubjectPublicKeyInfoOwned};
-use x509_cert::{Certificate, Version};
+use x509_cert::spki::SubjectPublicKeyInfoOwned;
 
 use crate::input::online::settings::Tls;
+use crate::input::online::tls::authorities::Authorities;
+use crate::input::online::tls::chain::ChainLink;
+use crate::input::online::tls::failure::Refusal;
 use crate::input::online::tls::revocation::RevocationCheck;
+use crate::input::online::tls::signature::has_signed;
 use crate::input::online::tls::{PROVIDER, read, unusable};
 use crate::input::online::{OnlineError, certificate};
 
-/// Why a certificate is refused, where rustls has no word for it.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum Refusal {
-    #[error(
-        "its certificate has no subjectAltName, and a name in the common name does not count; reissue the certificate with a \
-         subjectAltName for this address"
-    )]
-    NoAlternativeName,
-    #[error(
-        "its certificate is X.509 version 1 or marked as an authority, and no trusted authority without name constraints signed it \
-         directly; add the authority that signed it to cacert"
-    )]
-    NoDirectIssuer,
-    #[error(
-        "the trusted certificate that signed its certificate has expired, is not valid yet, or is not marked as an authority; \
-         put a valid authority into cacert"
-    )]
-    InvalidAuthority,
-}
-
-impl From<Refusal> for Error {
-    fn from(refusal: Refusal) -> Self {
-        CertificateError::Other(OtherError(Arc::new(refusal))).into()
-    }
-}
-
-/// Leaves the work to rustls, except for two kinds of certificate that OpenSSL makes by default and rustls refuses: X.509 version 1
-/// (`openssl x509 -req`), and one that is marked as an authority (`openssl req -x509`).
+/// Checks the chain, the revocation lists and the name, as far as the settings ask for them.
 #[derive(Debug)]
 pub struct Verifier {
     /// `None`: every certificate is accepted.
@@ -67,7 +39,7 @@ impl Verifier {
             // It follows SSL_CERT_FILE and SSL_CERT_DIR, like OpenSSL.
             None => Some(Authorities::new(rustls_native_certs::load_native_certs().certs)),
         };
-        let trusted = authorities.iter().flat_map(|all| &all.0).map(|authority| authority.der.clone());
+        let trusted = authorities.iter().flat_map(|authorities| &authorities.all).cloned();
         let revocation = RevocationCheck::of(tls, trusted.collect())?;
         Ok(Self { authorities, revocation, any_name: tls.any_name })
     }
@@ -125,173 +97,32 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-#[derive(Debug)]
-struct Authorities(Vec<Authority>);
-
-impl Authorities {
-    fn new(certificates: Vec<CertificateDer<'static>>) -> Self {
-        Self(certificates.into_iter().filter_map(Authority::new).collect())
-    }
-
-    fn from_pem(pem: &[u8]) -> Result<Self, &'static str> {
-        let certificates = CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>();
-        let authorities = Self::new(certificates.map_err(|_| "it contains a malformed certificate")?);
-        if authorities.0.is_empty() { Err("it contains no valid certificate") } else { Ok(authorities) }
-    }
-
-    /// Verifies everything but the name.
-    fn verify(&self, der: &CertificateDer<'_>, others: &[CertificateDer<'_>], now: UnixTime) -> Result<(), Error> {
-        // A server's own certificate needs no right to sign others.
-        let (valid, invalid): (Vec<_>, Vec<_>) = self.0.iter().partition(|it| it.der == *der || it.may_sign(now));
-        verify_chain(&valid, der, others, now).map_err(|error| match verify_chain(&invalid, der, others, now) {
-            Ok(()) => Refusal::InvalidAuthority.into(),
-            Err(_) => error,
-        })
-    }
-}
-
-/// A certificate that the settings or the system trust.
-#[derive(Debug)]
-struct Authority {
-    der: CertificateDer<'static>,
-    anchor: TrustAnchor<'static>,
-    /// `None`: only rustls can read it.
-    parsed: Option<Certificate>,
-}
-
-impl Authority {
-    fn new(der: CertificateDer<'static>) -> Option<Self> {
-        let mut store = RootCertStore::empty();
-        store.add(der.clone()).ok()?;
-        Some(Self { anchor: store.roots.pop()?, parsed: Certificate::from_der(&der).ok(), der })
-    }
-
-    /// rustls takes only the name and the key of a trusted certificate. OpenSSL also checks its dates, and that it is an authority.
-    ///
-    /// Source: OpenSSL, crypto/x509/v3_purp.c, `check_ca`, 3.0.
-    fn may_sign(&self, now: UnixTime) -> bool {
-        let Some(certificate) = &self.parsed else { return true };
-        let fields = certificate.tbs_certificate();
-        let is_authority = match (fields.get_extension::<BasicConstraints>(), fields.get_extension::<KeyUsage>()) {
-            (_, Ok(Some((_, usage)))) if !usage.key_cert_sign() => false,
-            (Ok(Some((_, constraints))), _) => constraints.ca,
-            (Ok(None), Ok(Some(_))) => true,
-            _ => fields.version() == Version::V1 && fields.subject() == fields.issuer(),
-        };
-        is_authority && verify_dates(certificate, now).is_ok()
-    }
-}
-
-fn verify_chain(
-    authorities: &[&Authority],
-    der: &CertificateDer<'_>,
-    others: &[CertificateDer<'_>],
-    now: UnixTime,
-) -> Result<(), Error> {
-    let roots: RootCertStore = authorities.iter().map(|authority| authority.anchor.clone()).collect();
-    let algorithms = PROVIDER.signature_verification_algorithms.all;
-    let verified = ParsedCertificate::try_from(der)
-        .and_then(|parsed| verify_server_cert_signed_by_trust_anchor(&parsed, &roots, others, now, algorithms));
-    let Err(error) = verified else { return Ok(()) };
-    let Ok(certificate) = Certificate::from_der(der) else { return Err(error) };
-    let fields = certificate.tbs_certificate();
-    let is_version_1 = fields.version() == Version::V1 && fields.extensions().is_none();
-    if !is_version_1 && !is_authority(&error) {
-        return Err(error);
-    }
-    verify_dates(&certificate, now)?;
-    verify_purpose(&certificate)?;
-    let is_trusted_itself = authorities.iter().any(|authority| authority.der == *der);
-    let mut issuers = authorities.iter().filter_map(|authority| authority.parsed.as_ref());
-    if is_trusted_itself || issuers.any(|issuer| has_issued(issuer, &certificate, der)) {
-        return Ok(());
-    }
-    Err(Refusal::NoDirectIssuer.into())
-}
-
-/// Whether a server's certificate is refused because it is an authority's: rustls has no variant for it.
-///
-/// Unknown critical extensions are refused before that.
-fn is_authority(error: &Error) -> bool {
-    match error {
-        Error::InvalidCertificate(CertificateError::Other(reason)) => reason.0.to_string() == "CaUsedAsEndEntity",
-        _ => false,
-    }
-}
-
-fn verify_dates(certificate: &Certificate, now: UnixTime) -> Result<(), CertificateError> {
-    let fields = certificate.tbs_certificate();
-    if now.as_secs() < fields.validity().not_before.to_unix_duration().as_secs() {
-        return Err(CertificateError::NotValidYet);
-    }
-    if now.as_secs() > fields.validity().not_after.to_unix_duration().as_secs() {
-        return Err(CertificateError::Expired);
-    }
-    Ok(())
-}
-
-fn verify_purpose(certificate: &Certificate) -> Result<(), CertificateError> {
-    match certificate.tbs_certificate().get_extension::<ExtendedKeyUsage>() {
-        Ok(None) => Ok(()),
-        Ok(Some((_, purposes))) if purposes.0.contains(&ID_KP_SERVER_AUTH) => Ok(()),
-        _ => Err(CertificateError::InvalidPurpose),
-    }
-}
-
-/// An issuer with name constraints does not count, because only rustls can apply them.
-fn has_issued(issuer: &Certificate, certificate: &Certificate, der: &[u8]) -> bool {
-    let is_named = issuer.tbs_certificate().subject() == certificate.tbs_certificate().issuer();
-    if !is_named || has_extension(issuer, ID_CE_NAME_CONSTRAINTS) {
-        return false;
-    }
-    let (Some(message), Some(signature)) = (certificate::signed_part(der), certificate.signature().as_bytes()) else {
-        return false;
-    };
-    let key = issuer.tbs_certificate().subject_public_key_info();
-    PROVIDER.signature_verification_algorithms.all.iter().any(|algorithm| {
-        is_same(certificate.tbs_certificate().signature(), &algorithm.signature_alg_id())
-            && has_signed(key, *algorithm, &message, signature)
-    })
-}
-
-fn has_signed(
-    key: &SubjectPublicKeyInfoOwned,
-    algorithm: &dyn SignatureVerificationAlgorithm,
-    message: &[u8],
-    signature: &[u8],
-) -> bool {
-    let Some(bytes) = key.subject_public_key.as_bytes() else { return false };
-    is_same(&key.algorithm, &algorithm.public_key_alg_id())
-        && algorithm.verify_signature(bytes, message, signature).is_ok()
-}
-
-/// rustls keeps the identifier of an algorithm without the header of its sequence.
-fn is_same(identifier: &AlgorithmIdentifierOwned, of_rustls: &[u8]) -> bool {
-    match (identifier.oid.to_der(), identifier.parameters.to_der()) {
-        (Ok(oid), Ok(parameters)) => [oid, parameters].concat() == of_rustls,
-        _ => false,
-    }
-}
-
-fn has_extension(certificate: &Certificate, id: ObjectIdentifier) -> bool {
-    certificate.tbs_certificate().extensions().into_iter().flatten().any(|extension| extension.extn_id == id)
-}
-
 /// Only `subjectAltName` counts, as in urllib3 since 2.0.
 fn verify_name(der: &CertificateDer<'_>, name: &ServerName<'_>) -> Result<(), Error> {
-    ParsedCertificate::try_from(der).and_then(|parsed| verify_server_name(&parsed, name)).map_err(|error| {
-        match Certificate::from_der(der) {
-            Ok(certificate) if !has_extension(&certificate, ID_CE_SUBJECT_ALT_NAME) => {
-                Refusal::NoAlternativeName.into()
-            }
-            _ => error,
-        }
-    })
+    let server = ChainLink::parse(der);
+    if server.as_ref().is_some_and(|server| server.extension(ID_CE_SUBJECT_ALT_NAME).is_none()) {
+        return Err(Refusal::NoAlternativeName.into());
+    }
+    let readable = server.as_ref().and_then(without_critical_policies);
+    verify_server_name(&ParsedCertificate::try_from(readable.as_ref().unwrap_or(der))?, name)
+}
+
+/// A copy in which `certificatePolicies` is not critical, so that rustls reads its names. Its signature is no longer valid.
+fn without_critical_policies(server: &ChainLink) -> Option<CertificateDer<'static>> {
+    let extension = server.critical_policies()?;
+    let (whole, value) = (extension.to_der().ok()?, extension.extn_value.to_der().ok()?);
+    let start = memchr::memmem::find(&server.der, &whole)?;
+    let mut copy = server.der.to_vec();
+    // The flag is the last byte before the value.
+    copy[start + whole.len() - value.len() - 1] = 0;
+    Some(copy.into())
 }
 
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
+
+    use rustls::pki_types::pem::PemObject;
 
     use super::*;
 
