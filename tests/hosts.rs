@@ -142,7 +142,8 @@ fn pgbackrest_needs_its_configuration_the_data_directory_and_the_stanza() {
     assert_eq!(found("--config=TOP/b.conf --pg1-path=TOP/repo", good), ["pg1-path: differs"]);
     assert_eq!(found(named, "repo1-path=TOP/repo\n[other]\npg1-path=TOP/data"), ["pg1-path: unset"]);
     assert_eq!(found(named, "repo1-path=TOP/gone\n[demo]\npg1-path=TOP/data"), ["repository: missing"]);
-    for elsewhere in ["repo1-type=s3", "repo1-host=backup"] {
+    let bucket = "repo1-type=s3\nrepo1-s3-bucket=a\nrepo1-s3-endpoint=b\nrepo1-s3-region=c";
+    for elsewhere in [bucket, "repo1-host=backup"] {
         let text = format!("{elsewhere}\nrepo1-path=TOP/gone\n[demo]\npg1-path=TOP/data");
         assert_eq!(found(named, &text), [] as [&str; 0]);
     }
@@ -156,6 +157,10 @@ fn pgbackrest_refuses_only_the_lines_that_archive_push_reads() {
         ("db-path=TOP/data", "line: repeated"),
         ("archive-async=true", "line: not_boolean"),
         ("process-max=", "line: empty"),
+        ("compress-type=zstd", "line: invalid"),
+        ("process-max=2 # hunter2", "line: invalid"),
+        ("repo1-cipher-type=aes-256-cbc", "option: required"),
+        ("repo1-cipher-type=aes-256-cbc\nrepo-cipher-pass=hunter2", ""),
         ("; hunter2", "line: syntax"),
         ("lock-path=TOP/stopped", "lock: stopped"),
         ("start-fast=true\nstart-fast=y", ""),

@@ -2,6 +2,8 @@
 //!
 //! Source: pgBackRest 2.45, observed.
 
+mod values;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
@@ -12,6 +14,7 @@ use serde_json::{Value, json};
 
 use crate::input::online::host::node::{Node, list, read_text};
 use crate::input::online::host::permissions::{Need, Usability, examine, examine_listing};
+use crate::input::online::host::pgbackrest::values::{REPOSITORY_TYPES, REQUIREMENTS, value_problem};
 use crate::input::online::host::shell::Variables;
 
 /// Former names that pgBackRest still accepts.
@@ -25,17 +28,6 @@ const ALIASES: [(&str, &str); 8] = [
     ("repo-path", "repo1-path"),
     ("repo-type", "repo1-type"),
 ];
-
-/// The options of `archive-push` that take `y` or `n`, without the number of a repository. It ignores those of other commands.
-const SWITCHES: &str = "archive-async archive-check archive-header-check archive-mode-check compress log-subprocess \
-    log-timestamp neutral-umask repo-storage-verify-tls sck-keep-alive";
-
-/// Its usual options that take one value.
-const SINGLE_VALUES: &str = "archive-push-queue-max archive-timeout buffer-size compress-level compress-level-network \
-    compress-type db-timeout io-timeout lock-path log-level-console log-level-file log-level-stderr log-path pg-path \
-    process-max protocol-timeout repo-azure-account repo-azure-container repo-azure-key repo-cipher-pass repo-cipher-type \
-    repo-gcs-bucket repo-gcs-key repo-host repo-host-port repo-host-type repo-host-user repo-path repo-s3-bucket \
-    repo-s3-endpoint repo-s3-key repo-s3-key-secret repo-s3-region repo-s3-uri-style repo-type spool-path";
 
 /// The options by name, each with the file that sets it. An option that is reset is empty. The values may be secrets.
 #[derive(Default)]
@@ -53,6 +45,7 @@ pub fn needs(node: &Node, arguments: &[String], variables: &Variables) -> Option
     if let Err(refusal) = options.add_files(&texts?, &stanza) {
         return Some(vec![refusal]);
     }
+    entries.extend(options.0.keys().filter_map(|name| options.unmet_requirement(name)));
     let locks = Path::new(options.get("lock-path").unwrap_or("/tmp/pgbackrest"));
     for name in [stanza.as_str(), "all"] {
         let path = locks.join(format!("{name}.stop"));
@@ -162,20 +155,6 @@ fn spool(node: &Node, path: &Path, stanza: &str) -> Value {
     found.entry(&node.account, "spool", directory, Need::Create)
 }
 
-/// Why `archive-push` refuses this value of an option in a file.
-fn value_problem(name: &str, value: &str, is_repeated: bool) -> Option<&'static str> {
-    let (group, rest) = name.split_at(name.find('-').unwrap_or(0));
-    let name = [group.trim_end_matches(|it: char| it.is_ascii_digit()), rest].concat();
-    let is_among = |names: &str| names.split(' ').any(|known| known == name);
-    match value {
-        _ if !is_among(SWITCHES) && !is_among(SINGLE_VALUES) => None,
-        _ if is_repeated => Some("repeated"),
-        "" => Some("empty"),
-        "y" | "n" => None,
-        _ => is_among(SWITCHES).then_some("not_boolean"),
-    }
-}
-
 fn current_name(name: &str) -> &str {
     ALIASES.iter().find(|(former, _)| *former == name).map_or(name, |(_, current)| current)
 }
@@ -223,6 +202,9 @@ impl Options {
                 };
                 let (name, value) = line.split_once('=').ok_or_else(|| refusal("syntax", None))?;
                 let (name, value) = (current_name(name.trim()), value.trim());
+                if name.is_empty() || section.is_empty() {
+                    return Err(refusal(if name.is_empty() { "syntax" } else { "no_section" }, None));
+                }
                 let is_ignored = wanted.split(':').next() == Some("global") && name.starts_with("pg");
                 let is_overridden = self.0.contains_key(name) && !added.contains(name);
                 if section == wanted && !is_ignored && !is_overridden {
@@ -243,6 +225,22 @@ impl Options {
 
     fn get(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(|(value, _)| value.as_str()).filter(|value| !value.is_empty())
+    }
+
+    /// The entry for an option of a repository that requires another one, or whose requirements are unknown.
+    fn unmet_requirement(&self, name: &str) -> Option<Value> {
+        let (repository, option) = name.split_once('-').filter(|(group, _)| group.starts_with("repo"))?;
+        // Former names have no number, and mean the first repository.
+        let groups = if matches!(repository, "repo" | "repo1") { ["repo", "repo1"] } else { [repository; 2] };
+        let is_set = |option: &str| groups.iter().any(|group| self.get(&format!("{group}-{option}")).is_some());
+        let value = self.get(name)?;
+        if option == "type" && !REPOSITORY_TYPES.contains(&value) {
+            // Rules report an entry without a field `problem` as not checked.
+            return Some(json!({"what": "option"}));
+        }
+        let (.., required) = REQUIREMENTS.iter().find(|it| (it.0, it.1) == (option, value))?;
+        let missing = required.iter().find(|option| !is_set(option))?;
+        Some(json!({"what": "option", "problem": "required", "option": format!("{repository}-{missing}"), "by": name}))
     }
 
     /// The paths of the repositories that are directories of this machine.
