@@ -107,6 +107,26 @@ fn a_pooler_with_an_unread_include_is_not_checked() {
 }
 
 #[test]
+fn a_proxy_with_a_line_that_is_not_understood_is_not_checked() {
+    let good = fs::read_to_string(fixture("haproxy/elaborate.cfg")).expect("the fixture exists");
+    let check =
+        |text: &str| run(&["check"], "etcd.json", &folder("clients_path", "doubt", &[("proxy", text)]).join("proxy"));
+    assert!(check(&good).contains("Checked: the cluster state, the client path."));
+    for (right, wrong) in [
+        ("daemon", "hunter2"),
+        ("option tcplog", "option tcplogs"),
+        ("inter 3s", "inter 3sec"),
+        ("default_backend primary", "default_backend hunter2"),
+        ("frontend writes", "frontend writes\n    mode http"),
+        (" verify none", ""),
+    ] {
+        let report = check(&good.replace(right, wrong));
+        assert!(report.contains("PTL499") && report.contains("Checked: the cluster state."), "{wrong}: {report}");
+        assert!(!report.contains("hunter2"), "{report}");
+    }
+}
+
+#[test]
 fn the_plain_output_of_pgbackrest_names_the_option() {
     let text = "stanza: demo\n    status: error (missing stanza path)\n";
     let file = folder("clients_path", "plain", &[("info.txt", text)]).join("info.txt");

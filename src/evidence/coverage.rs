@@ -90,8 +90,9 @@ impl Coverage {
         let parsed = snapshot.configurations.iter().filter(|file| file.document.is_some());
         let nodes: BTreeSet<_> = parsed.map(|file| (file.source, &file.node)).collect();
         let has_client_path = |cluster: &&ClusterSnapshot| {
-            cluster.client_path().any(|(_, is_compared)| is_compared)
-                && !cluster.probes.tools_of("pgbouncer").any(|facts| facts["is_partial"] == true)
+            let mut files =
+                ["haproxy", "pgbouncer", "vip_manager"].into_iter().flat_map(|kind| cluster.probes.tools_of(kind));
+            cluster.client_path().any(|(_, is_compared)| is_compared) && !files.any(|facts| facts["is_partial"] == true)
         };
         let layer = |layer, checked: usize, known: usize| LayerCoverage { layer, checked, known: known.max(checked) };
         let layers = vec![

@@ -39,7 +39,14 @@ pub fn facts(backends: &[Backend]) -> Value {
     // A web server is checked on the port on which it serves.
     let checked = for_leader.filter(|server| server.check.is_enabled && server.check.port != server.port);
     let detection_seconds = checked.map(|server| server.check.detection_ms.div_ceil(1000)).max();
-    json!({"addresses": addresses, "detection_seconds": detection_seconds, "backends": backends})
+    let doubt = backends.first().and_then(|backend| backend.doubt.as_ref());
+    json!({
+        "addresses": addresses,
+        "detection_seconds": detection_seconds,
+        "backends": backends,
+        "doubt": doubt,
+        "is_partial": doubt.is_some(),
+    })
 }
 
 fn asks_for_the_leader(backend: &Backend) -> bool {

@@ -2,6 +2,8 @@
 //!
 //! Source: vip-manager, vipconfig/config.go, 0.6 to 5.0.
 
+use std::net::IpAddr;
+
 use serde_json::{Value, json};
 
 use crate::parse::forms::content::Content;
@@ -62,7 +64,11 @@ pub fn facts(text: &str) -> Option<Value> {
     }
     let endpoints = value(ENDPOINTS).unwrap_or_default().split(',').filter_map(without_credentials);
     let missing = MANDATORY.into_iter().filter(|names| find(names).is_none()).map(|names| names[0]);
+    let is_in_force = |setting: &&Setting| find(&[&setting.name]).is_some_and(|last| last.offset == setting.offset);
+    let invalid = settings.iter().filter(|setting| !is_valid(setting)).find(is_in_force);
     Some(json!({
+        "doubt": invalid.map(|setting| json!({"file": null, "line": line(&[&setting.name]), "reason": "value"})),
+        "is_partial": invalid.is_some(),
         "ip": value(&["ip"]).filter(|ip| is_plain(ip)),
         "key": key,
         "key_line": line(KEY),
@@ -74,6 +80,21 @@ pub fn facts(text: &str) -> Option<Value> {
         "interval_ms": value(&["interval"]).and_then(|time| time.parse::<u32>().ok()).unwrap_or(1000),
         "has_old_names": find(KEY).is_some_and(|setting| setting.name == "key"),
     }))
+}
+
+/// Whether vip-manager 1.0.2 can start with this value. It ignores a setting that it does not know.
+fn is_valid(Setting { name, value, .. }: &Setting) -> bool {
+    let has_valid_port = |url: &str| {
+        let address = url.split_once("://").and_then(|(_, rest)| rest.rsplit(['@', ']']).next()?.split('/').next());
+        address.and_then(|it| it.split_once(':')).is_none_or(|(_, port)| port.trim().parse::<u16>().is_ok())
+    };
+    match name.as_str() {
+        _ if value.contains(['$', '{']) => true,
+        "ip" => value.parse::<IpAddr>().is_ok(),
+        "interval" | "mask" | "netmask" | "retry-after" | "retry-num" => value.parse::<i64>().is_ok(),
+        name if ENDPOINTS.contains(&name) => value.split(',').all(has_valid_port),
+        _ => true,
+    }
 }
 
 fn of_yaml(text: &str) -> Option<Vec<Setting>> {

@@ -2,6 +2,8 @@
 //!
 //! Only names, addresses, numbers and switches are kept. Source: HAProxy 2.6, doc/configuration.txt.
 
+mod doubt;
+mod grammar;
 mod health_check;
 pub mod server;
 pub mod statistics;
@@ -11,6 +13,7 @@ use std::collections::{HashMap, HashSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::parse::haproxy::doubt::{Doubt, DoubtReason, FileReview};
 use crate::parse::haproxy::health_check::CheckSettings;
 pub use crate::parse::haproxy::health_check::{BodyTest, CheckKind, HealthCheck};
 pub use crate::parse::haproxy::server::Server;
@@ -76,6 +79,9 @@ pub struct Backend {
     pub servers: Vec<Server>,
     /// Whether it may have further servers, from `server-template` or a conditional block.
     pub has_unknown_servers: bool,
+    /// A line anywhere in the configuration that may keep HAProxy from starting.
+    #[serde(skip)]
+    pub(crate) doubt: Option<Doubt>,
 }
 
 /// A mistake on the way from a port to the servers of a backend.
@@ -130,7 +136,7 @@ pub fn section_keywords(text: &str) -> Option<Vec<&str>> {
 
 /// The backends of a configuration, whose files are given with their names in the order in which HAProxy loads them.
 pub fn backends(files: &[(&str, &str)]) -> Vec<Backend> {
-    let sections = sections(files);
+    let (sections, review) = sections(files);
     let mut frontends: HashMap<&str, Vec<&Section>> = HashMap::new();
     for section in &sections {
         section.used_backends.iter().for_each(|name| frontends.entry(name).or_default().push(section));
@@ -140,7 +146,7 @@ pub fn backends(files: &[(&str, &str)]) -> Vec<Backend> {
         let own: HashSet<&Bind> = section.binds.iter().filter(|(_, port)| port.is_some()).collect();
         own.into_iter().for_each(|bind| *binders.entry(bind).or_default() += 1);
     }
-    let is_fragment = !sections.iter().any(|section| matches!(section.keyword.as_str(), "defaults" | "global"));
+    let is_fragment = is_fragment(&sections);
     let with_servers = sections.iter().filter(|section| matches!(section.keyword.as_str(), "backend" | "listen"));
     let mut backends: Vec<Backend> = with_servers
         .map(|section| {
@@ -154,13 +160,15 @@ pub fn backends(files: &[(&str, &str)]) -> Vec<Backend> {
             backend
         })
         .collect();
+    let doubt = review.finish(&sections, &backends);
+    backends.iter_mut().for_each(|backend| backend.doubt.clone_from(&doubt));
     follow_tracking(&mut backends);
     backends
 }
 
 /// The sockets and the pages that offer the statistics of a configuration.
 pub fn statistics_sources(files: &[(&str, &str)]) -> Vec<StatisticsSource> {
-    let sections = sections(files);
+    let (sections, _) = sections(files);
     let sockets = sections.iter().flat_map(|section| &section.sockets).filter(|path| path.starts_with('/'));
     let pages = sections.iter().filter(|it| it.backend.is_http && !it.has_statistics_login).filter_map(|section| {
         let uri = section.statistics_uri.clone().filter(|uri| uri.starts_with('/'))?;
@@ -169,15 +177,28 @@ pub fn statistics_sources(files: &[(&str, &str)]) -> Vec<StatisticsSource> {
     sockets.cloned().map(StatisticsSource::Socket).chain(pages).collect()
 }
 
-fn sections(files: &[(&str, &str)]) -> Vec<Section> {
+fn is_fragment(sections: &[Section]) -> bool {
+    !sections.iter().any(|section| matches!(section.keyword.as_str(), "defaults" | "global"))
+}
+
+fn sections(files: &[(&str, &str)]) -> (Vec<Section>, FileReview) {
+    let mut review = FileReview::default();
     let mut sections: Vec<Section> = Vec::new();
     let (mut last_defaults, mut named_defaults) = (None, HashMap::new());
     let mut open_conditions = 0_usize;
     let lines =
         files.iter().flat_map(|(file, text)| text.lines().zip(1..).map(move |(text, line)| (*file, text, line)));
     for (file, text, line) in lines {
-        let words = words(text);
-        match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
+        let (words, open_quote) = words(text);
+        let words = Vec::from_iter(words.iter().map(String::as_str));
+        let file = (1 < files.len()).then_some(file);
+        review.define(sections.last(), &words);
+        if open_quote.is_some() {
+            review.add(file, line, DoubtReason::Value);
+        } else if open_conditions == 0 {
+            review.read(sections.last(), &words, file, line);
+        }
+        match words.as_slice() {
             [] => {}
             [".if", ..] => open_conditions += 1,
             [".endif", ..] => open_conditions = open_conditions.saturating_sub(1),
@@ -195,7 +216,7 @@ fn sections(files: &[(&str, &str)]) -> Vec<Section> {
                 let mut section = parent.map(|index: usize| sections[index].inherited()).unwrap_or_default();
                 section.keyword = (*keyword).to_owned();
                 section.backend.name = harmless_name(name).unwrap_or("?").to_owned();
-                section.backend.file = (1 < files.len()).then(|| file.to_owned());
+                section.backend.file = file.map(str::to_owned);
                 section.backend.line = line;
                 sections.push(section);
             }
@@ -207,7 +228,10 @@ fn sections(files: &[(&str, &str)]) -> Vec<Section> {
             }
         }
     }
-    sections
+    for (file, text) in files.iter().filter(|(_, text)| !text.is_empty() && !text.ends_with('\n')) {
+        review.add((1 < files.len()).then_some(file), text.lines().count(), DoubtReason::NoNewline);
+    }
+    (sections, review)
 }
 
 impl Section {

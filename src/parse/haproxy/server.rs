@@ -27,8 +27,17 @@ pub struct Server {
     pub sends_proxy_header: bool,
     /// `maxconn`; `None` means no limit.
     pub max_sessions: Option<u32>,
+    /// Whether sessions begin with a TLS handshake that does not name PostgreSQL's protocol, which every PostgreSQL refuses.
+    #[serde(default)]
+    wraps_in_tls: bool,
     #[serde(skip)]
     uses_tls: bool,
+    #[serde(skip)]
+    has_postgres_alpn: bool,
+    #[serde(skip)]
+    has_authority: bool,
+    #[serde(skip)]
+    verifies: Option<bool>,
     #[serde(skip)]
     pub(super) has_agent: bool,
     #[serde(skip)]
@@ -114,6 +123,8 @@ impl Server {
             match option.strip_prefix("no-").unwrap_or(option) {
                 "addr" => (check.host, check.has_address) = (host_and_port(&format!("{}:", value())).0, true),
                 "agent-check" => self.has_agent = is_on,
+                "alpn" => self.has_postgres_alpn = value().split(',').any(|name| name == "postgresql"),
+                "ca-file" => self.has_authority = !value().is_empty(),
                 "check" => check.is_enabled = is_on,
                 "check-send-proxy" => check.sends_proxy_header = is_on,
                 "check-ssl" => check.uses_tls = is_on,
@@ -129,6 +140,7 @@ impl Server {
                 "rise" => check.rise = value().parse().unwrap_or(check.rise),
                 "ssl" => self.uses_tls = is_on,
                 "track" => self.track = Some(value().to_owned()),
+                "verify" => self.verifies = Some(value() != "none"),
                 "weight" => self.is_drained = value() == "0",
                 // Their values are free text, which could be mistaken for an option.
                 "agent-send" | "cookie" | "resolvers" => _ = value(),
@@ -138,8 +150,16 @@ impl Server {
         }
     }
 
+    /// Whether it has to verify certificates without a `ca-file`.
+    pub(super) fn lacks_authority(&self, verifies_by_default: bool) -> bool {
+        (self.uses_tls || self.check.is_enabled && self.check.uses_tls)
+            && !self.has_authority
+            && self.verifies.unwrap_or(verifies_by_default)
+    }
+
     /// Fills in what the check takes from the server's own address and from `http-check connect`.
     pub(super) fn finish(&mut self, connection: Option<&CheckConnection>) {
+        self.wraps_in_tls = self.uses_tls && !self.has_postgres_alpn;
         let check = &mut self.check;
         if !check.has_address {
             check.uses_tls |= self.uses_tls;

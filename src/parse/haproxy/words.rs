@@ -3,7 +3,9 @@
 use crate::parse::secrets::prose::has_random_part;
 
 /// Splits a line at blanks, with quotes and backslashes resolved and the comment left out.
-pub(super) fn words(line: &str) -> Vec<String> {
+///
+/// The second result is the quote that is still open at the end.
+pub(super) fn words(line: &str) -> (Vec<String>, Option<char>) {
     let mut words = Vec::new();
     let (mut word, mut quote) = (None::<String>, None);
     let mut letters = line.chars();
@@ -16,7 +18,10 @@ pub(super) fn words(line: &str) -> Vec<String> {
                     other => word.extend(['\\'].into_iter().chain(other)),
                 }
             }
-            ('"' | '\'', None) => quote = Some(letter),
+            ('"' | '\'', None) => {
+                quote = Some(letter);
+                word.get_or_insert_default();
+            }
             (_, Some(open)) if letter == open => quote = None,
             ('#', None) => break,
             (' ' | '\t', None) => words.extend(word.take()),
@@ -24,7 +29,7 @@ pub(super) fn words(line: &str) -> Vec<String> {
         }
     }
     words.extend(word);
-    words
+    (words, quote)
 }
 
 /// A time, which is in milliseconds unless it has a unit.
@@ -71,8 +76,8 @@ mod tests {
 
     #[test]
     fn lines_are_split_as_haproxy_splits_them() {
-        assert_eq!(words("\toption httpchk GET / HTTP/1.1\\r\\nHost:\\ a # b")[4..], ["HTTP/1.1\\r\\nHost: a"]);
-        assert_eq!(words(r#"expect string '"role": "primary"' "a # b""#)[2..], [r#""role": "primary""#, "a # b"]);
+        assert_eq!(words("\toption httpchk GET / HTTP/1.1\\r\\nHost:\\ a # b").0[4..], ["HTTP/1.1\\r\\nHost: a"]);
+        assert_eq!(words(r#"expect string '"role": "primary"' "a # b""#).0[2..], [r#""role": "primary""#, "a # b"]);
     }
 
     #[test]
