@@ -456,3 +456,45 @@ fn a_failure_that_has_missed_two_turns_may_have_ended() {
     assert!(is_ongoing(56));
     assert!(!is_ongoing(64));
 }
+
+#[test]
+fn writes_are_down_until_a_promotion_has_finished() {
+    let writes_down = |name: &str, end: String| {
+        let folder = folder(name);
+        let old = loops("pg1", 0..40, LEADS)
+            + &line(40, "INFO: switchover: demoting myself")
+            + &line(40, "INFO: Demoting self (graceful)");
+        let new = [
+            loops("pg2", 0..40, &following("pg1")),
+            line(42, "INFO: promoted self to leader by acquiring session lock"),
+            [43, 53, 63].map(|second| line(second, "INFO: updated leader lock during promote")).concat(),
+            end,
+        ];
+        let (old, new) = (file(&folder, "pg1.log", old), file(&folder, "pg2.log", new.concat()));
+        let report: Value =
+            serde_json::from_str(&finish(&mut program(&["diagnose", "--json", &old, &new])).stdout).expect("JSON");
+        report["incidents"][0]["writes_down"].clone()
+    };
+    assert_eq!(
+        writes_down("history-slow-promotion", loops("pg2", 65..100, LEADS)),
+        json!({"min_seconds": 23, "max_seconds": 25})
+    );
+    assert_eq!(writes_down("history-open-promotion", String::new()), json!({"min_seconds": 23, "max_seconds": null}));
+}
+
+#[test]
+fn healthy_loops_of_a_replica_separate_two_failures_of_the_dcs() {
+    let failed = |second, why: &str| {
+        line(second, &format!("ERROR: Request to server http://10.0.0.3:2379 failed: MaxRetryError({why})"))
+    };
+    let lines = [
+        loops("pg1", 0..40, LEADS),
+        failed(41, "ConnectTimeoutError('Connection to 10.0.0.3 timed out. (connect timeout=1.0)')"),
+        line(45, "ERROR: Error communicating with DCS"),
+        line(45, "INFO: demoted self because DCS is not accessible and I was a leader"),
+        loops("pg1", 50..90, &following("pg2")),
+        failed(85, "'[Errno 111] Connection refused'"),
+    ];
+    let found = incidents("history-dcs-twice", &lines);
+    assert_eq!(Vec::from_iter(found.iter().map(|it| &it["ongoing"])), [false, true]);
+}

@@ -101,7 +101,11 @@ fn is_sentence(line: &str) -> bool {
     };
     let (words, all) = (line.split_whitespace().filter(is_word).count(), line.split_whitespace().count());
     let ideographs = line.chars().filter(|letter| ('\u{3040}'..='\u{9fff}').contains(letter)).count();
-    !line.starts_with([' ', '\t']) && (MIN_WORDS <= words && 3 * all <= 4 * words || 2 * MIN_WORDS <= ideographs)
+    let is_python_warning =
+        line.split(' ').next().is_some_and(|place| place.contains(".py:")) && line.contains("Warning: ");
+    !line.starts_with([' ', '\t'])
+        && !is_python_warning
+        && (MIN_WORDS <= words && 3 * all <= 4 * words || 2 * MIN_WORDS <= ideographs)
 }
 
 /// Whether somebody describes something in these files. The output of a command is no description, nor is a README or a saved report beside other files.

@@ -391,7 +391,7 @@ fn leader_change(incident: &Incident, explanation: &Explanation) -> String {
     let is_scheduled = incident.evidence.iter().any(|line| line.text.starts_with("Manual scheduled "));
     let scheduled = if is_scheduled { " (scheduled)" } else { "" };
     let result = match (incident.outcome, incident.gate, &incident.winner) {
-        (Outcome::Accepted, _, Some(_)) if explanation.is_unconfirmed => "moved the leader key".to_owned(),
+        (Outcome::Accepted, _, Some(_)) if explanation.is_unconfirmed => "has an unknown result".to_owned(),
         (Outcome::Accepted, _, Some(_)) => "was completed".to_owned(),
         (Outcome::Accepted, _, None) => "was accepted".to_owned(),
         (Outcome::Unknown, _, Some(leader)) => {

@@ -42,6 +42,10 @@ pub(crate) struct Outage {
     pub still_runs: Option<(i64, usize)>,
     /// When a synchronous standby was back after a restart. Commits wait for it.
     pub standby_returned: Option<i64>,
+    /// Until when the successor's promotion is seen to go on. Patroni logs it as done when it has only begun.
+    pub promoting_until: Option<i64>,
+    /// When the successor is first seen as a working primary after that.
+    pub promoted: Option<i64>,
 }
 
 #[derive(Debug, Default)]
@@ -56,6 +60,7 @@ pub(crate) struct Outages {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Sign<'e> {
     Promoted,
+    Promoting,
     /// A run of healthy loops of the leader, with its end.
     Leads(i64),
     AcceptsWrites,
@@ -160,6 +165,7 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
     Some(match event.id? {
         "patroni.promoted" | "patroni.promoted_with_lock" | "patroni.initialized" => Sign::Promoted,
         "patroni.leads" | "patroni.leads_standby_cluster" => Sign::Leads(event.span()?.1),
+        "patroni.promote_in_progress" => Sign::Promoting,
         "postgres.standby_synchronous" => Sign::HasStandby,
         "postgres.ready" => Sign::AcceptsWrites,
         "patroni.demotes" | "patroni.demoted_without_dcs" => Sign::Demotes,
@@ -199,7 +205,10 @@ fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
             let has_lost_dcs = event.has("patroni.demoted_without_dcs")
                 || event.has("patroni.demotes") && matches!(event.field("mode"), Some("offline" | "immediate-nolock"));
             let point = |time| Point { time, event: index, member, sign, has_lost_dcs };
-            points.extend((first < last && matches!(sign, Sign::Leads(_) | Sign::KeyIsFree)).then(|| point(last)));
+            points.extend(
+                (first < last && matches!(sign, Sign::Leads(_) | Sign::KeyIsFree | Sign::Promoting))
+                    .then(|| point(last)),
+            );
             points.push(point(first));
         }
     }
@@ -223,6 +232,7 @@ impl<'e> Tracker<'e> {
         let Point { time, member, sign, .. } = point;
         let is_primary = self.primary == Some(member);
         let has_just_led = self.last_led.is_some_and(|led| time < led + CHANGE_MICROS);
+        self.follow_promotion(point);
         match sign {
             // A loop that began just before PostgreSQL died still reports the old role.
             Sign::Leads(_)
@@ -259,6 +269,15 @@ impl<'e> Tracker<'e> {
             }
             _ => {}
         }
+    }
+
+    fn follow_promotion(&mut self, Point { time, member, sign, .. }: Point<'e>) {
+        let is_pending = |it: &&mut Outage| it.successor == member && it.promoted.is_none() && self.open.is_none();
+        let Some(outage) = self.found.all.last_mut().filter(is_pending) else { return };
+        if matches!(sign, Sign::Promoting | Sign::AcceptsWrites) {
+            outage.promoting_until = Some(time);
+        }
+        outage.promoted = matches!(sign, Sign::AcceptsWrites | Sign::Leads(_)).then_some(time);
     }
 
     fn begin(&mut self, point: Point<'e>) -> &mut Outage {
@@ -300,6 +319,7 @@ impl<'e> Tracker<'e> {
         self.found.all.extend(self.open.take().map(|outage| Outage {
             successor: leader.to_owned(),
             resumed: Some(point.time),
+            promoted: matches!(point.sign, Sign::AcceptsWrites | Sign::Leads(_)).then_some(point.time),
             is_end_inferred: own_until.is_none(),
             ..outage
         }));

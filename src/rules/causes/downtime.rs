@@ -12,6 +12,9 @@ use crate::words::diagnosis::duration;
 /// A primary can stop this long after the last line of its incident.
 const DELAY_MICROS: i64 = 5 * SECOND;
 
+/// A promotion that is as quick as this is within the precision of a downtime.
+const PROMOTION_MICROS: i64 = SECOND;
+
 /// The outage that an incident is part of.
 pub(super) fn outage_of(incident: &Incident, observations: &Observations) -> Option<Outage> {
     let latest = Period::of_incident(incident).last?.micros() + DELAY_MICROS;
@@ -69,7 +72,13 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
     if outage.is_end_inferred && outage.split_brain_until.is_some() {
         return None;
     }
-    let longest = outage.standby_returned.unwrap_or(resumed)
+    let promoting_until =
+        outage.promoting_until.filter(|until| outage.promoted.is_none() || PROMOTION_MICROS < until - resumed);
+    let (resumed, latest) = promoting_until.map_or((resumed, Some(resumed)), |until| (until, outage.promoted));
+    let Some(latest) = latest else {
+        return Some(at_least(resumed - outage.stopped.or(outage.found_down)?));
+    };
+    let longest = outage.standby_returned.unwrap_or(latest)
         - outage.stopped.filter(|_| !outage.is_end_inferred).or(outage.last_led).or(outage.stopped)?;
     let shortest =
         outage.stopped.or(outage.found_down).filter(|_| !outage.is_end_inferred).map_or(0, |it| resumed - it);
@@ -81,12 +90,15 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
     Some((text, Some(WritesDown::between(shortest, longest))))
 }
 
+fn at_least(micros: i64) -> (String, Option<WritesDown>) {
+    let bounds = WritesDown { max_seconds: None, ..WritesDown::between(micros, micros) };
+    (format!("Writes were down for at least {}.", duration(micros / 1000)), Some(bounds))
+}
+
 /// A primary that is cut off stops committing before it notices that, at the earliest after its last healthy loop.
 fn of_isolated_primary(outage: &Outage, shortest: i64, resumed: i64) -> (String, Option<WritesDown>) {
-    let (known, bounds) = (duration(shortest / 1000), WritesDown::between(shortest, shortest));
-    let Some(longest) = outage.last_led.map(|led| resumed - led) else {
-        return (format!("Writes were down for at least {known}."), Some(WritesDown { max_seconds: None, ..bounds }));
-    };
+    let known = duration(shortest / 1000);
+    let Some(longest) = outage.last_led.map(|led| resumed - led) else { return at_least(shortest) };
     let former = if outage.former.is_empty() { "the leader" } else { &outage.former };
     let text = format!(
         "Writes were down for {known}, or up to {} if {former} was also cut off from its clients or synchronous standbys.",

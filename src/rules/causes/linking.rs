@@ -115,7 +115,16 @@ impl Linker<'_, '_> {
             repaired.zip(other.first).is_some_and(|(end, it)| AFTERMATH_MICROS < it.micros() - end.micros());
         is_repaired
             || self.observations.is_calm_between(other, own)
-            || !can_wait && self.observations.is_calm_between(own, other)
+            || !can_wait && (self.observations.is_calm_between(own, other) || self.has_used_dcs_between(cause, effect))
+    }
+
+    /// Healthy loops of a replica do not prove that its leader was alive, but they do prove that it could use the DCS.
+    fn has_used_dcs_between(&self, cause: usize, effect: usize) -> bool {
+        let (node, loops) = (&self.nodes[effect], &self.observations.history.loops);
+        let Some((from, until)) = self.nodes[cause].period.last.zip(node.period.first) else { return false };
+        self.occurrences.get(effect).is_some_and(|it| it.page.front.incident == Some(Action::Outage))
+            && !node.members.is_empty()
+            && node.members.iter().all(|member| loops.is_healthy_between(member, from.micros(), until.micros()))
     }
 
     fn link_declared(&mut self, cause: usize, pages: &CausePages) {
