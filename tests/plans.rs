@@ -77,9 +77,11 @@ fn what_an_operator_would_undo_is_changed_in_its_resource() {
     {
         let plan = plan_of_pods(words, labels);
         assert_eq!(each(&plan["steps"], "title")[0].contains("spec.patroni"), is_undone, "{plan}");
-        assert_eq!(plan["steps"][0]["command"].is_null(), is_undone, "{plan}");
+        assert_eq!(plan["steps"][0]["command"].to_string().contains("patronictl"), !is_undone, "{plan}");
         assert_eq!(each(&plan["findings"], "code").contains(&"PTL572"), is_undone, "{plan}");
     }
+    let patch = r#"patch postgresql demo --type merge -p '{"spec":{"patroni":{"synchronous_mode":false}}}'"#;
+    assert!(each(&plan_of_pods("change-mode off", ZALANDO)["steps"], "command")[0].ends_with(patch));
     assert_eq!(plan_of_pods("change-mode quorum", ZALANDO)["verdict"], "no-go");
 }
 

@@ -8,6 +8,7 @@ use crate::decision::prediction::Verdict;
 use crate::evidence::{ClusterSnapshot, RestAnswer};
 use crate::model::claim::Claim;
 use crate::model::guarantee::Guarantee;
+use crate::parse::dump::DcsKind;
 use crate::parse::probe::Probe;
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::problem::Problem;
@@ -44,6 +45,8 @@ pub(crate) enum MissingTest {
     /// Watching whether the WAL consumers advance.
     Progress,
     Host(String),
+    /// A test that needs patrolint in a member's pod.
+    InPod,
     /// Some of the queries on this member.
     Queries(String),
     Postgresql(String),
@@ -141,7 +144,14 @@ impl Switchover<'_> {
             };
             codes.extend((!codes.contains(&finding.code)).then(|| finding.code.clone()));
         }
-        let tested = self.test(claim).err().unwrap_or(Standing::Shown);
+        let has_pods = self.cluster.dcs.as_ref().is_some_and(|dcs| dcs.kind == DcsKind::Kubernetes);
+        let tested = match self.test(claim) {
+            Ok(()) => Standing::Shown,
+            Err(Standing::NotTried(MissingTest::Host(_) | MissingTest::ReplicationLogin)) if has_pods => {
+                Standing::NotTried(MissingTest::InPod)
+            }
+            Err(standing) => standing,
+        };
         match (blocking.is_empty(), doubting.is_empty()) {
             (false, _) => Standing::Refuted(blocking),
             (true, false) => tested.max(Standing::Doubted(doubting)),

@@ -20,6 +20,7 @@ use crate::logs::message::vocabulary::Vocabulary;
 use crate::model::disclosure::{self, Origin};
 use crate::parse::format_version::CAPTURE_VERSION;
 use crate::parse::key_layout::ClusterName;
+use crate::parse::probe::Probe;
 use crate::parse::{json as parse_json, yaml};
 
 /// The source of trees that belong to no source map.
@@ -55,12 +56,7 @@ impl Writer<'_> {
             clusters.entry(&asked.id.cluster).or_default().asked.push(asked);
         }
         let taken_at = self.ended as u64;
-        let mut picture = Picture {
-            files: Vec::new(),
-            failures: failures(taken),
-            denied: taken.asked.iter().filter_map(Asked::denial).collect(),
-            taken_at,
-        };
+        let mut picture = Picture { files: Vec::new(), failures: failures(taken), taken_at };
         for (base, captured) in captured {
             let cluster = clusters.remove(base.as_str()).unwrap_or_default();
             self.write_cluster(captured, &cluster, taken, &mut picture.files);
@@ -91,8 +87,13 @@ impl Writer<'_> {
             add("dcs/servers.json", pretty(&json!({ "patrolint_servers": CAPTURE_VERSION, "servers": servers })));
         }
         let mut statuses = Map::new();
-        // A member that could not be asked has not failed to answer.
-        for asked in cluster.asked.iter().filter(|asked| asked.denial().is_none()) {
+        for asked in &cluster.asked {
+            // A member that could not be asked has not failed to answer.
+            if let Some((_, Err(OnlineError::Gateway(reason)))) = asked.answers.first() {
+                let probe = Probe::of_unread(&format!("the REST API of {}", asked.id.name), reason);
+                add(&format!("tools/{}-rest.jsonl", file_name(&asked.id.name)), probe.to_lines());
+                continue;
+            }
             let mut status = Map::new();
             for (path, answer) in &asked.answers {
                 let told = match answer {

@@ -1,5 +1,8 @@
 //! Kubernetes as a DCS: the objects that its API lists, as the keys that the offline path makes of the same objects.
 
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
 use jiff::Timestamp;
 
 use crate::input::dcs_server::DcsServer;
@@ -57,6 +60,12 @@ fn translate(lists: &Lists, settings: &Settings) -> Result<Keys, OnlineError> {
         Some(dump) => dump.map_err(|error| malformed(error.reason))?,
         None => return Ok(keys),
     };
+    let pods = documents.iter().filter_map(|list| list.get("items")?.as_sequence()).flatten();
+    let addresses: BTreeMap<&str, IpAddr> = pods
+        .filter_map(|pod| {
+            Some((pod.at(&["metadata", "name"])?.as_str()?, pod.at(&["status", "podIP"])?.as_str()?.parse().ok()?))
+        })
+        .collect();
     for (path, key) in dump.keys {
         let ttl_seconds = seconds_left(&key, lists.now);
         let StoredValue::Text(value) = key.value else { continue };
@@ -73,6 +82,9 @@ fn translate(lists: &Lists, settings: &Settings) -> Result<Keys, OnlineError> {
             let operator = owner.operator.map(|operator| ("operator", operator.name().to_owned()));
             keys.details
                 .insert(path.clone(), operator.into_iter().chain(owner.set.map(|set| ("pod_set", set))).collect());
+        }
+        if let Some(ip) = path.rsplit_once("/members/").and_then(|(_, pod)| addresses.get(pod)) {
+            keys.details.entry(path.clone()).or_default().push(("pod_ip", ip.to_string()));
         }
         let revision = key.revision;
         keys.keys.push(StoredKey { path, value: value.into_bytes(), revision, lease: None, ttl_seconds });

@@ -15,7 +15,6 @@ use crate::input::online::rest_api::Members;
 use crate::input::online::settings::Limits;
 use crate::input::online::{Keys, OnlineError};
 use crate::input::source_map::SourceId;
-use crate::input::{RawFile, Unread};
 use crate::parse::json;
 use crate::parse::key_layout::ClusterName;
 use crate::parse::tree::Node;
@@ -49,13 +48,6 @@ pub struct Asked {
 }
 
 impl Asked {
-    /// The gap in the input, if the request for its status did not get past the API server.
-    pub fn denial(&self) -> Option<RawFile> {
-        let (_, Err(OnlineError::Gateway(reason))) = self.answers.first()? else { return None };
-        let (name, unread) = (format!("the REST API of {}", self.id.name), Some(Unread::Failed(reason.clone())));
-        Some(RawFile { name, unread, ..RawFile::default() })
-    }
-
     pub fn answer(&self, path: &str) -> Option<&Answer> {
         self.answers.iter().find(|(asked, _)| *asked == path)?.1.as_ref().ok()
     }

@@ -91,8 +91,6 @@ pub struct Picture {
     pub files: Vec<RawFile>,
     /// What did not work, in words.
     pub failures: Vec<String>,
-    /// What patrolint was given no access to, as files that could not be read.
-    pub denied: Vec<RawFile>,
     /// When it was taken, in seconds since 1970.
     pub taken_at: u64,
 }

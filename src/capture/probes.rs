@@ -124,7 +124,11 @@ async fn of_members(
         let sql = if is_own(id) { sql } else { &elsewhere };
         let leader = leaders.get(id.cluster.as_str()).copied();
         let probe = match pods {
-            Some(pods) => sql.probe_pod(pods, id, leader).await,
+            Some(pods) => {
+                let details = keys.and_then(|keys| keys.details.get(&format!("{}/members/{}", id.cluster, id.name)));
+                let ip = details.into_iter().flatten().find(|(name, _)| *name == "pod_ip");
+                sql.probe_pod(pods, id, ip.map(|(_, ip)| ip.as_str()), leader).await
+            }
             None => sql.probe(id, addresses.get(id).and_then(Option::as_ref), leader).await,
         };
         (id.clone(), probe)

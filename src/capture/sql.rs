@@ -87,6 +87,13 @@ impl SqlTarget {
         Self { own: None, configured_for: None, replication: None, rewind: None, ..self.clone() }
     }
 
+    /// The same with the names of the replication role and the rewind role, whose rights are then read.
+    pub fn with_roles(self, roles: &[Option<String>; 2]) -> Self {
+        let [replication, rewind] =
+            roles.clone().map(|role| Login::of(&Parameters([("user".to_owned(), role?)].into())).ok());
+        Self { replication, rewind, ..self }
+    }
+
     /// Whether a member was not read because its address is not trusted.
     pub fn has_withheld(&self) -> bool {
         self.withheld.get().is_some()
@@ -119,12 +126,22 @@ impl SqlTarget {
     }
 
     /// Reads one member with psql in its pod.
-    pub(super) async fn probe_pod(&self, pods: &dyn Pods, id: &MemberId, leader: Option<&str>) -> Probe {
+    pub(super) async fn probe_pod(
+        &self,
+        pods: &dyn Pods,
+        id: &MemberId,
+        ip: Option<&str>,
+        leader: Option<&str>,
+    ) -> Probe {
         let mut probe = Probe { member: Some(id.name.clone()), ..Probe::new(ProbeLayer::Sql) };
         let first =
             Psql { pods, pod: &id.name, user: &self.reader.user, database: &self.reader.database, limit: self.limit };
         if let Err(error) = self.read_sections(&first, Route::Pod(&first), leader, &mut probe).await {
             probe.add_error(CONNECTION, error.to_string());
+        }
+        // A session on the socket does not see the address by which pg_hba.conf on the other members knows this one.
+        if let Some(Value::Object(server)) = probe.sections.get_mut("server") {
+            server.insert("address".to_owned(), ip.into());
         }
         probe
     }

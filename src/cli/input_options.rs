@@ -415,7 +415,7 @@ impl InputOptions {
                 Some(ssh) => ssh.add_hosts(&mut picture, &self.online, &target),
                 None => site::suggest(&picture, &target),
             }
-            return Ok(Some(picture.files.into_iter().chain(picture.denied).collect()));
+            return Ok(Some(picture.files));
         }
         #[cfg(feature = "online")]
         self.online.sql.live_option().map_or(Ok(()), |option| self.need_online(option))?;

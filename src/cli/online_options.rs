@@ -136,7 +136,9 @@ impl OnlineOptions {
                 );
             }
             let (scope, settings) = self.kubernetes.find(scope, self.insecure, limits)?;
-            let probes = self.sql.target(&connection::settings(&[], None)?, Some(&scope))?;
+            let mut probes = self.sql.target(&connection::settings(&[], None)?, Some(&scope))?;
+            probes.own_scope = Some(scope.clone());
+            probes.sql = probes.sql.map(|sql| sql.with_roles(&settings.roles));
             let (dcs, scope, rest_api) = (Dcs::Kubernetes(settings), Some(scope), Tls::default());
             return Ok(Target {
                 dcs,

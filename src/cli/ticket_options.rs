@@ -15,12 +15,13 @@ use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::seconds::seconds;
 use crate::evidence::Snapshot;
+use crate::input::RawFile;
 use crate::input::online::ssh::{self, Ssh};
 use crate::input::online::{self, pods};
-use crate::input::{RawFile, Unread};
 use crate::logs::options::TimeBound;
 use crate::model::config::connection;
 use crate::parse::capture_additions::{LogSource, LogSources};
+use crate::parse::probe::Probe;
 use crate::report::terminal::printable;
 
 /// The period if none is given.
@@ -167,8 +168,10 @@ impl TicketOptions {
         for (member, result) in members.iter().zip(picture.visit(&ssh, &command, &members, 0)) {
             let Err(error) = result else { continue };
             remote_failure(member, &error).warn();
-            let (name, unread) = (format!("the host of {}", member.name), Some(Unread::Failed(error.to_string())));
-            picture.files.push(RawFile { name, unread, ..RawFile::default() });
+            let name = format!("{}/tools/{}-host.jsonl", member.folder, file_name(&member.name));
+            let bytes =
+                Probe::of_unread(&format!("the host of {}", member.name), &error.to_string()).to_lines().into_bytes();
+            picture.files.push(RawFile { name, bytes, ..RawFile::default() });
         }
     }
 

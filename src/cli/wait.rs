@@ -13,7 +13,6 @@ use crate::cli::seconds::seconds;
 use crate::cli::sql_options::SqlDefault;
 use crate::cli::{Exit, Failure, watch};
 use crate::decision::plan::condition::{Aspect, Condition};
-use crate::input::Unread;
 use crate::words::plan::{conditions, difference};
 
 #[derive(Debug, Args)]
@@ -59,11 +58,9 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let configuration =
         if online.has_address() { arguments.configuration.clone() } else { arguments.configuration.or_discovered()? };
     let target = online.target(&configuration, arguments.scope.as_deref(), Scale::Verdicts)?;
-    let (mut unchecked, mut denied) = (None, Vec::new());
+    let mut unchecked = None;
     let unmet = watch::repeat(arguments.timeout, Vec::is_empty, || {
-        let picture = OnlineOptions::read(&target)?;
-        denied = picture.denied;
-        let files = picture.files.into_iter().map(File);
+        let files = OnlineOptions::read(&target)?.files.into_iter().map(File);
         let options = Options {
             scope: online.kubernetes.scope().or_else(|| arguments.scope.clone()),
             group: arguments.group,
@@ -74,11 +71,6 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         unchecked = cluster.and_then(|cluster| cluster.probes.unreached.get(cluster.leader()?)).cloned();
         Ok(analysis.unmet(&arguments.conditions)?)
     })?;
-    for file in denied {
-        if let Some(Unread::Failed(reason)) = file.unread {
-            Failure::new(format!("{} was not read, because {reason}", file.name)).warn();
-        }
-    }
     if let Some(reason) = unchecked {
         Failure::new(format!("only Patroni was asked about writes, and not PostgreSQL on the leader: {reason}")).warn();
     }

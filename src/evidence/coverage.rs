@@ -81,6 +81,10 @@ impl Coverage {
         }
         let incomplete = clusters().flat_map(|cluster| &cluster.probes.incomplete);
         gaps.extend(incomplete.map(|probe| CoverageGap::new(&probe.file, GapKind::Broken, &probe.reason)));
+        gaps.extend(clusters().flat_map(|cluster| cluster.probes.tools_of("unread")).map(|facts| {
+            let text = |field: &str| facts[field].as_str().unwrap_or("unknown");
+            CoverageGap::new(text("what"), GapKind::NotChecked, text("reason"))
+        }));
         let probed = |layer| clusters().map(|cluster| cluster.probes.count_whole(layer)).sum();
         let members: usize = clusters().map(|cluster| cluster.member_names().len()).sum();
         let answers = clusters().flat_map(|cluster| cluster.rest.values());

@@ -30,8 +30,15 @@ const HOST_SECTIONS: [&str; 11] = [
     "listeners",
 ];
 /// The sections that a host has unless `system.lacks` lists them, each with the revision that added it.
-const OPTIONAL_HOST_SECTIONS: [(&str, u64); 6] =
-    [("watchdog", 1), ("systemd", 1), ("services", 1), ("clock", 1), ("lost_at_boot", 1), ("archive", 2)];
+const OPTIONAL_HOST_SECTIONS: [(&str, u64); 7] = [
+    ("watchdog", 1),
+    ("systemd", 1),
+    ("services", 1),
+    ("clock", 1),
+    ("lost_at_boot", 1),
+    ("firewall", 3),
+    ("archive", 2),
+];
 
 /// Removes the sections that have the wrong shape, so that no rule reads them, and returns their names.
 pub(super) fn remove_malformed(probe: &mut Probe) -> Vec<String> {

@@ -71,6 +71,11 @@ struct Line {
 }
 
 impl Probe {
+    /// The record of something that patrolint got no access to. It prevents an all-clear.
+    pub fn of_unread(what: &str, reason: &str) -> Self {
+        Self::of_tool("unread", serde_json::json!({"what": what, "reason": reason}))
+    }
+
     /// A probe without sections.
     pub fn new(layer: ProbeLayer) -> Self {
         Self { layer, scope: None, member: None, sections: Map::new(), errors: BTreeMap::new() }

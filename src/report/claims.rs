@@ -130,6 +130,7 @@ fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
             MissingTest::ProxySocket => "only HAProxy's socket shows a replica in DRAIN".to_owned(),
             MissingTest::DirectClient(address) => format!("{address} does not come by way of --client-dsn"),
             MissingTest::ReplicationLogin => "needs a run on the leader with --sql-trust".to_owned(),
+            MissingTest::InPod => "needs a capture from inside each pod".to_owned(),
             MissingTest::Progress => "add --sql-sample 1 to watch its subscribers".to_owned(),
             MissingTest::Host(member) => format!("add --ssh to read the host of {member}"),
             MissingTest::Queries(member) => format!("not all queries ran on {member}"),

@@ -240,4 +240,6 @@ pub struct Kubernetes {
     pub prefers_kubeconfig: bool,
     /// Patroni's container, if the members are reached through the API server.
     pub container: Option<String>,
+    /// The roles with which Patroni replicates and rewinds, if the pods show them.
+    pub roles: [Option<String>; 2],
 }

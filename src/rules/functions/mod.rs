@@ -90,6 +90,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("failover_chance", failover::failover_chance),
     ("failsafe_members", failover::failsafe_members),
     ("files_without_rules", security::hba::files_without_rules),
+    ("firewall_differences", clients::firewall::differences),
     ("float_identifiers", yaml::scalars::float_identifiers),
     ("forbidden_addresses", schema::placement::forbidden_addresses),
     ("forced_parameters", parameters::forced_parameters),

@@ -22,7 +22,7 @@ from cluster import programs
 from hazard import MIDDLE
 from lab import environment
 from servers import binary
-from services import make_etc_private
+from services import let_everybody_list_the_firewall, make_etc_private
 
 
 def run_all(options):
@@ -31,6 +31,7 @@ def run_all(options):
 
     isolation.prepare(options.scratch)
     make_etc_private(options.scratch)
+    let_everybody_list_the_firewall(options.scratch)
     # The user postgres may not be able to reach the original.
     os.environ["PATROLINT"] = shutil.copy(binary(), f"{options.scratch}/patrolint")
     print(f"Seed {options.seed}", flush=True)

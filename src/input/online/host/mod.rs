@@ -8,6 +8,7 @@ mod archive;
 mod boot;
 mod disks;
 mod files;
+mod firewall;
 mod memory;
 mod network;
 pub mod node;
@@ -38,7 +39,7 @@ const TIMEOUT: Duration = Duration::from_secs(4);
 type SectionReader = fn(&Node) -> SectionResult;
 
 /// The sections after `system`. Those that wait for systemd or for the mount of a repository come last.
-pub(crate) const SECTIONS: [(&str, SectionReader); 16] = [
+pub(crate) const SECTIONS: [(&str, SectionReader); 17] = [
     ("settings", postgresql_conf::section),
     ("memory", memory::section),
     ("disks", disks::section),
@@ -54,6 +55,7 @@ pub(crate) const SECTIONS: [(&str, SectionReader); 16] = [
     ("services", services::others),
     ("clock", services::clock),
     ("lost_at_boot", boot::lost),
+    ("firewall", firewall::section),
     ("archive", archive::section),
 ];
 
@@ -76,7 +78,7 @@ pub fn read(settings: NodeSettings) -> Vec<(&'static str, Result<Value, HostErro
     }
     // To rules, a section that could not be read looks like one that does not exist, so `lacks` tells them apart.
     // `revision` goes up with each new section, so that an older probe is whole without it.
-    let system = json!({"now": clock::now() as i64, "host_name": network::host_name(), "lacks": lacks, "revision": 2});
+    let system = json!({"now": clock::now() as i64, "host_name": network::host_name(), "lacks": lacks, "revision": 3});
     sections.insert(0, ("system", Ok(system)));
     sections
 }

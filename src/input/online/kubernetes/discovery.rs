@@ -118,6 +118,13 @@ impl Cluster {
         } else {
             return None;
         };
+        let roles = match label(CRUNCHY_SCOPE) {
+            Some(_) => [Some("_crunchyrepl"); 2],
+            None => [
+                variable("PATRONI_REPLICATION_USERNAME").or(variable("PGUSER_STANDBY")),
+                variable("PATRONI_REWIND_USERNAME").or(variable("PGUSER_SUPERUSER")),
+            ],
+        };
         let (scope, container) = (label(scope_label)?, Some(container["name"].as_str()?.to_owned()));
         Some(Self {
             scope: scope.to_owned(),
@@ -127,6 +134,7 @@ impl Cluster {
                 scope_label: scope_label.to_owned(),
                 use_endpoints,
                 container,
+                roles: roles.map(|role| role.map(str::to_owned)),
                 ..access.clone()
             },
         })

@@ -2,6 +2,7 @@
 //!
 //! Each function yields items with these relations; the conditions are in the pages.
 
+pub(super) mod firewall;
 pub(super) mod haproxy;
 pub(super) mod pgbouncer;
 mod rest_endpoint;
