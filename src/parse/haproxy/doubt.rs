@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use serde::Serialize;
 
+use crate::parse::haproxy::grammar::DoubtReason;
 use crate::parse::haproxy::words::harmless_name;
 use crate::parse::haproxy::{Backend, SECTIONS, Section, grammar, is_fragment};
 
@@ -15,29 +16,6 @@ pub(crate) struct Doubt {
     line: usize,
     #[serde(flatten)]
     reason: DoubtReason,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(tag = "reason", rename_all = "snake_case")]
-pub(super) enum DoubtReason {
-    /// An unknown keyword, which may be of another version.
-    Keyword,
-    /// An unknown keyword that differs from a known one by one letter.
-    Misspelt {
-        similar: String,
-    },
-    /// A value is missing, malformed, or one too many.
-    Value,
-    Misplaced,
-    Undefined {
-        kind: &'static str,
-    },
-    RepeatedName,
-    NoBind,
-    /// A frontend with `mode http` uses a backend without it.
-    MixedModes,
-    NoAuthority,
-    NoNewline,
 }
 
 /// What the lines that were read so far define, refer to, and leave in doubt.

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::LazyLock;
 
-use crate::parse::haproxy::doubt::DoubtReason;
+use serde::Serialize;
+
 use crate::parse::haproxy::words::milliseconds;
 
 /// For each group, its keywords with the pattern of what follows them.
@@ -16,6 +17,30 @@ static GROUPS: LazyLock<HashMap<&str, BTreeMap<&str, &str>>> = LazyLock::new(|| 
     }
     groups
 });
+
+/// Why a line is not understood.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "reason", rename_all = "snake_case")]
+pub(super) enum DoubtReason {
+    /// An unknown keyword, which may be of another version.
+    Keyword,
+    /// An unknown keyword that differs from a known one by one letter.
+    Misspelt {
+        similar: String,
+    },
+    /// A value is missing, malformed, or one too many.
+    Value,
+    Misplaced,
+    Undefined {
+        kind: &'static str,
+    },
+    RepeatedName,
+    NoBind,
+    /// A frontend with `mode http` uses a backend without it.
+    MixedModes,
+    NoAuthority,
+    NoNewline,
+}
 
 /// A name that has to be defined somewhere, after its kind: `backend`, `server`, `resolvers` or `acl`.
 pub(super) type Reference<'a> = (&'static str, &'a str);
