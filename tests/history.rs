@@ -498,3 +498,18 @@ fn healthy_loops_of_a_replica_separate_two_failures_of_the_dcs() {
     let found = incidents("history-dcs-twice", &lines);
     assert_eq!(Vec::from_iter(found.iter().map(|it| &it["ongoing"])), [false, true]);
 }
+
+#[test]
+fn a_successor_whose_promotion_is_not_in_the_logs_may_have_led_all_along() {
+    let folder = folder("history-unseen-promotion");
+    let old = [
+        "ERROR: failed to update leader lock",
+        "INFO: Demoting self (immediate-nolock)",
+        "INFO: demoted self because failed to update leader lock in DCS",
+    ];
+    let old =
+        file(&folder, "pg1.log", old.map(|text| line(40, text)).concat() + &loops("pg1", 49..100, &following("pg2")));
+    let answer =
+        finish(&mut program(&["diagnose", &old, &file(&folder, "pg2.log", loops("pg2", 48..100, LEADS))])).stdout;
+    assert!(answer.contains("PTD401") && !answer.contains("at least"), "{answer}");
+}

@@ -32,7 +32,7 @@ pub(crate) struct Outage {
     /// When it was found stopped, which does not tell since when.
     pub found_down: Option<i64>,
     pub resumed: Option<i64>,
-    /// Whether only a replica shows the end, which can then have been earlier.
+    /// Whether no line shows the end itself, which can then have been earlier.
     pub is_end_inferred: bool,
     /// When the former primary stopped, if it still ran beside its successor.
     pub split_brain_until: Option<i64>,
@@ -320,7 +320,9 @@ impl<'e> Tracker<'e> {
             successor: leader.to_owned(),
             resumed: Some(point.time),
             promoted: matches!(point.sign, Sign::AcceptsWrites | Sign::Leads(_)).then_some(point.time),
-            is_end_inferred: own_until.is_none(),
+            // A routine loop of the successor does not show since when it has led.
+            is_end_inferred: own_until.is_none()
+                || matches!(point.sign, Sign::Leads(_)) && outage.former != leader && outage.stopped.is_some(),
             ..outage
         }));
         self.found.led.push(point.time);
