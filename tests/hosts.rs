@@ -244,7 +244,7 @@ impl Member {
     }
 
     fn probe(&self, entries: &str) -> Probe {
-        host::probe(&self.settings(entries))
+        host::probe(&self.settings(entries), None)
     }
 
     /// What an `archive_command` lacks. A process in the data directory stands in for the server.

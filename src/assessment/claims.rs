@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::decision::prediction::Verdict;
+use crate::evidence::tools::is_loopback;
 use crate::evidence::{ClusterSnapshot, RestAnswer};
 use crate::model::claim::Claim;
 use crate::model::guarantee::Guarantee;
@@ -38,12 +39,16 @@ pub(crate) enum MissingTest {
     ProxyState,
     /// The same from its socket, because its statistics page does not show a replica in DRAIN.
     ProxySocket,
-    /// The way of a connected client at this address, which is not that of `--client-dsn`.
-    DirectClient(String),
+    /// A login as this role, which is connected now.
+    Role(String),
+    /// A connection from the candidate to the servers that the leader connects to.
+    Outgoing,
     /// A replication login at the candidate from another host.
     ReplicationLogin,
     /// Watching whether the WAL consumers advance.
     Progress,
+    /// A comparison of secret values between the hosts, which captures do not allow.
+    Comparison,
     Host(String),
     /// A test that needs patrolint in a member's pod.
     InPod,
@@ -178,11 +183,22 @@ impl Switchover<'_> {
             Claim::Writes => {
                 // Only a probe that has `clients` is new enough for a comparison of all settings.
                 self.sql(self.candidate, &["settings", "file_settings", "recovery", "clients"])?;
-                self.sql(self.leader, &["settings", "file_settings", "extensions"]).map(drop)
+                let leader = self.sql(self.leader, &["settings", "file_settings", "extensions"])?;
+                let mut servers =
+                    leader.sections.get("foreign_servers").and_then(Value::as_array).into_iter().flatten();
+                let is_remote = |server: &Value| {
+                    server["host"].as_str().is_some_and(|host| !is_loopback(host) && !host.starts_with('/'))
+                };
+                need(
+                    !servers.any(is_remote) && leader.field("subscriptions", "enabled").as_u64().unwrap_or(0) == 0,
+                    MissingTest::Outgoing,
+                )
             }
             Claim::Clients => {
                 let by_hba = self.sql(self.candidate, &["access"]).and(self.sql(self.leader, &["clients", "access"]));
-                by_hba.err().max(self.client_login().err()).max(self.direct_clients().err()).map_or(Ok(()), Err)
+                let logins = self.cluster.probes.tools_of("dsn").map(|dsn| self.client_login(dsn).err()).max();
+                let logins = logins.unwrap_or(Some(Standing::NotTried(MissingTest::ClientLogin)));
+                by_hba.err().max(logins).max(self.connected_clients().err()).map_or(Ok(()), Err)
             }
             Claim::Replicas => {
                 let candidate = self.sql(self.candidate, &[])?;
@@ -201,7 +217,18 @@ impl Switchover<'_> {
                     return Err(Standing::NotApplicable);
                 }
                 self.sql(self.candidate, &["settings"])?;
-                self.host(self.candidate)
+                self.host(self.candidate).and(self.host(self.leader))?;
+                let is_marked = |member: &&str| {
+                    let scripts = self
+                        .cluster
+                        .probes
+                        .hosts
+                        .get(*member)
+                        .and_then(|host| host.sections.get("scripts")?.as_array());
+                    scripts.into_iter().flatten().any(|entry| entry["what"] == "mark")
+                };
+                let has_command = self.sql(self.leader, &[])?.field("settings", "archive_command")["setting"] != "";
+                need(!has_command || [self.leader, self.candidate].iter().all(is_marked), MissingTest::Comparison)
             }
             Claim::Restart => {
                 self.sql(self.leader, &["file_errors", "hba"])?;
@@ -226,29 +253,44 @@ impl Switchover<'_> {
         need(is_read, MissingTest::Host(member.to_owned()))
     }
 
-    /// A client without a proxy may try every member that runs, and gives up at one that refuses it.
-    fn direct_clients(&self) -> Tested {
+    /// Only a login shows that a connected role still has a valid password. A client without a proxy may try every member that runs,
+    /// and gives up at one that refuses it.
+    fn connected_clients(&self) -> Tested {
         let (cluster, clients) = (self.cluster, &self.sql(self.leader, &["clients"])?.sections["clients"]);
         let clients = clients.as_array().into_iter().flatten().filter(|client| client["is_idle_psql"] != true);
-        let direct = clients.filter_map(|client| client["address"].as_str()).find(|it| cluster.is_direct_client(it));
-        let Some(address) = direct else { return Ok(()) };
-        for member in cluster.probes.unreached.keys().filter(|member| cluster.started_at(member).is_some()) {
-            self.sql(member, &[])?;
+        if clients.clone().filter_map(|client| client["address"].as_str()).any(|it| cluster.is_direct_client(it)) {
+            for member in cluster.probes.unreached.keys().filter(|member| cluster.started_at(member).is_some()) {
+                self.sql(member, &[])?;
+            }
         }
-        need(
-            cluster.probes.tools_of("dsn").any(|facts| facts["seeks_primary"] == true),
-            MissingTest::DirectClient(address.to_owned()),
-        )
+        let tried = Vec::from_iter(cluster.probes.tools_of("dsn").filter_map(|dsn| dsn["user"].as_str()));
+        let untried = clients
+            .filter_map(|client| client["user"].as_str())
+            .find(|role| !tried.is_empty() && !tried.contains(role));
+        untried.map_or(Ok(()), |role| need(false, MissingTest::Role(role.to_owned())))
+    }
+
+    /// One login does not show that a pooler at this address has room for all clients.
+    fn pooler(&self, address: &str) -> Tested {
+        if self.cluster.postgres_endpoint(self.candidate).is_none_or(|own| address.ends_with(&format!(":{}", own.port)))
+        {
+            return Ok(());
+        }
+        self.host(self.candidate)?;
+        let has = |kind, member: &str| self.cluster.probes.tools_of(kind).any(|facts| facts["member"] == member);
+        let is_compared = has("pooler_marks", self.leader) && has("pooler_marks", self.candidate);
+        need(is_compared || !has("pooler_access", self.candidate), MissingTest::Comparison)
     }
 
     /// Whether the clients' login has reached the candidate by one of their addresses.
-    fn client_login(&self) -> Tested {
+    fn client_login(&self, dsn: &Value) -> Tested {
         let probes = &self.cluster.probes;
-        let attempts = || probes.tools_of("dsn").flat_map(|facts| facts["attempts"].as_array()).flatten();
+        let attempts = || dsn["attempts"].as_array().into_iter().flatten();
         if let Some(reached) = attempts().find(|attempt| attempt["reached"] == self.candidate) {
             let (mut states, is_direct) = (probes.tools_of("haproxy_state").peekable(), reached["backend"].is_null());
             need(is_direct || states.peek().is_some(), MissingTest::ProxyState)?;
-            return need(is_direct || states.all(|state| state["is_from_page"] != true), MissingTest::ProxySocket);
+            need(is_direct || states.all(|state| state["is_from_page"] != true), MissingTest::ProxySocket)?;
+            return self.pooler(reached["address"].as_str().unwrap_or_default());
         }
         let mut own = attempts().filter(|attempt| attempt["member"].as_str().is_none_or(|name| name == self.candidate));
         let failure = own.find_map(|attempt| {

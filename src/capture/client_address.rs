@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use futures_util::future::{join, join_all};
 use serde_json::{Value, json};
+use tokio::net::lookup_host;
+use tokio::time::timeout;
 
 use crate::capture::proxy::{Proxy, authority};
 use crate::input::online::OnlineError;
@@ -128,9 +130,17 @@ impl ClientAddress {
         let has_refused = |facts: &&Value| facts["is_listening"] == true;
         facts["refused"] = answers.iter().filter(has_refused).cloned().collect();
         facts["seeks_primary"] = self.seeks_primary.into();
+        facts["user"] = self.login.user.as_str().into();
+        facts["resolved"] = timeout(self.limit, self.resolved()).await.unwrap_or_default().into();
         facts["hosts"] = self.servers.len().into();
         facts["attempts"] = answers.into_iter().chain(behind).collect();
         Probe::of_tool("dsn", facts)
+    }
+
+    /// The IP addresses of its hosts. A session that comes from one of them has passed through a proxy there.
+    async fn resolved(&self) -> Vec<String> {
+        let lookups = self.servers.iter().filter_map(|server| server.address.host_and_port()).map(lookup_host);
+        join_all(lookups).await.into_iter().flatten().flatten().map(|address| address.ip().to_string()).collect()
     }
 
     async fn facts(&self, server: &Server) -> Value {

@@ -24,8 +24,8 @@ pub struct ProbeTarget {
     pub sql: Option<SqlTarget>,
     /// Whether a server that cannot be read is a failure of the capture.
     pub is_sql_required: bool,
-    /// The clients' address, if it is tried.
-    pub client: Option<ClientAddress>,
+    /// The clients' addresses that are tried.
+    pub clients: Vec<ClientAddress>,
     /// The proxies whose running state is read, and through which the clients' way is followed.
     pub proxies: Vec<Proxy>,
     /// The probes of the files that the site's options name.
@@ -84,19 +84,20 @@ pub(super) async fn add(
 
 /// The probes of the clients' address and of the proxies, each with a name for its file.
 async fn of_client_path(target: &Target, keys: Option<&Keys>) -> Vec<(String, Probe)> {
-    let ProbeTarget { sql, client, proxies, of_site, .. } = &target.probes;
+    let ProbeTarget { sql, clients, proxies, of_site, .. } = &target.probes;
     let proxies = Vec::from_iter(BTreeMap::from_iter(proxies.iter().map(|proxy| (&proxy.file, proxy))).into_values());
-    let login = client.as_ref().map(async |client| {
+    let logins = clients.iter().map(async |client| {
         let published =
             |keys| published_urls(keys, target, "conn_url", sql.as_ref().and_then(|it| it.published.as_ref()));
         client.probe(&proxies, &Vec::from_iter(keys.map(published).unwrap_or_default().into_values().flatten())).await
     });
     let states =
-        proxies.iter().map(|proxy| proxy.state(client.as_ref().and_then(|it| it.host_of(proxy)), target.limits));
-    let (login, states) = join(OptionFuture::from(login), join_all(states)).await;
+        proxies.iter().map(|proxy| proxy.state(clients.iter().find_map(|it| it.host_of(proxy)), target.limits));
+    let (logins, states) = join(join_all(logins), join_all(states)).await;
     let of_proxies = states.into_iter().flatten().chain(of_site.iter().cloned()).enumerate();
     let of_proxies = of_proxies.map(|(index, probe)| (format!("proxy.{index}"), probe));
-    of_proxies.chain(login.map(|probe| ("client-dsn".to_owned(), probe))).collect()
+    let names = ["client-dsn".to_owned()].into_iter().chain((2..).map(|number| format!("client-dsn.{number}")));
+    of_proxies.chain(names.zip(logins)).collect()
 }
 
 async fn of_members(

@@ -189,7 +189,7 @@ impl SqlTarget {
     async fn read(&self, servers: &[&Server], leader: Option<&str>, probe: &mut Probe) -> Result<(), SqlError> {
         let (server, session) = self.connect(servers).await?;
         self.read_sections(&session, Route::Server(server), leader, probe).await?;
-        session.certificate_not_after.into_iter().for_each(|time| probe.add("tls", json!({"not_after": time})));
+        session.certificate.into_iter().for_each(|facts| probe.add("tls", facts));
         Ok(())
     }
 
@@ -290,14 +290,13 @@ impl SqlTarget {
                 Err(SqlError::TooMany) => "too_many",
                 Err(_) => "other",
             };
-            Some((json!({"user": login.user, "result": result}), session.ok().and_then(|it| it.certificate_not_after)))
+            Some((json!({"user": login.user, "result": result}), session.ok().and_then(|it| it.certificate)))
         };
         let (replication, rewind) = join(attempt(&self.replication, true), attempt(&self.rewind, false)).await;
-        let not_after = replication.iter().chain(&rewind).find_map(|(_, not_after)| *not_after);
+        let tls = replication.iter().chain(&rewind).find_map(|(_, facts)| Some(("tls", facts.clone()?)));
         let tried = [("replication", replication), ("rewind", rewind)].into_iter();
         let mut logins: Map<String, Value> = tried.filter_map(|(role, it)| Some((role.to_owned(), it?.0))).collect();
         logins.insert("from_member".to_owned(), self.own.as_ref().map(|(name, _)| name.as_str()).into());
-        let tls = not_after.map(|not_after| ("tls", json!({"not_after": not_after})));
         [("logins", Value::Object(logins))].into_iter().chain(tls).collect()
     }
 }

@@ -8,6 +8,7 @@ use tracing::debug;
 
 use crate::input::bounds::MAX_CONFIGURATION_BYTES;
 use crate::input::offline::read_regular;
+use crate::input::online::host::marks::mark;
 use crate::parse::forms;
 use crate::parse::haproxy;
 use crate::parse::probe::Probe;
@@ -63,6 +64,18 @@ pub fn pooler_access(etc: &Path, member: &str) -> Option<Probe> {
     let databases = Vec::from_iter(facts["databases"].as_array()?.iter().map(|database| &database["name"]));
     let users = forms::pgbouncer::users(&text, &included, text_of);
     Some(Probe::of_tool("pooler_access", json!({"member": member, "user": users, "database": databases})))
+}
+
+/// Marks of that PgBouncer's definitions, for the same comparison.
+pub fn pooler_marks(etc: &Path, member: &str, own: (&str, u16), key: u128) -> Option<Probe> {
+    let text_of = |path: &str| Some(read(path.to_owned())?.1);
+    let text = text_of(&etc.join("pgbouncer/pgbouncer.ini").to_string_lossy())?;
+    let definitions = forms::pgbouncer::definitions(&text, &forms::pgbouncer::included(&text, text_of), own, text_of);
+    let marks = definitions.into_iter().map(|((kind, name), value)| {
+        let limit = value.parse::<u32>().ok().filter(|_| kind == "limit");
+        json!({"kind": kind, "name": name, "mark": limit.unwrap_or_else(|| mark(key, &name, &value).into())})
+    });
+    Some(Probe::of_tool("pooler_marks", json!({"member": member, "marks": Vec::from_iter(marks)})))
 }
 
 /// The probe of a file; `None` if it routes nowhere, as the file that a package installs.

@@ -1,5 +1,7 @@
 //! What is looked at.
 
+#[cfg(feature = "online")]
+use std::hash::{BuildHasher as _, RandomState};
 use std::path::PathBuf;
 use std::str::FromStr;
 #[cfg(feature = "online")]
@@ -39,6 +41,7 @@ use crate::model::version::{PatroniVersion, VersionError};
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::shell::quoted;
 use crate::report::monitoring::{Labels, group_label};
+use crate::report::plan::deployment::Deployment;
 use crate::rules::expression::joined;
 use crate::rules::settings::Settings;
 use crate::words::phrase::counted;
@@ -231,6 +234,8 @@ impl InputOptions {
     #[cfg(feature = "online")]
     pub(super) fn visit_with(&mut self, options: &TicketOptions) {
         self.online.online |= options.ssh;
+        let random = |part: u8| u128::from(RandomState::new().hash_one(part));
+        self.online.sql.mark_key = options.ssh.then(|| random(0) << 64 | random(1));
         self.ssh = options.ssh.then(|| options.clone());
     }
 
@@ -371,6 +376,21 @@ impl InputOptions {
                 };
                 return Err(Failure::new(problem.to_string()).with_help(help));
             }
+        }
+        Ok(())
+    }
+
+    /// Notes how the cluster was read, so that suggested commands do the same.
+    pub(super) fn describe_access(&self, deployment: &mut Deployment) -> Result<(), Failure> {
+        deployment.has_configuration = self.node_configuration()?.is_given();
+        #[cfg(feature = "online")]
+        {
+            deployment.options = self.online.sql.repeated();
+            deployment.omits_password = self.online.sql.omits_password();
+        }
+        #[cfg(feature = "kubernetes")]
+        if self.online.is_asked() && deployment.kubernetes.is_some() {
+            deployment.kubernetes_context = self.online.kubernetes_context(self.node_configuration()?)?;
         }
         Ok(())
     }

@@ -125,15 +125,7 @@ impl PlanOptions {
             path.clone_into(&mut report.configuration);
         }
         let mut report = analysis.covered(Report::Plan(Box::new(report)));
-        report.deployment.has_configuration = input.node_configuration()?.is_given();
-        #[cfg(feature = "online")]
-        {
-            report.deployment.options = input.online.sql.repeated();
-        }
-        #[cfg(feature = "kubernetes")]
-        if input.online.is_asked() && report.deployment.kubernetes.is_some() {
-            report.deployment.kubernetes_context = input.online.kubernetes_context(input.node_configuration()?)?;
-        }
+        input.describe_access(&mut report.deployment)?;
         if self.strict {
             report.coverage.add_gaps(report.readiness.strict_gaps(analysis.cluster()?));
         }

@@ -28,9 +28,28 @@ struct Site {
 #[serde(default, deny_unknown_fields)]
 pub(super) struct ClusterOptions {
     pub sql_trust: Vec<String>,
-    pub client_dsn: Option<String>,
+    pub client_dsn: OneOrMany,
     /// The absolute paths of HAProxy's configurations.
     pub proxies: Vec<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(untagged)]
+pub(super) enum OneOrMany {
+    #[default]
+    None,
+    One(String),
+    Many(Vec<String>),
+}
+
+impl OneOrMany {
+    pub(super) fn all(&self) -> &[String] {
+        match self {
+            Self::None => &[],
+            Self::One(text) => std::slice::from_ref(text),
+            Self::Many(texts) => texts,
+        }
+    }
 }
 
 /// The user's file, and then the system's. A relative path could lead into a repository.

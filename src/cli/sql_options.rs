@@ -43,7 +43,7 @@ const HARMLESS: [&str; 14] = [
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "PostgreSQL")]
 pub struct SqlOptions {
-    /// Also read PostgreSQL on each member, in a read-only session; status and plan do so by default
+    /// Also read PostgreSQL on each member, in a read-only session; status, plan and diff do so by default
     #[arg(long, overrides_with = "no_sql")]
     sql: bool,
 
@@ -57,9 +57,11 @@ pub struct SqlOptions {
     #[arg(long, value_name = "HOST|all", value_delimiter = ',')]
     sql_trust: Vec<String>,
 
-    /// Check that this client connection string reaches a writable leader; nothing is written
+    /// Check that this client connection string reaches a writable leader.
+    ///
+    /// Nothing is written. Repeat it for each application.
     #[arg(long, value_name = "DSN")]
-    client_dsn: Option<ConnectionString>,
+    client_dsn: Vec<ConnectionString>,
 
     /// Timeout for a login or a query
     #[arg(long, value_name = "SECONDS", default_value = "3", value_parser = seconds)]
@@ -70,6 +72,10 @@ pub struct SqlOptions {
     /// The default is 1 second. The commands status and wait measure them only with this option.
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     sql_sample: Option<Duration>,
+
+    /// The key under which the hosts of one run mark what they compare
+    #[arg(long, hide = true, value_name = "NUMBER")]
+    pub mark_key: Option<u128>,
 
     /// What the command does without these options.
     #[arg(skip)]
@@ -120,14 +126,21 @@ impl std::fmt::Debug for ConnectionString {
 impl SqlOptions {
     /// The first of these options that needs a live cluster.
     pub fn live_option(&self) -> Option<&'static str> {
-        self.sql.then_some("--sql").or(self.client_dsn.as_ref().map(|_| "--client-dsn"))
+        self.sql.then_some("--sql").or(self.client_dsn.first().map(|_| "--client-dsn"))
     }
 
     /// The options that a suggested command needs to read PostgreSQL in the same way, each with a blank before it.
     pub fn repeated(&self) -> String {
         let trust = (!self.sql_trust.is_empty()).then(|| format!(" --sql-trust {}", quoted(&self.sql_trust.join(","))));
-        let client = self.client_dsn.as_ref().map(|dsn| format!(" --client-dsn {}", quoted(&dsn.without_secrets())));
+        let client = self.client_dsn.iter().map(|dsn| format!(" --client-dsn {}", quoted(&dsn.without_secrets())));
         trust.into_iter().chain(client).chain(self.no_sql.then(|| " --no-sql".to_owned())).collect()
+    }
+
+    /// Whether those options lack a password that the user gave.
+    pub fn omits_password(&self) -> bool {
+        self.client_dsn
+            .iter()
+            .any(|dsn| connection_string::parameters(&dsn.0).is_some_and(|it| it.contains_key("password")))
     }
 
     /// What is read with this configuration. The host is read at once, if it is that of the configured member.
@@ -137,12 +150,20 @@ impl SqlOptions {
     /// The user's: a connection string or an `sslmode` is malformed.
     pub fn target(&self, settings: &Section, scope: Option<&str>) -> Result<ProbeTarget, Failure> {
         let is_on_member = host::is_this_host(settings);
-        let mut local =
-            if is_on_member { [vec![host::probe(settings)], tools::of_this_host()].concat() } else { Vec::new() };
+        let mut local = if is_on_member {
+            [vec![host::probe(settings, self.mark_key)], tools::of_this_host()].concat()
+        } else {
+            Vec::new()
+        };
         let member = local.first().and_then(|probe| probe.member.as_deref());
         let has_pooler = local.iter().any(|probe| probe.sections.contains_key("pgbouncer"));
         local.extend(member.filter(|_| has_pooler).and_then(|member| tools::pooler_access(Path::new("/etc"), member)));
         let member = local.first().and_then(|probe| probe.member.clone());
+        if let Some((member, key)) = member.as_ref().zip(self.mark_key).filter(|_| has_pooler) {
+            let published = PostgresAccess::of(settings).published;
+            let own = published.as_ref().and_then(|address| address.host_and_port()).unwrap_or(("localhost", 5432));
+            local.extend(tools::pooler_marks(Path::new("/etc"), member, own, key));
+        }
         for facts in local.iter_mut().filter_map(|probe| probe.sections.get_mut("vip_manager")) {
             facts["host_member"] = member.clone().into();
         }
@@ -157,12 +178,17 @@ impl SqlOptions {
             of_site.push(proxy.configuration());
             proxies.push(proxy);
         }
-        let (dsn, trusted_hosts) = (self.client_dsn.as_ref().map(|dsn| &dsn.0), self.trusted_hosts(&site.sql_trust));
-        let client = dsn.or(site.client_dsn.as_ref()).map(|dsn| ClientAddress::new(dsn, self.sql_timeout));
+        let trusted_hosts = self.trusted_hosts(&site.sql_trust);
+        let dsns = self
+            .client_dsn
+            .iter()
+            .map(|dsn| &dsn.0)
+            .chain(site.client_dsn.all().iter().filter(|_| self.client_dsn.is_empty()));
+        let clients = dsns.map(|dsn| Ok(ClientAddress::new(dsn, self.sql_timeout)?.trusting(trusted_hosts.clone())));
         Ok(ProbeTarget {
             sql: is_wanted.then(|| self.sql_target(settings, is_on_member, trusted_hosts.clone())).transpose()?,
             is_sql_required: self.sql,
-            client: client.transpose()?.map(|client| client.trusting(trusted_hosts)),
+            clients: clients.collect::<Result<_, Failure>>()?,
             proxies,
             of_site,
             local,

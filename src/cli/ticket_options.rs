@@ -165,7 +165,12 @@ impl TicketOptions {
         let mut members = self.members(picture, target);
         members.retain(|member| !target.probes.local.iter().any(|probe| probe.member.as_ref() == Some(&member.name)));
         let (ssh, command) = self.remote_capture(picture, online, &Period::last(1));
-        for (member, result) in members.iter().zip(picture.visit(&ssh, &command, &members, 0)) {
+        let key = online.sql.mark_key.map(|key| format!(" --mark-key {key}")).unwrap_or_default();
+        for (member, mut result) in members.iter().zip(picture.visit(&ssh, &format!("{command}{key}"), &members, 0)) {
+            // An older patrolint does not know the option, and a rule of sudo may not allow it.
+            if matches!(result, Err(RemoteError::Failed { code: 1 | 2, .. })) {
+                result = picture.visit(&ssh, &command, std::slice::from_ref(member), 0).pop().unwrap_or(result);
+            }
             let Err(error) = result else { continue };
             remote_failure(member, &error).warn();
             let name = format!("{}/tools/{}-host.jsonl", member.folder, file_name(&member.name));

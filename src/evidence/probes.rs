@@ -238,11 +238,12 @@ impl ClusterSnapshot {
     /// It has to find the next leader by itself, and may try any member. Without `--client-dsn` that is unknown.
     pub fn is_direct_client(&self, address: &str) -> bool {
         let is_of_member = |name: &str| self.postgres_endpoint(name).is_some_and(|it| it.host == address);
-        let is_bypassed = |facts: &Value| {
-            let is_proxy = facts["seeks_primary"] != true;
-            facts.get("seen_as").is_some_and(|own| !is_proxy || own != address)
+        let is_its_proxy = |facts: &Value| {
+            let mut addresses = facts["resolved"].as_array().into_iter().flatten().chain([&facts["seen_as"]]);
+            facts["seeks_primary"] != true && addresses.any(|own| own == address)
         };
-        self.probes.tools_of("dsn").any(is_bypassed)
+        self.probes.tools_of("dsn").any(|facts| facts.get("seen_as").is_some())
+            && !self.probes.tools_of("dsn").any(is_its_proxy)
             && !tools::is_loopback(address)
             && !self.member_names().into_iter().any(is_of_member)
     }

@@ -121,6 +121,12 @@ fn unread(cluster: &ClusterSnapshot) -> Vec<(String, String)> {
         (format!("{} {}", WHAT[kind], listed(&names)), reason.to_owned())
     };
     let strange = cluster.client_path().filter(|(_, is_compared)| !is_compared);
-    let strange = strange.map(|(file, _)| (file.to_owned(), "none of its servers matches a cluster member".to_owned()));
+    let is_login = |file: &str| {
+        cluster.probes.tools.iter().any(|(name, probe)| name == file && probe.sections.contains_key("dsn"))
+    };
+    let strange = strange.map(|(file, _)| match is_login(file) {
+        true => ("--client-dsn".to_owned(), "its login failed".to_owned()),
+        false => (file.to_owned(), "none of its servers matches a cluster member".to_owned()),
+    });
     members.into_iter().map(named).chain(strange).collect()
 }

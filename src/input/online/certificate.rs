@@ -1,14 +1,37 @@
 //! What an X.509 certificate says about its lifetime and its key.
 
+use std::net::IpAddr;
+
 use rustls::crypto::ring::sign::any_supported_type;
 use rustls::pki_types::PrivateKeyDer;
 use x509_cert::Certificate;
 use x509_cert::der::{Any, Decode, Encode, Tag, Tagged};
+use x509_cert::ext::pkix::SubjectAltName;
+use x509_cert::ext::pkix::name::GeneralName;
 
 /// When a certificate in DER expires, in seconds since 1970; `None` if it is malformed.
 pub fn not_after(der: &[u8]) -> Option<i64> {
     let certificate = Certificate::from_der(der).ok()?;
     certificate.tbs_certificate().validity().not_after.to_unix_duration().as_secs().try_into().ok()
+}
+
+/// The host names and IP addresses for which a certificate in DER is valid.
+pub fn names(der: &[u8]) -> Vec<String> {
+    let extension =
+        Certificate::from_der(der).ok().and_then(|it| it.tbs_certificate().get_extension::<SubjectAltName>().ok()?);
+    let text = |name| match name {
+        GeneralName::DnsName(name) => Some(name.to_string().to_lowercase()),
+        GeneralName::IpAddress(address) => {
+            let bytes = address.as_bytes();
+            <[u8; 4]>::try_from(bytes)
+                .map(IpAddr::from)
+                .or(<[u8; 16]>::try_from(bytes).map(IpAddr::from))
+                .ok()
+                .map(|it| it.to_string())
+        }
+        _ => None,
+    };
+    extension.into_iter().flat_map(|(_, names)| names.0).filter_map(text).collect()
 }
 
 /// Whether a certificate in DER was issued for this key; `None` if it is malformed or the kind of key is not supported.

@@ -385,7 +385,10 @@ FROM (
     bool_and(application_name = 'psql' AND state = 'idle') IS TRUE AS is_idle_psql
   FROM pg_stat_activity LEFT JOIN pg_stat_ssl USING (pid)
   WHERE backend_type IN ('client backend', 'walsender') AND usename IS NOT NULL AND datname IS NOT NULL
-    AND pid <> pg_backend_pid() AND application_name !~ '^(patrolint$|Patroni( |$))'
+    AND pid <> pg_backend_pid() AND application_name !~ '^Patroni( |$)'
+    -- A pooler lends its connection to the login of --client-dsn, and renames it. That one is old or local, and still counts.
+    AND NOT (application_name = 'patrolint' AND (usename IN (current_user, :'rewind_user')
+             OR backend_start > now() - interval '5 s' AND coalesce(host(client_addr), '::1') NOT IN ('::1', '127.0.0.1')))
   GROUP BY 1, 2, 3, 4, 5, 6 ORDER BY 1, 2, 3, 4 LIMIT 2000) c
   LEFT JOIN pg_roles r ON r.oid = usesysid
   LEFT JOIN pg_database d ON d.oid = datid
@@ -489,6 +492,16 @@ SELECT coalesce(jsonb_agg(u), '[]') FROM (
   SELECT current_database() AS database, count(*) AS count, (array_agg(oid::regclass::text ORDER BY relpages DESC, oid))[1:3] AS tables,
     sum(greatest(relpages, least(pg_stat_get_live_tuples(oid), 1))) * current_setting('block_size')::int AS bytes
   FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' HAVING count(*) > 0) u
+
+-- @section dictionary_files since=110000 superuser revision=4
+-- The files for text search in this installation.
+SELECT coalesce(jsonb_agg(file), '[]') FROM (
+  SELECT file FROM pg_config, pg_ls_dir(setting || '/tsearch_data', true, false) file WHERE name = 'SHAREDIR' ORDER BY 1 LIMIT 1000) f
+
+-- @section dictionaries databases revision=4
+-- The names of the files that the users' dictionaries read, without their extensions.
+SELECT coalesce(jsonb_agg(DISTINCT option[1]), '[]')
+FROM pg_ts_dict, regexp_matches(dictinitoption, '(?:file|stopwords|synonyms|rules) = ''([a-z0-9_]+)', 'g') option WHERE oid >= 16384
 
 -- @section foreign_servers databases revision=2
 -- Of the options of a foreign server, only its host and port are read.

@@ -107,6 +107,67 @@ pub fn users(
     Some(names.filter(|name| !name.contains(char::is_whitespace)).map(str::to_owned).collect())
 }
 
+/// What decides whether a client gets through, by its kind and name: each password in the `auth_file`, where each database leads, and
+/// some settings. The member's `own` host and port are left out. The values are secret, and only for a comparison.
+pub fn definitions(
+    text: &str,
+    included: &BTreeMap<String, String>,
+    own: (&str, u16),
+    read: impl Fn(&str) -> Option<String>,
+) -> BTreeMap<(&'static str, String), String> {
+    const DEFAULTS: [(&str, &str); 5] = [
+        ("auth_query", ""),
+        ("auth_user", ""),
+        ("client_tls_sslmode", "disable"),
+        ("ignore_startup_parameters", ""),
+        ("pool_mode", "session"),
+    ];
+    let mut found = BTreeMap::from(DEFAULTS.map(|(name, value)| (("setting", name.to_owned()), value.to_owned())));
+    found.insert(("limit", "max_client_conn".to_owned()), "100".to_owned());
+    let mut section = "";
+    for (line, ..) in lines(text, included).filter(|(line, ..)| !line.starts_with([';', '#'])) {
+        section = line.strip_prefix('[').and_then(|rest| rest.split(']').next()).unwrap_or(section);
+        match (section, line.split_once('=').map(|(name, value)| (name.trim(), value.trim()))) {
+            ("databases", Some((name, value))) => {
+                found.extend(
+                    database(name, value, None, 0).map(|it| (("database", it.name.clone()), route(&it, value, own))),
+                );
+            }
+            ("pgbouncer", Some(("auth_file", path))) if path.starts_with('/') => {
+                let list = read(path).unwrap_or_default();
+                let users = list
+                    .lines()
+                    .filter_map(|line| line.trim().strip_prefix('"')?.split_once('"'))
+                    .filter(|(name, _)| is_name(name));
+                found.extend(users.map(|(name, secret)| (("user", name.to_owned()), secret.trim().to_owned())));
+            }
+            ("pgbouncer", Some((name, value))) => {
+                let kind = if name == "max_client_conn" { "limit" } else { "setting" };
+                found.entry((kind, name.to_owned())).and_modify(|known| *known = value.replace(' ', ""));
+            }
+            _ => {}
+        }
+    }
+    found
+}
+
+fn route(database: &Database, mut connection: &str, (own_host, own_port): (&str, u16)) -> String {
+    let is_own = |host: &String| ["localhost", "127.0.0.1", "::1", own_host].contains(&host.as_str());
+    let (hosts, port) = (
+        Vec::from_iter(database.hosts.iter().filter(|host| !is_own(host))),
+        Some(database.port).filter(|it| *it != own_port),
+    );
+    let mut others = BTreeMap::from([("dbname", database.name.clone())]);
+    while let Some((key, tail)) = connection.split_once('=') {
+        let value;
+        (value, connection) = split_value(tail.trim_start());
+        others.extend(
+            ["auth_user", "dbname", "password", "user"].contains(&key.trim()).then(|| (key.trim(), value.to_string())),
+        );
+    }
+    json!([hosts, port, others]).to_string()
+}
+
 /// The facts of a text and the files that it includes; `None` if it is anything but a configuration of PgBouncer.
 pub fn facts(text: &str, included: &BTreeMap<String, String>) -> Option<Value> {
     let (mut section, mut has_main_section, mut has_includes) = (None, false, false);

@@ -45,6 +45,8 @@ pub(crate) struct Deployment {
     pub proxy_delay_seconds: Option<f64>,
     /// Options that the suggested commands of patrolint repeat, each with a blank before it.
     pub options: String,
+    /// Whether those lack a password that the user gave.
+    pub omits_password: bool,
     /// The codes of the blockers that the user has accepted.
     pub accepted: Vec<String>,
 }
@@ -90,6 +92,7 @@ impl Deployment {
                 .collect(),
             proxy_delay_seconds: probes.proxy_delay_seconds(),
             options: String::new(),
+            omits_password: false,
             accepted: Vec::new(),
         }
     }

@@ -4,8 +4,8 @@ pub(crate) mod command;
 pub(crate) mod deployment;
 pub(crate) mod hazards;
 pub mod json;
-mod rows;
-mod runbook;
+pub(crate) mod rows;
+pub(crate) mod runbook;
 pub(crate) mod script;
 pub(crate) mod text;
 
@@ -66,7 +66,7 @@ impl Report {
     }
 
     /// Why it is no-go.
-    fn objection(&self) -> Option<Objection> {
+    pub(crate) fn objection(&self) -> Option<Objection> {
         let astray = self.progress.as_ref().filter(|progress| !progress.differences.is_empty());
         astray.map(obstacle::deviation).or_else(|| self.plan.obstacle.as_ref().map(obstacle::obstacle))
     }
@@ -166,7 +166,7 @@ impl Report {
         found.map(|(_, finding)| finding.message.as_str())
     }
 
-    fn unknown(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn unknown(&self) -> impl Iterator<Item = String> {
         self.depends_on.iter().map(|it| format!("{}; to find out: {}", missing(&it.missing), how_to_tell(&it.missing)))
     }
 

@@ -41,6 +41,8 @@ pub fn of(report: &Report, index: usize, deployment: &Deployment, detail: Detail
     }
     add("Time limit", report.time_away(index).map(|text| format!("{text}.")));
     if index == 0 {
+        let password = "Put the password of --client-dsn into ~/.pgpass, because these commands leave it out.";
+        add("Before", deployment.omits_password.then(|| password.to_owned()));
         commands.access(&report.plan.steps).into_iter().for_each(|command| add("Before", Some(command)));
         add("Before", commands.wait(&report.plan.before));
     }

@@ -67,8 +67,7 @@ pub fn drain(step: &Step, deployment: &Deployment) -> Option<String> {
     let subject = &step.action.subject;
     match step.action.verb {
         _ if stops_primary(step) && deployment.has_pooler => Some(
-            "Run PAUSE on each PgBouncer, and RESUME after this step, so that clients wait instead of failing."
-                .to_owned(),
+            "Run PAUSE on each PgBouncer, and RESUME after this step, so that open transactions end first.".to_owned(),
         ),
         _ if stops_primary(step) => Some(format!("Stop batch jobs, because {subject} will abort open transactions.")),
         Verb::Stop | Verb::Reinit | Verb::Restart | Verb::RestartFirst if deployment.kubernetes.is_none() => {

@@ -77,6 +77,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("different_rewind", nodes::different_rewind),
     ("different_tls", nodes::different_tls),
     ("different_watchdog", nodes::different_watchdog),
+    ("direct_clients", clients::sessions::direct),
     ("drifting_settings", nodes::drifting_settings),
     ("duplicate_keys", yaml::structure::duplicate_keys),
     ("duplicate_names", nodes::duplicate_names),

@@ -9,6 +9,7 @@ mod boot;
 mod disks;
 mod files;
 mod firewall;
+pub mod marks;
 mod memory;
 mod network;
 pub mod node;

@@ -6,10 +6,11 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::input::offline;
 use crate::input::online::host::accounts::Account;
+use crate::input::online::host::marks::mark;
 use crate::input::online::host::process::{PatroniProcess, Process};
 use crate::input::online::host::systemctl::{self, SystemctlError, Unit};
 
@@ -48,6 +49,8 @@ pub struct NodeSettings {
     pub parameters: BTreeMap<String, String>,
     /// The Patroni that runs with this configuration.
     pub patroni: Option<PatroniProcess>,
+    /// The key for marks of secret values, if this host is compared with another.
+    pub mark_key: Option<u128>,
 }
 
 /// A member on this machine.
@@ -194,6 +197,11 @@ impl Node {
     /// The process whose environment and limits the next start of PostgreSQL inherits.
     pub fn process(&self) -> Option<Process> {
         self.settings.patroni.as_ref().map(|it| it.process).or(self.postmaster.as_ref().map(|it| it.process))
+    }
+
+    /// An entry with the mark of a value that has to be the same on all members.
+    pub fn marked(&self, name: &str, value: &str) -> Option<Value> {
+        Some(json!({"what": "mark", "name": name, "mark": mark(self.settings.mark_key?, name, value), "problem": null}))
     }
 
     /// The directory of `postgresql.conf`.

@@ -46,6 +46,16 @@ pub fn needs(node: &Node, arguments: &[String], variables: &Variables) -> Option
         return Some(vec![refusal]);
     }
     entries.extend(options.0.keys().filter_map(|name| options.unmet_requirement(name)));
+    let is_of_repository = |name: &str| {
+        name.starts_with("repo") && !["retention", "-file", "bundle", "block"].iter().any(|it| name.contains(it))
+    };
+    entries.extend(
+        options
+            .0
+            .iter()
+            .filter(|(name, _)| is_of_repository(name))
+            .filter_map(|(name, (value, _))| node.marked(name, value)),
+    );
     let locks = Path::new(options.get("lock-path").unwrap_or("/tmp/pgbackrest"));
     for name in [stanza.as_str(), "all"] {
         let path = locks.join(format!("{name}.stop"));

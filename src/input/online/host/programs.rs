@@ -151,6 +151,7 @@ pub fn scripts(node: &Node) -> SectionResult {
     if let Some(command) = parameters.archive_command() {
         entries.extend(script(node, "archive_command", command, Launcher::Shell));
         entries.extend(archive_entry(node, command));
+        entries.extend(node.marked("archive_command", command));
     }
     let restore = node.settings.get("postgresql.recovery_conf.restore_command").or(parameters.get("restore_command"));
     entries.extend(restore.and_then(|command| script(node, "restore_command", command, Launcher::Shell)));

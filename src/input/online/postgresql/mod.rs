@@ -105,6 +105,9 @@ pub enum SqlError {
     /// The server wants a password, and none is known.
     #[error("it asks for a password; set PGPASSWORD, or add a line to ~/.pgpass")]
     NoPassword,
+    /// PgBouncer has one code for all its refusals.
+    #[error("it refuses the login, as PgBouncer does for a wrong password, an unknown database or too many clients")]
+    Pooler,
     /// The password is wrong or has expired.
     #[error("it refuses the password")]
     Password,
@@ -138,8 +141,8 @@ pub enum SqlError {
 pub struct Session {
     client: Client,
     limit: Duration,
-    /// When the server's certificate expires, in seconds since 1970.
-    pub certificate_not_after: Option<i64>,
+    /// When the server's certificate expires, and its names.
+    pub certificate: Option<Value>,
 }
 
 /// What a connection is for.
@@ -196,7 +199,7 @@ impl Session {
         let (address, password) = login.credentials(server, database);
         let wire = Wire::connect(&address, server.socket_directory.as_deref(), &login.ssl, mode).await;
         let mut wire = wire.map_err(|error| (error, false))?;
-        let (used_tls, certificate_not_after) = (wire.is_encrypted(), wire.certificate_not_after());
+        let (used_tls, certificate) = (wire.is_encrypted(), wire.certificate_facts());
         let mut config = Config::new();
         config.user(&login.user).dbname(database).application_name(APPLICATION_NAME);
         // TLS is settled by now, so the driver takes the connection as it is.
@@ -212,7 +215,7 @@ impl Session {
         match config.connect_raw(wire, Established).await {
             Ok((client, connection)) => {
                 CONNECTIONS.with_borrow_mut(|all| all.push(tokio::spawn(async { drop(connection.await) })));
-                Ok(Self { client, limit, certificate_not_after })
+                Ok(Self { client, limit, certificate })
             }
             Err(error) if !lacks_password(&error) => Err((classify_login(&error), used_tls)),
             Err(_) if password.is_some() => Err((SqlError::Withheld, used_tls)),
@@ -257,6 +260,7 @@ fn classify_login(error: &tokio_postgres::Error) -> SqlError {
     match classify(error) {
         // "must be superuser or replication role to start walsender"
         SqlError::Denied => SqlError::Role,
+        SqlError::State(state) if state == SqlState::PROTOCOL_VIOLATION.code() => SqlError::Pooler,
         error => error,
     }
 }

@@ -5,6 +5,7 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
+use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
@@ -86,8 +87,10 @@ impl Wire {
         self.certificate.is_some()
     }
 
-    pub(super) fn certificate_not_after(&self) -> Option<i64> {
-        certificate::not_after(self.certificate.as_ref()?)
+    /// The section `tls` of a probe.
+    pub(super) fn certificate_facts(&self) -> Option<Value> {
+        let der = self.certificate.as_ref()?;
+        Some(json!({"not_after": certificate::not_after(der)?, "names": certificate::names(der)}))
     }
 
     /// Sends the startup message of a physical standby in place of the driver's, which cannot have the parameter `replication`.

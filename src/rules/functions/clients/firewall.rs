@@ -28,8 +28,8 @@ struct Rule {
     length: u8,
 }
 
-/// Each connection that fares worse in the candidate's rules as `item`, with its `source` and `port`. It `is_refused` if the first
-/// rule for it refuses. Otherwise no rule is for it, so that the policy decides.
+/// Each connection that fares worse in the candidate's rules as `item`, with its `source`, its `port`, and its `member` if it is a replica.
+/// It `is_refused` if the first rule for it refuses. Otherwise no rule is for it, so that the policy decides.
 pub fn differences(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let (candidate, hosts): (Host, Vec<Host>) = (fact(subject, "host")?, fact(subject, "hosts")?);
     let leader = hosts.iter().find(|host| host.is_leader && host.firewall.is_some());
@@ -41,8 +41,10 @@ pub fn differences(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
             (Some(true), None) if is_filtered => false,
             _ => return None,
         };
+        let member = cluster.member_names().into_iter().find(|name| cluster.postgres_endpoint(name).is_some_and(|it| it.host == source));
+        let member = member.filter(|_| cluster.postgres_endpoint(&candidate.name).is_some_and(|it| it.port == port));
         Some(item(
-            &json!({"name": format!("{source}:{port}"), "source": source, "port": port, "is_refused": is_refused}),
+            &json!({"name": format!("{source}:{port}"), "source": source, "port": port, "member": member, "is_refused": is_refused}),
         ))
     });
     Ok(worse.collect())
@@ -64,7 +66,10 @@ fn connections(cluster: &ClusterSnapshot, leader: &str, candidate: &str) -> BTre
             .into_iter()
             .flatten()
             .filter(|it| it["member"] == candidate && it["backend"].is_string());
-        all.extend(routes.filter_map(|route| Some((endpoint(dsn)?.host, endpoint(route)?.port))));
+        let proxies = || dsn["resolved"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        all.extend(
+            routes.filter_map(endpoint).flat_map(|route| proxies().map(move |proxy| (proxy.to_owned(), route.port))),
+        );
     }
     all.retain(|(source, _)| *source != own.host && network::is_shared_address(source));
     all

@@ -117,6 +117,23 @@ pub fn refused(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     Ok(hits)
 }
 
+/// Each role that is connected to this server without a known proxy as `item`, with its `address`. Left out are those that are connected
+/// to a replica, too, as monitoring is, and those that `--client-dsn` shows to look for the leader.
+pub fn direct(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+    let (leader, Some(cluster)) = (fact::<Server>(subject, "sql")?, subject.scene.cluster) else {
+        return Ok(Vec::new());
+    };
+    let replicas = cluster.probes.sql.iter().filter(|(name, _)| **name != leader.name);
+    let elsewhere = replicas.filter_map(|(_, probe)| probe.sections.get("clients")?.as_array()).flatten();
+    let seeking = cluster.probes.tools_of("dsn").filter(|dsn| dsn["seeks_primary"] == true);
+    let mut known = BTreeSet::from_iter(elsewhere.chain(seeking).filter_map(|it| it["user"].as_str()));
+    let is_direct = |client: &&Client| {
+        !client.is_idle_psql && client.address.as_ref().is_some_and(|it| cluster.is_direct_client(it))
+    };
+    let unknown = leader.clients.iter().filter(is_direct).filter(|client| known.insert(&client.user));
+    Ok(unknown.map(|client| item(&json!({"name": client.user, "address": client.address}))).collect())
+}
+
 /// The candidates that a client with a list of hosts may try after this member, and the member itself. `--client-dsn` can show the order.
 fn tried_from<'m>(subject: &Subject<'_>, member: &str, members: &'m [MemberAddress]) -> Vec<&'m str> {
     let lists =
