@@ -4,11 +4,7 @@ use crate::schema;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use patrolint::evidence::Snapshot;
-use patrolint::evidence::node::Given;
-use patrolint::input::offline;
-use patrolint::report::diff::compared;
-use patrolint::rules::registry::Registry;
+use patrolint::{Analysis, File, Options};
 
 use crate::folder::folder;
 
@@ -32,17 +28,14 @@ fn report(arguments: &[&str]) -> String {
 
 #[test]
 fn an_input_does_not_differ_from_itself() {
-    let registry = Registry::builtin();
     let mut count = 0;
-    for fixtures in ["fixtures/captured", "fixtures/config"] {
+    for fixtures in ["fixtures/captured", "fixtures/config", "fixtures/status"] {
         let folders = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(fixtures)).expect("it is there");
         for folder in folders.flatten() {
             let path = folder.path().display().to_string();
-            let files = offline::read(std::slice::from_ref(&path)).expect("it can be read");
-            let Ok(before) = Snapshot::assemble(files) else { continue };
-            let after = before.overlaid(&before.clone()).unwrap_or_else(|error| panic!("{path}: {error}"));
-            let names = ["before".to_owned(), "after".to_owned()];
-            let report = compared(names, &before, after, None, &registry, Given::default());
+            let files = File::read(std::slice::from_ref(&path)).expect("it can be read");
+            let Ok(before) = Analysis::of(files, Options::default()) else { continue };
+            let report = before.diff(&before).unwrap_or_else(|error| panic!("{path}: {error}"));
             assert!(report.is_empty(), "{path}: {:?} {:?}", report.rows(), report.findings);
             assert!(report.steps.is_empty(), "{path}: {:?}", report.steps);
             assert!(report.transition().is_none(), "{path}: {:?}", report.transition());
@@ -215,12 +208,12 @@ fn restarts_come_in_the_order_that_parameters_ask_for() {
         stdout.split_once("How to apply it").map(|(_, steps)| steps.to_owned()).unwrap_or_default()
     };
     let comes_first = |steps: &str, first: &str, second: &str| {
-        let place = |node: &str| steps.find(&format!("patronictl restart demo {node}"));
+        let place = |node: &str| steps.find(&format!(" restart demo {node}"));
         assert!(place(first).is_some() && place(first) < place(second), "{steps}");
     };
-    comes_first(&steps("max_connections=50"), "pg2 pg3", "pg1");
-    comes_first(&steps("max_connections=30"), "pg1", "pg2 pg3");
-    comes_first(&steps("shared_buffers=32MB"), "pg2 pg3", "pg1");
+    comes_first(&steps("max_connections=50"), "pg3", "pg1");
+    comes_first(&steps("max_connections=30"), "pg1", "pg2");
+    comes_first(&steps("shared_buffers=32MB"), "pg3", "pg1");
 }
 
 #[test]
@@ -400,7 +393,11 @@ fn diff_in(topic: &str, arguments: &[&str]) -> (i32, String, String) {
 /// What takes what in a folder with [`PARTS`]: `key: takes`, in the order of the report.
 fn takes(topic: &str, arguments: &[&str]) -> Vec<String> {
     let (code, stdout, stderr) = diff_in(topic, &[arguments, &["--format", "json", "--fail-on", "never"]].concat());
-    assert_eq!((code, stderr.as_str()), (0, ""), "{stdout}");
+    assert_eq!(
+        (code, stderr.as_str()),
+        (i32::from(stdout.contains("Do not apply this with a plain restart")), ""),
+        "{stdout}"
+    );
     let document: serde_json::Value = serde_json::from_str(&stdout).unwrap_or_else(|error| panic!("{error}: {stdout}"));
     schema::assert_valid("diff.schema.json", &document);
     let row = |change: &serde_json::Value| {
@@ -757,7 +754,12 @@ fn a_secret_within_a_text_is_compared_and_not_shown() {
 #[test]
 fn the_leader_is_restarted_last() {
     let keys = keys("{}", &["pg1", "pg2"], "");
-    let file = |name: &str, port: u16| format!("{}etcd3: {{host: 'etcd:{port}'}}\n", FILE.replace("pg1", name));
+    let file = |name: &str, port: u16| {
+        format!(
+            "scope: demo\nname: {name}\netcd3: {{host: 'etcd:{port}'}}\nrestapi: {{listen: '{name}:8008', connect_address: '{name}:8008'}}\n\
+         postgresql: {{listen: '{name}:5432', connect_address: '{name}:5432', data_dir: /data, authentication: {{replication: {{username: r}}}}}}\n"
+        )
+    };
     let (old_1, new_1, old_2, new_2) = (file("pg1", 2379), file("pg1", 2380), file("pg2", 2379), file("pg2", 2380));
     let before = [("before/keys.txt", keys.as_str()), ("before/pg1.yml", &old_1), ("before/pg2.yml", &old_2)];
     let restarts = |topic: &str, after: &[(&str, &str)], is_known: bool| {
@@ -765,26 +767,20 @@ fn the_leader_is_restarted_last() {
         steps(topic, &[before, after].concat(), &["before", "after"])
     };
     let both = [("after/pg1.yml", new_1.as_str()), ("after/pg2.yml", new_2.as_str())];
-    assert_eq!(
-        restarts("restart-both", &both, true),
-        [
-            "Install the new configuration on pg1, pg2. Restart Patroni on pg1, pg2, one at a time. Restart the leader pg1 last, \
-             after a switchover. This also restarts PostgreSQL, unless the cluster is paused. | systemctl restart patroni"
-        ]
-    );
+    let planned = restarts("restart-both", &both, true).join("\n");
+    let order =
+        ["Install the new configuration on pg1, pg2", "Stop Patroni on pg2", " switchover demo", "Stop Patroni on pg1"];
+    assert!(order.map(|text| planned.find(text).unwrap_or_else(|| panic!("{planned}"))).is_sorted(), "{planned}");
     // What else changes is not installed for the restart.
     let other_keys = self::keys(r#"{"ttl":31}"#, &["pg1", "pg2"], "");
     let initdb = format!("{old_2}bootstrap: {{initdb: [data-checksums]}}\n");
     let more = [("after/keys.txt", other_keys.as_str()), both[0], ("after/pg2.yml", &initdb)];
     let steps = restarts("restart-and-more", &more, true);
-    assert!(steps[1].starts_with("Install the new configuration on pg1. Restart Patroni on pg1."), "{steps:?}");
-    for steps in [
-        restarts("restart-leader", &both[..1], true),
-        restarts("restart-standby", &both[1..], true),
-        restarts("restart-unknown", &both, false),
-    ] {
-        assert!(steps[0].contains("Restart Patroni on ") && !steps[0].contains("one at a time"), "{steps:?}");
-    }
+    assert!(steps[1].starts_with("Install the new configuration on pg1. |"), "{steps:?}");
+    assert!(!restarts("restart-standby", &both[1..], true).concat().contains("switchover"));
+    assert!(
+        restarts("restart-unknown", &both, false)[1].ends_with("patrolint plan reboot --node pg1 --node pg2 --online")
+    );
     // patronictl names the cluster, whichever file tells it.
     let reload = |topic: &str, files: &[(&str, &str)]| self::steps(topic, files, &["keys.txt", "--set", "ttl=31"]);
     let named = reload("scope", &[("keys.txt", &keys)]);

@@ -6,6 +6,7 @@ mod agreement;
 mod architecture;
 mod bounds;
 mod causes;
+mod changes;
 mod claims;
 mod cli;
 mod clients_path;

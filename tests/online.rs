@@ -521,14 +521,20 @@ fn a_change_of_a_live_cluster_is_told_as_of_its_capture() {
         &["--env-file", &none, "--env-file", &environment],
     ];
     for change in changes {
-        let (online, offline) = (run(&[&live[..], change].concat()), run(&[&still[..], change].concat()));
+        let (online, offline) =
+            (run(&[&live[..], &["--no-sql"], change].concat()), run(&[&still[..], change].concat()));
         assert!(!format!("{online:?}{offline:?}").contains(PASSWORD));
         assert_eq!((online.0, online.2.as_str()), (offline.0, ""), "{}", online.1);
         let (online, offline) = (parsed(&online.1), parsed(&offline.1));
         assert!(online["before"].as_str().is_some_and(|name| name.starts_with("the live cluster, ")), "{online}");
-        for field in ["after", "leader", "nodes", "changes", "replication", "steps"] {
+        for field in ["after", "leader", "nodes", "changes", "replication"] {
             assert_eq!(online[field], offline[field], "{field}");
         }
+        // The commands differ in how they reach the cluster.
+        let steps = |report: &Value| {
+            Vec::from_iter(report["steps"].as_array().into_iter().flatten().map(|it| it["what"].clone()))
+        };
+        assert_eq!(steps(&online), steps(&offline));
         assert_ne!(online["changes"], json!([]));
     }
     // The DCS by itself will do, and no node's configuration is needed.

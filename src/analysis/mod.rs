@@ -1,5 +1,6 @@
 //! The library's way in: files in, answers out.
 
+mod change;
 mod claims;
 mod diagnose;
 mod ongoing_incidents;
@@ -560,7 +561,7 @@ impl Analysis {
     pub fn diff(&self, newer: &Self) -> Result<diff::Report<'_>, AnalysisError> {
         let names = ["the first input", "the second input"].map(str::to_owned);
         let after = self.snapshot.overlaid(&newer.snapshot)?;
-        Ok(diff::compared(names, &self.snapshot, after, None, self.registry(), self.given))
+        Ok(self.compared(names, after, None))
     }
 
     /// Shows the configuration that each node's Patroni uses, and where each value comes from.

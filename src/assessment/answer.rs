@@ -43,6 +43,11 @@ impl Answer {
         Self { severity, ..Self::new(Question::Findings, is_unchecked, &harms) }
     }
 
+    /// The same for a change that must not be made.
+    pub(crate) fn unsafe_if(self, is_unsafe: bool) -> Self {
+        Self { harm: if is_unsafe { self.harm.max(Harm::Unsafe) } else { self.harm }, ..self }
+    }
+
     /// A repository without Patroni must not fail a CI job.
     pub(crate) fn without_rules() -> Self {
         Self::new(Question::NoRules, false, &[])

@@ -10,7 +10,8 @@ pub(super) fn row(question: Question, harm: Harm, is_open: bool) -> (Headline, E
     use Question::{Description, Event, Findings, NoRules, Plan, Request, Requirement, Status};
     match (question, harm, is_open) {
         // A known failure outranks any doubt.
-        (Plan,                   Harm::Refused, _)     => (Headline::NoGo,         Exit::Findings, State::Critical),
+        (Findings,               Harm::Unsafe,  _)
+        | (Plan,                 Harm::Refused, _)     => (Headline::NoGo,         Exit::Findings, State::Critical),
         (Event { .. },           Harm::Refused, _)
         | (Request | Event { .. }, Harm::Broken, _)    => (Headline::Outage,       Exit::Findings, State::Critical),
         (_,                      Harm::Broken,  _)     => (Headline::Critical,     Exit::Findings, State::Critical),

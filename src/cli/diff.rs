@@ -2,12 +2,15 @@
 
 use clap::Args;
 
+use crate::analysis::Analysis;
 use crate::cli::configuration_options::TwoConfigurations;
 use crate::cli::input_options::{ClusterChoice, ForceOption, InputOptions, PostgresOption, Selection, TimeOption};
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
 use crate::cli::rule_options::{FailOnOption, RuleOptions};
+#[cfg(feature = "online")]
+use crate::cli::sql_options::SqlDefault;
 use crate::cli::{Exit, Failure};
 use crate::evidence::node::Given;
 use crate::evidence::{ClusterSnapshot, Dcs, LocalConfiguration, Overlaid, Snapshot};
@@ -20,7 +23,6 @@ use crate::parse::shell::quoted;
 use crate::parse::tree::{Node, Value};
 use crate::parse::yaml;
 use crate::report::covered::CoveredReport;
-use crate::report::diff;
 use crate::report::format::Report;
 use crate::rules::settings::Settings;
 
@@ -138,7 +140,11 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     // What is left out would look like a change.
     let is_whole = after.snapshot.problems.iter().all(|problem| problem.is_partial() && !problem.is_bound());
     let (names, registry) = (arguments.names(first, second), arguments.rules.registry()?);
-    let report = diff::compared(names, &before, after, edit, &registry, given);
+    let analysis = Analysis::on(before, given).with_rules(registry);
+    let mut report = analysis.compared(names, after, edit);
+    if let Some(deployment) = &mut report.rollout.deployment {
+        input.describe_access(deployment)?;
+    }
     let report = CoveredReport::without_snapshot(Report::Change(Box::new(report)));
     let exit = if is_whole {
         report.assessment().exit(arguments.fail_on.threshold(&Settings::default()))
@@ -207,7 +213,11 @@ impl Arguments {
             set: Default::default(),
             configuration: self.configurations.before()?,
             #[cfg(feature = "online")]
-            online: self.online.clone(),
+            online: {
+                let mut online = self.online.clone();
+                online.sql.default = SqlDefault::Quick;
+                online
+            },
             selection: Selection::default(),
             #[cfg(feature = "online")]
             discovered: Default::default(),

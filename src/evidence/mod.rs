@@ -230,6 +230,8 @@ pub struct ClusterSnapshot {
     pub is_read_through_members: bool,
     /// The members whose own configurations require a watchdog.
     pub watched: BTreeSet<String>,
+    /// By member, the parameters for which a supposed change needs a restart, each with whether it shrinks.
+    pub expected_restarts: BTreeMap<String, Vec<(String, bool)>>,
     /// Version of the `patronictl` that would be used, if the input contains it.
     pub patronictl_version: Option<String>,
     /// The releases of members in the output of `patronictl version`, by their names.

@@ -122,6 +122,7 @@ impl Snapshot {
         for configuration in &newer.configurations {
             overlaid.take_configuration(self, configuration, newer, by);
         }
+        overlaid.snapshot.gaps.extend(newer.gaps.iter().cloned());
         overlaid.snapshot.read_addresses();
         Ok(overlaid)
     }
@@ -184,6 +185,8 @@ impl Overlaid {
             cluster.dcs.clone_from(&newer.dcs);
             cluster.dcs.iter_mut().for_each(|dcs| dcs.keys.clear());
             cluster.rest.clear();
+            cluster.probes.clone_from(&newer.probes);
+            cluster.gaps.clone_from(&newer.gaps);
             cluster.taken_at = newer.taken_at;
         }
         let view = ReadFrom::View(ViewKind::Config);
@@ -258,13 +261,20 @@ impl Overlaid {
             (None, _) => is_alike(known),
         };
         let is_unnamed = |known: &LocalConfiguration| (known.node.is_none() || newer.node.is_none()) && is_alike(known);
+        // A node whose scope has changed is still the same node.
+        let has_moved = |known: &LocalConfiguration| {
+            known.node == newer.node
+                && is_alike(known)
+                && !from.configurations.iter().any(|it| it.node == known.node && it.scope == known.scope)
+        };
         let find = |is_meant: &dyn Fn(&LocalConfiguration) -> bool| {
             let mut known = older.configurations.iter().enumerate();
             known.position(|(index, known)| !self.is_newer[index] && is_meant(known))
         };
         let found = find(&|known| is_same_node(known) && is_alike(known))
             .or_else(|| find(&is_same_node))
-            .or_else(|| find(&is_unnamed));
+            .or_else(|| find(&is_unnamed))
+            .or_else(|| find(&has_moved));
         let only = || (older.configurations.len() == 1 && from.configurations.len() == 1).then_some(0);
         match found.or_else(only) {
             Some(index) => {

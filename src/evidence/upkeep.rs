@@ -59,7 +59,14 @@ impl Upkeep {
                     Some(ParsedTime::Zoned { seconds, .. }) => Some(seconds as i64),
                     _ => None,
                 },
-                pending_restart: field("pending_restart").map(|_| changes(field("pending_restart_reason"))),
+                pending_restart: match (
+                    field("pending_restart").map(|_| changes(field("pending_restart_reason"))),
+                    cluster.expected_restarts.get(name),
+                ) {
+                    // An empty list stands for parameters that are not known.
+                    (Some(known), Some(expected)) if !known.is_empty() => Some([known, expected.clone()].concat()),
+                    (known, expected) => known.or(expected.cloned()),
+                },
                 rewinds: is_on("use_pg_rewind") || is_on("remove_data_directory_on_diverged_timelines"),
                 pauses_replay: field("xlog")
                     .and_then(|wal| wal.get("paused"))

@@ -117,7 +117,8 @@ fn place(snapshot: &Snapshot, span: Span) -> (String, Vec<String>) {
             }
         }
     }
-    (snapshot.sources.get(span.source).name.clone(), Vec::new())
+    // Two checkouts of a repository lie in different folders.
+    (snapshot.sources.get(span.source).name.rsplit('/').next().unwrap_or_default().to_owned(), Vec::new())
 }
 
 /// The name of a node; of one without a name that of its file, if there are others.

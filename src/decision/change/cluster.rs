@@ -27,7 +27,7 @@ pub struct ClusterChanges {
     /// Margins and synchronous replication on the way, or why they are not known.
     pub transition: Result<Transition, NotFollowed>,
     /// The cluster of the input whose state is known, if it is one.
-    state: Option<usize>,
+    pub(crate) state: Option<usize>,
 }
 
 /// Why the leader cannot be followed through the change.
@@ -87,7 +87,7 @@ pub enum Standing {
 
 /// Compares an input with what another one makes of it.
 pub fn cluster_changes(before: &Snapshot, after: &Overlaid, given: Given) -> ClusterChanges {
-    let mut nodes = Vec::new();
+    let (mut nodes, mut scopes) = (Vec::new(), Vec::<&Option<String>>::new());
     for (index, configuration) in after.snapshot.configurations.iter().enumerate() {
         let new = NodeConfiguration::new(&after.snapshot, configuration, given);
         let file = &after.snapshot.sources.get(configuration.source).name;
@@ -96,7 +96,14 @@ pub fn cluster_changes(before: &Snapshot, after: &Overlaid, given: Given) -> Clu
         let old = known.map(|known| NodeConfiguration::new(before, known, given));
         let start = known.map_or(configuration.start(), LocalConfiguration::start);
         let starts = [start, configuration.start()];
-        nodes.push(node_changes(name, old.as_ref(), &new, after.is_newer[index], starts));
+        let node = node_changes(name, old.as_ref(), &new, after.is_newer[index], starts);
+        // A template with an undecided condition gives several configurations for one host.
+        let is_repeated =
+            nodes.iter().zip(&scopes).any(|(known, scope)| **scope == configuration.scope && node.is_alike(known));
+        if !is_repeated {
+            nodes.push(node);
+            scopes.push(&configuration.scope);
+        }
     }
     let known: Vec<String> = nodes.iter().map(|node| node.name.clone()).collect();
     for (index, cluster) in after.snapshot.clusters.iter().enumerate() {
@@ -218,6 +225,11 @@ fn member_changes(old: &ClusterSnapshot, new: &ClusterSnapshot, name: &str, give
 }
 
 impl NodeChanges {
+    fn is_alike(&self, other: &Self) -> bool {
+        (&self.name, &self.standing, self.changes.len()) == (&other.name, &other.standing, other.changes.len())
+            && self.changes.iter().zip(&other.changes).all(|(one, other)| one.is_alike(other))
+    }
+
     fn compare(&mut self, old: &Effective, new: &Effective) {
         let configured = |effective| Configured { effective, version: self.version, postgres: self.postgres };
         match (&old.dynamic, &new.dynamic) {

@@ -2,8 +2,10 @@
 
 pub mod cluster;
 pub mod consequences;
+pub(crate) mod observed;
 pub mod parameters;
 pub mod restarts;
+pub(crate) mod servers;
 pub mod steps;
 pub mod transition;
 

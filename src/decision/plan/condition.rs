@@ -117,7 +117,7 @@ impl Aspect {
     }
 
     /// That it has this value; `member` is empty for the cluster.
-    pub(super) fn is(self, member: &str, values: impl ToString) -> Condition {
+    pub(crate) fn is(self, member: &str, values: impl ToString) -> Condition {
         Condition { member: member.to_owned(), aspect: self, values: values.to_string() }
     }
 }

@@ -121,7 +121,7 @@ impl Rehearsal {
         self.take_all([Verb::Pause.on("")].into_iter().chain(actions).chain([Verb::Resume.on("")]))
     }
 
-    fn leader(&self) -> String {
+    pub(super) fn leader(&self) -> String {
         Aspect::Leader.of(self.usual(), "")
     }
 

@@ -112,6 +112,10 @@ impl Rehearsal {
         let is_awaited = |it: &&Condition| match it.aspect {
             Aspect::Sync => usual.config().synchronous_mode || next.usual().config().synchronous_mode,
             Aspect::StartedAfter => false,
+            // The standbys reconnect some seconds after the primary is back, and only then learn its new parameters.
+            Aspect::State if action.verb == Verb::Restart && action.subject == self.leader() && it.values == "up" => {
+                true
+            }
             _ => aims.contains(it) || !self.state.contains(it),
         };
         let writes =

@@ -25,11 +25,8 @@ impl<'n> Selector<'n> {
 
     pub fn selects(&self, object: &Node) -> bool {
         let has_pairs = |selector: &str, section: &str| {
-            let pairs = text_at(self.node, &[selector]).into_iter().flat_map(|pairs| pairs.split(','));
-            pairs.filter_map(|pair| pair.split_once('=')).all(|(key, value)| {
-                let actual = text_at(object, &["metadata", section, key.trim().trim_end_matches('!')]);
-                (actual == Some(value.trim_start_matches('=').trim())) != key.ends_with('!')
-            })
+            let selector = text_at(self.node, &[selector]).unwrap_or_default();
+            matches_selector(selector, |key| text_at(object, &["metadata", section, key]))
         };
         text_at(self.node, &["kind"]).is_none_or(|kind| text_at(object, &["kind"]) == Some(kind))
             && self
@@ -39,6 +36,29 @@ impl<'n> Selector<'n> {
             && has_pairs("labelSelector", "labels")
             && has_pairs("annotationSelector", "annotations")
     }
+}
+
+/// Source: Kubernetes documentation, "Labels and Selectors".
+fn matches_selector<'a>(selector: &str, value_of: impl Fn(&str) -> Option<&'a str>) -> bool {
+    let mut is_in_set = false;
+    let requirements = selector.split(|letter| {
+        is_in_set = letter == '(' || is_in_set && letter != ')';
+        letter == ',' && !is_in_set
+    });
+    requirements.map(str::trim).filter(|it| !it.is_empty()).all(|requirement| {
+        let words = Vec::from_iter(requirement.split([' ', '(', ')', ',', '=', '!']).filter(|it| !it.is_empty()));
+        let is_negated = requirement.contains('!');
+        match words[..] {
+            [key, ref value @ ..] if requirement.contains('=') => {
+                (value_of(key) == Some(&*value.concat())) != is_negated
+            }
+            [key] => value_of(key).is_some() != is_negated,
+            [key, operator @ ("in" | "notin"), ref set @ ..] => {
+                value_of(key).is_some_and(|it| set.contains(&it)) == (operator == "in")
+            }
+            _ => false,
+        }
+    })
 }
 
 /// Applies a strategic merge patch or a JSON patch.
@@ -135,4 +155,20 @@ pub(super) fn children<'n>(node: &'n Node, step: &str) -> Vec<&'n Node> {
     };
     let items = node.as_sequence().unwrap_or_default().iter().enumerate().filter(is_meant).map(|(_, item)| item);
     items.chain(entries(node).filter(|entry| values::name(entry) == step).map(|entry| &entry.value)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_selector_can_ask_for_a_set_or_for_a_key() {
+        let selects = |selector| super::matches_selector(selector, |key| (key == "env").then_some("prod"));
+        assert!(
+            ["", "env", "!tier", "env==prod", "env in (test, prod),tier!=a", "tier notin (a)"].into_iter().all(selects)
+        );
+        assert!(
+            !["env in (test)", "tier", "!env", "env notin (a,prod)", "env != prod", "env=prod,tier"]
+                .into_iter()
+                .any(selects)
+        );
+    }
 }

@@ -37,7 +37,10 @@ pub fn hazards(cluster: &ClusterChanges) -> Vec<Hazard> {
         settings.sort();
         settings.dedup();
         nodes.dedup();
-        (!nodes.is_empty()).then(|| hazard(identity, &listed(&settings), &listed(&nodes)))
+        let is_to_etcd3 = identity == Identity::Cluster
+            && settings.len() == 1
+            && cluster.nodes.iter().any(|node| node.dcs_sections == [Some("etcd"), Some("etcd3")]);
+        (!nodes.is_empty()).then(|| hazard(identity, &listed(&settings), &listed(&nodes), is_to_etcd3))
     };
     [Identity::Cluster, Identity::Data, Identity::Name].into_iter().filter_map(of_kind).collect()
 }
@@ -74,7 +77,7 @@ fn identity(change: &Change, is_kubernetes: bool) -> Option<Identity> {
     (normalized(&change.before) != normalized(&change.after)).then_some(identity)
 }
 
-fn hazard(identity: Identity, settings: &str, nodes: &str) -> Hazard {
+fn hazard(identity: Identity, settings: &str, nodes: &str, is_to_etcd3: bool) -> Hazard {
     let (result, risk, procedure) = match identity {
         Identity::Cluster => (
             format!("would take {nodes} out of the cluster, which can cause split-brain"),
@@ -98,6 +101,11 @@ fn hazard(identity: Identity, settings: &str, nodes: &str) -> Hazard {
              leader key, and a renamed replica loses its slot. If another member has the new name, split-brain is possible.",
             "get the steps from patrolint plan rename.",
         ),
+    };
+    let procedure = if is_to_etcd3 {
+        "do it while the cluster is paused, as patrolint explain PTL502 describes."
+    } else {
+        procedure
     };
     Hazard {
         headline: format!("Changing {settings} {result}."),

@@ -6,6 +6,7 @@ use serde::Serialize;
 use serde_json::Value as Json;
 
 use crate::decision::change::cluster::{NodeChanges, NotFollowed, Standing};
+use crate::decision::change::observed::StateChange;
 use crate::decision::change::transition::{Posture, State, Transition};
 use crate::decision::change::{Effect, Order, Place};
 use crate::decision::quorum::margins::Property;
@@ -41,6 +42,7 @@ struct Document<'a> {
     nodes: Vec<NodeDocument<'a>>,
     consequences: Vec<ConsequenceDocument>,
     changes: Vec<ChangeDocument<'a>>,
+    state_changes: &'a [StateChange],
     replication: ReplicationDocument,
     findings: FindingsDocument<'a>,
     steps: Vec<StepDocument>,
@@ -176,6 +178,7 @@ fn document(report: &Report<'_>) -> Json {
             )
             .collect(),
         changes: rows.iter().map(|row| change(row, &report.before.sources, sources)).collect(),
+        state_changes: &report.state_changes,
         replication: replication(&report.cluster.transition),
         findings: FindingsDocument {
             appear: report.findings.appeared.iter().map(|it| finding(it, sources)).collect(),

@@ -2,28 +2,28 @@
 
 mod identity;
 pub mod json;
+pub(crate) mod rollout;
 mod summary;
 pub mod text;
 mod words;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::assessment::Answer;
-use crate::decision::change::cluster::{ClusterChanges, NotFollowed, Standing, cluster_changes};
-use crate::decision::change::steps::{Step, steps};
+use crate::decision::change::cluster::{ClusterChanges, NotFollowed, Standing};
+use crate::decision::change::observed::{StateChange, uncompared};
+use crate::decision::change::servers::untested_setting;
+use crate::decision::change::steps::Step;
 use crate::decision::change::transition::Transition;
 use crate::decision::change::{Change, Effect, Place};
-use crate::evidence::node::Given;
-use crate::evidence::{Lacking, LocalConfiguration, Overlaid, Snapshot, Start, UNNAMED};
+use crate::evidence::{Lacking, LocalConfiguration, Overlaid, Snapshot, Start};
 use crate::input::source_map::SourceMap;
-use crate::model::command::with_group;
 use crate::model::config::effective::Origin;
 use crate::report::configuration;
-use crate::rules::check;
-use crate::rules::comparison::{Comparison, compare};
+use crate::report::diff::rollout::Rollout;
+use crate::rules::comparison::Comparison;
 use crate::rules::finding::{Finding, Severity};
-use crate::rules::registry::Registry;
-use crate::words::phrase::counted;
+use crate::words::phrase::{counted, listed};
 
 /// Everything that `patrolint diff` reports.
 #[derive(Debug)]
@@ -38,10 +38,11 @@ pub struct Report<'a> {
     pub cluster: ClusterChanges,
     /// Which findings appear and vanish.
     pub findings: Comparison,
-    /// What to do.
+    /// What the change needs, whether or not that is safe now. [`Report::worded_steps`] has the steps to follow.
     pub steps: Vec<Step>,
-    /// What patronictl edit-config needs as arguments, if it is known.
-    edit: Option<String>,
+    pub(crate) rollout: Rollout,
+    /// What else differs, if both inputs are captures.
+    pub(crate) state_changes: Vec<StateChange>,
 }
 
 /// A change with the nodes that have it.
@@ -59,43 +60,7 @@ pub struct Row<'a> {
 const OF_SYNCHRONOUS_MODE: [&str; 4] =
     ["synchronous_mode", "synchronous_mode_strict", "synchronous_node_count", "maximum_lag_on_syncnode"];
 
-/// Compares the two inputs; `names` is what the user calls them, `edit` what patronictl edit-config needs as arguments for
-/// the change, if it is known.
-///
-/// `after` gets the `/sync` that the leader writes in the end.
-pub fn compared<'a>(
-    names: [String; 2],
-    before: &'a Snapshot,
-    mut after: Overlaid,
-    edit: Option<String>,
-    registry: &Registry,
-    given: Given,
-) -> Report<'a> {
-    let cluster = cluster_changes(before, &after, given);
-    cluster.settle(&mut after);
-    let judged = |snapshot: &Snapshot| check(registry, snapshot, given);
-    let (judged_before, judged_after) = (judged(before), judged(&after.snapshot));
-    let findings = compare((before, &judged_before), (&after.snapshot, &judged_after));
-    let steps = steps(&cluster);
-    Report { names, before, after, cluster, findings, steps, edit }
-}
-
-impl<'a> Report<'a> {
-    /// The steps in words, each with its command if there is one.
-    pub fn worded_steps(&self) -> Vec<(String, Option<String>)> {
-        let hazards = identity::hazards(&self.cluster);
-        if !hazards.is_empty() {
-            let first = "Do not apply this with a plain restart. Undo the risky change, then run diff again for the steps of any other changes.";
-            let texts = [first.to_owned()].into_iter().chain(hazards.into_iter().map(|it| it.advice));
-            return texts.map(|text| (text, None)).collect();
-        }
-        let scope = self.cluster.scope.as_deref().filter(|scope| !scope.is_empty()).unwrap_or(UNNAMED);
-        let steps = self.steps.iter().map(|step| words::step(step, scope, self.edit.as_deref()));
-        steps
-            .map(|(what, command)| (what, command.map(|it| with_group(&it, scope, self.before.only_group()))))
-            .collect()
-    }
-
+impl Report<'_> {
     /// The changes, alike ones together, the most disruptive first.
     pub fn rows(&self) -> Vec<Row<'_>> {
         let mut by_path: BTreeMap<&[String], Vec<Row<'_>>> = BTreeMap::new();
@@ -122,7 +87,7 @@ impl<'a> Report<'a> {
     }
 
     pub(crate) fn answer(&self) -> Answer {
-        Answer::of_findings(&self.findings.appeared, self.is_refused(), self.is_uncompared())
+        Answer::of_findings(&self.findings.appeared, self.is_refused(), self.is_uncompared()).unsafe_if(self.is_no_go())
     }
 
     /// Whether not a single node could be compared.
@@ -141,6 +106,7 @@ impl<'a> Report<'a> {
         let Comparison { appeared, vanished, .. } = &self.findings;
         self.cluster.nodes.iter().all(|node| node.changes.is_empty() && !matches!(node.standing, Standing::New))
             && !self.is_refused()
+            && self.state_changes.is_empty()
             && appeared.is_empty()
             && vanished.is_empty()
     }
@@ -161,9 +127,29 @@ impl<'a> Report<'a> {
         }
     }
 
+    fn remarks_on_servers(&self) -> Vec<String> {
+        let overridden = self.rollout.overridden.iter();
+        let mut remarks = Vec::from_iter(overridden.map(|(name, members)| {
+            format!("{name} would not change on {}, because ALTER SYSTEM overrides it there.", listed(members))
+        }));
+        let Some(index) = self.cluster.state else { return remarks };
+        let (names, text) = match self.after.has_state {
+            true => (
+                uncompared(&self.before.clusters[index], &self.after.snapshot.clusters[index]),
+                "Some facts are in only one input, so they were not compared, for",
+            ),
+            false => (
+                BTreeSet::from_iter(self.changes().filter_map(untested_setting)),
+                "Stop at the first step that fails, because patrolint could not test the new value of",
+            ),
+        };
+        remarks.extend((!names.is_empty()).then(|| format!("{text} {}.", listed(&Vec::from_iter(names)))));
+        remarks
+    }
+
     /// What could not be compared, or was taken from the first input, in words.
     pub fn remarks(&self) -> Vec<String> {
-        let mut remarks = Vec::new();
+        let mut remarks = self.remarks_on_servers();
         let named = |is_meant: &dyn Fn(&Standing) -> bool| -> Option<String> {
             let nodes = self.cluster.nodes.iter().filter(|node| is_meant(&node.standing));
             let names: Vec<&str> = nodes.map(|node| node.name.as_str()).collect();

@@ -2,6 +2,7 @@
 
 use crate::decision::change::cluster::Standing;
 use crate::decision::change::consequences::{Consequence, Turned};
+use crate::decision::change::servers::untested_setting;
 use crate::decision::change::{Effect, Remark};
 use crate::decision::quorum::margins::Property;
 use crate::report::diff::words::{consequence, tolerance};
@@ -29,20 +30,25 @@ pub fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &mut Docu
     let first = consequences.first().is_some_and(is_major).then(|| consequences.remove(0));
     let hazards = identity::hazards(&report.cluster);
     let tone = match &first {
-        _ if !hazards.is_empty() => Tone::Bad,
         Some((it, _)) if it.is_loss() => Tone::Bad,
         _ if report.reaches(Severity::Error) => Tone::Bad,
         _ if restarts => Tone::Open,
         _ => Tone::Good,
     };
-    let needs = hazards.is_empty().then(|| needs(report, rows));
+    let needs = (!report.is_no_go()).then(|| needs(report, rows));
     let sentences = hazards
         .iter()
         .map(|it| it.headline.clone())
+        .chain(blocker(report).filter(|_| hazards.is_empty()))
         .chain(first.map(|(_, text)| text))
         .chain(needs)
         .chain(new_findings(report));
-    out.verdict(count(rows.len(), tone), &sentences.collect::<Vec<_>>().join(" "));
+    let word = if report.is_no_go() {
+        report.answer().assess(None).cell()
+    } else {
+        count(rows.len() + report.state_changes.len(), tone)
+    };
+    out.verdict(word, &sentences.collect::<Vec<_>>().join(" "));
     if !(consequences.is_empty() && hazards.is_empty()) && detail != Detail::Brief {
         out.gap();
         hazards.iter().for_each(|it| out.field("Risk", it.risk));
@@ -50,6 +56,16 @@ pub fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &mut Docu
     for (title, is_loss) in [("Risk", true), ("Result", false)] {
         let texts = consequences.iter().filter(|(it, _)| it.is_loss() == is_loss).map(|(_, text)| text.clone());
         out.fields(title, &texts.collect::<Vec<_>>());
+    }
+}
+
+fn blocker(report: &Report<'_>) -> Option<String> {
+    match report.rollout.blockers.first() {
+        Some(lost) => Some(format!("After this change, {} ({}).", lost.message, lost.code)),
+        None => Some(format!(
+            "The restarts that this change needs are not safe, because {}.",
+            report.rollout.objection()?.cause
+        )),
     }
 }
 
@@ -89,6 +105,16 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
     let needs: Vec<String> = needs.into_iter().flatten().collect();
     let rows_with = |is_meant: fn(&Effect) -> bool| rows.iter().filter(|row| is_meant(&row.change.effect)).count();
     let mut sentences = Vec::from_iter((!needs.is_empty()).then(|| format!("This needs {}.", listed(&needs))));
+    if let Some(deployment) =
+        report.rollout.deployment.as_ref().filter(|_| report.rollout.plan.is_some() && report.rollout.gaps.is_empty())
+    {
+        let reach = match report.changes().find_map(untested_setting) {
+            _ if !deployment.has_sql => ", but PostgreSQL was not checked",
+            Some(_) => ", but not every new value could be tested",
+            None => "",
+        };
+        sentences.push(format!("The plan for that is a GO{reach}."));
+    }
     if rows_with(|it| matches!(it, Effect::Standbys(_))) > 0 {
         sentences.push("Patroni would reload or restart the standbys.".to_owned());
     }
@@ -102,6 +128,9 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
         sentences.push("No restart is needed.".to_owned());
     }
     match rows_with(|it| matches!(it, Effect::Bootstrap | Effect::Nothing(_))) {
+        _ if rows.is_empty() && !report.state_changes.is_empty() => {
+            sentences.push("The cluster has changed, but not Patroni's configuration.".to_owned())
+        }
         _ if rows.is_empty() => sentences.push("The compared settings are the same.".to_owned()),
         0 => {}
         idle if idle == rows.len() => sentences.push("This would have no effect on running members.".to_owned()),
@@ -117,7 +146,13 @@ fn new_findings(report: &Report<'_>) -> Option<String> {
         (count > 0).then(|| counted(count, severity.name()))
     });
     let counts: Vec<String> = counts.collect();
-    (!counts.is_empty()).then(|| format!("It would introduce {}.", listed(&counts)))
+    (!counts.is_empty()).then(|| {
+        format!(
+            "{} {}.",
+            if report.after.has_state { "That has introduced" } else { "It would introduce" },
+            listed(&counts)
+        )
+    })
 }
 
 fn add_refusal(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {

@@ -10,7 +10,7 @@ use crate::parse::python;
 use crate::parse::tree::Value;
 use crate::report::check::help::add_help;
 use crate::report::diff::words::{consequence, effect, event, meanwhile, not_followed, posture, reason, remark};
-use crate::report::diff::{Report, Row, grouped, identity, places, summary};
+use crate::report::diff::{Report, Row, grouped, places, summary};
 use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::{Detail, printable};
@@ -28,6 +28,8 @@ const MAXIMUM_NAME: usize = 44;
 const MAXIMUM_PLACES: usize = 4;
 /// Of a list, so many items that come or go are shown.
 const MAXIMUM_ITEMS: usize = 6;
+/// So many changed facts of one member are shown.
+const MAXIMUM_STATE_CHANGES: usize = 12;
 
 /// The report for people.
 pub fn document(report: &Report<'_>, detail: Detail) -> Document<'static> {
@@ -38,6 +40,7 @@ pub fn document(report: &Report<'_>, detail: Detail) -> Document<'static> {
         return text.out;
     }
     text.changes();
+    text.state_changes();
     text.transition();
     text.findings();
     text.steps();
@@ -131,6 +134,35 @@ impl Text<'_, '_> {
             self.out.line(Role::Heading, 2, [Tone::Bold.of(what), Cell::new(" ")], Some(4), format!("({nodes})"));
             for (name, text) in lines {
                 self.out.line(Role::Paragraph, 4, name, Some(6 + width.min(MAXIMUM_NAME)), text);
+            }
+        }
+    }
+
+    fn state_changes(&mut self) {
+        for changes in self.report.state_changes.chunk_by(|one, next| one.place == next.place) {
+            let place = Some(changes[0].place.as_str()).filter(|it| !it.is_empty()).unwrap_or("the DCS");
+            self.out.gap();
+            self.out.heading(2, &format!("Has changed ({})", printable(place)));
+            let most = if self.is_full { changes.len() } else { MAXIMUM_STATE_CHANGES };
+            for change in changes.iter().take(most) {
+                let [before, after] = [&change.before, &change.after].map(|value| value.as_deref().unwrap_or("none"));
+                let name = [Tone::Code.of(printable(&change.key)), Cell::new("  ")];
+                self.out.line(
+                    Role::Paragraph,
+                    4,
+                    name,
+                    Some(6),
+                    printable(&format!("{before} → {after}")).into_owned(),
+                );
+            }
+            if most < changes.len() {
+                self.out.line(
+                    Role::Paragraph,
+                    4,
+                    "",
+                    Some(4),
+                    format!("and {} more, which -v shows", changes.len() - most),
+                );
             }
         }
     }
@@ -246,6 +278,8 @@ impl Text<'_, '_> {
             Some(
                 "Pass the old and the new configuration of the same node. Run patrolint check on each to see whether it loads.",
             )
+        } else if report.is_no_go() || report.after.has_state && report.steps.is_empty() {
+            None
         } else if report.reaches(Severity::Error) {
             Some("Fix the new errors before you apply this change. Then run diff again.")
         } else {
@@ -255,7 +289,7 @@ impl Text<'_, '_> {
         };
         let mut advice = Vec::from_iter(first.map(str::to_owned));
         let mut steps = if report.is_refused() { Vec::new() } else { report.worded_steps() };
-        if !identity::hazards(&report.cluster).is_empty() {
+        if report.is_no_go() {
             advice.extend(steps.drain(..).map(|(text, _)| text));
         }
         if !advice.is_empty() {

@@ -1,8 +1,7 @@
 //! Words for what a configuration change does.
 
-use crate::decision::change::cluster::{EVERY_NODE, NotFollowed};
+use crate::decision::change::cluster::NotFollowed;
 use crate::decision::change::consequences::{Consequence, Turned};
-use crate::decision::change::steps::{Step, Turn};
 use crate::decision::change::transition::{Demotion, Event, Posture, State};
 use crate::decision::change::{Change, Effect, Place, Reason, Remark};
 use crate::decision::quorum::margins::Property;
@@ -10,7 +9,6 @@ use crate::decision::quorum::situation::Mode;
 use crate::input::source_map::SourceMap;
 use crate::model::config::schema::releases_text;
 use crate::parse::python;
-use crate::parse::shell::quoted;
 use crate::report::configuration;
 use crate::words::phrase::{counted, exact_wal_size, listed};
 use crate::words::quorum::{property, tolerated, written};
@@ -200,78 +198,5 @@ pub fn not_followed(why: &NotFollowed) -> String {
         NotFollowed::NoMembers => "the input contains no DCS dump with the members of the cluster".to_owned(),
         NotFollowed::SeveralClusters => "the input contains several clusters (select one with --scope)".to_owned(),
         NotFollowed::Unloadable(raised) => format!("Patroni itself cannot load the keys in the DCS: {raised}"),
-    }
-}
-
-/// A step with its command; `edit` holds the arguments of patronictl edit-config, if they are known.
-pub fn step(step: &Step, scope: &str, edit: Option<&str>) -> (String, Option<String>) {
-    let scope = quoted(scope);
-    match step {
-        Step::EditDynamic => {
-            let command = format!("patronictl edit-config {scope} {}", edit.unwrap_or_default()).trim_end().to_owned();
-            let masked = if command.contains("***") { " Replace *** with the real value." } else { "" };
-            (format!("Change the dynamic configuration.{masked}"), Some(command))
-        }
-        Step::Reload(nodes) => (
-            format!("Install the new configuration on {}, then reload Patroni.", nodes.join(", ")),
-            Some(format!("patronictl reload {scope} {}", arguments(nodes))),
-        ),
-        Step::RestartPatroni { nodes, leader_last, of_files, of_environment } => {
-            let news = [("configuration", of_files), ("environment", of_environment)];
-            let news = news.iter().filter(|(_, nodes)| !nodes.is_empty());
-            let install: String =
-                news.map(|(what, nodes)| format!("Install the new {what} on {}. ", nodes.join(", "))).collect();
-            let last = leader_last.as_ref().map_or_else(String::new, |leader| {
-                format!(", one at a time. Restart the leader {leader} last, after a switchover")
-            });
-            let what = format!(
-                "{install}Restart Patroni on {}{last}. This also restarts PostgreSQL, unless the cluster is paused.",
-                nodes.join(", ")
-            );
-            (what, Some("systemctl restart patroni".to_owned()))
-        }
-        Step::Split { growing, shrinking } => {
-            let what = format!(
-                "Split this into two changes. To raise {}, restart the standbys first. To lower {}, restart the primary first.",
-                growing.join(", "),
-                shrinking.join(", ")
-            );
-            (what, None)
-        }
-        Step::RestartPostgresql { nodes, turn } => {
-            let (whom, how) = match turn {
-                Turn::Any => (nodes.join(", "), ""),
-                Turn::StandbysBeforePrimary => (nodes.join(", "), ", the standbys before the primary"),
-                Turn::PrimaryFirst => ("the primary".to_owned(), " first. Writes stop until it is back"),
-                Turn::StandbysAfterPrimary => (
-                    "the standbys".to_owned(),
-                    " after they have replayed the primary's restart. A standby that restarts earlier keeps the old value, and its restart stays pending",
-                ),
-                Turn::StandbysFirst => (
-                    "the standbys".to_owned(),
-                    " first. A standby with a lower value than the primary pauses replay or shuts down",
-                ),
-                Turn::PrimaryAfterStandbys => ("the primary".to_owned(), ". Writes stop until it is back"),
-                Turn::Standbys => ("the standbys".to_owned(), ""),
-                Turn::PrimaryLast => {
-                    ("the primary".to_owned(), ". Writes stop until it is back, so consider a switchover first")
-                }
-            };
-            let names = match (nodes.as_slice(), turn) {
-                ([], Turn::PrimaryFirst | Turn::PrimaryAfterStandbys | Turn::PrimaryLast) => "PRIMARY".to_owned(),
-                ([], _) => "STANDBY…".to_owned(),
-                (nodes, _) => arguments(nodes),
-            };
-            let command = format!("patronictl restart {scope} {names}").trim_end().to_owned();
-            (format!("Restart PostgreSQL on {whom}{how}."), Some(command))
-        }
-    }
-}
-
-/// Nodes as arguments of patronictl.
-fn arguments(nodes: &[String]) -> String {
-    match nodes {
-        [only] if only == EVERY_NODE => String::new(),
-        nodes => nodes.iter().map(|node| quoted(node)).collect::<Vec<_>>().join(" "),
     }
 }

@@ -603,6 +603,10 @@ pub(super) const KEYS: &[Key] = &[
         .need(Need::Validator)
         .apply(RESTART),
     local("kubernetes.ports.[].port", PORT, "Number of the port.").default("5432").need(Need::Validator).apply(RESTART),
+    local("kubernetes.ports.[].protocol", Kind::Text, "Protocol of the port, such as TCP.")
+        .unchecked()
+        .holds(Content::Name)
+        .apply(RESTART),
     local("kubernetes.bypass_api_service", TRUTHY, "Connects to the API servers directly instead of their service.")
         .default("false")
         .apply(RESTART)

@@ -1,0 +1,205 @@
+//! Whether a change can be made, and the steps that make it. Every restart comes from the planner.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::decision::change::steps::Step;
+use crate::decision::change::{Change, Effect};
+use crate::decision::plan::condition::Aspect;
+use crate::decision::prediction::Verdict;
+use crate::evidence::UNNAMED;
+use crate::evidence::coverage::CoverageGap;
+use crate::model::command::CommandTarget;
+use crate::model::guarantee::VoidedGuarantee;
+use crate::parse::shell::quoted;
+use crate::report::diff::{Report, identity};
+use crate::report::plan::command::Commands;
+use crate::report::plan::deployment::Deployment;
+use crate::report::plan::{self, USUAL_CONFIGURATION, rows, runbook};
+use crate::report::terminal::Detail;
+use crate::words::obstacle::Objection;
+use crate::words::phrase::listed;
+
+/// What the state of the cluster says about a change. Without that state it is empty.
+#[derive(Debug, Default)]
+pub(crate) struct Rollout {
+    /// The arguments of `patronictl edit-config`, if they are known.
+    pub edit: Option<String>,
+    /// What the change would break.
+    pub blockers: Vec<VoidedGuarantee>,
+    /// The parameters that `ALTER SYSTEM` overrides, each with those members.
+    pub overridden: BTreeMap<String, Vec<String>>,
+    /// The members on which a restart of PostgreSQL becomes pending.
+    pub pending: Vec<String>,
+    pub plan: Option<plan::Report>,
+    pub deployment: Option<Deployment>,
+    /// What a verdict on the restarts lacks.
+    pub gaps: Vec<CoverageGap>,
+}
+
+/// A step in words, with its command if it has one.
+type WordedStep = (String, Option<String>);
+
+impl Rollout {
+    /// Why the planner refuses the restarts.
+    pub(super) fn objection(&self) -> Option<Objection> {
+        self.plan.as_ref().filter(|plan| plan.verdict() == Verdict::Refused)?.objection()
+    }
+}
+
+impl Report<'_> {
+    /// Whether the change must not be made as it is.
+    pub(super) fn is_no_go(&self) -> bool {
+        !self.rollout.blockers.is_empty()
+            || self.rollout.objection().is_some()
+            || !identity::hazards(&self.cluster).is_empty()
+    }
+
+    /// The steps in words, each with its command if there is one. For a change that must not be made, they say what to do instead.
+    pub fn worded_steps(&self) -> Vec<(String, Option<String>)> {
+        if self.is_no_go() {
+            return self.advice().into_iter().map(|text| (text, None)).collect();
+        }
+        let mut steps = self.passwords();
+        steps.extend(self.steps.iter().filter_map(|step| self.installation(step)));
+        match (&self.rollout.plan, &self.rollout.deployment) {
+            (Some(plan), Some(deployment)) if self.rollout.gaps.is_empty() => {
+                steps.extend(self.restarts(plan, deployment))
+            }
+            (None, Some(_)) if self.rollout.gaps.is_empty() => {}
+            _ => steps.extend(self.unplanned_restarts()),
+        }
+        let is_of_postgresql =
+            self.changes().any(|change| change.path.first().is_some_and(|first| first == "postgresql"));
+        let verify = self.rollout.deployment.as_ref().filter(|_| is_of_postgresql);
+        steps.extend(verify.map(|it| {
+            (
+                "Check the result after the next HA loop.".to_owned(),
+                Some(format!("patrolint status {}", self.commands(it).live())),
+            )
+        }));
+        steps
+    }
+
+    /// The changes that take effect on running members.
+    pub(super) fn changes(&self) -> impl Iterator<Item = &Change> {
+        self.cluster.nodes.iter().flat_map(|node| &node.changes).filter(|change| change.effect < Effect::Bootstrap)
+    }
+
+    fn advice(&self) -> Vec<String> {
+        let hazards = identity::hazards(&self.cluster);
+        if !hazards.is_empty() {
+            let first = "Do not apply this with a plain restart. Undo the risky change, then run diff again for the steps of any other changes.";
+            return [first.to_owned()].into_iter().chain(hazards.into_iter().map(|it| it.advice)).collect();
+        }
+        let first = "Do not apply this change yet. Remove the blocker, then run diff again.".to_owned();
+        let objection = self.rollout.objection().filter(|_| self.rollout.blockers.is_empty());
+        [first]
+            .into_iter()
+            .chain(objection.into_iter().flat_map(|it| it.details.into_iter().chain([it.remedy])))
+            .collect()
+    }
+
+    fn scope(&self) -> &str {
+        self.cluster.scope.as_deref().filter(|scope| !scope.is_empty()).unwrap_or(UNNAMED)
+    }
+
+    fn commands<'c>(&'c self, deployment: &'c Deployment) -> Commands<'c> {
+        let config = self.before.live_configuration.clone().unwrap_or_else(|| USUAL_CONFIGURATION.to_owned());
+        Commands { config, scope: self.scope(), group: self.before.only_group(), deployment }
+    }
+
+    /// Patroni sets the passwords of its roles only when it creates the cluster.
+    fn passwords(&self) -> Vec<WordedStep> {
+        let roles = self.changes().filter_map(|change| match change.path.as_slice() {
+            [_, section, role, key] if section == "authentication" && key == "password" => Some(role.clone()),
+            _ => None,
+        });
+        let step = |role: String| {
+            format!(
+                "On the leader, give the {role} role its new password with ALTER ROLE, or with \\password in psql. Patroni does not do that. \
+                 Go on at once, because the members cannot reconnect until they have it."
+            )
+        };
+        BTreeSet::from_iter(roles).into_iter().map(|role| (step(role), None)).collect()
+    }
+
+    /// A step that puts the new configuration in place.
+    fn installation(&self, step: &Step) -> Option<WordedStep> {
+        let plain = CommandTarget { scope: self.scope(), group: self.before.only_group(), ..CommandTarget::default() };
+        let target =
+            self.cluster.state.map_or(plain, |index| self.before.command_target(&self.before.clusters[index], None));
+        let command = |name: &str, rest: &str| {
+            target.render(format!("patronictl {name} {} {rest}", quoted(target.scope)).trim_end())
+        };
+        match step {
+            Step::EditDynamic => {
+                let command = command("edit-config", self.rollout.edit.as_deref().unwrap_or_default());
+                let masked = if command.contains("***") { " Replace *** with the real value." } else { "" };
+                Some((format!("Change the dynamic configuration.{masked}"), Some(command)))
+            }
+            Step::Reload(nodes) => Some((
+                format!("Install the new configuration on {}, then reload Patroni.", nodes.join(", ")),
+                Some(command("reload", &Vec::from_iter(nodes.iter().map(|node| quoted(node))).join(" "))),
+            )),
+            Step::RestartPatroni { of_files, of_environment, .. } => {
+                let news = [("configuration", of_files), ("environment", of_environment)]
+                    .into_iter()
+                    .filter(|(_, nodes)| !nodes.is_empty());
+                let sentences = Vec::from_iter(
+                    news.map(|(what, nodes)| format!("Install the new {what} on {}.", nodes.join(", "))),
+                );
+                (!sentences.is_empty()).then(|| (sentences.join(" "), None))
+            }
+            Step::Split { .. } | Step::RestartPostgresql { .. } => None,
+        }
+    }
+
+    fn restarts(&self, plan: &plan::Report, deployment: &Deployment) -> Vec<WordedStep> {
+        let (commands, mut steps) = (self.commands(deployment), Vec::new());
+        let pending = Vec::from_iter(self.rollout.pending.iter().map(|name| Aspect::PendingRestart.is(name, "yes")));
+        if let Some(wait) = commands.wait(&pending) {
+            let unless = "If it never does, PostgreSQL has the value already or refuses it, so go to the last step.";
+            steps.push((format!("Wait until the restart is pending. {unless}"), Some(format!("{wait} --timeout 60"))));
+            let text =
+                "Check the files that Patroni has written. Unless this says GO, undo the change and restart nothing.";
+            steps.push((text.to_owned(), Some(format!("patrolint plan restart -q {}", commands.live()))));
+        }
+        for (index, step) in plan.plan.steps.iter().enumerate() {
+            let rows = rows::of(plan, index, deployment, Detail::Usual);
+            let risks = rows.iter().filter(|row| ["Data loss", "Downtime", "Risk"].contains(&row.title));
+            let risks: String = risks
+                .map(|row| {
+                    if row.title == "Risk" { format!(" {}", row.text) } else { format!(" {}: {}", row.title, row.text) }
+                })
+                .collect();
+            let chain = [commands.guard(&step.action), commands.of(&step.action, step), commands.wait(&step.awaited)];
+            let command = Some(Vec::from_iter(chain.into_iter().flatten()).join(" && ")).filter(|it| !it.is_empty());
+            steps.push((format!("{}.{risks}", runbook::title(&step.action, deployment)), command));
+        }
+        steps
+    }
+
+    /// Only the state of the cluster shows whether a restart is safe, and in which order.
+    fn unplanned_restarts(&self) -> Vec<WordedStep> {
+        let of_patroni = self
+            .steps
+            .iter()
+            .find_map(|step| if let Step::RestartPatroni { nodes, .. } = step { Some(nodes) } else { None });
+        let of_patroni = of_patroni.map(|nodes| {
+            let text = format!(
+                "Restart Patroni on {}. Follow this plan, but start Patroni again instead of each reboot.",
+                listed(nodes)
+            );
+            (text, format!("reboot --node {}", Vec::from_iter(nodes.iter().map(|node| quoted(node))).join(" --node ")))
+        });
+        let needs_restart = self.steps.iter().any(|step| matches!(step, Step::RestartPostgresql { .. }));
+        let text = "When the restart is pending, restart PostgreSQL by the steps of this plan.";
+        let of_postgresql = needs_restart.then(|| (text.to_owned(), "restart".to_owned()));
+        let way = self.rollout.deployment.as_ref().map_or_else(|| "--online".to_owned(), |it| self.commands(it).live());
+        of_patroni
+            .into_iter()
+            .chain(of_postgresql)
+            .map(|(text, task)| (text, Some(format!("patrolint plan {task} {way}"))))
+            .collect()
+    }
+}
