@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
+use patrolint::deployment::ansible;
 use patrolint::input::RawFile;
-use patrolint::parse::ansible;
 use serde_json::json;
 
 fn main() -> std::io::Result<()> {

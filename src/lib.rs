@@ -38,6 +38,8 @@ pub mod cli;
 #[cfg(feature = "internals")]
 pub mod decision;
 #[cfg(feature = "internals")]
+pub mod deployment;
+#[cfg(feature = "internals")]
 pub mod diagnosis;
 #[cfg(feature = "internals")]
 pub mod editor;
@@ -66,6 +68,8 @@ mod capture;
 mod cli;
 #[cfg(not(feature = "internals"))]
 mod decision;
+#[cfg(not(feature = "internals"))]
+mod deployment;
 #[cfg(not(feature = "internals"))]
 mod diagnosis;
 #[cfg(not(feature = "internals"))]

@@ -10,10 +10,11 @@ use std::path::Path;
 use std::process::Command;
 
 /// The data's way. A folder may name those before it, never one after it.
-const FOLDERS: [&str; 14] = [
+const FOLDERS: [&str; 15] = [
     "input",
     "parse",
     "model",
+    "deployment",
     "logs",
     "evidence",
     "capture",
@@ -41,8 +42,20 @@ const MIRRORS: [&str; 9] = [
 ];
 
 /// Folders whose `mod.rs` denies the methods listed in clippy.toml.
-const DENYING: [&str; 11] =
-    ["words", "assessment", "parse", "model", "logs", "evidence", "decision", "diagnosis", "rules", "report", "editor"];
+const DENYING: [&str; 12] = [
+    "words",
+    "assessment",
+    "parse",
+    "model",
+    "deployment",
+    "logs",
+    "evidence",
+    "decision",
+    "diagnosis",
+    "rules",
+    "report",
+    "editor",
+];
 
 /// Folders that are functions of their arguments.
 const PURE: [&str; 3] = ["decision", "diagnosis", "rules"];

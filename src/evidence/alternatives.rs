@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::evidence::LocalConfiguration;
 use crate::input::source_map::SourceMap;
-use crate::parse::deployment::directory;
+use crate::parse::path::directory;
 use crate::parse::tree::Node;
 
 /// Words in the name of a folder that stands by itself, as in `lab2` or `hw-5`.

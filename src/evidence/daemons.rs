@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use crate::deployment::Place;
+use crate::deployment::daemons::{Daemon, Files, Mounted, Variable};
 use crate::evidence::node_files::NodeFiles;
 use crate::evidence::{ClusterSnapshot, Dcs, Extent, LocalConfiguration, Snapshot, views};
 use crate::input::source_map::SourceId;
 use crate::model::config::effective::Environment;
 use crate::model::disclosure::{self, Origin};
 use crate::model::version::PatroniVersion;
-use crate::parse::deployment::{Daemon, Deployment, Files, Mounted, PREFIX, Place, Variable, role};
+use crate::parse::deployment::{Deployment, PREFIX, role};
 use crate::parse::forms::content::ViewKind;
 use crate::parse::forms::problem::DocumentError;
 use crate::parse::secrets::{Kept, hidden};

@@ -63,9 +63,9 @@ use crate::parse::forms::problem::DocumentError;
 use crate::parse::pod_owner::{Operator, PodOwner};
 use crate::parse::tree::{Mapping, Node, Span};
 
+use crate::deployment::daemons::pod::PodFact;
 pub use crate::evidence::assemble::{LoadOptions, SnapshotError, WholeLogs};
 pub use crate::evidence::overlay::{Lacking, Overlaid, OverlayError};
-use crate::parse::deployment::pod::PodFact;
 pub use crate::parse::dump::{DcsKind, DcsServer};
 
 /// What stands for the name of a cluster that no input names, in reports and in the commands that they print.

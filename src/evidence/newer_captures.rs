@@ -2,10 +2,10 @@
 
 use crate::input::RawFile;
 use crate::input::source_map::SourceId;
-use crate::parse::deployment::directory;
 use crate::parse::format_version::NewerFormat;
 use crate::parse::forms::problem::DocumentError;
 use crate::parse::json;
+use crate::parse::path::directory;
 
 /// A description is a few hundred bytes. Anything much larger is another program's file of the same name.
 const MAX_DESCRIPTION_BYTES: usize = 1 << 20;

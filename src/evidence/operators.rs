@@ -10,10 +10,11 @@ use crate::evidence::{ClusterSnapshot, Dcs, Extent, Snapshot, views};
 use crate::input::bounds::{Budget, Load};
 use crate::input::source_map::SourceId;
 use crate::model::disclosure;
+use crate::parse::deployment::Deployment;
 use crate::parse::deployment::operator::{self, FaultKind, FieldFault, Instances, Layout, Resource};
-use crate::parse::deployment::{Deployment, directory};
 use crate::parse::forms::content::ViewKind;
 use crate::parse::forms::problem::DocumentError;
+use crate::parse::path::directory;
 
 use crate::parse::tree::{Node, Span, Value};
 

@@ -3,14 +3,14 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fmt;
 
+use crate::deployment::rendering::Rendering;
 use crate::evidence::node::Given;
 use crate::evidence::{LocalConfiguration, ReadFile, Snapshot};
 use crate::input::source_map::{SourceId, one_line};
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
-use crate::parse::deployment::directory;
+use crate::parse::path::directory;
 use crate::parse::pins::{PinKind, PinStatement, Software};
-use crate::parse::rendering::Rendering;
 
 /// The releases that a repository pins for a node or a cluster. Whatever the user or a live member states outranks them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -3,10 +3,8 @@
 
 #![deny(clippy::disallowed_methods)]
 
-pub mod ansible;
 pub mod backups;
 pub mod capture_additions;
-pub mod charts;
 pub mod columns;
 #[cfg(feature = "online")]
 pub mod connection_string;
@@ -28,6 +26,7 @@ pub mod log;
 pub mod mail;
 pub mod own_output;
 pub mod pasted;
+pub mod path;
 pub mod pins;
 pub mod placeholder;
 pub mod pod_owner;
@@ -35,14 +34,11 @@ pub mod probe;
 pub mod purpose;
 pub mod python;
 pub mod release_mentions;
-pub mod rendering;
 pub mod secrets;
 pub mod shell;
-pub mod shell_variables;
 pub mod substitution;
 pub mod table;
 pub mod template;
-pub mod tracing;
 pub mod tree;
 pub mod wrapping;
 pub mod yaml;

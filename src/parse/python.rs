@@ -290,7 +290,7 @@ fn conversion_table(base_unit: &str) -> Option<Vec<(&'static str, f64)>> {
 }
 
 /// `int(text, base)`, with Python's spaces, sign, prefix of the base and underscores between digits.
-pub(super) fn int_text(text: &str, base: u32) -> Option<i128> {
+pub(crate) fn int_text(text: &str, base: u32) -> Option<i128> {
     if let (..20, Ok(usual)) = (text.len(), i64::from_str_radix(text, base)) {
         return Some(usual.into());
     }
@@ -335,7 +335,7 @@ fn to_digit(character: char, base: u32) -> Option<u32> {
 }
 
 /// `float(text)`
-pub(super) fn float_text(text: &str) -> Option<f64> {
+pub(crate) fn float_text(text: &str) -> Option<f64> {
     let text = strip_number(text);
     let bytes = text.as_bytes();
     let is_digit = |index: Option<usize>| index.and_then(|index| bytes.get(index)).is_some_and(u8::is_ascii_digit);

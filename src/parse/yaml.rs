@@ -47,7 +47,7 @@ pub fn parse(source: SourceId, text: &str) -> Result<Node, YamlError> {
 /// # Errors
 ///
 /// The text is one that PyYAML refuses, apart from those tags.
-pub(super) fn parse_with_string_tags(
+pub(crate) fn parse_with_string_tags(
     source: SourceId,
     text: &str,
     prefix_of: fn(&str) -> Option<&'static str>,
@@ -68,7 +68,7 @@ pub(super) fn parse_with_string_tags(
 }
 
 /// Whether PyYAML takes this plain scalar for a string.
-pub(super) fn resolves_to_string(text: &str) -> bool {
+pub(crate) fn resolves_to_string(text: &str) -> bool {
     scalar::resolve(text) == scalar::Tag::String
 }
 

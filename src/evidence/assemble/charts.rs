@@ -1,9 +1,9 @@
 //! Adds what Helm charts and Kustomize overlays deploy.
 
+use crate::deployment::charts;
 use crate::evidence::assemble::Assembly;
 use crate::input::RawFile;
 use crate::input::render::Renderer;
-use crate::parse::charts;
 use crate::parse::forms::Vocabulary;
 use crate::parse::forms::problem::{DocumentError, Problem};
 

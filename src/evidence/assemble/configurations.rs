@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use crate::deployment::daemons::configuration_directory;
 use crate::evidence::assemble::shell_values::ShellValues;
 use crate::evidence::assemble::{Assembly, NOWHERE};
 use crate::evidence::daemons::{Daemons, add_objects};
@@ -11,9 +12,9 @@ use crate::evidence::{AccessFile, ClusterSnapshot, LocalConfiguration, ReadFile,
 use crate::input::RawFile;
 use crate::input::bounds::Load;
 use crate::model::disclosure::{self, Origin};
-use crate::parse::deployment::{configuration_directory, directory};
 use crate::parse::forms::content::{AccessFile as AccessContent, Configuration};
 use crate::parse::forms::{FileName, completed};
+use crate::parse::path::directory;
 use crate::parse::tree::Node;
 use crate::parse::yaml;
 

@@ -12,10 +12,10 @@ use crate::input::bounds::{Budget, MAX_DOCUMENT_BYTES, max_tree_bytes};
 use crate::input::source_map::one_line;
 use crate::model::dcs_key::DcsKey;
 use crate::model::disclosure::Origin;
-use crate::parse::deployment::directory;
 use crate::parse::dump::{KeyDump, StoredValue};
 use crate::parse::forms::kubernetes;
 use crate::parse::key_layout::{ClusterName, KnownNames};
+use crate::parse::path::directory;
 
 impl Assembly {
     /// Adds the clusters whose keys are there; gives back the dumps without any key.

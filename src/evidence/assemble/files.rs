@@ -3,15 +3,16 @@
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use tracing::debug;
 
+use crate::deployment::daemons::image;
 use crate::evidence::assemble::{Assembly, MAX_PROGRAM_BYTES};
 use crate::evidence::node_files::ConfigurationFile;
 use crate::evidence::{MANY, ReadFile, views};
 use crate::input::{RawFile, Unread};
-use crate::parse::deployment::{directory, image};
 use crate::parse::environment;
 use crate::parse::forms::content::{Content, Document, Passage};
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::forms::{FileName, Vocabulary, identify};
+use crate::parse::path::directory;
 use crate::parse::{pins, release_mentions};
 
 impl Assembly {

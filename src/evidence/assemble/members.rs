@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use crate::evidence::RestAnswer;
 use crate::evidence::assemble::Assembly;
 use crate::model::disclosure::{self, Origin};
-use crate::parse::deployment::directory;
 use crate::parse::forms::content::MemberAnswer;
 use crate::parse::forms::problem::{DocumentError, Problem};
+use crate::parse::path::directory;
 use crate::parse::python;
 use crate::parse::tree::Node;
 

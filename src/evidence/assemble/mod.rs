@@ -26,6 +26,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use tracing::debug;
 
+use crate::deployment::ansible;
+use crate::deployment::daemons::Files;
+use crate::deployment::shell_variables::ShellVariables;
 use crate::evidence::assemble::projects::Projects;
 use crate::evidence::capture_additions::CaptureAdditions;
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
@@ -37,8 +40,6 @@ use crate::input::render::Renderer;
 use crate::input::source_map::SourceId;
 use crate::model::config::schema::{self, COMMON_NAMES, names_below};
 use crate::model::disclosure::{self, Origin};
-use crate::parse::ansible;
-use crate::parse::deployment::Files;
 use crate::parse::dump::KeyDump;
 use crate::parse::forms::content::{
     Capture, LoggedText, MemberAnswer, Observation, Releases, ReleasesOf, Standby, Stat, View as ViewDocument,
@@ -51,7 +52,6 @@ use crate::parse::mail;
 use crate::parse::pins::PinStatement;
 use crate::parse::probe::Probe;
 use crate::parse::release_mentions::VersionMention;
-use crate::parse::shell_variables::ShellVariables;
 use crate::parse::substitution::Substitutions;
 use crate::parse::tree::Node;
 use crate::parse::wrapping;

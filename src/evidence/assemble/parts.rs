@@ -8,10 +8,10 @@ use crate::evidence::assemble::{ClusterId, NOWHERE};
 use crate::evidence::coverage::ONE_KEY;
 use crate::input::bounds::{Budget, Load, MAX_DOCUMENT_BYTES};
 use crate::model::time::{ParsedTime, parse_time};
-use crate::parse::deployment::directory;
 use crate::parse::dump::{DumpedKey, KeyDump, StoredValue};
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::key_layout::{ClusterName, KeyLayout, KnownNames};
+use crate::parse::path::directory;
 use crate::parse::{json, python};
 
 /// The keys of one cluster in one dump.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::evidence::assemble::{Assembly, ClusterId};
 use crate::evidence::{ClusterSnapshot, Dcs};
-use crate::parse::deployment::directory;
+use crate::parse::path::directory;
 
 impl Assembly {
     /// The clusters that the files in the nearest directory speak of.

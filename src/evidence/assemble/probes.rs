@@ -7,8 +7,8 @@ use crate::evidence::probes::{IncompleteProbe, Probes};
 use crate::evidence::tools::{POOLER_PORT, is_same_host};
 use crate::evidence::{ClusterSnapshot, probe_validation};
 use crate::input::bounds::MAX_PROBES;
-use crate::parse::deployment::directory;
 use crate::parse::forms::problem::Problem;
+use crate::parse::path::directory;
 use crate::parse::probe::{Probe, ProbeLayer};
 
 impl Assembly {

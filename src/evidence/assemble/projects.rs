@@ -8,10 +8,10 @@ use std::collections::HashSet;
 use crate::evidence::assemble::Assembly;
 use crate::evidence::assemble::placement::above;
 use crate::input::{RawFile, Unread};
-use crate::parse::deployment::directory;
 use crate::parse::forms::content::{Content, Document, ViewKind};
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::forms::{FileName, is_whole_configuration};
+use crate::parse::path::directory;
 
 /// Files that only a repository has.
 const REPOSITORY_MARKS: [&str; 9] = [

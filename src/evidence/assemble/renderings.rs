@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
 
+use crate::deployment::rendering::{Evaluation, PartKind, RenderedPart, Rendering};
 use crate::evidence::ReadFile;
 use crate::evidence::assemble::Assembly;
 use crate::evidence::daemons::add_draft;
@@ -12,7 +13,6 @@ use crate::model::disclosure;
 use crate::parse::forms::content::{Content, View, ViewKind};
 use crate::parse::forms::problem::DocumentError;
 use crate::parse::forms::{Vocabulary, identify};
-use crate::parse::rendering::{Evaluation, PartKind, RenderedPart, Rendering};
 use crate::parse::secrets::{Kept, prose};
 use crate::parse::tree::Span;
 

@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 
+use crate::deployment::shell_variables::{Assignment, ShellVariables};
 use crate::evidence::{LocalConfiguration, ReadFile, Skipped, Snapshot};
 use crate::input::source_map::{SourceId, SourceMap};
 use crate::model::disclosure;
 use crate::parse::secrets::Kept;
-use crate::parse::shell_variables::{Assignment, ShellVariables};
 use crate::parse::tree::{Entry, Node, Span, Style, Value};
 use crate::parse::yaml;
 

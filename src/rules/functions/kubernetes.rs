@@ -1,6 +1,6 @@
 //! What Kubernetes does around a daemon.
 
-use crate::parse::deployment::pod::PodFact;
+use crate::deployment::daemons::pod::PodFact;
 use crate::rules::facts::Subject;
 use crate::rules::functions::Hit;
 

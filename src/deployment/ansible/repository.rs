@@ -1,0 +1,220 @@
+//! The files of a repository as Ansible finds them: roles, playbooks, templates and files of variables.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
+
+use crate::deployment::ansible::definition::{Layer, layer};
+use crate::deployment::ansible::jinja::UNKNOWN;
+use crate::deployment::ansible::variable_file;
+use crate::parse::path::{directory, resolved};
+use crate::parse::tree::Node;
+
+/// What `role_path` and `playbook_dir` begin with, so that a path made of them can be told from a relative one.
+pub(super) const ROOT: &str = "/ansible/";
+
+/// The endings that Ansible tries for a file of variables or tasks.
+const EXTENSIONS: [&str; 4] = [".yml", ".yaml", ".json", ""];
+
+/// The text files of a repository.
+pub(super) struct Repository {
+    files: BTreeMap<String, File>,
+    /// The folders of the roles.
+    roles: BTreeSet<String>,
+}
+
+struct File {
+    text: Arc<str>,
+    tree: OnceLock<Option<Node>>,
+    variables: OnceLock<Layer>,
+    is_read_as_variables: AtomicBool,
+}
+
+impl Repository {
+    pub fn new<'a>(files: impl Iterator<Item = (&'a str, &'a str)>) -> Self {
+        let file = |text: &str| File {
+            text: text.into(),
+            tree: OnceLock::new(),
+            variables: OnceLock::new(),
+            is_read_as_variables: AtomicBool::new(false),
+        };
+        let files: BTreeMap<String, File> = files.map(|(path, text)| (path.to_owned(), file(text))).collect();
+        let roles = files.keys().filter_map(|path| role_of(path)).map(str::to_owned).collect();
+        Self { files, roles }
+    }
+
+    /// All paths with their texts, in order.
+    pub fn files(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.files.iter().map(|(path, file)| (path.as_str(), &*file.text))
+    }
+
+    pub fn text(&self, path: &str) -> Option<Arc<str>> {
+        self.files.get(path).map(|file| Arc::clone(&file.text))
+    }
+
+    pub fn tree(&self, path: &str) -> Option<&Node> {
+        let file = self.files.get(path)?;
+        file.tree.get_or_init(|| variable_file::parse(&file.text)).as_ref()
+    }
+
+    /// The variables in a file.
+    pub fn variables(&self, path: &str) -> Option<Layer> {
+        let (file, mapping) = (self.files.get(path)?, self.tree(path)?.as_mapping()?);
+        file.is_read_as_variables.store(true, Relaxed);
+        Some(Arc::clone(file.variables.get_or_init(|| layer(path, mapping.effective()))))
+    }
+
+    /// The files of variables, tasks and plays that were needed and are not valid YAML.
+    pub fn broken_files(&self) -> impl Iterator<Item = &str> {
+        let is_of_ansible = |path: &str, text: &str| {
+            let is_known_folder = |name| matches!(name, "group_vars" | "host_vars" | "defaults" | "vars" | "tasks");
+            let is_playbook = || {
+                text.lines().any(|line| line.starts_with("- hosts:") || line.starts_with("- name:"))
+                    && !path.contains("templates/")
+            };
+            !text.contains("$ANSIBLE_VAULT;")
+                && (path.rsplit('/').skip(1).take(2).any(is_known_folder) || is_playbook())
+        };
+        let failed = self.files.iter().filter(|(_, file)| matches!(file.tree.get(), Some(None)));
+        failed.filter(move |(path, file)| is_of_ansible(path, &file.text)).map(|(path, _)| path.as_str())
+    }
+
+    /// The files of variables that were read since the last call.
+    pub fn take_files_of_variables(&self) -> Vec<&str> {
+        let read = self.files.iter().filter(|(_, file)| file.is_read_as_variables.swap(false, Relaxed));
+        read.map(|(path, _)| path.as_str()).collect()
+    }
+
+    /// The variables of `folder/kind/name`, which is a file with any of the usual endings, or a folder.
+    pub fn variables_of(&self, folder: &str, kind: &str, name: &str) -> Vec<Layer> {
+        let Some(path) = joined(folder, &format!("{kind}/{name}")) else { return Vec::new() };
+        let mut paths: Vec<&str> = self.below(&path).filter(|path| is_of_variables(path)).collect();
+        if paths.is_empty() {
+            paths.extend(self.with_extension(&path));
+        }
+        paths.into_iter().filter_map(|path| self.variables(path)).collect()
+    }
+
+    /// The file at a path with one of the usual endings.
+    pub fn with_extension(&self, path: &str) -> Option<&str> {
+        EXTENSIONS
+            .iter()
+            .find_map(|end| self.files.get_key_value(&format!("{path}{end}")))
+            .map(|(path, _)| path.as_str())
+    }
+
+    /// The paths of all files below a folder.
+    pub fn below(&self, folder: &str) -> impl Iterator<Item = &str> + use<'_> {
+        let start = if folder.is_empty() { String::new() } else { format!("{folder}/") };
+        let from = self.files.range::<str, _>((Bound::Included(start.as_str()), Bound::Unbounded));
+        from.map(|(path, _)| path.as_str()).take_while(move |path| path.starts_with(&start))
+    }
+
+    /// The file that a task names, in `kind` or at the top of the first folder that has it. A name with unknown parts fits several.
+    pub fn find(&self, folders: &[String], kind: &str, name: &str) -> Vec<String> {
+        let mut found = Self::candidates(folders, kind, name).into_iter().map(|path| match path.split_once(UNKNOWN) {
+            None => Vec::from_iter(self.files.contains_key(&path).then_some(path)),
+            Some((start, _)) => {
+                let fitting = self.below(directory(start)).filter(|other| fits(&path, other));
+                fitting.filter(|other| !other.ends_with("/main.yml")).map(str::to_owned).collect()
+            }
+        });
+        found.find(|paths| !paths.is_empty()).unwrap_or_default()
+    }
+
+    /// The paths that Ansible tries for a name.
+    pub fn candidates(folders: &[String], kind: &str, name: &str) -> Vec<String> {
+        if let Some(path) = name.strip_prefix(ROOT) {
+            let root = if path.starts_with('/') { "/" } else { "" };
+            return Vec::from_iter(joined("", path.trim_start_matches('/')).map(|path| format!("{root}{path}")));
+        }
+        // Only a folder of that kind is a safe place to look for a name that is not known at all.
+        let is_unknown = !name.contains(|letter: char| letter != UNKNOWN && letter != '.');
+        let of_folder =
+            |folder: &String| [joined(folder, &format!("{kind}/{name}")), joined(folder, name).filter(|_| !is_unknown)];
+        folders.iter().filter(|_| !name.starts_with('/')).flat_map(of_folder).flatten().collect()
+    }
+
+    /// The folder of the role that a file names. Of several with that name, the nearest one counts.
+    pub fn role(&self, from: &str, name: &str) -> Option<&str> {
+        let name = name.strip_prefix(ROOT).unwrap_or(name).trim_start_matches(['.', '/']).trim_end_matches('/');
+        // A role of a collection is `namespace.collection.role`, and one of Galaxy `author.role`.
+        let short = name.rsplit(['.', '/']).next().unwrap_or(name);
+        [name, short].into_iter().find_map(|name| {
+            let has_name =
+                |role: &&String| role.strip_suffix(name).is_some_and(|rest| rest.is_empty() || rest.ends_with('/'));
+            self.roles.iter().filter(has_name).rev().max_by_key(|role| shared_depth(from, role)).map(String::as_str)
+        })
+    }
+
+    /// The folder of the role that a file belongs to.
+    pub fn role_around(&self, path: &str) -> Option<&str> {
+        let folders = ["/templates/", "/files/", "/tasks/", "/defaults/", "/vars/", "/handlers/", "/meta/"];
+        let path = format!("/{path}");
+        let mut above =
+            folders.iter().filter_map(|folder| path.rfind(folder)).map(|end| path.get(1..end).unwrap_or_default());
+        above.find_map(|folder| self.roles.get(folder)).map(String::as_str)
+    }
+}
+
+/// A path seen from a folder; `None` if it leads out of the input.
+pub(super) fn joined(folder: &str, path: &str) -> Option<String> {
+    resolved(&if folder.is_empty() { String::new() } else { format!("{folder}/") }, path)
+}
+
+/// How many folders two paths have in common.
+pub(super) fn shared_depth(one: &str, other: &str) -> usize {
+    directory(one)
+        .split('/')
+        .zip(directory(other).split('/'))
+        .take_while(|(one, other)| one == other && !one.is_empty())
+        .count()
+}
+
+/// The folder of the role whose tasks or defaults a file holds.
+fn role_of(path: &str) -> Option<&str> {
+    let folder =
+        path.ends_with(".yml").then(|| directory(path)).or_else(|| path.strip_suffix(".yaml").map(directory))?;
+    let folder = folder.strip_suffix("/main").unwrap_or(folder);
+    matches!(folder.rsplit('/').next(), Some("tasks" | "defaults")).then(|| directory(folder))
+}
+
+pub(super) fn is_of_variables(path: &str) -> bool {
+    let name = path.rsplit('/').next().unwrap_or(path);
+    !name.contains('.') || EXTENSIONS.iter().any(|end| !end.is_empty() && name.ends_with(end))
+}
+
+/// Whether a path fits one with unknown parts. These stand for anything but a slash.
+fn fits(pattern: &str, path: &str) -> bool {
+    let mut parts = pattern.split(UNKNOWN);
+    let (start, end) = (parts.next().unwrap_or_default(), parts.next_back().unwrap_or_default());
+    let middle = path.strip_prefix(start).and_then(|rest| rest.strip_suffix(end));
+    let is_as_deep = pattern.matches('/').count() == path.matches('/').count();
+    is_as_deep
+        && middle.and_then(|middle| parts.try_fold(middle, |rest, part| Some(rest.split_once(part)?.1))).is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_with_an_unknown_part_fits_each_file_that_it_may_be() {
+        let paths = ["r/vars/Debian.yml", "r/vars/RedHat.yml", "r/vars/main.yml", "r/tasks/main.yml"];
+        let repository = Repository::new(paths.into_iter().map(|path| (path, "")));
+        let find = |name: &str| repository.find(&["r".to_owned()], "vars", name);
+        assert_eq!(find(&format!("{UNKNOWN}.yml")), paths[..2]);
+        assert_eq!(find("main.yml"), [paths[2]]);
+        assert_eq!(find(&format!("{ROOT}r/tasks/../vars/Debian.yml")), [paths[0]]);
+        assert!(find("/etc/main.yml").is_empty());
+    }
+
+    #[test]
+    fn the_nearest_role_of_a_name_counts() {
+        let paths = ["a/roles/db/tasks/main.yml", "b/roles/db/tasks/main.yml"];
+        let repository = Repository::new(paths.into_iter().map(|path| (path, "")));
+        assert_eq!(repository.role("b/site.yml", "acme.infra.db"), Some("b/roles/db"));
+        assert_eq!(repository.role_around("a/roles/db/templates/x.j2"), Some("a/roles/db"));
+    }
+}

@@ -1,0 +1,32 @@
+//! What a repository puts on each host or pod: the services, their environment, and the files that they end up with.
+//!
+//! `ansible` and `charts` turn a repository's files into renderings, and `daemons` finds the processes that Compose files, manifests and units start.
+//! Nothing is executed. A value that no file holds is unknown, and is never guessed.
+
+#![deny(clippy::disallowed_methods)]
+
+pub mod ansible;
+pub mod charts;
+pub mod daemons;
+pub mod rendering;
+pub mod shell_variables;
+pub mod tracing;
+
+use crate::parse::tree::Node;
+
+/// A place in one of the files.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Place {
+    /// Path of the file.
+    pub file: String,
+    /// Offset of the first byte.
+    pub start: usize,
+    /// One past the last byte.
+    pub end: usize,
+}
+
+impl Place {
+    fn of(file: &str, node: &Node) -> Self {
+        Self { file: file.to_owned(), start: node.span.start, end: node.span.end }
+    }
+}
