@@ -384,6 +384,55 @@ fn every_stalled_standby_is_named() {
     assert!(answer.contains("pg2, pg3 stopped answering"), "{answer}");
 }
 
+#[test]
+fn blocked_commits_count_from_the_longest_wait() {
+    for [first, second] in [[31, 61], [61, 31]] {
+        let waited = |seconds| server_line(70, &format!("duration: {seconds}000.120 ms  statement: COMMIT"));
+        let lines = [
+            loops("pg1", 0..70, LEADS),
+            server_line(69, "terminating walsender process due to replication timeout"),
+            line(70, "INFO: Updating synchronous privilege temporarily from ['pg2'] to []"),
+            waited(first).replace(".000 UTC", ".100 UTC"),
+            waited(second).replace(".000 UTC", ".101 UTC"),
+            loops("pg1", 80..120, LEADS),
+        ];
+        let answer = text("history-longest-wait", &lines);
+        assert!(answer.contains("for up to 61 s"), "{answer}");
+    }
+}
+
+#[test]
+fn a_timeout_does_not_last_until_its_primary_becomes_a_standby() {
+    let timeout = "terminating walsender process due to replication timeout";
+    let lines = [
+        loops("pg1", 0..30, LEADS),
+        server_line(29, timeout),
+        loops("pg1", 30..270, LEADS),
+        server_line(269, timeout),
+        line(270, "INFO: Updating synchronous privilege temporarily from ['pg3'] to []"),
+        server_line(271, "duration: 61000.120 ms  statement: COMMIT"),
+        loops("pg1", 280..400, LEADS),
+        server_line(405, "started streaming WAL from primary at 0/3000000 on timeline 2"),
+        loops("pg1", 410..500, &following("pg2")),
+    ];
+    let found = incidents("history-two-timeouts", &lines);
+    assert!(found.iter().any(|it| it["writes_down"]["max_seconds"] == 61), "{found:?}");
+    let is_early = |it: &&Value| it["time"].as_str().is_some_and(|time| time.contains("10:00:29"));
+    assert!(found.iter().filter(is_early).all(|it| it["writes_down"].is_null() && it["until"].is_null()), "{found:?}");
+}
+
+#[test]
+fn constantly_slow_loops_end_with_three_healthy_ones() {
+    let slow = |second| line(second, "WARNING: Loop time exceeded, rescheduling immediately.");
+    let mut lines = vec![loops("pg1", 0..100, &following("pg2"))];
+    let result = |second| loops("pg1", second..second + 1, &following("pg2"));
+    lines.extend((120..280).step_by(25).map(|second| result(second) + &slow(second)));
+    let is_ongoing = |test, lines: &[String]| incidents(test, lines).iter().any(|it| it["ongoing"] == true);
+    assert!(is_ongoing("history-slow-loops", &lines));
+    lines.push(loops("pg1", 271..310, &following("pg2")));
+    assert!(!is_ongoing("history-slow-loops-ended", &lines));
+}
+
 fn server_line(second: u32, message: &str) -> String {
     format!("2026-05-19 10:{:02}:{:02}.000 UTC [51] LOG:  {message}\n", second / 60, second % 60)
 }

@@ -16,7 +16,7 @@ use crate::logs::message::application;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::options::{LogOptions, Side};
-use crate::logs::run::{Kind, Run, cut};
+use crate::logs::run::{Kind, Run, SLOW_STATEMENT, cut};
 use crate::logs::unknown_lines;
 use crate::parse::log::{self, Host, Line, Obstacles, Program};
 use crate::parse::wrapping::prints_file;
@@ -237,6 +237,9 @@ impl Reader {
         }
         self.note(&line, kind, stream, &reading, message.as_ref());
         let occurrence = Occurrence { kind, time: reading.time, clock: reading.clock, side };
+        if kind.key == SLOW_STATEMENT {
+            self.log.streams[stream].open.close_before_longer_statement(&line, &self.log.runs);
+        }
         if !self.log.streams[stream].open.fold(occurrence, &mut self.log.runs) {
             let message = message.or_else(|| KnownMessage::of_line(&line));
             self.add_run(line, message, occurrence, stream);

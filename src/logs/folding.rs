@@ -3,11 +3,12 @@
 use std::collections::HashMap;
 
 use crate::logs::message::catalogue::EventClass;
+use crate::logs::message::matcher::KnownMessage;
 use crate::logs::options::Side;
-use crate::logs::run::{Kind, Run, SLOW_STATEMENT};
+use crate::logs::run::{Kind, Run, SLOW_STATEMENT, milliseconds};
 use crate::logs::timeline::is_flood;
-use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
+use crate::parse::log::{Line, Stamp};
 
 /// A failure that comes back after this long is a new one.
 const PAUSE_MICROS: i64 = 600 * SECOND;
@@ -74,6 +75,14 @@ impl OpenRuns {
         let pause_before = before.zip(time).map_or(0, |(before, now)| now.micros() - before.micros());
         self.by_key.insert(kind.key, OpenRun { index: runs.len(), generation: self.generation, side, pause_before });
         false
+    }
+
+    /// Ends the run of slow statements if this one took longer than its first. A run keeps only its first line, and the history needs the longest wait.
+    pub(super) fn close_before_longer_statement(&mut self, line: &Line, runs: &[Run]) {
+        let Some(open) = self.by_key.get(&SLOW_STATEMENT) else { return };
+        if milliseconds(runs[open.index].message.as_ref()) < milliseconds(KnownMessage::of_line(line).as_ref()) {
+            self.by_key.remove(&SLOW_STATEMENT);
+        }
     }
 
     pub(super) fn close_all(&mut self) {

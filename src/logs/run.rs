@@ -87,8 +87,8 @@ impl Kind {
     pub(super) fn of(line: &Line, message: Option<&KnownMessage>) -> Option<Self> {
         let definition = message.and_then(KnownMessage::definition);
         let class = definition.map(|it| it.class).or_else(|| class_by_level(line, message))?;
-        let milliseconds = || message?.field("duration")?.parse::<f64>().ok();
-        if definition.is_some_and(|it| it.id == "postgres.duration") && milliseconds() >= Some(SLOW_MILLISECONDS) {
+        if definition.is_some_and(|it| it.id == "postgres.duration") && milliseconds(message) >= Some(SLOW_MILLISECONDS)
+        {
             return Some(Self { id: Some("postgres.duration"), class, key: SLOW_STATEMENT });
         }
         let mut hasher = DefaultHasher::new();
@@ -113,6 +113,11 @@ impl Kind {
         }
         Some(Self { id: definition.map(|it| it.id), class, key: hasher.finish() })
     }
+}
+
+/// How long a logged statement took.
+pub(super) fn milliseconds(message: Option<&KnownMessage>) -> Option<f64> {
+    message?.field("duration")?.parse().ok()
 }
 
 /// The class of a message that no catalogue names.

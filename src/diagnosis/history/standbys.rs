@@ -58,7 +58,7 @@ pub(super) fn dropped(events: &[LogEvent]) -> Vec<DroppedStandbys> {
                 let milliseconds = event.field("duration").and_then(|text| text.parse::<f64>().ok());
                 let begun = time.saturating_sub((1000.0 * milliseconds.unwrap_or_default()) as i64).max(0);
                 if begun + RELEASE_MICROS < last.timeout.map_or(last.time, |(_, timed_out)| timed_out) {
-                    last.blocked = Some((begun, time));
+                    last.blocked = Some((last.blocked.map_or(begun, |(earlier, _)| earlier.min(begun)), time));
                 }
             }
             _ => {}

@@ -117,6 +117,9 @@ pub(super) fn blocked_commits(
     let next = dropped.get(dropped.partition_point(|it| it.time < first - DELAY_MICROS))?;
     let ((from, until), (_, timeout)) =
         (next.blocked?, next.timeout.filter(|(_, time)| next.time.min(*time) <= last + SECOND)?);
+    if observations.history.loops.is_calm_between(first, from) {
+        return None;
+    }
     let text = format!("Commits waited for a synchronous standby for up to {}.", duration((until - from) / 1000));
     Some((text, Some(WritesDown::between((next.time - timeout).max(0), until - from))))
 }

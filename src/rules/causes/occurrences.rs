@@ -179,6 +179,10 @@ fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations
         && (pause <= longest || !earlier.page.front.ends.is_empty() && earlier.page.front.quiet.is_none())
 }
 
+fn is_about_unnamed_standby(event: &LogEvent) -> bool {
+    event.has("postgres.sender_timeout") && event.field("standby").is_none()
+}
+
 impl Occurrence<'_> {
     /// Whether it makes an incident by itself.
     pub(super) fn is_failure(&self) -> bool {
@@ -366,11 +370,26 @@ impl Occurrence<'_> {
     fn recovery(&self, observations: &Observations) -> Option<Stamp> {
         let (front, first, last) = (&self.page.front, self.subject.period.first?, self.subject.period.last?);
         let interval = (last.micros() - first.micros()) / (self.subject.count as i64 - 1).max(1);
-        let healthy_since =
-            observations.history.loops.healthy_after(self.subject.member.as_deref()?, last.micros() + interval)?;
+        let (member, loops) = (self.subject.member.as_deref()?, &observations.history.loops);
+        // A failure that was in every loop while it lasted has no later turn to wait for.
+        let was_constant = front.incident == Some(Action::Loop) && !self.alternates_with_usual_loops(observations);
+        let healthy_since = loops.healthy_after(member, last.micros() + if was_constant { 0 } else { interval })?;
         // Healthy loops say nothing about replication, or about a setting that waits for a restart.
         let was_down = first.micros() < healthy_since;
         (was_down && (self.is_about_start() || front.incident == Some(Action::Loop))).then_some(last)
+    }
+
+    /// Whether the member had several healthy loops of the usual length between its first and its last line.
+    fn alternates_with_usual_loops(&self, observations: &Observations) -> bool {
+        let Some((first, last)) = self.subject.period.micros() else { return false };
+        let longest_loop = observations.history.loops.loop_micros * 3 / 2;
+        let runs = ["patroni.leads", "patroni.follows"].map(|id| observations.around(id, self.subject.period.first));
+        let mut own = runs.into_iter().flatten().filter(|(_, run)| run.writer() == self.subject.member.as_deref());
+        own.any(|(_, run)| {
+            run.span().is_some_and(|(from, until)| {
+                2 * longest_loop < until.min(last) - from.max(first) && until - from <= run.count as i64 * longest_loop
+            })
+        })
     }
 
     /// Whether a replication failure was last seen some time ago, in a log that would not show the standby's recovery.
@@ -407,7 +426,10 @@ impl Occurrence<'_> {
                     .filter(|(index, _)| observations.all[*index].has_line);
                 let found = found.filter(|(_, event)| self.is_ended_by(event, &last.event, name == "starts"));
                 ends.extend(found.map(|(_, event)| {
-                    event.time.into_iter().chain(self.subject.period.last).max_by_key(|time| time.micros())
+                    // That the former primary streams itself does not show when its standby came back.
+                    let is_undated = is_about_unnamed_standby(&last.event) && event.writer() == last.event.writer();
+                    let time = event.time.filter(|_| !is_undated || !event.has("postgres.streaming_started"));
+                    time.into_iter().chain(self.subject.period.last).max_by_key(|time| time.micros())
                 }));
             }
         }
@@ -432,9 +454,7 @@ impl Occurrence<'_> {
         let is_of_another = last.program == Some(Program::Patroni)
             && last.member.as_ref().zip(event.member.as_ref()).is_some_and(|(one, other)| one != other);
         // The primary does not name the standby that timed out, so the next one that streams is taken for it.
-        let is_of_standby = last.has("postgres.sender_timeout")
-            && last.field("standby").is_none()
-            && event.has("postgres.streaming_started");
+        let is_of_standby = is_about_unnamed_standby(last) && event.has("postgres.streaming_started");
         let is_of_member = is_of_standby
             || self.page.front.shared && !is_of_another
             || self.subject.member.as_deref().zip(event.writer()).map_or(is_same_file, |(one, other)| one == other);
