@@ -49,6 +49,24 @@ fn a_go_says_how_far_it_reaches() {
 }
 
 #[test]
+fn a_script_that_patroni_waits_for_leaves_its_claim_open() {
+    for (member, hook, claim, expected) in [
+        ("pg3", "pre_promote", "writes", "not_shown"),
+        ("pg1", "before_stop", "shutdown", "not_shown"),
+        ("pg3", "before_stop", "writes", "shown"),
+    ] {
+        let mut input = input("claims-hook", &[probe("pg3", "clients", "value", json!([]))]);
+        let configuration = format!(
+            "scope: demo\nname: {member}\netcd3: {{host: '127.0.0.1:2379'}}\nrestapi: {{listen: '127.0.0.1:8008'}}\npostgresql: {{{hook}: /fence}}\n"
+        );
+        input.push(file(&folder("claims-hook-node"), "patroni.yml", configuration));
+        let answer: Value = serde_json::from_str(&run("plan switchover pg3 --json", &input).stdout).expect("JSON");
+        let found = answer["claims"].as_array().expect("a list").iter().find(|it| it["claim"] == claim);
+        assert_eq!(found.expect("the claim")["standing"], expected, "{hook} on {member}");
+    }
+}
+
+#[test]
 fn only_a_member_that_the_switchover_needs_has_to_be_read() {
     for (member, code) in [("pg1", 3), ("pg2", 0), ("pg3", 3)] {
         let input = input("claims-unread", &[probe(member, "connection", "error", json!("it refuses the password"))]);

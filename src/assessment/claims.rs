@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::decision::prediction::Verdict;
-use crate::evidence::tools::is_loopback;
+use crate::evidence::hooks::Hook;
+use crate::evidence::tools::{is_loopback, is_other_host};
 use crate::evidence::{ClusterSnapshot, RestAnswer};
 use crate::model::claim::Claim;
 use crate::model::guarantee::Guarantee;
@@ -35,6 +36,10 @@ pub(crate) enum MissingTest {
     Fact,
     /// A login at the clients' address for the candidate.
     ClientLogin,
+    /// The same, if this address was given and leads only to the present leader.
+    Route(String),
+    /// A run of the user's script.
+    Hook(Hook),
     /// The state of a running HAProxy.
     ProxyState,
     /// The same from its socket, because its statistics page does not show a replica in DRAIN.
@@ -59,10 +64,22 @@ pub(crate) enum MissingTest {
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum FailedTest {
-    ClientLogin { address: String, reason: String },
-    ReplicationLogin { member: String },
-    RestApi { member: String },
-    Postgresql { member: String, reason: String },
+    ClientLogin {
+        address: String,
+        reason: String,
+    },
+    ReplicationLogin {
+        member: String,
+    },
+    RestApi {
+        member: String,
+    },
+    /// `other_host` is the host that the member publishes for PostgreSQL, if its REST API is on another one.
+    Postgresql {
+        member: String,
+        reason: String,
+        other_host: Option<String>,
+    },
 }
 
 /// The claims of one switchover. With several possible candidates, each claim has the worst standing.
@@ -178,12 +195,14 @@ impl Switchover<'_> {
                 let leader = self.sql(self.leader, &["senders", "archive_backlog"])?;
                 let is_behind = |sender: &Value| sender["is_logical"] == true && sender["lag_bytes"] != 0;
                 let mut senders = leader.sections["senders"].as_array().into_iter().flatten();
-                need(leader.sections.contains_key("progress") || !senders.any(is_behind), MissingTest::Progress)
+                need(leader.sections.contains_key("progress") || !senders.any(is_behind), MissingTest::Progress)?;
+                self.has_no(Hook::BeforeStop, self.leader)
             }
             Claim::Writes => {
                 // Only a probe that has `clients` is new enough for a comparison of all settings.
                 self.sql(self.candidate, &["settings", "file_settings", "recovery", "clients"])?;
                 let leader = self.sql(self.leader, &["settings", "file_settings", "extensions"])?;
+                self.has_no(Hook::PrePromote, self.candidate)?;
                 let mut servers =
                     leader.sections.get("foreign_servers").and_then(Value::as_array).into_iter().flatten();
                 let is_remote = |server: &Value| {
@@ -241,11 +260,22 @@ impl Switchover<'_> {
     fn sql(&self, member: &str, sections: &[&str]) -> Tested<&Probe> {
         let (probes, name) = (&self.cluster.probes, || member.to_owned());
         if let Some(reason) = probes.unreached.get(member) {
-            return Err(Standing::Failed(FailedTest::Postgresql { member: name(), reason: reason.clone() }));
+            let endpoints = self.cluster.postgres_endpoint(member).zip(self.cluster.api_endpoint(member));
+            let other_host =
+                endpoints.filter(|(own, api)| is_other_host(&own.host, &api.host)).map(|(own, _)| own.host);
+            return Err(Standing::Failed(FailedTest::Postgresql {
+                member: name(),
+                reason: reason.clone(),
+                other_host,
+            }));
         }
         let probe = probes.sql.get(member).ok_or_else(|| Standing::NotTried(MissingTest::Postgresql(name())))?;
         let is_whole = |section: &&str| probe.sections.contains_key(*section) && !probe.errors.contains_key(*section);
         need(sections.iter().all(is_whole), MissingTest::Queries(name())).map(|()| probe)
+    }
+
+    fn has_no(&self, hook: Hook, member: &str) -> Tested {
+        need(!self.cluster.may_run(member, hook), MissingTest::Hook(hook))
     }
 
     fn host(&self, member: &str) -> Tested {
@@ -297,7 +327,8 @@ impl Switchover<'_> {
             let (address, reason) = (attempt["address"].as_str()?.to_owned(), attempt["error"].as_str()?.to_owned());
             Some(FailedTest::ClientLogin { address, reason })
         });
-        Err(failure.map_or(Standing::NotTried(MissingTest::ClientLogin), Standing::Failed))
+        let missing = dsn["address"].as_str().map_or(MissingTest::ClientLogin, |it| MissingTest::Route(it.to_owned()));
+        Err(failure.map_or(Standing::NotTried(missing), Standing::Failed))
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
 
+use crate::evidence::hooks::Hook;
 use crate::evidence::{ClusterSnapshot, Snapshot};
 use crate::model::config::schema::DCS_SECTIONS;
 use crate::parse::python;
@@ -111,6 +112,7 @@ impl Snapshot {
             let is_watched = mode.is_some_and(|mode| matches!(mode.to_lowercase().as_str(), "require" | "required"));
             for index in clusters {
                 self.clusters[index].configured.insert(node.clone(), addresses.clone());
+                self.clusters[index].hooks.insert(node.clone(), Hook::all_in(document));
                 self.clusters[index].watched.extend(is_watched.then(|| node.clone()));
             }
         }

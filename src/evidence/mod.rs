@@ -15,6 +15,7 @@ mod contradictions;
 pub mod coverage;
 mod daemons;
 pub mod dcs_servers;
+pub mod hooks;
 pub mod inferred_releases;
 pub mod input_assumptions;
 pub(crate) mod key_changes;
@@ -46,6 +47,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::evidence::assumed::Assumed;
 use crate::evidence::dcs_servers::ConfiguredAddresses;
+use crate::evidence::hooks::Hook;
 use crate::evidence::inferred_releases::InferredReleases;
 use crate::evidence::member_list::MemberList;
 use crate::evidence::observations::Sighting;
@@ -230,6 +232,8 @@ pub struct ClusterSnapshot {
     pub is_read_through_members: bool,
     /// The members whose own configurations require a watchdog.
     pub watched: BTreeSet<String>,
+    /// By member, the hooks in its own configuration.
+    pub hooks: BTreeMap<String, BTreeSet<Hook>>,
     /// By member, the parameters for which a supposed change needs a restart, each with whether it shrinks.
     pub expected_restarts: BTreeMap<String, Vec<(String, bool)>>,
     /// Version of the `patronictl` that would be used, if the input contains it.

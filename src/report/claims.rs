@@ -60,7 +60,14 @@ impl Claims {
             self.standings.iter().filter_map(|(_, it)| if let Standing::Failed(test) = it { Some(test) } else { None });
         let gap = |test: &FailedTest| {
             let (input, reason) = match test {
-                FailedTest::Postgresql { member, reason } => {
+                FailedTest::Postgresql { member, reason, other_host: Some(host) } => (
+                    format!("PostgreSQL on {member}"),
+                    format!(
+                        "{reason}. Replicas would connect to {host}, too, which is not the host of its REST API. \
+                         Check postgresql.connect_address on {member}"
+                    ),
+                ),
+                FailedTest::Postgresql { member, reason, .. } => {
                     (format!("PostgreSQL on {member}"), format!("{reason}. To check only Patroni, use --no-sql"))
                 }
                 FailedTest::ReplicationLogin { member } => (
@@ -126,6 +133,8 @@ fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
         Standing::NotTried(missing) => match missing {
             MissingTest::Fact => "a fact is missing".to_owned(),
             MissingTest::ClientLogin => "needs --client-dsn, with haproxy.cfg or all hosts".to_owned(),
+            MissingTest::Route(address) => format!("where {address} will lead is unknown; add haproxy.cfg, if any"),
+            MissingTest::Hook(hook) => format!("patrolint does not run {}; test it yourself", hook.name()),
             MissingTest::ProxyState => "HAProxy's running state was not read".to_owned(),
             MissingTest::ProxySocket => "only HAProxy's socket shows a replica in DRAIN".to_owned(),
             MissingTest::Role(role) => format!("add a --client-dsn for {role}"),

@@ -49,13 +49,9 @@ pub fn needs(node: &Node, arguments: &[String], variables: &Variables) -> Option
     let is_of_repository = |name: &str| {
         name.starts_with("repo") && !["retention", "-file", "bundle", "block"].iter().any(|it| name.contains(it))
     };
-    entries.extend(
-        options
-            .0
-            .iter()
-            .filter(|(name, _)| is_of_repository(name))
-            .filter_map(|(name, (value, _))| node.marked(name, value)),
-    );
+    entries.extend(options.0.iter().filter(|(name, _)| is_of_repository(name)).filter_map(|(name, (value, _))| {
+        node.marked(name, if name.ends_with("-path") { value.trim_end_matches('/') } else { value })
+    }));
     let locks = Path::new(options.get("lock-path").unwrap_or("/tmp/pgbackrest"));
     for name in [stanza.as_str(), "all"] {
         let path = locks.join(format!("{name}.stop"));

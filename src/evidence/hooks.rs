@@ -1,0 +1,49 @@
+//! The users' scripts that Patroni waits for during a switchover. patrolint never runs them, so their result is unknown.
+
+use std::collections::BTreeSet;
+
+use crate::evidence::ClusterSnapshot;
+use crate::parse::python;
+use crate::parse::tree::Node;
+
+/// A script in the section `postgresql`.
+///
+/// Source: patroni/postgresql/__init__.py, `_pre_promote` and `_before_stop`, 4.1.5.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Hook {
+    /// If it fails, the member gives up the leader key instead of promoting PostgreSQL.
+    PrePromote,
+    /// PostgreSQL is stopped only when it has ended.
+    BeforeStop,
+}
+
+impl Hook {
+    /// The name of its setting.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::PrePromote => "pre_promote",
+            Self::BeforeStop => "before_stop",
+        }
+    }
+
+    /// Those that a local or a dynamic configuration sets.
+    pub(super) fn all_in(document: &Node) -> BTreeSet<Self> {
+        [Self::PrePromote, Self::BeforeStop].into_iter().filter(|hook| hook.is_in(document)).collect()
+    }
+
+    fn is_in(self, document: &Node) -> bool {
+        document.at(&["postgresql", self.name()]).is_some_and(|command| python::truthy(&command.value))
+    }
+}
+
+impl ClusterSnapshot {
+    /// Whether a member may run this hook. If its own configuration was not read, it may be like that of any other member.
+    pub(crate) fn may_run(&self, member: &str, hook: Hook) -> bool {
+        let dynamic = self.dcs.as_ref().and_then(|dcs| dcs.keys.get("config")?.json.as_deref());
+        let is_local = match self.hooks.get(member) {
+            Some(own) => own.contains(&hook),
+            None => self.hooks.values().any(|others| others.contains(&hook)),
+        };
+        is_local || dynamic.is_some_and(|dynamic| hook.is_in(dynamic))
+    }
+}
