@@ -7,6 +7,9 @@ inputs:
   arguments:
     description: Further options of patrolint check, separated by spaces or line breaks
     default: ""
+  base:
+    description: The git revision with which the job summary compares the checkout. If it is empty, nothing is compared
+    default: ${{ github.event.pull_request.base.sha }}
   version:
     description: If it is set, the job fails unless this release is installed. The tag after @ in uses selects the release
     default: ""
@@ -57,3 +60,24 @@ runs:
             "$reports/summary.md" >> "$GITHUB_STEP_SUMMARY"
         fi
         exit "$status"
+    - name: Describe the change
+      if: ${{ !cancelled() && steps.check.outputs.sarif && inputs.base }}
+      shell: bash
+      env:
+        BASE: ${{ inputs.base }}
+        PATHS: ${{ inputs.paths }}
+      # The step before decides whether the job fails. This one only informs the reviewers.
+      run: |
+        [ -n "${BASE:-}" ] || exit 0
+        if ! git merge-base --end-of-options "$BASE" HEAD > /dev/null; then
+          echo "The change is not described, because the checkout lacks its base. Set fetch-depth: 0." >> "$GITHUB_STEP_SUMMARY"
+          exit 0
+        fi
+        while read -r line; do
+          read -ra words <<< "$line"
+          if [ -e "$line" ]; then words=("$line"); fi
+          for path in "${words[@]}"; do
+            patrolint diff --format markdown -- "$BASE" "$path" < /dev/null || [ $? != 2 ] ||
+              echo "The change could not be described completely. The log of this step has the reason."
+          done
+        done <<< "$PATHS" | LC_ALL=C awk '(size += length + 1) <= 1000000' >> "$GITHUB_STEP_SUMMARY"

@@ -7,6 +7,7 @@ mod architecture;
 mod bounds;
 mod causes;
 mod changes;
+mod checkouts;
 mod claims;
 mod cli;
 mod clients_path;

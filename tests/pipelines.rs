@@ -108,6 +108,18 @@ fn github() {
     let sarif = sarif.trim().strip_prefix("sarif=").expect("the report").to_owned();
     assert!(std::fs::read_to_string(sarif).expect("it is written").contains("\"startLine\": 9"));
     assert!(std::fs::read_to_string(summary).expect("it is written").contains("node/patroni.yml:9"));
+
+    let commit = "git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm first";
+    shell(&top, commit, &[]).exits(0);
+    file(&top, "node/patroni.yml", PATRONI.replace("0.0.0.0:5432", "192.0.2.1:5432"));
+    let describe = |base: &str| {
+        let summary = path(&format!("summary of {}", base.len()));
+        let variables = [("PATHS", "node\n"), ("BASE", base), ("GITHUB_STEP_SUMMARY", summary.as_str())];
+        shell(&top, &text(&steps[2], &["run"]), &variables).exits(0);
+        std::fs::read_to_string(summary).expect("it is written")
+    };
+    assert!(describe("HEAD").contains("postgresql.listen"), "{}", describe("HEAD"));
+    assert!(describe("missing").contains("fetch-depth"));
 }
 
 /// Whoever registers the name on a package index would run code in our users' pipelines.

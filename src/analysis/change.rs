@@ -10,6 +10,7 @@ use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::{ClusterSnapshot, Overlaid};
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::report::diff::Report;
+use crate::report::diff::deployment::other_changes;
 use crate::report::diff::rollout::Rollout;
 use crate::report::plan::{self, deployment::Deployment};
 use crate::rules::check;
@@ -37,11 +38,22 @@ impl Analysis {
                 rollout.blockers = changed.voided().iter().filter(|it| self.would_lose(it)).cloned().collect();
                 changed.plan_restarts(&after.snapshot.clusters[index], &cluster, &mut rollout);
             }
+            None if after.is_checkout => state_changes = other_changes(before, &after),
             None => {}
         }
         let [old, new] = [before, &after.snapshot].map(|snapshot| check(registry, snapshot, self.given));
         let findings = compare((before, &old), (&after.snapshot, &new));
-        Report { steps: steps(&cluster), names, before, after, cluster, findings, rollout, state_changes }
+        Report {
+            steps: steps(&cluster),
+            names,
+            before,
+            after,
+            cluster,
+            findings,
+            rollout,
+            state_changes,
+            changed_files: None,
+        }
     }
 
     /// Whether the cluster has this guarantee now, and cannot work without it. Less fault tolerance is the user's choice.

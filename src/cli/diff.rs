@@ -1,9 +1,12 @@
 //! `patrolint diff`
 
+mod checkouts;
+
 use clap::Args;
 
 use crate::analysis::Analysis;
 use crate::cli::configuration_options::TwoConfigurations;
+use crate::cli::diff::checkouts::{Checkouts, is_revision};
 use crate::cli::input_options::{ClusterChoice, ForceOption, InputOptions, PostgresOption, Selection, TimeOption};
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
@@ -23,14 +26,15 @@ use crate::parse::shell::quoted;
 use crate::parse::tree::{Node, Value};
 use crate::parse::yaml;
 use crate::report::covered::CoveredReport;
+use crate::report::diff;
 use crate::report::format::Report;
 use crate::rules::settings::Settings;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The current configuration, capture or DCS dump.
+    /// The current configuration, capture or DCS dump, or a git revision.
     ///
-    /// It is a file, a directory, or - for standard input. You can omit it with -c or --online.
+    /// It is a file, a directory, or - for standard input. You can omit it with -c or --online. A revision is compared with the checkout at AFTER, by default the current directory.
     #[arg(value_name = "BEFORE")]
     before: Option<String>,
 
@@ -108,16 +112,27 @@ struct EditOptions {
 /// Compares, and prints the report.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let (first, second) = arguments.paths()?;
-    let input = arguments.input(first)?;
     let given =
         Given { postgres: arguments.postgres.postgres_version, now: arguments.time.now, ..arguments.choice.given()? };
+    let names = arguments.names(first, second);
+    let paths = first.zip(second).filter(|_| arguments.has_only_paths());
+    if let Some(found) = paths.map(|(old, new)| Checkouts::read(old, new, &arguments.choice)).transpose()?.flatten() {
+        let Checkouts { before, after, mut changed_files, is_complete } = found;
+        // A directory with only the changed files does not remove the others.
+        changed_files.retain(|file| is_complete || file.is_in_after);
+        let after = if is_complete { before.replaced_by(after) } else { before.overlaid(&after)? };
+        let analysis = Analysis::on(before, given).with_rules(arguments.rules.registry()?);
+        let mut report = analysis.compared(names, after, None);
+        report.account_for(changed_files);
+        return arguments.deliver(report);
+    }
+    let input = arguments.input(first)?;
     let (mut before, named) = input.load_named(None)?;
     let named = named.map(|index| only_of_its_node(&mut before, index, first)).transpose()?;
     let newer = second.map(|path| arguments.choice.load_change(path)).transpose()?.unwrap_or_default();
-    let has_members = |snapshot: &Snapshot| snapshot.clusters.iter().any(|cluster| !cluster.member_names().is_empty());
     if let (true, Some(first), Some(second)) = (named.is_some(), first, second)
-        && !has_members(&before)
-        && has_members(&newer)
+        && !before.has_members()
+        && newer.has_members()
     {
         return Err(Failure::new(format!(
             "BEFORE is {first}, which contains no cluster, and AFTER is {second}, which does"
@@ -137,21 +152,12 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         }
         None => None,
     };
-    // What is left out would look like a change.
-    let is_whole = after.snapshot.problems.iter().all(|problem| problem.is_partial() && !problem.is_bound());
-    let (names, registry) = (arguments.names(first, second), arguments.rules.registry()?);
-    let analysis = Analysis::on(before, given).with_rules(registry);
+    let analysis = Analysis::on(before, given).with_rules(arguments.rules.registry()?);
     let mut report = analysis.compared(names, after, edit);
     if let Some(deployment) = &mut report.rollout.deployment {
         input.describe_access(deployment)?;
     }
-    let report = CoveredReport::without_snapshot(Report::Change(Box::new(report)));
-    let exit = if is_whole {
-        report.assessment().exit(arguments.fail_on.threshold(&Settings::default()))
-    } else {
-        Exit::Failed
-    };
-    arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
+    arguments.deliver(report)
 }
 
 /// Drops what BEFORE, e.g. a capture, also contains of the node whose configuration is given with `-c`; returns its place there.
@@ -179,6 +185,25 @@ fn only_of_its_node(before: &mut Snapshot, named: usize, path: Option<&str>) -> 
 }
 
 impl Arguments {
+    fn deliver(&self, report: diff::Report<'_>) -> Result<Exit, Failure> {
+        // What is left out would look like a change.
+        let is_whole = report.has_same_files()
+            || report.after.snapshot.problems.iter().all(|problem| problem.is_partial() && !problem.is_bound());
+        let report = CoveredReport::without_snapshot(Report::Change(Box::new(report)));
+        let exit = if is_whole {
+            report.assessment().exit(self.fail_on.threshold(&Settings::default()))
+        } else {
+            Exit::Failed
+        };
+        self.output.deliver(&self.output.answer(&report, self.detail.detail(), exit)?)
+    }
+
+    /// Whether no option adds to either side.
+    fn has_only_paths(&self) -> bool {
+        let has_configuration = self.configurations.name_one() || self.configurations.tell_change();
+        !has_configuration && !self.is_live() && !self.edit.is_given() && self.choice.facts().is_empty()
+    }
+
     /// BEFORE and AFTER: a single path is the side that no other option gives.
     fn paths(&self) -> Result<(Option<&str>, Option<&str>), Failure> {
         let tells_before = self.configurations.name_one() || self.is_live();
@@ -189,6 +214,7 @@ impl Arguments {
                     .with_help("BEFORE is a file or directory, a node's configuration (-c), or the live cluster (--online)"))
             }
             (Some(path), None) if tells_before && !tells_change => Ok((None, Some(path))),
+            (Some(revision), None) if self.has_only_paths() && is_revision(revision, ".") => Ok((Some(revision), Some("."))),
             (_, None) if !tells_change => Err(Failure::new("no change is given").with_help(
                 "name the changed file, or describe the change with --set, --pg, --apply or --replace\nfor one node, you can also give -c or --env-file a second time",
             )),

@@ -591,7 +591,12 @@ impl ClusterChoice {
     }
 
     /// Puts files together, and of several clusters keeps the selected one; `paths` are what the user named.
-    fn assemble(&self, files: Vec<RawFile>, paths: &[String], options: LoadOptions<'_>) -> Result<Snapshot, Failure> {
+    pub(super) fn assemble(
+        &self,
+        files: Vec<RawFile>,
+        paths: &[String],
+        options: LoadOptions<'_>,
+    ) -> Result<Snapshot, Failure> {
         let skipped = |file: &RawFile| match &file.unread {
             Some(Unread::Skipped(reason) | Unread::Deselected(reason)) => {
                 Some(Skipped { name: file.name.clone(), reason: reason.clone() })

@@ -6,6 +6,7 @@
 #![deny(clippy::disallowed_methods)]
 
 pub mod ansible;
+pub mod changed_files;
 pub mod charts;
 pub mod daemons;
 pub mod rendering;

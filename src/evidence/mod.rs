@@ -11,6 +11,7 @@ mod assemble;
 pub mod assumed;
 mod assuming;
 pub(crate) mod capture_additions;
+pub mod checkout;
 mod contradictions;
 pub mod coverage;
 mod daemons;
@@ -93,6 +94,8 @@ pub struct Snapshot {
     pub containers: Vec<Vec<Span>>,
     /// The files that rendered texts are made of.
     pub origin_files: Vec<SourceId>,
+    /// What identifies its files and nodes in another checkout.
+    pub checkout: checkout::Checkout,
     /// The releases that the repository pins for these configurations.
     pub pins: Vec<pins::UsedPin>,
     /// Files that state something that is used, in the order in which they were read.

@@ -26,6 +26,8 @@ pub struct Overlaid {
     pub has_dynamic: bool,
     /// Whether the second input holds the state of the cluster: member keys.
     pub has_state: bool,
+    /// Whether both inputs are complete checkouts, so that `snapshot` is the second one alone.
+    pub is_checkout: bool,
     /// Set if the second input is a file with a dynamic configuration that lacks settings of the first one.
     pub lacking: Option<Lacking>,
 }
@@ -93,18 +95,22 @@ impl ClusterSnapshot {
 impl Snapshot {
     /// Lays `newer` over this input. Member keys replace all that is known of the cluster; a key `/config` alone, or the
     /// dynamic configuration in another form, replaces that; a configuration file replaces that of the same node, or the
-    /// only one if there is one on each side.
+    /// only one if there is one on each side. A repository replaces another one whole.
     ///
     /// # Errors
     ///
     /// The newer input holds a dynamic configuration, and this one several clusters.
     pub fn overlaid(&self, newer: &Self) -> Result<Overlaid, OverlayError> {
+        if self.is_repository() && newer.is_repository() {
+            return Ok(self.replaced_by(newer.clone()));
+        }
         let mut overlaid = Overlaid {
             replaces: (0..self.configurations.len()).map(Some).collect(),
             is_newer: vec![false; self.configurations.len()],
             snapshot: self.clone(),
             has_dynamic: false,
             has_state: false,
+            is_checkout: false,
             lacking: None,
         };
         overlaid.snapshot.read.extend(newer.read.iter().cloned());

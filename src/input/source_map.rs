@@ -1,6 +1,7 @@
 //! The texts that spans point into: files, DCS keys, REST answers. Nothing of a text is shown until it is masked.
 
 mod origins;
+mod unknown;
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -8,6 +9,7 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 pub use crate::input::source_map::origins::{Origin, Origins};
+pub use crate::input::source_map::unknown::UnknownValue;
 
 /// Names one text that findings can point into.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

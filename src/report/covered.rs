@@ -302,6 +302,7 @@ fn own_coverage(report: &Report<'_>) -> Option<Coverage> {
         Report::Change(report) => {
             let mut coverage = Coverage::of(&report.after.snapshot);
             coverage.add_gaps(Coverage::of(report.before).gaps.into_iter().chain(report.rollout.gaps.iter().cloned()));
+            coverage.gaps.retain(|_| !report.has_same_files());
             Some(coverage)
         }
         _ => None,

@@ -1,12 +1,18 @@
 //! What changes in a cluster, node by node and for all of them together.
 
+use std::collections::BTreeSet;
+
 use crate::decision::change::consequences::{Consequence, consequences, of_settings};
 use crate::decision::change::transition::Transition;
-use crate::decision::change::{Change, Configured, changes, leave_to_restart};
+use crate::decision::change::unknown::compare_origins;
+use crate::decision::change::{Change, Configured, Effect, changes, leave_to_restart, sort};
+pub use crate::evidence::checkout::EVERY_NODE;
+use crate::evidence::checkout::{ClusterName, ResourcePair, node_name, resources};
 use crate::evidence::node::Given;
 use crate::evidence::node_configuration::NodeConfiguration;
 use crate::evidence::world::World;
 use crate::evidence::{ClusterSnapshot, LocalConfiguration, Overlaid, Snapshot, Start};
+use crate::input::source_map::SourceMap;
 use crate::model::behaviour::Behaviours;
 use crate::model::cluster::Raised;
 use crate::model::config::effective::{DynamicUse, Effective, Section, dynamic_alone};
@@ -63,6 +69,11 @@ pub struct NodeChanges {
     tags: Option<Value>,
     /// The section that configures its DCS, before and after.
     pub(crate) dcs_sections: [Option<&'static str>; 2],
+    pub(crate) cluster: ClusterName,
+    /// The changed settings whose value only the deployment fills in, before or after.
+    pub(crate) unknown: BTreeSet<Vec<String>>,
+    /// Whether it was not compared because it does not load, which may be due to its unknown values.
+    pub(crate) is_unevaluated: bool,
 }
 
 /// What of a node could be compared.
@@ -87,36 +98,49 @@ pub enum Standing {
 
 /// Compares an input with what another one makes of it.
 pub fn cluster_changes(before: &Snapshot, after: &Overlaid, given: Given) -> ClusterChanges {
-    let (mut nodes, mut scopes) = (Vec::new(), Vec::<&Option<String>>::new());
+    let mut nodes = Vec::<NodeChanges>::new();
+    let sources = [&before.sources, &after.snapshot.sources];
     for (index, configuration) in after.snapshot.configurations.iter().enumerate() {
         let new = NodeConfiguration::new(&after.snapshot, configuration, given);
         let file = &after.snapshot.sources.get(configuration.source).name;
-        let name = new.name.clone().unwrap_or_else(|| file.clone());
+        let name = if after.is_checkout {
+            node_name(&after.snapshot, configuration)
+        } else {
+            new.name.clone().unwrap_or_else(|| file.clone())
+        };
         let known = after.replaces[index].map(|index| &before.configurations[index]);
         let old = known.map(|known| NodeConfiguration::new(before, known, given));
         let start = known.map_or(configuration.start(), LocalConfiguration::start);
         let starts = [start, configuration.start()];
-        let node = node_changes(name, old.as_ref(), &new, after.is_newer[index], starts);
-        // A template with an undecided condition gives several configurations for one host.
-        let is_repeated =
-            nodes.iter().zip(&scopes).any(|(known, scope)| **scope == configuration.scope && node.is_alike(known));
-        if !is_repeated {
-            nodes.push(node);
-            scopes.push(&configuration.scope);
+        let mut node = node_changes(name, old.as_ref(), &new, after.is_newer[index], starts, sources);
+        node.cluster = ClusterName::of_node(&after.snapshot, configuration);
+        if let (Standing::Refused(raised) | Standing::RefusedBefore(raised), Some(known)) = (&node.standing, known) {
+            let (side, failing) = if node.is_compared() { (sources[1], configuration) } else { (sources[0], known) };
+            node.is_unevaluated = has_unknown_values(failing, side);
+            if node.is_unevaluated {
+                node.standing = Standing::RefusedBefore(raised.clone());
+            }
         }
+        // A template with an undecided condition gives several configurations for one host.
+        if !nodes.iter().any(|known| node.is_alike(known)) {
+            nodes.push(node);
+        }
+    }
+    if after.is_checkout {
+        nodes.extend(resource_changes(before, &after.snapshot, given));
     }
     let known: Vec<String> = nodes.iter().map(|node| node.name.clone()).collect();
     for (index, cluster) in after.snapshot.clusters.iter().enumerate() {
         let Some(old) = before.clusters.get(index) else { continue };
         let others = members(cluster).into_iter().filter(|name| !known.contains(name));
         for name in others {
-            nodes.push(member_changes(old, cluster, &name, given));
+            nodes.push(member_changes((old, sources[0]), (cluster, sources[1]), &name, given));
         }
     }
     if nodes.is_empty()
         && let ([old], [new]) = (before.clusters.as_slice(), after.snapshot.clusters.as_slice())
     {
-        nodes.push(member_changes(old, new, EVERY_NODE, given));
+        nodes.push(member_changes((old, sources[0]), (new, sources[1]), EVERY_NODE, given));
     }
     let of_state: Vec<(usize, &ClusterSnapshot)> =
         before.clusters.iter().enumerate().filter(|(_, cluster)| !members(cluster).is_empty()).collect();
@@ -125,9 +149,10 @@ pub fn cluster_changes(before: &Snapshot, after: &Overlaid, given: Given) -> Clu
         [(index, cluster)] => (Some(*index), transition(cluster, &after.snapshot.clusters[*index], &nodes, given)),
         _ => (None, (None, Err(NotFollowed::SeveralClusters))),
     };
-    let of_files = || after.snapshot.configurations.iter().find_map(|file| file.scope.clone());
+    let of_files = || nodes.iter().find_map(|node| node.cluster.scope.clone());
     let of_clusters = before.clusters.iter().map(|cluster| cluster.scope.clone()).find(|scope| !scope.is_empty());
-    ClusterChanges { scope: of_clusters.or_else(of_files), leader, nodes, transition, state }
+    let scope = of_clusters.filter(|_| !after.is_checkout).or_else(of_files);
+    ClusterChanges { scope, leader, nodes, transition, state }
 }
 
 impl ClusterChanges {
@@ -147,8 +172,24 @@ impl ClusterChanges {
     }
 }
 
-/// What stands for the nodes where none is known by name.
-pub const EVERY_NODE: &str = "every node";
+/// The changes of the dynamic configurations that resources, charts and roles hold.
+fn resource_changes(before: &Snapshot, after: &Snapshot, given: Given) -> Vec<NodeChanges> {
+    let changes = |(old, new): ResourcePair<'_>| {
+        let sides = old.map_or((new.0, &after.sources), |old| (old, &before.sources));
+        let mut node = member_changes(sides, (new.0, &after.sources), EVERY_NODE, given);
+        node.cluster = ClusterName::of_resource(new);
+        if old.is_none() {
+            node.standing = Standing::New;
+        }
+        node
+    };
+    resources(before, after).into_iter().map(changes).collect()
+}
+
+fn has_unknown_values(node: &LocalConfiguration, sources: &SourceMap) -> bool {
+    let mut texts = [node.source].into_iter().chain(node.environment.as_ref().map(|it| it.source()));
+    texts.any(|source| sources.get(source).is_filled_in(0, usize::MAX))
+}
 
 fn members(cluster: &ClusterSnapshot) -> Vec<String> {
     let keys = cluster.dcs.iter().flat_map(|dcs| dcs.keys.keys());
@@ -162,6 +203,7 @@ fn node_changes(
     new: &NodeConfiguration<'_>,
     is_newer: bool,
     starts: [Start; 2],
+    sources: [&SourceMap; 2],
 ) -> NodeChanges {
     let mut node = NodeChanges {
         name,
@@ -174,6 +216,9 @@ fn node_changes(
         consequences: Vec::new(),
         tags: None,
         dcs_sections: [None; 2],
+        cluster: ClusterName::default(),
+        unknown: BTreeSet::new(),
+        is_unevaluated: false,
     };
     let Some(old) = old else {
         node.standing = Standing::New;
@@ -183,11 +228,19 @@ fn node_changes(
         (Err(raised), _) => node.standing = Standing::RefusedBefore(raised),
         (_, Err(raised)) => node.standing = Standing::Refused(raised),
         (Ok(effective), Ok(wanted)) => {
-            node.compare(&effective, &wanted);
+            node.compare(&effective, &wanted, sources);
             node.dcs_sections =
                 [&effective, &wanted].map(|it| DCS_SECTIONS.into_iter().find(|name| it.settings.get(name).is_some()));
             let reloaded = reloaded(old, new, starts).effective().unwrap_or(effective);
-            leave_to_restart(&mut node.changes, &reloaded);
+            // A stand-in does not show whether a reload reads the new value, but its place does.
+            let (mut unknown, mut known): (Vec<_>, Vec<_>) =
+                node.changes.drain(..).partition(|change| node.unknown.contains(&change.path));
+            leave_to_restart(&mut known, &reloaded);
+            for change in unknown.iter_mut().filter(|it| it.is_of_environment() && it.effect < Effect::Bootstrap) {
+                change.effect = Effect::RestartPatroni;
+            }
+            node.changes = [known, unknown].concat();
+            sort(&mut node.changes);
         }
     }
     node
@@ -203,7 +256,12 @@ fn reloaded<'a>(old: &NodeConfiguration<'a>, new: &NodeConfiguration<'a>, starts
     NodeConfiguration { files: files.clone(), environment: old.environment, ..new.clone() }
 }
 
-fn member_changes(old: &ClusterSnapshot, new: &ClusterSnapshot, name: &str, given: Given) -> NodeChanges {
+fn member_changes(
+    (old, old_sources): (&ClusterSnapshot, &SourceMap),
+    (new, new_sources): (&ClusterSnapshot, &SourceMap),
+    name: &str,
+    given: Given,
+) -> NodeChanges {
     let (old, new) = (NodeConfiguration::of_member(old, name, given), NodeConfiguration::of_member(new, name, given));
     let mut node = NodeChanges {
         name: name.to_owned(),
@@ -216,21 +274,25 @@ fn member_changes(old: &ClusterSnapshot, new: &ClusterSnapshot, name: &str, give
         consequences: Vec::new(),
         tags: None,
         dcs_sections: [None; 2],
+        cluster: ClusterName::default(),
+        unknown: BTreeSet::new(),
+        is_unevaluated: false,
     };
     let effective =
         |side: &NodeConfiguration<'_>| dynamic_alone(side.dynamic, node.version, Behaviours::of(node.version));
     let (old, new) = (effective(&old), effective(&new));
-    node.compare(&old, &new);
+    node.compare(&old, &new, [old_sources, new_sources]);
     node
 }
 
 impl NodeChanges {
     fn is_alike(&self, other: &Self) -> bool {
-        (&self.name, &self.standing, self.changes.len()) == (&other.name, &other.standing, other.changes.len())
+        (&self.name, &self.cluster, &self.standing) == (&other.name, &other.cluster, &other.standing)
+            && self.changes.len() == other.changes.len()
             && self.changes.iter().zip(&other.changes).all(|(one, other)| one.is_alike(other))
     }
 
-    fn compare(&mut self, old: &Effective, new: &Effective) {
+    fn compare(&mut self, old: &Effective, new: &Effective, sources: [&SourceMap; 2]) {
         let configured = |effective| Configured { effective, version: self.version, postgres: self.postgres };
         match (&old.dynamic, &new.dynamic) {
             (DynamicUse::Rejected(_), _) => {}
@@ -240,7 +302,8 @@ impl NodeChanges {
             }
             _ => {}
         }
-        let found = changes(&configured(old), &configured(new));
+        let mut found = changes(&configured(old), &configured(new));
+        self.unknown = compare_origins(&mut found, (configured(old), sources[0]), (configured(new), sources[1]));
         if found.iter().any(|change| change.path.first().is_some_and(|first| first == "tags")) {
             let empty = || Section::default().value();
             self.tags = Some(new.settings.get("tags").map_or_else(empty, |tags| tags.value()));

@@ -8,6 +8,7 @@ pub mod restarts;
 pub(crate) mod servers;
 pub mod steps;
 pub mod transition;
+mod unknown;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -222,16 +223,20 @@ fn change(path: &[String], old: Option<&&Setting>, new: Option<&&Setting>, node:
     if is_same(before.as_ref(), after.as_ref()) || is_of_bootstrap(old, new) {
         return None;
     }
+    let place = place_of(old, new);
+    let (effect, remark) = effect(path, before.as_ref(), after.as_ref(), place, node);
+    let origin = |setting: Option<&&Setting>| setting.map(|setting| setting.origin.clone());
+    let (from, to) = (origin(old), origin(new));
+    Some(Change { path: path.to_vec(), before, after, from, to, place, effect, remark })
+}
+
+fn place_of(old: Option<&&Setting>, new: Option<&&Setting>) -> Place {
     let is_local = |setting: &&&Setting| {
         let of_node =
             |layer: &Layer| matches!(layer, Layer::File | Layer::Environment(_) | Layer::ConfigurationVariable);
         matches!(&setting.origin, Origin::Written { layer, .. } if of_node(layer))
     };
-    let place = if old.iter().chain(new.iter()).any(is_local) { Place::Local } else { Place::Dynamic };
-    let (effect, remark) = effect(path, before.as_ref(), after.as_ref(), place, node);
-    let origin = |setting: Option<&&Setting>| setting.map(|setting| setting.origin.clone());
-    let (from, to) = (origin(old), origin(new));
-    Some(Change { path: path.to_vec(), before, after, from, to, place, effect, remark })
+    if old.iter().chain(new.iter()).any(is_local) { Place::Local } else { Place::Dynamic }
 }
 
 /// Whether Patroni takes two values for the same: those that Python prints alike.

@@ -2,7 +2,7 @@
 //!
 //! The files of a repository in; renderings out. `project` chooses playbooks and inventories, `play` walks through their tasks,
 //! `variables` evaluates what a task sees, and `output` renders a file and traces its parts. Absent: any execution. Modules,
-//! plugins and lookups never run, so what they would return is unknown.
+//! plugins and lookups never run, so what they would return is unknown, unless it is a variable or a file of the repository.
 
 mod definition;
 mod hosts;

@@ -171,13 +171,18 @@ impl Scope {
         const UNKNOWABLE: [&str; 8] =
             ["environment", "inventory_file", "now", "omit", "template_host", "template_path", "template_uid", "vars"];
         // The scope keeps values, so no value may keep the scope.
-        let scope = Arc::downgrade(self);
+        let (scope, gives_list) = (Arc::downgrade(self), name != "lookup");
         match name {
             "hostvars" if !self.hosts.is_symbolic => {
                 Some(Value::from_object(HostVariables(self.of_layers(Vec::new()))))
             }
             "lookup" | "query" | "q" => Some(Value::from_function(move |plugin: &str, terms: Rest<ValueOrKwargs>| {
                 let terms = terms.into_values();
+                if let ("file" | "ansible.builtin.file", [path]) = (plugin, terms.as_slice())
+                    && let Some(text) = scope.upgrade().and_then(|scope| scope.file(path.as_str()?))
+                {
+                    return if gives_list { Value::from(vec![text]) } else { text };
+                }
                 if plugin.ends_with("env") {
                     // As with a variable that no file defines, a `default` behind it applies, and otherwise it is unknown.
                     scope.upgrade().inspect(|it| it.templar.note(&Reads { has_undefined: true, ..Reads::default() }));
@@ -199,6 +204,18 @@ impl Scope {
             _ if name.starts_with("ansible_") || name == "hostvars" || UNKNOWABLE.contains(&name) => Some(unknown()),
             _ => None,
         }
+    }
+
+    /// What `lookup('file', name)` returns, if the repository has that file in plain text.
+    fn file(&self, name: &str) -> Option<Value> {
+        let path = self
+            .repository
+            .find(&self.folders, "files", name)
+            .into_iter()
+            .next()
+            .filter(|_| !name.contains(UNKNOWN))?;
+        let text = self.repository.text(&path).filter(|text| !text.starts_with("$ANSIBLE_VAULT"))?;
+        Some(Value::from(text.trim_end()))
     }
 
     /// The same project and hosts with other variables.

@@ -131,6 +131,7 @@ impl Snapshot {
         let projects = Projects::of(&files, walked, only_deployed);
         projects.leave_out_tests(&mut files);
         let mut assembly = Assembly { budget, wanted, whole_logs, projects, ..Assembly::default() };
+        assembly.snapshot.checkout = assembly.projects.checkout();
         let mut files = assembly.unpacked(files);
         assembly.snapshot.problems = newer_captures::remove(&mut files);
         assembly.named = files.iter().filter(|file| file.named).map(|file| file.name.clone()).collect();

@@ -7,6 +7,7 @@ use std::collections::HashSet;
 
 use crate::evidence::assemble::Assembly;
 use crate::evidence::assemble::placement::above;
+use crate::evidence::checkout::Checkout;
 use crate::input::{RawFile, Unread};
 use crate::parse::forms::content::{Content, Document, ViewKind};
 use crate::parse::forms::problem::{DocumentError, Problem};
@@ -119,6 +120,12 @@ impl Projects {
         }
         projects.roots.extend(described.into_iter().filter(|folder| with_tooling.contains(folder.as_str())));
         projects
+    }
+
+    /// What is known of the checkout before its files are evaluated.
+    pub fn checkout(&self) -> Checkout {
+        let root = self.walked.iter().next().filter(|_| self.walked.len() == 1).cloned().unwrap_or_default();
+        Checkout { is_project: self.roots.contains(&root), root, ..Checkout::default() }
     }
 
     /// Whether a file belongs to a project, and not to a capture inside it.

@@ -6,6 +6,7 @@ use std::ops::Range;
 use crate::deployment::rendering::{Evaluation, PartKind, RenderedPart, Rendering};
 use crate::evidence::ReadFile;
 use crate::evidence::assemble::Assembly;
+use crate::evidence::checkout::Destination;
 use crate::evidence::daemons::add_draft;
 use crate::input::RawFile;
 use crate::input::source_map::{Origin, Origins, Source, SourceId};
@@ -138,6 +139,11 @@ impl Assembly {
             sources.show(source, disclosure::show_parts(&texts[name], &kept));
             self.snapshot.origin_files.push(source);
         }
+        let destination = |rendering: &Rendering| {
+            let deployment = rendering.deployment.rsplit_once('#').map_or("", |(name, _)| name).to_owned();
+            Destination { deployment, host: rendering.host.clone() }
+        };
+        self.snapshot.checkout.destinations.extend(rendered.iter().map(|(id, it)| (*id, destination(it))));
         let rendered: HashMap<SourceId, &Rendering> = rendered.into_iter().collect();
         self.snapshot.apply_pins(&self.pins, &rendered);
         let mut deployments: HashMap<&str, SourceId> = HashMap::new();

@@ -2,6 +2,7 @@
 
 pub mod archive;
 pub mod checkout;
+pub mod earlier;
 pub(crate) mod exclusion;
 pub mod fleet;
 pub mod revision;
@@ -147,7 +148,7 @@ pub fn read_configuration(path: &str) -> Result<Vec<RawFile>, InputError> {
 }
 
 /// What the names of a directory's files begin with.
-fn prefix(directory: &str) -> String {
+pub fn prefix(directory: &str) -> String {
     match directory.trim_end_matches('/') {
         "." => String::new(),
         folder => format!("{}/", folder.strip_prefix("./").unwrap_or(folder)),

@@ -85,7 +85,7 @@ impl Past {
     }
 }
 
-fn run(folder: &Path, arguments: &[&str], revision: &str) -> Result<Vec<u8>, RevisionError> {
+pub(super) fn run(folder: &Path, arguments: &[&str], revision: &str) -> Result<Vec<u8>, RevisionError> {
     let mut command = Command::new("git");
     command
         .arg("-C")

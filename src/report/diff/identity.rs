@@ -51,7 +51,9 @@ fn changed(node: &NodeChanges) -> impl Iterator<Item = (Identity, String)> {
         _ => None,
     };
     let is_kubernetes = node.dcs_sections == [Some("kubernetes"); 2];
-    node.changes.iter().filter_map(move |it| Some((identity(it, is_kubernetes)?, it.path.join(".")))).chain(dcs)
+    // Another expression can give the same value.
+    let known = node.changes.iter().filter(|change| !node.unknown.contains(&change.path));
+    known.filter_map(move |it| Some((identity(it, is_kubernetes)?, it.path.join(".")))).chain(dcs)
 }
 
 fn identity(change: &Change, is_kubernetes: bool) -> Option<Identity> {

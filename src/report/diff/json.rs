@@ -10,6 +10,7 @@ use crate::decision::change::observed::StateChange;
 use crate::decision::change::transition::{Posture, State, Transition};
 use crate::decision::change::{Effect, Order, Place};
 use crate::decision::quorum::margins::Property;
+use crate::evidence::checkout::ClusterName;
 use crate::input::source_map::SourceMap;
 use crate::model::config::effective::{Layer, Origin};
 use crate::parse::tree::Value;
@@ -43,6 +44,7 @@ struct Document<'a> {
     consequences: Vec<ConsequenceDocument>,
     changes: Vec<ChangeDocument<'a>>,
     state_changes: &'a [StateChange],
+    other_files: Vec<&'a str>,
     replication: ReplicationDocument,
     findings: FindingsDocument<'a>,
     steps: Vec<StepDocument>,
@@ -79,8 +81,16 @@ struct ChangeDocument<'a> {
     text: String,
     remark: Option<String>,
     order: Option<&'static str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cluster: Option<ClusterDocument<'a>>,
     nodes: &'a [&'a str],
     places: Vec<PlacesDocument<'a>>,
+}
+
+#[derive(Serialize)]
+struct ClusterDocument<'a> {
+    scope: Option<&'a str>,
+    file: Option<&'a str>,
 }
 
 #[derive(Serialize)]
@@ -157,7 +167,7 @@ struct StepDocument {
 }
 
 fn document(report: &Report<'_>) -> Json {
-    let rows = report.rows();
+    let rows = report.rows_by_cluster();
     let sources = &report.after.snapshot.sources;
     let document = Document {
         schema_version: SCHEMA_VERSION,
@@ -177,8 +187,9 @@ fn document(report: &Report<'_>) -> Json {
                     .map(|it| ConsequenceDocument { text: consequence(it), is_loss: it.is_loss() }),
             )
             .collect(),
-        changes: rows.iter().map(|row| change(row, &report.before.sources, sources)).collect(),
+        changes: rows.iter().map(|(cluster, row)| change(row, *cluster, &report.before.sources, sources)).collect(),
         state_changes: &report.state_changes,
+        other_files: report.other_files(),
         replication: replication(&report.cluster.transition),
         findings: FindingsDocument {
             appear: report.findings.appeared.iter().map(|it| finding(it, sources)).collect(),
@@ -214,7 +225,12 @@ fn node(node: &NodeChanges) -> NodeDocument<'_> {
     }
 }
 
-fn change<'a>(row: &'a Row<'_>, before: &'a SourceMap, sources: &'a SourceMap) -> ChangeDocument<'a> {
+fn change<'a>(
+    row: &'a Row<'_>,
+    cluster: Option<&'a ClusterName>,
+    before: &'a SourceMap,
+    sources: &'a SourceMap,
+) -> ChangeDocument<'a> {
     let change = row.change;
     let is_secret = |value: &Option<Value>| matches!(value, Some(Value::Secret(_)));
     ChangeDocument {
@@ -245,6 +261,7 @@ fn change<'a>(row: &'a Row<'_>, before: &'a SourceMap, sources: &'a SourceMap) -
             Effect::RestartPostgresql(Some(Order::PrimaryFirst)) => Some("primary-first"),
             _ => None,
         },
+        cluster: cluster.map(|it| ClusterDocument { scope: it.scope.as_deref(), file: it.file.as_deref() }),
         nodes: &row.nodes,
         places: row
             .nodes

@@ -1,7 +1,9 @@
 //! What a configuration change does, for people and for programs.
 
+pub(crate) mod deployment;
 mod identity;
 pub mod json;
+mod repository;
 pub(crate) mod rollout;
 mod summary;
 pub mod text;
@@ -16,6 +18,7 @@ use crate::decision::change::servers::untested_setting;
 use crate::decision::change::steps::Step;
 use crate::decision::change::transition::Transition;
 use crate::decision::change::{Change, Effect, Place};
+use crate::evidence::checkout::ClusterName;
 use crate::evidence::{Lacking, LocalConfiguration, Overlaid, Snapshot, Start};
 use crate::input::source_map::SourceMap;
 use crate::model::config::effective::Origin;
@@ -41,8 +44,10 @@ pub struct Report<'a> {
     /// What the change needs, whether or not that is safe now. [`Report::worded_steps`] has the steps to follow.
     pub steps: Vec<Step>,
     pub(crate) rollout: Rollout,
-    /// What else differs, if both inputs are captures.
+    /// What else differs, if both inputs are captures or checkouts.
     pub(crate) state_changes: Vec<StateChange>,
+    /// The files that differ and may reach a service, if two directories were compared.
+    pub(crate) changed_files: Option<Vec<String>>,
 }
 
 /// A change with the nodes that have it.
@@ -63,11 +68,19 @@ const OF_SYNCHRONOUS_MODE: [&str; 4] =
 impl Report<'_> {
     /// The changes, alike ones together, the most disruptive first.
     pub fn rows(&self) -> Vec<Row<'_>> {
-        let mut by_path: BTreeMap<&[String], Vec<Row<'_>>> = BTreeMap::new();
+        self.rows_by_cluster().into_iter().map(|(_, row)| row).collect()
+    }
+
+    /// The same, cluster by cluster if a repository has several.
+    fn rows_by_cluster(&self) -> Vec<(Option<&ClusterName>, Row<'_>)> {
+        let has_several = self.has_several_clusters();
+        let mut by_path: BTreeMap<_, Vec<Row<'_>>> = BTreeMap::new();
         for node in &self.cluster.nodes {
             for change in &node.changes {
-                let rows = by_path.entry(&change.path).or_default();
+                let rows = by_path.entry((has_several.then_some(&node.cluster), &change.path)).or_default();
                 match rows.iter_mut().find(|row| row.change.is_alike(change)) {
+                    // The branches of an undecided condition can differ in other changes.
+                    Some(row) if self.after.is_checkout && row.nodes.contains(&node.name.as_str()) => {}
                     Some(row) => {
                         row.nodes.push(&node.name);
                         row.changes.push(change);
@@ -76,8 +89,9 @@ impl Report<'_> {
                 }
             }
         }
-        let mut rows: Vec<_> = by_path.into_values().flatten().collect();
-        rows.sort_by_key(|row| &row.change.effect);
+        let rows = by_path.into_iter().flat_map(|((cluster, _), rows)| rows.into_iter().map(move |row| (cluster, row)));
+        let mut rows = Vec::from_iter(rows);
+        rows.sort_by_key(|(cluster, row)| (*cluster, &row.change.effect));
         rows
     }
 
@@ -93,6 +107,8 @@ impl Report<'_> {
     /// Whether not a single node could be compared.
     pub fn is_uncompared(&self) -> bool {
         !self.cluster.nodes.iter().any(|node| node.is_compared())
+            && self.state_changes.is_empty()
+            && !self.has_same_files()
     }
 
     /// Whether Patroni does not take a new configuration.
@@ -107,6 +123,7 @@ impl Report<'_> {
         self.cluster.nodes.iter().all(|node| node.changes.is_empty() && !matches!(node.standing, Standing::New))
             && !self.is_refused()
             && self.state_changes.is_empty()
+            && self.other_files().is_empty()
             && appeared.is_empty()
             && vanished.is_empty()
     }
@@ -156,10 +173,11 @@ impl Report<'_> {
             (!names.is_empty()).then(|| names.join(", "))
         };
         let [before, after] = &self.names;
-        if let Some(names) = named(&|standing| *standing == Standing::New) {
+        if let Some(names) = named(&|standing| *standing == Standing::New).filter(|_| !self.after.is_checkout) {
             remarks.push(format!("Only {after} has a configuration for {names}, so it was not compared."));
         }
-        if let Some(names) = named(&|standing| *standing == Standing::DynamicAlone) {
+        if let Some(names) = named(&|standing| *standing == Standing::DynamicAlone).filter(|_| !self.after.is_checkout)
+        {
             remarks.push(format!(
                 "The input has no configuration file for {names}. Local settings could override the dynamic configuration."
             ));
@@ -209,13 +227,30 @@ impl Report<'_> {
                     node.name
                 ));
             }
-            if let Standing::RefusedBefore(raised) = &node.standing {
+            if self.has_same_files() {
+                continue;
+            }
+            if !node.unknown.is_empty() {
+                let names = Vec::from_iter(node.unknown.iter().map(|path| path.join(".")));
+                remarks.push(format!(
+                    "Only the deployment fills in {}, so the result may be the same as before.",
+                    listed(&names)
+                ));
+            }
+            if node.is_unevaluated {
+                remarks.push(format!(
+                    "The configuration of {} was not compared, because too much of it is unknown.",
+                    node.name
+                ));
+            } else if let Standing::RefusedBefore(raised) = &node.standing {
                 remarks.push(format!(
                     "Patroni on {} cannot start with the configuration in {before} ({raised}), so there is nothing to compare.",
                     node.name
                 ));
             }
         }
+        let mut seen = BTreeSet::new();
+        remarks.retain(|remark| seen.insert(remark.clone()));
         remarks
     }
 }
@@ -243,12 +278,14 @@ fn places(row: &Row<'_>, report: &Report<'_>) -> Vec<String> {
         folder(older.map(|index| &before.configurations[index]), &before.sources),
         folder(newer().map(|index| &after.configurations[index]), &after.sources),
     ];
+    let folders =
+        if report.after.is_checkout { [before, after].map(|it| it.checkout.root.clone() + "/") } else { folders };
     let layer = |origin: &Option<Origin>| match origin {
         Some(Origin::Written { layer, .. }) => Some(layer.clone()),
         _ => None,
     };
     let mut places: Vec<String> = Vec::new();
-    for change in row.changes.iter().filter(|change| change.place == Place::Local) {
+    for change in row.changes.iter().filter(|change| change.place == Place::Local || report.after.is_checkout) {
         let written = |origin: &Option<Origin>, sources: &SourceMap, folder: &str| {
             layer(origin).and(origin.as_ref()).map(|origin| configuration::origin_below(origin, sources, folder))
         };

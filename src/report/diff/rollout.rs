@@ -60,6 +60,9 @@ impl Report<'_> {
             return self.advice().into_iter().map(|text| (text, None)).collect();
         }
         let mut steps = self.passwords();
+        if self.after.is_checkout {
+            return [steps, self.deployment_steps()].concat();
+        }
         steps.extend(self.steps.iter().filter_map(|step| self.installation(step)));
         match (&self.rollout.plan, &self.rollout.deployment) {
             (Some(plan), Some(deployment)) if self.rollout.gaps.is_empty() => {

@@ -1,5 +1,7 @@
 //! The headline of a configuration change, and its consequences.
 
+use std::collections::BTreeSet;
+
 use crate::decision::change::cluster::Standing;
 use crate::decision::change::consequences::{Consequence, Turned};
 use crate::decision::change::servers::untested_setting;
@@ -46,7 +48,10 @@ pub fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &mut Docu
     let word = if report.is_no_go() {
         report.answer().assess(None).cell()
     } else {
-        count(rows.len() + report.state_changes.len(), tone)
+        match (rows.len() + report.state_changes.len(), report.other_files().len()) {
+            (0, files @ 1..) => Tone::Open.of(format!("{} CHANGED", counted(files, "file").to_uppercase())),
+            (changes, _) => count(changes, tone),
+        }
     };
     out.verdict(word, &sentences.collect::<Vec<_>>().join(" "));
     if !(consequences.is_empty() && hazards.is_empty()) && detail != Detail::Brief {
@@ -94,7 +99,15 @@ fn consequences(report: &Report<'_>) -> Vec<(Consequence, String)> {
 fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
     let on = |what: &str, is_meant: fn(&Effect) -> bool| {
         let is_affected = |name: &&str| rows.iter().any(|row| is_meant(&row.change.effect) && row.nodes.contains(name));
-        let nodes: Vec<&str> = report.cluster.nodes.iter().map(|node| node.name.as_str()).filter(is_affected).collect();
+        let mut nodes: Vec<String> = if report.has_several_clusters() {
+            let affected =
+                report.cluster.nodes.iter().filter(|node| node.changes.iter().any(|it| is_meant(&it.effect)));
+            affected.map(|node| node.cluster.to_string()).collect()
+        } else {
+            report.cluster.nodes.iter().map(|node| node.name.as_str()).filter(is_affected).map(str::to_owned).collect()
+        };
+        let mut seen = BTreeSet::new();
+        nodes.retain(|name| seen.insert(name.clone()));
         (!nodes.is_empty()).then(|| format!("{what} ({})", nodes.join(", ")))
     };
     let needs = [
@@ -128,6 +141,12 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
         sentences.push("No restart is needed.".to_owned());
     }
     match rows_with(|it| matches!(it, Effect::Bootstrap | Effect::Nothing(_))) {
+        _ if rows.is_empty() && report.after.is_checkout && !report.state_changes.is_empty() => {
+            sentences.push("The deployment changes, but not Patroni's own settings.".to_owned())
+        }
+        _ if rows.is_empty() && !report.other_files().is_empty() => sentences
+            .push("The settings that patrolint evaluates stay the same, so review the change yourself.".to_owned()),
+        _ if report.has_same_files() => sentences.push("No file that bears on a cluster has changed.".to_owned()),
         _ if rows.is_empty() && !report.state_changes.is_empty() => {
             sentences.push("The cluster has changed, but not Patroni's configuration.".to_owned())
         }

@@ -6,6 +6,7 @@ use crate::decision::change::cluster::NotFollowed;
 use crate::decision::change::transition::{State, Transition};
 use crate::decision::change::{Change, Effect};
 use crate::decision::quorum::margins::Property;
+use crate::evidence::checkout::ClusterName;
 use crate::parse::python;
 use crate::parse::tree::Value;
 use crate::report::check::help::add_help;
@@ -33,7 +34,8 @@ const MAXIMUM_STATE_CHANGES: usize = 12;
 
 /// The report for people.
 pub fn document(report: &Report<'_>, detail: Detail) -> Document<'static> {
-    let mut text = Text { report, rows: report.rows(), is_full: detail == Detail::Full, out: Document::default() };
+    let (clusters, rows) = report.rows_by_cluster().into_iter().unzip();
+    let mut text = Text { report, rows, clusters, is_full: detail == Detail::Full, out: Document::default() };
     text.out.titles = (2, 13);
     summary::add(report, &text.rows, detail, &mut text.out);
     if detail == Detail::Brief {
@@ -41,6 +43,7 @@ pub fn document(report: &Report<'_>, detail: Detail) -> Document<'static> {
     }
     text.changes();
     text.state_changes();
+    text.other_files();
     text.transition();
     text.findings();
     text.steps();
@@ -51,6 +54,8 @@ pub fn document(report: &Report<'_>, detail: Detail) -> Document<'static> {
 struct Text<'a, 'b> {
     report: &'b Report<'a>,
     rows: Vec<Row<'b>>,
+    /// The cluster of each row, if there are several.
+    clusters: Vec<Option<&'b ClusterName>>,
     /// Whether lists are printed to their end.
     is_full: bool,
     out: Document<'static>,
@@ -78,7 +83,7 @@ impl Text<'_, '_> {
     fn changes(&mut self) {
         let sources = &self.report.after.snapshot.sources;
         let all = self.report.cluster.nodes.iter().filter(|node| node.is_compared()).count();
-        let head = |row: &Row<'_>| {
+        let head = |row: &Row<'_>, cluster: Option<&ClusterName>| {
             let what = match row.change.effect {
                 Effect::Nothing(_) => "Has no effect".to_owned(),
                 _ => effect(row.change, sources),
@@ -87,11 +92,11 @@ impl Text<'_, '_> {
                 count if count == all && 4 < all => format!("all {all} nodes"),
                 _ => row.nodes.join(", "),
             };
-            (what, nodes)
+            (what, cluster.map_or_else(|| nodes.clone(), |cluster| format!("{cluster}: {nodes}")))
         };
         let mut groups: Vec<((String, String), Vec<_>)> = Vec::new();
         let width = self.rows.iter().map(|row| row.change.path.join(".").width()).max().unwrap_or(0);
-        for row in &self.rows {
+        for (row, cluster) in self.rows.iter().zip(&self.clusters) {
             let name = printable(&row.change.path.join(".")).into_owned();
             let padding = " ".repeat(width.min(MAXIMUM_NAME).saturating_sub(name.width()));
             let mut places = places(row, self.report);
@@ -123,7 +128,7 @@ impl Text<'_, '_> {
                 text.push_str(&format!("({})", notes.join("; ")));
             }
             let line = ([Tone::Code.of(name), Cell::new(padding + "  ")], text);
-            let head = head(row);
+            let head = head(row, *cluster);
             match groups.iter_mut().find(|(known, _)| *known == head) {
                 Some((_, lines)) => lines.push(line),
                 None => groups.push((head, vec![line])),
@@ -138,11 +143,26 @@ impl Text<'_, '_> {
         }
     }
 
+    fn other_files(&mut self) {
+        let files = self.report.other_files();
+        if files.is_empty() {
+            return;
+        }
+        self.out.gap();
+        self.out.heading(2, "Other changed files, whose effect is not known");
+        let most = if self.is_full { files.len() } else { MAXIMUM_ITEMS };
+        let more = (most < files.len()).then(|| format!("and {} more, which -v shows", files.len() - most));
+        for line in files.iter().take(most).map(|file| printable(file).into_owned()).chain(more) {
+            self.out.line(Role::Paragraph, 4, "", Some(4), line);
+        }
+    }
+
     fn state_changes(&mut self) {
+        let verb = if self.report.after.is_checkout { "Changes" } else { "Has changed" };
         for changes in self.report.state_changes.chunk_by(|one, next| one.place == next.place) {
             let place = Some(changes[0].place.as_str()).filter(|it| !it.is_empty()).unwrap_or("the DCS");
             self.out.gap();
-            self.out.heading(2, &format!("Has changed ({})", printable(place)));
+            self.out.heading(2, &format!("{verb} ({})", printable(place)));
             let most = if self.is_full { changes.len() } else { MAXIMUM_STATE_CHANGES };
             for change in changes.iter().take(most) {
                 let [before, after] = [&change.before, &change.after].map(|value| value.as_deref().unwrap_or("none"));
@@ -301,7 +321,11 @@ impl Text<'_, '_> {
 
     fn remarks(&mut self) {
         let cluster = &self.report.cluster;
-        let scope = cluster.scope.as_deref().filter(|scope| !scope.is_empty()).map(|scope| format!("cluster {scope}"));
+        let scope = cluster
+            .scope
+            .as_deref()
+            .filter(|scope| !scope.is_empty() && !self.report.has_several_clusters())
+            .map(|scope| format!("cluster {scope}"));
         let leader = cluster.leader.as_ref().map(|leader| format!("leader {leader}"));
         let facts: Vec<String> = scope.into_iter().chain(leader).chain([self.versions()]).collect();
         self.out.gap();

@@ -3,6 +3,7 @@
 //! All hosts take each task together, because one may read what an earlier task set for another. A task whose condition is
 //! unknown may have run, so what it sets is one of two possible values.
 
+mod imports;
 mod roles;
 mod tasks;
 
@@ -17,7 +18,6 @@ use crate::deployment::ansible::inventory::Inventory;
 use crate::deployment::ansible::jinja::{UNKNOWN, python_str, unknown};
 use crate::deployment::ansible::output::{OutputKind, TemplateText};
 use crate::deployment::ansible::repository::{ROOT, Repository};
-use crate::deployment::ansible::task::{Module, Task};
 use crate::deployment::ansible::templar::Templar;
 use crate::deployment::ansible::variables::{Evaluated, Scope};
 use crate::deployment::rendering::Rendering;
@@ -146,11 +146,12 @@ impl<'a> Run<'a> {
             self.role_in(file, entry).inspect(|folder| self.add_variables_of_role(folder, &mut of_roles, 0));
         }
         // So are those of imported roles, because Ansible imports them before the play starts.
-        for task in ["pre_tasks", "tasks", "post_tasks"].iter().flat_map(|key| items_of(play, key)).filter_map(Task::of)
-        {
-            let name = task.argument(&["name", "role"]).filter(|_| task.module == Module::ImportRole);
-            let folder = name.and_then(|name| self.role_in(file, &name.value));
-            folder.inspect(|folder| self.add_variables_of_role(folder, &mut of_roles, 0));
+        let mut seen = HashSet::new();
+        for folder in items_of(play, "roles").iter().filter_map(|entry| self.role_in(file, entry)) {
+            self.add_roles_imported_by_role(folder, "main", &mut of_roles, &mut seen);
+        }
+        for key in ["pre_tasks", "tasks", "post_tasks"] {
+            self.add_imported_roles(file, items_of(play, key), &mut of_roles, &mut seen);
         }
         around.defaults = of_roles.defaults;
         around.targets.iter_mut().for_each(|target| target.files.extend(of_roles.variables.iter().cloned()));

@@ -1,0 +1,62 @@
+//! `diff` of two directories, or of a directory and a git revision.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use crate::cli::Failure;
+use crate::cli::input_options::{ClusterChoice, report_problems};
+use crate::deployment::changed_files::{ChangedFile, changed_files};
+use crate::evidence::{LoadOptions, Snapshot};
+use crate::input::RawFile;
+use crate::input::offline::{self, Entries, earlier};
+
+/// Two states of a repository, each loaded as `check` loads it.
+pub(super) struct Checkouts {
+    pub before: Snapshot,
+    pub after: Snapshot,
+    pub changed_files: Vec<ChangedFile>,
+    /// Whether the second one is complete. Otherwise it may hold only the files that change.
+    pub is_complete: bool,
+}
+
+/// Whether BEFORE is a git revision. A file of the same name wins.
+pub(super) fn is_revision(before: &str, after: &str) -> bool {
+    before != "-" && !Path::new(before).exists() && earlier::is_revision(before, after)
+}
+
+impl Checkouts {
+    /// `None`: the paths are not two directories, or one of them shows a running cluster.
+    pub(super) fn read(before: &str, after: &str, choice: &ClusterChoice) -> Result<Option<Self>, Failure> {
+        let is_revision = is_revision(before, after);
+        if !is_revision && ![before, after].iter().all(|path| Path::new(path).is_dir()) {
+            return Ok(None);
+        }
+        let read = |path: &str| offline::read_entries(&[path.to_owned()], Entries::OfRepository);
+        let new = read(after)?;
+        let (old, old_root) =
+            if is_revision { (earlier::files_at(before, after, &new)?, after) } else { (read(before)?, before) };
+        let changed_files = changed_files(&by_path(&old, old_root), &by_path(&new, after));
+        let load = |files: Vec<RawFile>, root: &str| {
+            choice.assemble(files, &[root.to_owned()], LoadOptions { only_deployed: true, ..LoadOptions::default() })
+        };
+        let (before, after) = match (load(old, old_root), load(new, after)) {
+            (Ok(before), Ok(after)) => (before, after),
+            // A change can add the first cluster of a repository.
+            (Err(_), Ok(after)) if is_revision || after.is_repository() => (Snapshot::default(), after),
+            (Err(failure), _) | (_, Err(failure)) => return Err(failure),
+        };
+        if !is_revision && (before.has_members() || after.has_members()) {
+            return Ok(None);
+        }
+        if !changed_files.is_empty() {
+            report_problems(&after)?;
+        }
+        let is_complete = !before.has_members() && !after.has_members() && (is_revision || after.is_repository());
+        Ok(Some(Self { before, after, changed_files, is_complete }))
+    }
+}
+
+fn by_path<'a>(files: &'a [RawFile], root: &str) -> BTreeMap<&'a str, &'a RawFile> {
+    let prefix = offline::prefix(root);
+    files.iter().map(|file| (file.name.strip_prefix(&prefix).unwrap_or(&file.name), file)).collect()
+}

@@ -1,0 +1,55 @@
+//! Changes of values that only the deployment fills in. Their stand-ins all look alike, so their origins are compared instead.
+
+use std::collections::BTreeSet;
+
+use crate::decision::change::{Change, Configured, effect, is_of_bootstrap, place_of, settings, sort};
+use crate::input::source_map::{SourceMap, UnknownValue};
+use crate::model::config::effective::{Origin, Setting};
+use crate::parse::tree::Value;
+
+/// A node's configuration with the texts that it points into.
+pub(super) type Side<'a> = (Configured<'a>, &'a SourceMap);
+
+/// Corrects the changes of settings that are unknown on either side, and returns the paths of those that change.
+pub(super) fn compare_origins(changes: &mut Vec<Change>, before: Side<'_>, after: Side<'_>) -> BTreeSet<Vec<String>> {
+    let (old, new) = (settings(before.0.effective), settings(after.0.effective));
+    let mut changed = BTreeSet::new();
+    for path in BTreeSet::from_iter(old.keys().chain(new.keys())) {
+        let (old, new) = (old.get(path), new.get(path));
+        let unknown = [(old, before.1), (new, after.1)].map(|(setting, sources)| unknown_value(setting?, sources));
+        if unknown[0] == unknown[1] || is_of_bootstrap(old, new) {
+            continue;
+        }
+        let place = place_of(old, new);
+        // Without a version of PostgreSQL no value is validated, so any two different ones give the effect of the setting.
+        let unvalidated = Configured { postgres: None, ..after.0 };
+        let [one, other] = ["one", "other"].map(|text| Value::String(text.into()));
+        let (effect, remark) = effect(path, old.and(Some(&one)), new.and(Some(&other)), place, &unvalidated);
+        let [from, to] = [old, new].map(|setting| setting.map(|setting| setting.origin.clone()));
+        let [before, after] =
+            [(old, &unknown[0]), (new, &unknown[1])].map(|(it, unknown)| Some(shown(it?, unknown.as_ref())));
+        changes.retain(|change| change.path != *path);
+        changes.push(Change { path: path.clone(), before, after, from, to, place, effect, remark });
+        changed.insert(path.clone());
+    }
+    sort(changes);
+    changed
+}
+
+fn unknown_value(setting: &Setting, sources: &SourceMap) -> Option<UnknownValue> {
+    let Origin::Written { span, .. } = &setting.origin else { return None };
+    sources.unknown_value(span.source, span.start..span.end)
+}
+
+fn shown(setting: &Setting, unknown: Option<&UnknownValue>) -> Value {
+    match (setting.value(), unknown) {
+        (Value::String(_), Some(unknown)) => Value::String(unknown.shown.trim().trim_matches(['"', '\'']).into()),
+        (Value::Sequence(mut items), Some(unknown)) if unknown.shown.lines().count() == items.len() => {
+            for (item, line) in items.iter_mut().zip(unknown.shown.lines()).filter(|(it, _)| it.as_str().is_some()) {
+                item.value = Value::String(line.trim().trim_start_matches("- ").trim_matches(['"', '\'']).into());
+            }
+            Value::Sequence(items)
+        }
+        (value, _) => value,
+    }
+}
