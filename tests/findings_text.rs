@@ -33,8 +33,9 @@ fn members_are_checked_against_a_pg_hba_conf() {
     ] {
         let top = nodes("text-hba");
         file(&top, path, format!("host all,replication all 127.0.0.1/32 md5\nhost replication {line} md5\n"));
-        let found = text(&["check", "--isolated", "--format", "concise", &top.to_string_lossy()]);
-        assert_eq!(found.matches("warning[PTL437]").count(), count, "{path}, {line}: {found}");
+        let found = text(&["check", "--isolated", "--select", "PTL437", "--format", "github", &top.to_string_lossy()]);
+        assert!(found.lines().all(|line| !line.starts_with("::") || line.starts_with("::warning ")), "{found}");
+        assert_eq!(found.matches("refuses replication from").count(), count, "{path}, {line}: {found}");
     }
 }
 
@@ -46,7 +47,9 @@ fn one_cause_on_three_nodes_is_one_finding_with_the_help_for_each() {
         assert!(found.lines().next().is_some_and(|line| line.contains("1 warning")), "{found}");
         assert!((1..=3).all(|number| found.contains(&format!("repl 10.0.0.{number}/32"))), "{found}");
     }
-    assert_eq!(check("json").matches(r#""code": "PTL437""#).count(), 3);
+    let json = check("json");
+    assert_eq!(json.matches(r#""code": "PTL437""#).count(), 1);
+    assert!((1..=3).all(|number| json.contains(&format!("repl 10.0.0.{number}/32"))), "{json}");
 }
 
 #[test]

@@ -340,7 +340,9 @@ impl Arguments {
     }
 
     fn judge(&self, baseline: Option<Baseline>) -> Result<Judge, Failure> {
-        self.checked.judge(baseline)?.selecting(&self.select)
+        let mut judge = self.checked.judge(baseline)?.selecting(&self.select)?;
+        judge.found.settings.is_plain_check = true;
+        Ok(judge)
     }
 
     /// The series of its metrics.

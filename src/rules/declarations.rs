@@ -31,6 +31,7 @@ pub(super) fn problem(
         against: page.against.clone(),
         subject: names,
         is_in_file: subject.member.is_none() && subject.configuration.is_some() || subject.access_file.is_some(),
+        is_overridden: false,
         is_error: finding.severity == Severity::Error,
         is_transient: page.incident.is_some(),
         commands: commands.flatten().collect(),

@@ -20,8 +20,10 @@ pub mod functions;
 pub(crate) mod guard;
 pub mod known_bugs;
 mod meter;
+pub mod omission;
 mod operator_advice;
 pub mod order;
+mod overridden;
 pub mod page;
 pub mod place;
 mod probe_facts;
@@ -60,6 +62,7 @@ use crate::rules::finding::{Cause, Finding, Label, Severity};
 use crate::rules::functions::Hit;
 use crate::rules::guard::guard_advice;
 use crate::rules::meter::Meter;
+use crate::rules::overridden::LocalOverrides;
 use crate::rules::page::{Affects, Each};
 use crate::rules::problem::{DescribedProblem, Outcome};
 use crate::rules::registry::{Registry, Rule};
@@ -110,6 +113,8 @@ pub struct Verdict {
     pub judgements: Vec<Judgement>,
     /// The findings that are allowed.
     pub suppressed: Vec<suppression::Suppressed>,
+    /// The findings that do not matter for this input.
+    pub omitted: Vec<omission::OmittedFinding>,
     /// For each rule of the registry, whether it applies and has no judgement.
     pub is_passed: Vec<bool>,
     /// How many rules the user has left out.
@@ -192,6 +197,7 @@ fn verdict(
             let prints_alike = copy.labels.first() == kept.labels.first() && copy.message == kept.message;
             if prints_alike {
                 kept.problem.voids.append(&mut copy.problem.voids);
+                kept.problem.is_overridden &= copy.problem.is_overridden;
             }
             prints_alike
         });
@@ -206,6 +212,7 @@ fn verdict(
     for (added, ..) in &judgements[count..] {
         is_passed[rules.partition_point(|rule| rule.code < *added)] = false;
     }
+    let mut omitted = omission::apply(snapshot, settings, &mut judgements);
     samples::report_once(snapshot, &mut judgements);
     if settings.has_severities() {
         weigh(registry, snapshot, settings, &mut judgements);
@@ -220,10 +227,11 @@ fn verdict(
         }
         judgements.retain(|(code, ..)| !deselected.contains(code.as_ref()));
         suppressed.retain(|allowed| !deselected.contains(allowed.finding.code.as_str()));
+        omitted.retain(|it| !deselected.contains(it.finding.code.as_str()));
     }
     let mut voided = voided_by(&judgements);
     voided.extend(snapshot.clusters.iter().flat_map(|cluster| &cluster.ongoing_incidents).cloned());
-    Verdict { judgements, suppressed, is_passed, deselected: deselected.len(), voided }
+    Verdict { judgements, suppressed, omitted, is_passed, deselected: deselected.len(), voided }
 }
 
 /// What the findings that are reported void, each once.
@@ -322,7 +330,7 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
             tally.missing.push((index, fact));
         }
     };
-    let mut left_out = Vec::new();
+    let (mut left_out, mut overrides) = (Vec::new(), LocalOverrides::default());
     // A dynamic configuration by itself lacks all the rest, which other inputs may show.
     let mut lacks = |fact: String| {
         if !scene.is_draft {
@@ -350,6 +358,7 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
                 Ok(Some(mut found)) => {
                     is_checked = true;
                     unknown_values::settle(&mut found, rule.page(), subject);
+                    overrides.mark(&mut found, subject);
                     if let Some(managed) = scene.cluster.and_then(|cluster| cluster.managed.as_deref()) {
                         found.iter_mut().for_each(|it| operator_advice::adapt(it, managed, &scene.snapshot.sources));
                     }

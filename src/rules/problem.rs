@@ -30,6 +30,8 @@ pub struct Problem {
     pub subject: Vec<String>,
     /// Whether it is in a configuration, and not in the state of a cluster.
     pub is_in_file: bool,
+    /// Whether it is the effect of a dynamic value that every node overrides.
+    pub is_overridden: bool,
     /// The guarantees that it voids, each for one member or for all.
     pub voids: Vec<(Guarantee, Option<String>)>,
     /// The claims that its page speaks against.

@@ -48,6 +48,8 @@ pub struct Settings {
     pub now: Option<f64>,
     /// Whether the run reads all that lies in the folder of the file.
     pub is_for_all: bool,
+    /// Whether the command is `check`, which is not a preparation for maintenance.
+    pub(crate) is_plain_check: bool,
     /// The rules that the command line selects.
     pub(crate) selection: RuleSelection,
 }

@@ -11,7 +11,7 @@ pub enum Trait {
     UsualInExamples,
     /// In a demo it is only a note.
     UsualInDemos,
-    /// In a Compose file it is only a note.
+    /// In a Compose file, and in a configuration that only Compose services run with, it is only a note.
     UsualInCompose,
     /// A snippet in a ticket does not show it.
     NeedsWholeFile,
@@ -23,6 +23,10 @@ pub enum Trait {
     MissingMember,
     /// `quorum` says the same in its own reasons.
     FaultTolerance,
+    /// It matters only before maintenance, so `check` leaves it out for configuration files.
+    BeforeMaintenance,
+    /// It reports what a value does, so it is left out for a dynamic value that every node overrides.
+    EffectOfValue,
 }
 
 impl Trait {
@@ -38,6 +42,8 @@ impl Trait {
             "keeps_wal" => Self::KeepsWal,
             "missing_member" => Self::MissingMember,
             "fault_tolerance" => Self::FaultTolerance,
+            "before_maintenance" => Self::BeforeMaintenance,
+            "effect_of_value" => Self::EffectOfValue,
             _ => return None,
         })
     }

@@ -22,7 +22,8 @@ pub fn write(report: &Report<'_>, look: Look, detail: Detail, out: &mut impl Wri
         }
         let tone = Tone::Severity(Severity::named(entry.severity).unwrap_or(Severity::Error));
         let kind = format!("{}[{}]", entry.severity, entry.code);
-        writeln!(out, "{} {}", look.palette.tone(tone, &kind), entry.message.replace('\n', " "))?;
+        let also = entry.other_places.as_ref().map(|places| format!(" (also at {places})")).unwrap_or_default();
+        writeln!(out, "{} {}{also}", look.palette.tone(tone, &kind), entry.message.replace('\n', " "))?;
     }
     if detail == Detail::Brief {
         return Ok(());

@@ -1,10 +1,11 @@
-//! One cause on several nodes is one finding for people. Formats for programs keep an entry for each.
+//! One cause on several nodes is one finding for people. `merging` does the same for programs.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::Hash;
 
 use crate::evidence::Snapshot;
 use crate::input::source_map::SourceMap;
+use crate::parse::path::directory;
 use crate::rules::finding::Finding;
 use crate::words::phrase::listed;
 
@@ -30,7 +31,7 @@ pub(crate) fn grouped<'a>(
     findings: impl IntoIterator<Item = &'a Finding>,
     snapshot: &Snapshot,
 ) -> Vec<FindingGroup<'a>> {
-    grouped_among(findings, &member_names(snapshot), Some(&snapshot.sources))
+    grouped_apart(findings, &member_names(snapshot), Some(&snapshot.sources), &variants(snapshot))
 }
 
 /// The same for these members. Without `sources`, a help does not name its file.
@@ -39,12 +40,25 @@ pub(crate) fn grouped_among<'a>(
     members: &HashSet<&str>,
     sources: Option<&SourceMap>,
 ) -> Vec<FindingGroup<'a>> {
+    grouped_apart(findings, members, sources, &HashSet::new())
+}
+
+/// The same, but the findings in each of the files `apart` are grouped only with each other.
+fn grouped_apart<'a>(
+    findings: impl IntoIterator<Item = &'a Finding>,
+    members: &HashSet<&str>,
+    sources: Option<&SourceMap>,
+    apart: &HashSet<&str>,
+) -> Vec<FindingGroup<'a>> {
     let groups = grouped_by(findings, |finding| {
         let labels = finding.labels.first().map(|label| label.text.as_str());
         let is_of_member = tokens(&finding.message).any(|token| members.contains(token));
-        let shapes: Vec<String> = texts(finding).chain(labels).map(|it| shape(it, members, is_of_member)).collect();
+        let file = finding.span().zip(sources).map(|(span, sources)| sources.get(span.source).name.as_str());
+        let shapes: Vec<String> =
+            texts(finding).chain(labels).map(|it| shape(it, members, file, is_of_member)).collect();
         let cause = finding.caused_by.as_ref().map(|cause| &cause.code);
-        ((&finding.code, finding.severity, finding.confidence, cause, finding.help.is_some(), shapes), finding)
+        let file = file.filter(|file| apart.contains(file));
+        ((&finding.code, finding.severity, finding.confidence, cause, finding.help.is_some(), file, shapes), finding)
     });
     groups.into_iter().map(|(_, findings)| FindingGroup::of(findings, members, sources)).collect()
 }
@@ -136,14 +150,15 @@ fn with_all(text: &str, members: &[String], prepositions: &[&str]) -> Option<Str
 }
 
 /// A text without what differs from node to node.
-fn shape(text: &str, members: &HashSet<&str>, is_of_member: bool) -> String {
+fn shape(text: &str, members: &HashSet<&str>, own_file: Option<&str>, is_of_member: bool) -> String {
     let is_address = |word: &str| {
         let word = word.trim_end_matches([',', ':', ';']);
         word.split('/').next().is_some_and(|host| host.parse::<core::net::IpAddr>().is_ok())
             || word.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok())
     };
     let is_measured = |token: &str| is_of_member && token.starts_with(|it: char| it.is_ascii_digit());
-    let words = text.split(' ').filter(|word| !is_address(word));
+    let is_own_file = |word: &str| Some(word.trim_end_matches([',', ':', ';', '.'])) == own_file;
+    let words = text.split(' ').filter(|word| !is_address(word) && !is_own_file(word));
     words.flat_map(tokens).filter(|token| !members.contains(token) && !is_measured(token)).collect::<Vec<_>>().join(" ")
 }
 
@@ -161,6 +176,19 @@ fn tokens(mut text: &str) -> impl Iterator<Item = &str> {
 
 fn texts(finding: &Finding) -> impl Iterator<Item = &str> {
     std::iter::once(&finding.message).chain(&finding.help).chain(&finding.notes).map(String::as_str)
+}
+
+/// The files of each folder that describes only one member. They are variants to choose from, and each is judged by itself.
+fn variants(snapshot: &Snapshot) -> HashSet<&str> {
+    let folders = grouped_by(&snapshot.configurations, |configuration| {
+        let file = snapshot.sources.get(configuration.source).name.as_str();
+        (directory(file), (file, configuration.node.as_deref()))
+    });
+    let are_variants = |files: &Vec<(&str, Option<&str>)>| {
+        files.iter().all(|(_, member)| member.is_some() && *member == files[0].1)
+            && files.iter().any(|(file, _)| *file != files[0].0)
+    };
+    folders.into_iter().map(|(_, files)| files).filter(are_variants).flatten().map(|(file, _)| file).collect()
 }
 
 /// Names without a letter are left out, because they cannot be told from numbers.

@@ -210,7 +210,7 @@ fn document<'a>(report: &'a Report<'_>) -> CheckDocument<'a> {
             unknown: report.unknown.len(),
             suppressed: report.suppressed.len(),
         },
-        findings: report.findings.iter().map(|finding| finding_object(report, finding)).collect(),
+        findings: report.listed().iter().map(|finding| finding_object(report, finding)).collect(),
         unknown: report
             .unknown
             .iter()

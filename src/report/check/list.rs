@@ -7,9 +7,13 @@ use serde::Serialize;
 use crate::input::source_map::Position;
 use crate::parse::tree::Span;
 use crate::report::check::Report;
+use crate::report::check::grouping::distinct;
 use crate::report::terminal::printable;
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::fingerprint::{self, Fingerprints};
+
+/// So many further places of a mistake are named in words.
+const MAX_OTHER_PLACES: usize = 10;
 
 /// A finding, or an input that cannot be read, at one place.
 #[derive(Debug, Serialize)]
@@ -33,6 +37,9 @@ pub struct Entry<'a> {
     pub message: String,
     /// What it means, and what to do, a sentence or more on each line.
     pub details: String,
+    /// Where else the same mistake is, such as `pg2.yml:7, pg3.yml:7`. The details have this, too.
+    #[serde(skip)]
+    pub other_places: Option<String>,
     /// The same as long as file, rule and message are, wherever the lines move.
     pub fingerprint: String,
 }
@@ -73,13 +80,20 @@ pub fn entries<'a>(report: &'a Report<'_>) -> Vec<Entry<'a>> {
             None => printable(&format!("{}: {}", gap.input, gap.reason)).into_owned(),
         },
         details: String::new(),
+        other_places: None,
         fingerprint: String::new(),
     });
-    let mut entries: Vec<Entry<'a>> =
-        problems.chain(report.findings.iter().map(|finding| entry(report, finding))).collect();
+    let mut entries: Vec<Entry<'a>> = problems.collect();
     let mut fingerprints = Fingerprints::default();
     for entry in &mut entries {
         entry.fingerprint = fingerprints.next(entry.code, &entry.file, &entry.message);
+    }
+    for (index, finding) in report.listed().iter().enumerate() {
+        let repetition = report.merged().and_then(|merged| merged.repetitions.get(&index));
+        let mut entry = entry(report, finding, repetition.and_then(|it| places_in_words(report, &it.other_places)));
+        let message = printable(repetition.map_or(&finding.message, |it| &it.first_message));
+        entry.fingerprint = fingerprints.next(entry.code, &entry.file, &message);
+        entries.push(entry);
     }
     entries
 }
@@ -100,12 +114,13 @@ pub fn keep_most_severe<T>(items: &mut Vec<T>, limit: usize, severity: impl Fn(&
     left_out
 }
 
-fn entry<'a>(report: &'a Report<'_>, finding: &'a Finding) -> Entry<'a> {
+fn entry<'a>(report: &'a Report<'_>, finding: &'a Finding, other_places: Option<String>) -> Entry<'a> {
     let (file, begin, end) =
         finding.span().map_or((Cow::default(), Place::START, Place::START), |span| place(report, span));
     let cause = finding.caused_by.as_ref().map(|cause| format!("This is a consequence of {}.", cause.code));
     let help = finding.help.as_ref().map(|help| format!("help: {help}"));
-    let details: Vec<&str> = finding.notes.iter().chain(&cause).chain(&help).map(String::as_str).collect();
+    let also = other_places.as_ref().map(|places| format!("The same mistake is at {places}."));
+    let details: Vec<&str> = also.iter().chain(&finding.notes).chain(&cause).chain(&help).map(String::as_str).collect();
     Entry {
         code: &finding.code,
         slug: &finding.slug,
@@ -116,7 +131,17 @@ fn entry<'a>(report: &'a Report<'_>, finding: &'a Finding) -> Entry<'a> {
         end,
         message: printable(&finding.message).into_owned(),
         details: printable(&details.join("\n")).into_owned(),
+        other_places,
         fingerprint: String::new(),
+    }
+}
+
+fn places_in_words(report: &Report<'_>, spans: &[Span]) -> Option<String> {
+    let shown = spans.iter().take(MAX_OTHER_PLACES).map(|span| place(report, *span));
+    let places = distinct(shown.map(|(file, begin, _)| format!("{file}:{}", begin.line))).join(", ");
+    match spans.len().saturating_sub(MAX_OTHER_PLACES) {
+        0 => (!places.is_empty()).then_some(places),
+        more => Some(format!("{places} and {more} more")),
     }
 }
 

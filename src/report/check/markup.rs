@@ -89,7 +89,7 @@ pub fn write_checkstyle(report: &Report<'_>, out: &mut impl Write) -> io::Result
 pub fn write_markdown(report: &Report<'_>, out: &mut impl Write) -> io::Result<()> {
     let groups = grouped(&report.findings, report.snapshot);
     let mut gaps = entries(report);
-    gaps.truncate(gaps.len() - report.findings.len());
+    gaps.truncate(gaps.len() - report.listed().len());
     let headline = if report.reaches(Severity::Warning) {
         counts(&groups).join(", ")
     } else if !gaps.is_empty() {

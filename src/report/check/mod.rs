@@ -11,10 +11,13 @@ pub mod json;
 pub(crate) mod known_bugs;
 mod list;
 pub mod markup;
+mod merging;
 mod notes;
 pub mod sarif;
 mod summary;
 pub mod text;
+
+use std::sync::OnceLock;
 
 use crate::assessment::Answer;
 use crate::evidence::Snapshot;
@@ -24,8 +27,10 @@ use crate::input::offline::checkout::Checkout;
 use crate::input::source_map::Position;
 use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::tree::Span;
+use crate::report::check::merging::MergedFindings;
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::functions::is_beyond_a_bound;
+use crate::rules::omission::OmittedFinding;
 use crate::rules::order::order;
 use crate::rules::problem::{DescribedProblem, Outcome, Problem};
 use crate::rules::registry::{Registry, Rule};
@@ -46,8 +51,13 @@ pub struct Report<'a> {
     pub(crate) checkout: Option<Checkout>,
     /// Whether the user has asked for notes, so that the text shows them in full.
     pub(crate) shows_notes: bool,
-    /// The findings, in the order in which they are printed.
+    /// The findings, in the order in which they are printed. A mistake that several files share has one for each file here,
+    /// and is printed and counted once.
     pub findings: Vec<Finding>,
+    /// The same with one finding for each mistake, if that differs. It is filled in at first use.
+    pub(crate) merged: OnceLock<Option<MergedFindings>>,
+    /// The findings that do not matter for this input.
+    pub(crate) omitted: Vec<OmittedFinding>,
     /// The problem behind each of the findings.
     pub(crate) problems: Vec<Problem>,
     /// Rules that could not be judged, by code.
@@ -92,6 +102,7 @@ impl<'a> Report<'a> {
             checked,
             not_applicable: rules.len() - verdict.deselected - checked - report.unknown.len(),
             voided: verdict.voided,
+            omitted: verdict.omitted,
             ..report
         }
     }
@@ -108,6 +119,8 @@ impl<'a> Report<'a> {
             checkout: None,
             shows_notes: false,
             findings: Vec::new(),
+            merged: OnceLock::new(),
+            omitted: Vec::new(),
             problems: Vec::new(),
             unknown: Vec::new(),
             checked: 0,
@@ -140,6 +153,15 @@ impl<'a> Report<'a> {
         }
         let (problems, findings) = order(findings).into_iter().map(|it| (it.problem, it.finding)).unzip();
         Self { findings, problems, ..report }
+    }
+
+    /// The findings as programs get them, with one for each mistake.
+    pub(crate) fn listed(&self) -> &[Finding] {
+        self.merged().map_or(&self.findings, |merged| &merged.findings)
+    }
+
+    fn merged(&self) -> Option<&MergedFindings> {
+        self.merged.get_or_init(|| MergedFindings::of(self)).as_ref()
     }
 
     /// Each finding with the problem behind it.
@@ -180,15 +202,15 @@ impl<'a> Report<'a> {
         (&source.name, source.position(span.start))
     }
 
-    /// Number of findings of a severity.
+    /// Number of findings of a severity. A mistake that several files share counts once.
     pub fn count(&self, severity: Severity) -> usize {
-        self.findings.iter().filter(|finding| finding.severity == severity).count()
+        self.listed().iter().filter(|finding| finding.severity == severity).count()
     }
 
     /// The same without the known bugs that only the release shows, which text reports summarise.
     pub fn count_shown(&self, severity: Severity) -> usize {
         let is_shown = |finding: &&Finding| finding.severity == severity && finding.latent_in.is_none();
-        self.findings.iter().filter(is_shown).count()
+        self.listed().iter().filter(is_shown).count()
     }
 
     /// Whether a finding is at least this bad.

@@ -38,8 +38,8 @@ pub fn write(report: &Report<'_>, out: &mut impl Write) -> io::Result<()> {
 
 fn document(report: &Report<'_>) -> Value {
     let entries = entries(report);
-    let (problems, found) = entries.split_at(entries.len() - report.findings.len());
-    let mut found: Vec<(&Entry<'_>, &Finding)> = found.iter().zip(&report.findings).collect();
+    let (problems, found) = entries.split_at(entries.len() - report.listed().len());
+    let mut found: Vec<(&Entry<'_>, &Finding)> = found.iter().zip(report.listed()).collect();
     let left_out = keep_most_severe(&mut found, MAX_RESULTS, |(entry, _)| entry.severity);
     let used: BTreeMap<&str, &Rule> = report
         .rules

@@ -74,6 +74,10 @@ pub(super) fn closing_lines(report: &Report<'_>, groups: &[FindingGroup<'_>], de
         (count, _) => ran.push(format!("{count} other files were not used; -v lists them.")),
     }
     ran.extend(suppressed(report));
+    if !report.omitted.is_empty() && detail != Detail::Full {
+        let count = grouped(report.omitted.iter().map(|it| &it.finding), snapshot).len();
+        ran.push(format!("Left out {}; -v says why.", counted(count, "finding")));
+    }
     let mut lines: Vec<String> = fixable(report, groups).into_iter().chain([ran.join(" ")]).collect();
     lines.extend(skipped_rules(report, detail));
     if !snapshot.pins.is_empty() {

@@ -13,6 +13,7 @@ use crate::report::document::{Block, Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::Detail;
 use crate::rules::finding::{Confidence, Finding, Label, Severity};
+use crate::rules::omission::OmissionReason;
 use crate::rules::suppression::By;
 use crate::words::coverage::layers;
 use crate::words::phrase::{counted, listed};
@@ -187,7 +188,19 @@ fn write_inputs(report: &Report<'_>, out: &mut Document<'_>) {
         let details = if details.is_empty() { details } else { format!(" ({details})") };
         format!("{place}{} {}: {}{details}", finding.code, finding.slug, suppressed.reason)
     });
-    write_list("Suppressed:", &allowed.collect::<Vec<_>>(), out)
+    write_list("Suppressed:", &allowed.collect::<Vec<_>>(), out);
+    let omitted = report.omitted.iter().map(|omitted| {
+        let Finding { code, slug, .. } = &omitted.finding;
+        let place = place(report, &omitted.finding).map_or_else(String::new, |place| format!("{place}: "));
+        let reason = match omitted.reason {
+            OmissionReason::OnlyBeforeMaintenance => {
+                format!("it matters only before maintenance; --select {code} shows it")
+            }
+            OmissionReason::Overridden => "every node overrides this dynamic value".to_owned(),
+        };
+        format!("{place}{code} {slug}: {reason}")
+    });
+    write_list("Not reported:", &distinct(omitted), out)
 }
 
 /// A heading and its lines; nothing if there are none.

@@ -112,7 +112,7 @@ impl Subject<'_> {
         let open =
             (!report.unknown.is_empty()).then(|| harm.on("", "some rules were skipped because input is missing"));
         self.line(found.chain(KnownBugs::of(report).iter().flat_map(topics_of_bugs)).chain(open), || Written {
-            findings: report.findings.iter().map(|finding| finding_object(report, finding)).collect(),
+            findings: report.listed().iter().map(|finding| finding_object(report, finding)).collect(),
             unjudged: report.unknown.iter().map(|rule| rule.code.as_str()).collect(),
             ..Written::default()
         })

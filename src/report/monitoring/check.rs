@@ -14,10 +14,10 @@ pub fn service(report: &Report<'_>, state: State) -> Service {
     let [(_, errors), (_, warnings), (_, notes)] = counts;
     let mut scopes: Vec<&str> = report.snapshot.clusters.iter().map(|cluster| cluster.scope.as_str()).collect();
     scopes.dedup();
-    let bad = report.findings.iter().filter(|finding| finding.severity != Severity::Note);
+    let bad = report.listed().iter().filter(|finding| finding.severity != Severity::Note);
     let details = bad.map(|finding| format!("{} {}: {}", finding.code, finding.slug, finding.message));
     let mut by_rule: BTreeMap<(&str, &str), u64> = BTreeMap::new();
-    for finding in &report.findings {
+    for finding in report.listed() {
         *by_rule.entry((&finding.code, &finding.slug)).or_default() += 1;
     }
     let by_severity = counts.iter().map(|(name, count)| Metric {

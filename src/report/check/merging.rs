@@ -1,0 +1,97 @@
+//! One finding for a mistake that several files or hosts share, in the formats for programs.
+//!
+//! This happens after suppressions and baselines are applied, so these still match each place by itself. Findings on the state
+//! of a running member stay separate, because each member needs its own action.
+
+use std::collections::{HashMap, HashSet};
+
+use crate::parse::edit::Fix;
+use crate::parse::tree::Span;
+use crate::report::check::Report;
+use crate::report::check::grouping::{FindingGroup, distinct, grouped};
+use crate::report::check::list::is_file;
+use crate::rules::finding::Finding;
+use crate::rules::problem::Problem;
+
+/// The findings of a report, with one for each mistake.
+#[derive(Clone, Debug)]
+pub(crate) struct MergedFindings {
+    pub findings: Vec<Finding>,
+    /// By the position in `findings` of those that stand for several.
+    pub repetitions: HashMap<usize, Repetition>,
+}
+
+/// What a merged finding was made of.
+#[derive(Clone, Debug)]
+pub(crate) struct Repetition {
+    /// The message at the first place. Services that track findings know it by this one.
+    pub first_message: String,
+    /// Where else the mistake is.
+    pub other_places: Vec<Span>,
+}
+
+impl MergedFindings {
+    /// `None` if no mistake is repeated.
+    pub(super) fn of(report: &Report<'_>) -> Option<Self> {
+        let is_in_configuration = |(problem, finding): &(&Problem, &Finding)| {
+            (problem.is_in_file || problem.cluster.is_none())
+                && finding.span().is_some_and(|span| is_file(&report.snapshot.sources.get(span.source).name))
+        };
+        let candidates: Vec<&Finding> = report.problems().filter(is_in_configuration).map(|it| it.1).collect();
+        if candidates.len() < 2 {
+            return None;
+        }
+        let mut groups = grouped(candidates, report.snapshot);
+        groups.retain(|group| 1 < group.findings.len());
+        if groups.is_empty() {
+            return None;
+        }
+        let mut group_of: HashMap<*const Finding, &FindingGroup<'_>> = HashMap::new();
+        for group in &groups {
+            group_of.extend(group.findings.iter().map(|finding| (std::ptr::from_ref(*finding), group)));
+        }
+        let mut merged = Self { findings: Vec::new(), repetitions: HashMap::new() };
+        for finding in &report.findings {
+            match group_of.get(&std::ptr::from_ref(finding)) {
+                None => merged.findings.push(finding.clone()),
+                Some(group) if std::ptr::eq(group.first(), finding) => merged.add(group),
+                Some(_) => {}
+            }
+        }
+        Some(merged)
+    }
+
+    fn add(&mut self, group: &FindingGroup<'_>) {
+        let first = group.first();
+        let mut seen: HashSet<Span> = first.span().into_iter().collect();
+        let other_places = group.findings.iter().filter_map(|it| it.span()).filter(|it| seen.insert(*it)).collect();
+        self.repetitions.insert(self.findings.len(), Repetition { first_message: first.message.clone(), other_places });
+        let mut seen = HashSet::new();
+        let labels = group.findings.iter().flat_map(|it| &it.labels).filter(|label| seen.insert(label.span));
+        let similar = group.similar.iter().map(|message| format!("Also: {message}"));
+        self.findings.push(Finding {
+            message: group.message.clone(),
+            labels: labels.cloned().collect(),
+            notes: distinct(similar.chain(group.notes.iter().cloned())),
+            help: group.help.clone(),
+            fix: joint_fix(group),
+            ..first.clone()
+        });
+    }
+}
+
+/// The fixes of all places as one. Hosts that share a template share its fix, too.
+fn joint_fix(group: &FindingGroup<'_>) -> Option<Fix> {
+    let mut joint: Option<Fix> = None;
+    let mut edited = HashSet::new();
+    for fix in group.findings.iter().filter_map(|finding| finding.fix.as_ref()) {
+        if fix.edits.iter().any(|edit| edited.contains(&edit.span)) {
+            continue;
+        }
+        edited.extend(fix.edits.iter().map(|edit| edit.span));
+        let joint = joint.get_or_insert_with(|| Fix { edits: Vec::new(), is_safe: true });
+        joint.edits.extend(fix.edits.iter().cloned());
+        joint.is_safe &= fix.is_safe;
+    }
+    joint
+}

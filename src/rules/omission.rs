@@ -1,0 +1,53 @@
+//! Takes out the findings that are true, but do not matter for this input. `-v` lists them.
+
+use crate::evidence::{ClusterSnapshot, Snapshot};
+use crate::rules::Judgement;
+use crate::rules::finding::Finding;
+use crate::rules::problem::{Outcome, Problem};
+use crate::rules::settings::Settings;
+use crate::rules::traits::Trait;
+
+/// A finding that is not reported.
+#[derive(Clone, Debug, PartialEq)]
+pub struct OmittedFinding {
+    /// The finding as it would have been reported.
+    pub finding: Finding,
+    /// Why it is not.
+    pub reason: OmissionReason,
+}
+
+/// Why a finding does not matter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum OmissionReason {
+    /// It matters only before maintenance, and only configuration files are checked.
+    OnlyBeforeMaintenance,
+    /// It is about a dynamic value that every node overrides.
+    Overridden,
+}
+
+/// Call this after the suppressions, so that a comment or a baseline entry for such a finding does not count as unused.
+pub(super) fn apply(snapshot: &Snapshot, settings: &Settings, judgements: &mut [Judgement]) -> Vec<OmittedFinding> {
+    let omits_maintenance =
+        settings.is_plain_check && settings.selection.select.is_empty() && !snapshot.clusters.iter().any(has_state);
+    let reason = |problem: &Problem| {
+        if problem.is_overridden {
+            return Some(OmissionReason::Overridden);
+        }
+        (omits_maintenance && problem.has(Trait::BeforeMaintenance)).then_some(OmissionReason::OnlyBeforeMaintenance)
+    };
+    let mut omitted = Vec::new();
+    for (.., outcome) in judgements {
+        let Outcome::Checked(findings) = outcome else { continue };
+        findings.retain(|found| {
+            let Some(reason) = reason(&found.problem) else { return true };
+            omitted.push(OmittedFinding { finding: found.finding.clone(), reason });
+            false
+        });
+    }
+    omitted
+}
+
+fn has_state(cluster: &ClusterSnapshot) -> bool {
+    !cluster.member_names().is_empty() || !cluster.probes.sql.is_empty() || !cluster.probes.hosts.is_empty()
+}
