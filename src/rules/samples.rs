@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use crate::evidence::Snapshot;
+use crate::input::source_map::SourceId;
 use crate::parse::purpose;
 use crate::rules::Judgement;
 use crate::rules::finding::Severity;
@@ -31,11 +32,15 @@ pub(super) fn report_once(snapshot: &Snapshot, judgements: &mut [Judgement]) {
     if snapshot.clusters.iter().any(|cluster| !cluster.member_names().is_empty()) {
         return;
     }
+    let of_compose = files_of_compose_services(snapshot);
     for findings in findings(judgements).filter(|it| !it[0].problem.traits.is_empty()) {
         let file = |finding: &DescribedProblem| {
             finding.span().map_or("", |span| snapshot.sources.get(span.source).name.as_str())
         };
-        let is_sample = |finding: &DescribedProblem| is_expected(file(finding), finding);
+        let is_sample = |finding: &DescribedProblem| {
+            let is_of_compose = finding.span().is_some_and(|span| of_compose.contains(&span.source));
+            is_expected(file(finding), finding) || is_of_compose && finding.problem.has(Trait::UsualInCompose)
+        };
         let (samples, deployed): (Vec<_>, Vec<_>) = std::mem::take(findings).into_iter().partition(is_sample);
         *findings = deployed;
         let (more, files) = (samples.len().saturating_sub(1), samples.iter().map(file).collect::<HashSet<_>>().len());
@@ -50,6 +55,17 @@ pub(super) fn report_once(snapshot: &Snapshot, judgements: &mut [Judgement]) {
             first
         }));
     }
+}
+
+/// The configuration files that Compose services run with, and no other node does.
+fn files_of_compose_services(snapshot: &Snapshot) -> HashSet<SourceId> {
+    let (mut of_compose, mut of_others) = (HashSet::new(), HashSet::new());
+    for node in &snapshot.configurations {
+        let started_by = node.environment.as_ref().map(|it| snapshot.sources.get(it.source()).name.as_str());
+        let files = if started_by.is_some_and(purpose::is_compose) { &mut of_compose } else { &mut of_others };
+        files.extend(node.files().into_iter().flatten().map(|file| file.source));
+    }
+    &of_compose - &of_others
 }
 
 fn findings(judgements: &mut [Judgement]) -> impl Iterator<Item = &mut Vec<DescribedProblem>> {
