@@ -36,6 +36,8 @@ pub mod python;
 pub mod release_mentions;
 pub mod secrets;
 pub mod shell;
+pub mod shell_commands;
+pub mod shell_text;
 pub mod substitution;
 pub mod table;
 pub mod template;

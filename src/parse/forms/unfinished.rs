@@ -1,5 +1,6 @@
 //! Configurations that another program completes: below a key of a manifest or of cloud-init, in a heredoc, in a template.
 
+use std::borrow::Cow;
 use std::ops::Range;
 
 use crate::input::bounds::{MAX_CONFIGURATION_BYTES, MAX_SEARCHED_BYTES};
@@ -8,6 +9,7 @@ use crate::parse::forms::content::Configuration;
 use crate::parse::forms::names::Names;
 use crate::parse::forms::{NOWHERE, Text};
 use crate::parse::purpose;
+use crate::parse::shell_text::{self, ShellQuoting};
 use crate::parse::substitution::Substitutions;
 use crate::parse::template::{self, Plain};
 use crate::parse::yaml::{self, YamlError};
@@ -31,13 +33,15 @@ pub(super) fn configurations(text: &Text<'_>) -> (Vec<Configuration>, Option<usi
         };
         searched += range.len();
         let above = &text.text[lines[head.saturating_sub(1)].start..line.end];
-        let block = &text.text[range.clone()];
+        let (block, unknown) = opening.unescaped(&text.text[range.clone()]);
+        let block = block.as_ref();
         let names = Names::of_block(block, text.vocabulary);
         let is_part = is_named(above) || opening != Opening::Indented && is_top_of_file(own, block);
         if !(names.are_surely_local() || is_part && names.are_all_local()) {
             continue;
         }
-        let plain = opening.plain(block);
+        let mut plain = opening.plain(block);
+        plain.filled_in.extend(unknown);
         let read = parsed(text.text, range.start, &plain);
         // A script that contains a configuration has the same keys at its margin; the search goes on inside it.
         let is_script = || block.lines().any(|line| !matches!(Opening::of(line), None | Some(Opening::Indented)));
@@ -149,10 +153,10 @@ fn lines(text: &str) -> Vec<Range<usize>> {
 enum Opening<'a> {
     /// `key: |` or `- >-`: the text ends where the indentation does.
     Indented,
-    /// `<<EOF`, or `<<-EOF`, after which the shell removes leading tabs.
-    Heredoc { word: &'a str, strips_tabs: bool },
+    /// `<<EOF`, or `<<-EOF`, after which the shell removes leading tabs. After `<<'EOF'` the text is literal.
+    Heredoc { word: &'a str, strips_tabs: bool, is_literal: bool },
     /// `echo "`, with the offset behind the quote.
-    Quoted { quote: char, start: usize },
+    Quoted { quote: char, start: usize, is_format: bool },
 }
 
 impl<'a> Opening<'a> {
@@ -167,7 +171,8 @@ impl<'a> Opening<'a> {
         let (_, rest) = line.split_once("<<")?;
         let word = rest.trim_start_matches(['-', '~']).trim_start().trim_start_matches(['"', '\'', '\\']);
         let end = word.find(|character: char| !character.is_alphanumeric() && character != '_').unwrap_or(word.len());
-        (0 < end).then(|| Self::Heredoc { word: &word[..end], strips_tabs: rest.starts_with('-') })
+        let is_literal = rest[..rest.len() - word.len()].ends_with(['"', '\'', '\\']);
+        (0 < end).then(|| Self::Heredoc { word: &word[..end], strips_tabs: rest.starts_with('-'), is_literal })
     }
 
     fn scalar(line: &str) -> Option<Self> {
@@ -181,7 +186,8 @@ impl<'a> Opening<'a> {
         let command = line.find("echo ").or_else(|| line.find("printf "))?;
         let start = command + line[command..].find(['"', '\''])? + 1;
         let quote = line[..start].chars().next_back()?;
-        (!line[start..].contains(quote)).then_some(Self::Quoted { quote, start })
+        let is_format = line[command..].starts_with("printf ");
+        shell_text::quoted_length(&line[start..], quote).is_none().then_some(Self::Quoted { quote, start, is_format })
     }
 
     /// Where the text stands that the line `head` begins; `None`: it is empty or too large, or it has no end.
@@ -200,13 +206,23 @@ impl<'a> Opening<'a> {
             Self::Heredoc { word, .. } => {
                 until(below.find(|number| line(*number).trim().trim_end_matches(['"', '\'', ')']) == word)?)?
             }
-            Self::Quoted { quote, start } => {
+            Self::Quoted { quote, start, .. } => {
                 let start = lines[head].start + start;
-                let mut quotes = text[start..].match_indices(quote).map(|(at, _)| start + at);
-                start..quotes.find(|at| !text[..*at].ends_with('\\'))?
+                start..start + shell_text::quoted_length(&text[start..], quote)?
             }
         };
         (block.len() <= MAX_CONFIGURATION_BYTES).then_some(block)
+    }
+
+    /// The block without the escapes of a shell, and what is unknown because of them.
+    fn unescaped(self, block: &str) -> (Cow<'_, str>, Vec<Range<usize>>) {
+        let quoting = match self {
+            Self::Indented | Self::Heredoc { is_literal: true, .. } => return (block.into(), Vec::new()),
+            Self::Heredoc { .. } => ShellQuoting::Heredoc,
+            Self::Quoted { quote, is_format, .. } => ShellQuoting::Word { quote, is_format },
+        };
+        let (block, unknown) = shell_text::unescaped(block, quoting);
+        (block.into(), unknown)
     }
 
     /// The block without its marks.
