@@ -8,11 +8,15 @@
 pub mod ansible;
 pub mod charts;
 pub mod daemons;
+pub mod launchers;
 pub mod rendering;
 pub mod shell_variables;
 pub mod tracing;
 
 use crate::parse::tree::Node;
+
+/// Why a file that is part of a cycle of includes cannot be evaluated.
+const RECURSIVE: &str = "it includes itself without end, directly or through other files; remove that include";
 
 /// A place in one of the files.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -16,6 +16,16 @@ pub fn is_compose(path: &str) -> bool {
     has_word(path, &["compose"])
 }
 
+/// Whether a file is named as what a test compares its result with. Elsewhere, a golden image is deployed.
+pub fn is_expected_output(path: &str) -> bool {
+    has_word(path, &["expected"]) || is_of_tests(path) && has_word(path, &["golden"])
+}
+
+/// Whether a file may belong to tests. It may also be that of an environment named `test`.
+pub fn is_of_tests(path: &str) -> bool {
+    has_word(path, &["e2e", "spec", "test", "testing", "tests"])
+}
+
 fn has_word(path: &str, words: &[&str]) -> bool {
     own_part(path).split(['/', '.', '-', '_']).any(|word| words.iter().any(|known| known.eq_ignore_ascii_case(word)))
 }

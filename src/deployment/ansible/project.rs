@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use tracing::debug;
 
+use crate::deployment::RECURSIVE;
 use crate::deployment::ansible::hosts::Hosts;
 use crate::deployment::ansible::inventory::{Inventory, is_inventory};
 use crate::deployment::ansible::output::is_configuration;
@@ -191,7 +192,9 @@ impl<'a> Projects<'a> {
         let unrendered = pending.into_iter().filter(|path| repository.role_around(path).is_some());
         let unrendered =
             unrendered.map(|path| (path, "it cannot be rendered, so it was checked without its variables"));
-        let unusable = broken.chain(unrendered).map(|(path, reason)| (path.to_owned(), reason)).collect();
+        let mut unusable: Vec<_> = broken.chain(unrendered).map(|(path, reason)| (path.to_owned(), reason)).collect();
+        let recursive = repository.files().filter(|(path, _)| !renderings.is_empty() && repository.is_recursive(path));
+        unusable.extend(recursive.map(|(path, _)| (path.to_owned(), RECURSIVE)));
         let mut inputs: BTreeMap<String, String> =
             inputs.into_iter().map(|(path, what)| (path, what.to_owned())).collect();
         // A unit or a container may set in the environment what the file lacks.
@@ -257,7 +260,18 @@ fn playbooks(repository: &Repository) -> Vec<&str> {
     all.retain(|path| plays(path).iter().any(|play| is_play(path, play)));
     let imports = all.iter().flat_map(|path| plays(path).iter().filter_map(|play| imported_by(repository, path, play)));
     let imported: HashSet<&str> = imports.collect();
-    all.retain(|path| !imported.contains(path));
+    // Each playbook of a cycle is imported by another, so one of them has to be started.
+    all.sort_by_key(|path| imported.contains(path));
+    let mut reached = HashSet::new();
+    all.retain(|top| {
+        let (is_new, mut open) = (!reached.contains(top), vec![*top]);
+        while let Some(path) = open.pop() {
+            if reached.insert(path) {
+                open.extend(plays(path).iter().filter_map(|play| imported_by(repository, path, play)));
+            }
+        }
+        is_new
+    });
     all
 }
 

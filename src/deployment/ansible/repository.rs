@@ -29,6 +29,7 @@ struct File {
     tree: OnceLock<Option<Node>>,
     variables: OnceLock<Layer>,
     is_read_as_variables: AtomicBool,
+    is_recursive: AtomicBool,
 }
 
 impl Repository {
@@ -38,6 +39,7 @@ impl Repository {
             tree: OnceLock::new(),
             variables: OnceLock::new(),
             is_read_as_variables: AtomicBool::new(false),
+            is_recursive: AtomicBool::new(false),
         };
         let files: BTreeMap<String, File> = files.map(|(path, text)| (path.to_owned(), file(text))).collect();
         let roles = files.keys().filter_map(|path| role_of(path)).map(str::to_owned).collect();
@@ -78,6 +80,15 @@ impl Repository {
         };
         let failed = self.files.iter().filter(|(_, file)| matches!(file.tree.get(), Some(None)));
         failed.filter(move |(path, file)| is_of_ansible(path, &file.text)).map(|(path, _)| path.as_str())
+    }
+
+    /// Notes that a file includes itself without end.
+    pub fn note_recursion(&self, path: &str) {
+        self.files.get(path).inspect(|file| file.is_recursive.store(true, Relaxed));
+    }
+
+    pub fn is_recursive(&self, path: &str) -> bool {
+        self.files.get(path).is_some_and(|file| file.is_recursive.load(Relaxed))
     }
 
     /// The files of variables that were read since the last call.

@@ -69,6 +69,26 @@ impl<'a> Kustomizations<'a> {
         self.by_folder.values().filter(move |it| !included.contains(&it.file) && !is_component(it))
     }
 
+    /// One kustomization of each cycle of includes. Kustomize refuses to build it.
+    pub fn in_cycles(&self) -> Vec<&Kustomization<'a>> {
+        let (mut found, mut seen, mut open) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+        for top in self.by_folder.values() {
+            let mut path = Vec::from_iter(seen.insert(top.file).then(|| (top.file, self.included(top))));
+            while let Some((file, included)) = path.last_mut() {
+                open.insert(*file);
+                match included.next() {
+                    Some(next) if open.contains(&next.file) => _ = found.insert(next.file, next),
+                    Some(next) => path.extend(seen.insert(next.file).then(|| (next.file, self.included(next)))),
+                    None => {
+                        open.remove(file);
+                        path.pop();
+                    }
+                }
+            }
+        }
+        found.into_values().collect()
+    }
+
     /// The kustomization that a path in another one names.
     pub fn at(&self, from: &Kustomization<'_>, path: &str) -> Option<&Kustomization<'a>> {
         self.by_folder.get(joined_folder(from.folder, path)?.as_str())

@@ -22,7 +22,6 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::deployment::Place;
 use crate::deployment::charts::chart::Charts;
 use crate::deployment::charts::kustomization::{Closure, Kustomizations};
 use crate::deployment::charts::layerings::{Layering, layerings};
@@ -31,6 +30,7 @@ use crate::deployment::charts::texts::{Texts, mentions_patroni};
 use crate::deployment::charts::writer::{Traced, Writer};
 use crate::deployment::rendering::{Evaluation, PartKind, RenderedPart, Rendering};
 use crate::deployment::tracing::{self, Tracer};
+use crate::deployment::{Place, RECURSIVE};
 use crate::input::RawFile;
 use crate::input::render::{Job, Renderer};
 use crate::input::source_map::SourceId;
@@ -153,6 +153,11 @@ impl Evaluator<'_> {
     }
 
     fn add_overlays(&mut self, all: &Kustomizations<'_>) {
+        for kustomization in all.in_cycles().into_iter().take(MAX_DEPLOYMENTS) {
+            if all.closure(kustomization).mentions_patroni(self.texts) {
+                self.results.evaluation.unusable.push((self.texts.path(kustomization.file).to_owned(), RECURSIVE));
+            }
+        }
         // What an overlay deploys as it stands is judged as it stands, although another overlay patches it.
         let mut unchanged: BTreeSet<SourceId> = BTreeSet::new();
         for top in all.overlays() {

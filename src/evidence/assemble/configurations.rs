@@ -109,6 +109,7 @@ impl Assembly {
             let is_of_client = FileName::of(files.name(), false).stem_and_extension().0 == "patronictl";
             // A script beside the file may set in the environment what the file lacks.
             let has_entrypoint = exporting.contains(directory(files.name()));
+            let is_doubtful = self.is_doubtful(&files);
             let read = |file: ConfigurationFile| self.snapshot.local_configuration(&file.name, file.content);
             let mut files: Vec<LocalConfiguration> = files.0.into_iter().map(read).collect();
             files.iter_mut().for_each(|file| shell_values.fill_in(file, &mut self.snapshot.sources));
@@ -119,7 +120,7 @@ impl Assembly {
             let node = configuration.node.clone().or(by_file);
             let mut configuration = LocalConfiguration { node, ..configuration };
             // patronictl needs the DCS alone, and is no node of the cluster.
-            let is_partial = is_of_client || has_entrypoint;
+            let is_partial = is_of_client || has_entrypoint || is_doubtful;
             if is_partial && self.snapshot.sources.get(configuration.source).is_whole() {
                 self.snapshot.sources.mark_unfinished(configuration.source, Vec::new());
             }

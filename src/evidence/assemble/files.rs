@@ -4,7 +4,7 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use tracing::debug;
 
 use crate::deployment::daemons::image;
-use crate::evidence::assemble::{Assembly, MAX_PROGRAM_BYTES};
+use crate::evidence::assemble::{Assembly, MAX_PROGRAM_BYTES, unreached};
 use crate::evidence::node_files::ConfigurationFile;
 use crate::evidence::{MANY, ReadFile, views};
 use crate::input::{RawFile, Unread};
@@ -70,6 +70,10 @@ impl Assembly {
         {
             self.substitutions.add(text);
             self.shell_variables.add(&file.name, text);
+            self.launchers.add(&file.name, text);
+            if file.name.ends_with(".sls") {
+                self.salt_sources.extend(unreached::salt_sources(text));
+            }
             self.pins.extend(pins::statements(&file.name, text));
             if FileName::of(&file.name, file.named).can_be_prose() {
                 self.mentions.extend(release_mentions::find(text));

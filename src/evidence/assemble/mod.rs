@@ -21,6 +21,7 @@ mod shell_values;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod unreached;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -28,6 +29,7 @@ use tracing::debug;
 
 use crate::deployment::ansible;
 use crate::deployment::daemons::Files;
+use crate::deployment::launchers::Launchers;
 use crate::deployment::shell_variables::ShellVariables;
 use crate::evidence::assemble::projects::Projects;
 use crate::evidence::capture_additions::CaptureAdditions;
@@ -227,6 +229,9 @@ struct Assembly {
     /// What other files fill in or replace in configurations.
     substitutions: Substitutions,
     shell_variables: ShellVariables,
+    launchers: Launchers,
+    /// The names of the files that states of Salt deploy.
+    salt_sources: HashSet<String>,
     /// The *.yml files by their directory, whatever they hold.
     yaml_files: HashMap<String, BTreeSet<String>>,
     /// What the files state about the releases that are installed.
@@ -278,6 +283,7 @@ impl Assembly {
 
     fn finish(mut self) -> Result<Snapshot, SnapshotError> {
         self.join_configurations();
+        self.leave_out_unreached();
         let empty_dumps = self.add_dumps();
         self.add_clusters_without_keys();
         // Before 3.2.0 a response does not name its member, so it needs the names and hosts in a list of members.

@@ -142,6 +142,12 @@ impl Projects {
         self.only_deployed && !self.folders(path).is_empty()
     }
 
+    /// The part of a path below the folder that the user named.
+    pub fn below_named_folder<'a>(&self, path: &'a str) -> &'a str {
+        let named = self.folders(path).last().map_or(0, |folder| folder.len());
+        path[named..].trim_start_matches('/')
+    }
+
     /// Empties the files of tests. If the tests alone start Patroni, their configuration is all that there is to check, and it stays.
     pub fn leave_out_tests(&self, files: &mut [RawFile]) {
         if !self.only_deployed || self.roots.is_empty() {

@@ -26,6 +26,11 @@ pub(super) struct Renderings {
 }
 
 impl Renderings {
+    /// Whether a rendering was read under this name.
+    pub fn has(&self, name: &str) -> bool {
+        self.by_name.contains_key(name)
+    }
+
     /// Whether a block of a file, such as the `content` of a task, was rendered.
     pub fn covers(&self, file: &str, block: Span) -> bool {
         let is_within =
@@ -60,6 +65,8 @@ impl Assembly {
     fn add_rendering(&mut self, mut rendering: Rendering, vocabulary: Vocabulary<'_>) {
         // A folder of its own keeps it from being merged with the files beside the template.
         let name = format!("{}#{}/{}", rendering.template, self.renderings.by_name.len(), rendering.file_name);
+        // A script may complete the rendered file on the host.
+        rendering.unknown.extend(self.substitutions.replaced_words(&rendering.text));
         let bytes = std::mem::take(&mut rendering.text).into_bytes();
         let mut content = match identify(&RawFile { name: name.clone(), bytes, named: true, unread: None }, vocabulary)
         {

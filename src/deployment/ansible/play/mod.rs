@@ -3,6 +3,7 @@
 //! All hosts take each task together, because one may read what an earlier task set for another. A task whose condition is
 //! unknown may have run, so what it sets is one of two possible values.
 
+mod recursion;
 mod roles;
 mod tasks;
 
@@ -37,6 +38,8 @@ pub(super) struct Run<'a> {
     finished_roles: HashSet<(&'a str, usize)>,
     /// The hosts that `meta: end_host` took out of this play.
     ended: HashSet<usize>,
+    /// The files that are being followed, the outermost first.
+    open_files: Vec<&'a str>,
     /// The files that were written, in order.
     pub outputs: Vec<Output>,
 }
@@ -83,8 +86,8 @@ impl<'a> Run<'a> {
         inventory: &'a Inventory,
         hosts: Hosts,
     ) -> Self {
-        let (finished_roles, ended, outputs) = Default::default();
-        Self { repository, templar, inventory, hosts: Arc::new(hosts), finished_roles, ended, outputs }
+        let (finished_roles, ended, open_files, outputs) = Default::default();
+        Self { repository, templar, inventory, hosts: Arc::new(hosts), finished_roles, ended, open_files, outputs }
     }
 
     pub fn playbook(&mut self, path: &'a str) {
@@ -108,13 +111,16 @@ impl<'a> Run<'a> {
 
     fn imported_playbook(&mut self, path: &'a str, variables: &[Layer], depth: usize) {
         let repository: &'a Repository = self.repository;
-        let plays = repository.tree(path).and_then(Node::as_sequence).filter(|_| depth < MAX_DEPTH);
+        let plays = repository
+            .tree(path)
+            .and_then(Node::as_sequence)
+            .filter(|_| depth < MAX_DEPTH && !self.is_import_loop(path));
         for play in plays.unwrap_or_default() {
             self.templar.count_step();
             let variables: Vec<Layer> = variables.iter().cloned().chain(variables_of(path, play)).collect();
             match imported_by(repository, path, play) {
                 _ if self.templar.is_spent() => return,
-                Some(imported) => self.imported_playbook(imported, &variables, depth + 1),
+                Some(imported) => self.within(path, |run| run.imported_playbook(imported, &variables, depth + 1)),
                 None => self.play(path, play, variables),
             }
         }

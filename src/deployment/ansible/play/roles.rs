@@ -37,6 +37,10 @@ impl<'a> Run<'a> {
     /// Runs an entry of `roles` or of `dependencies`.
     pub(super) fn listed_role(&mut self, entry: &'a Node, around: &Surroundings<'a>) {
         let Some(folder) = self.role_in(around.file, entry) else { return };
+        let (file, dependencies) = self.dependencies(folder);
+        if !dependencies.is_empty() && self.is_import_loop(file) {
+            return;
+        }
         let entries = entry.as_mapping().into_iter().flat_map(|mapping| mapping.effective());
         let parameters =
             layer(around.file, entries.filter(|it| it.key.as_str().is_some_and(|key| !ROLE_KEYWORDS.contains(&key))));
@@ -66,7 +70,9 @@ impl<'a> Run<'a> {
         let repository: &'a Repository = self.repository;
         let inner = around.inside(folder);
         let (file, dependencies) = self.dependencies(folder);
-        dependencies.iter().for_each(|entry| self.listed_role(entry, &Surroundings { file, ..inner.clone() }));
+        self.within(file, |run| {
+            dependencies.iter().for_each(|entry| run.listed_role(entry, &Surroundings { file, ..inner.clone() }));
+        });
         let paths = Repository::candidates(&inner.folders[..1], "tasks", tasks);
         if let Some(file) = paths.first().and_then(|path| repository.with_extension(path)) {
             self.file_of_tasks(file, inner);

@@ -9,7 +9,7 @@ use minijinja::value::ValueKind;
 use crate::deployment::ansible::definition::{Definition, Layer, Traced, is_template, layer, layer_of_values};
 use crate::deployment::ansible::jinja::{self, UNKNOWN, is_unknown, python_str, unknown};
 use crate::deployment::ansible::output::{self, OutputKind, TemplateText};
-use crate::deployment::ansible::play::{MAX_DEPTH, Output, Run, Surroundings, Target, items_of, variables_of};
+use crate::deployment::ansible::play::{Output, Run, Surroundings, Target, items_of, variables_of};
 use crate::deployment::ansible::repository::{Repository, is_of_variables};
 use crate::deployment::ansible::task::{FREE_FORM, Module, Task};
 use crate::deployment::ansible::variables::Scope;
@@ -23,9 +23,9 @@ const MAX_ITEMS: usize = 1000;
 impl<'a> Run<'a> {
     pub(super) fn file_of_tasks(&mut self, path: &str, around: Surroundings<'a>) {
         let repository: &'a Repository = self.repository;
-        let Some(file) = repository.with_extension(path).filter(|_| around.depth < MAX_DEPTH) else { return };
+        let Some(file) = repository.with_extension(path).filter(|file| self.may_include(file, &around)) else { return };
         let tasks = repository.tree(file).and_then(Node::as_sequence).unwrap_or_default();
-        self.tasks(tasks, &Surroundings { file, depth: around.depth + 1, ..around });
+        self.within(file, |run| run.tasks(tasks, &Surroundings { file, depth: around.depth + 1, ..around }));
     }
 
     pub(super) fn tasks(&mut self, tasks: &'a [Node], around: &Surroundings<'a>) {
