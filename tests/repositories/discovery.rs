@@ -4,7 +4,7 @@ use super::{HALF, OTHER_HALF, check, check_tree, indented};
 use crate::folder::folder;
 
 /// A whole configuration of the node with this name and address.
-fn node(name: &str, address: &str) -> String {
+pub(super) fn node(name: &str, address: &str) -> String {
     let restapi = format!(
         ":8008\n  connect_address: {address}:8008\n  authentication: {{username: steward, password: Vq7-tulip-Zr42}}\n"
     );
@@ -14,12 +14,12 @@ fn node(name: &str, address: &str) -> String {
 }
 
 /// The exit code, and the codes of errors and warnings.
-fn outcome(name: &str, files: &[(&str, &str)]) -> (i32, Vec<String>) {
+pub(super) fn outcome(name: &str, files: &[(&str, &str)]) -> (i32, Vec<String>) {
     let (code, findings, _) = check(&folder("repositories", name, files));
     (code, findings.into_iter().filter(|finding| finding.severity != "note").map(|finding| finding.code).collect())
 }
 
-const CLEAN: (i32, Vec<String>) = (0, Vec::new());
+pub(super) const CLEAN: (i32, Vec<String>) = (0, Vec::new());
 
 /// An answer of `GET /cluster` in which two members have one address.
 const MEMBERS: &str = r#"{"scope": "stub", "members": [

@@ -4,7 +4,9 @@ mod ansible;
 mod charts;
 mod discovery;
 mod findings;
+mod noise;
 mod operators;
+mod reach;
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -90,6 +92,14 @@ fn check(folder: &Path) -> (i32, Vec<Finding>, String) {
         Finding { severity: word("severity"), code: word("code"), text, places: places.collect() }
     });
     (output.status.code().expect("the program ends by itself"), findings.collect(), text)
+}
+
+/// The exit code, and all that is printed with every run of white space as one blank.
+fn run(folder: &Path, arguments: &[&str]) -> (i32, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_patrolint"));
+    let output = command.args(arguments).env_clear().current_dir(folder).output().expect("the program starts");
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("the output is UTF-8");
+    (output.status.code().expect("the program ends by itself"), text.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
 /// Checks a good repository, and the same with each of the mistakes.

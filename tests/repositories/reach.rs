@@ -1,0 +1,176 @@
+//! An error needs a file that reaches Patroni, and syntax that is not evaluated is no mistake.
+
+use super::discovery::{CLEAN, node, outcome};
+use super::{check_tree, indented, run};
+use crate::folder::folder;
+
+const STUB: &str = "scope: orders\nname: unset\n";
+const IMAGE: &str =
+    "FROM debian\nENV HOME=/etc\nWORKDIR /etc\nCOPY patroni.yml .\nCOPY start.sh /run-it\nCMD [\"/run-it\"]\n";
+
+/// An entrypoint in which `WRITE` is replaced by a heredoc with a whole configuration.
+fn entrypoint(body: &str, target: &str) -> String {
+    let write = format!("cat {target} <<END\n{}END", node("$NAME", "$ADDRESS"));
+    format!("#!/bin/sh\n{}\nexec patroni /etc/patroni.yml\n", body.replace("WRITE", &write))
+}
+
+#[test]
+fn a_stub_counts_unless_it_is_certainly_overwritten() {
+    let cases = [
+        ("WRITE", "> /etc/patroni.yml", true),
+        ("mkdir -p /data && WRITE", ">patroni.yml", true),
+        ("FILE=${FILE:-$HOME/patroni.yml}\nWRITE", "> \"$FILE\"", true),
+        ("configure() {\nWRITE\n}\nconfigure", "> /etc/patroni.yml", true),
+        ("WRITE\nmv /tmp/new /etc/patroni.yml", "> /tmp/new", true),
+        ("WRITE", "| tee /etc/patroni.yml", true),
+        ("WRITE", "> /etc/other.yml", false),
+        ("WRITE", ">> /etc/patroni.yml", false),
+        ("WRITE", "| tee -a /etc/patroni.yml", false),
+        ("configure() {\nWRITE\n}", "> /etc/patroni.yml", false),
+        ("if [ ! -f /etc/patroni.yml ]; then\nWRITE\nfi", "> /etc/patroni.yml", false),
+        ("[ -f /etc/patroni.yml ] || WRITE", "> /etc/patroni.yml", false),
+        ("cp /etc/patroni.yml /tmp/base\nWRITE", "> /etc/patroni.yml", false),
+    ];
+    for (number, (body, target, is_overwritten)) in cases.into_iter().enumerate() {
+        let files = [("Dockerfile", IMAGE), ("patroni.yml", STUB), ("start.sh", &entrypoint(body, target))];
+        let (code, found) = outcome(&format!("stub-{number}"), &files);
+        assert_eq!((code == 0, found.is_empty()), (is_overwritten, is_overwritten), "{body} {target}: {found:?}");
+    }
+}
+
+#[test]
+fn an_overwritten_stub_is_listed_and_can_be_named() {
+    let script = entrypoint("WRITE", "> /etc/patroni.yml");
+    let folder = folder("reach", "named", &[("Dockerfile", IMAGE), ("patroni.yml", STUB), ("start.sh", &script)]);
+    assert!(run(&folder, &["check", "-v", "."]).1.contains("overwritten by start.sh before Patroni starts"));
+    assert!(run(&folder, &["check", "patroni.yml", "start.sh", "Dockerfile"]).1.contains("PTL103"));
+}
+
+#[test]
+fn each_compose_service_decides_for_itself() {
+    let script = entrypoint("WRITE", "> /etc/patroni.yml");
+    let service = "services:\n  a:\n    image: db\n    entrypoint: sh /start.sh\n    volumes: ['./patroni.yml:/etc/patroni.yml', './start.sh:/start.sh']\n";
+    let files = [("compose.yml", service), ("patroni.yml", STUB), ("start.sh", &script)];
+    assert_eq!(outcome("stub-mounted", &files), CLEAN);
+    let direct = "services:\n  b:\n    build: .\n    command: [patroni, /etc/patroni.yml]\n";
+    let files = [("compose.yml", direct), ("Dockerfile", IMAGE), ("patroni.yml", STUB), ("start.sh", &script)];
+    assert_eq!(outcome("stub-bypassed", &files).0, 1);
+}
+
+#[test]
+fn a_stub_that_a_program_replaces_is_no_all_clear() {
+    let script = "#!/bin/sh\ngenerate > /etc/patroni.yml\nexec patroni /etc/patroni.yml\n";
+    let folder = folder("reach", "generated", &[("Dockerfile", IMAGE), ("patroni.yml", STUB), ("start.sh", script)]);
+    let (code, text) = run(&folder, &["check", "."]);
+    assert!(1 < code && text.contains("start.sh overwrites it") && !text.contains("PTL103"), "{text}");
+}
+
+#[test]
+fn files_of_tests_and_of_other_programs_are_skipped() {
+    let deployed = node("pg1", "172.30.5.1");
+    let compare = "#!/bin/sh\nrender > /tmp/out.yml\ndiff -u \"$HERE/small/patroni.yml\" /tmp/out.yml\n";
+    let copy = deployed.replace("ttl: 30", "ttl: 20");
+    let cases = [
+        ("checks/expected/patroni.yml", STUB, "the expected output of a test"),
+        ("tests/small/patroni.yml", STUB, "the expected output of a test"),
+        (
+            "app/settings.yml",
+            "scope: bills\npostgresql: {host: db, parameters: {sslmode: require}}\n",
+            "another program",
+        ),
+        ("pg1_old.yml", &copy, "an old copy of pg1.yml"),
+    ];
+    for (number, (path, text, reason)) in cases.into_iter().enumerate() {
+        let files = [("pg1.yml", deployed.as_str()), ("tests/run.sh", compare), (path, text)];
+        let folder = folder("reach", &format!("skipped-{number}"), &files);
+        let (code, printed) = run(&folder, &["check", "-v", "."]);
+        assert!(code == 0 && printed.contains(reason), "{path}: {printed}");
+        assert!(run(&folder, &["check", path]).1.starts_with("Found "), "{path}");
+    }
+    // Another member is no copy, and an environment named test or a golden image is deployed.
+    let other = copy.replace("pg1", "pg2").replace(".5.1:", ".5.2:");
+    for (number, path) in ["pg1-backup.yml", "test/patroni.yml", "golden-image/patroni.yml"].into_iter().enumerate() {
+        let (_, found) = outcome(&format!("deployed-{number}"), &[("pg1.yml", &deployed), (path, &other)]);
+        assert!(found.contains(&"PTL201".to_owned()), "{path}: {found:?}");
+    }
+}
+
+#[test]
+fn a_pillar_that_feeds_a_template_has_its_own_keys() {
+    let pillar = "patroni:\n  scope: orders\n  synchronous_mode: true\n  restapi: {port: 8008}\n  etcd3: {hosts: a}\n  postgresql: {data_dir: /a}\n";
+    let template = node("{{ grains.id }}", "{{ pillar.patroni.address }}");
+    let files = [("pillar/db.sls", pillar), ("salt/db/patroni.yml.jinja", &template)];
+    check_tree("pillar", &files, &[("salt/db/patroni.yml.jinja", "ttl: 30", "ttl: 20", "PTL201")]);
+    assert!(outcome("pillar-alone", &files[..1]).1.contains(&"PTL107".to_owned()));
+}
+
+#[test]
+fn the_escapes_of_the_shell_are_no_mistakes() {
+    let text = node("$NAME", "$ADDRESS").replace('"', "'");
+    let split = text.replace("11:2379,", "11:2379,\\\n");
+    let commands = [
+        format!("echo \"\\\n{text}\" > /etc/patroni.yml"),
+        format!("echo \"{split}\" > /etc/patroni.yml"),
+        format!("cat > /etc/patroni.yml <<END\n{split}END"),
+        format!("echo \"{}\" > /etc/patroni.yml", text.replace('\'', "\\\"")),
+        format!("echo \"{}\" > /etc/patroni.yml", text.replace("$NAME", "\"$NAME\"")),
+        format!("echo \"{}\" > /etc/patroni.yml", text.replace('\n', "\\n\\\n")),
+        format!("printf \"{}\" \"$NAME\" > /etc/patroni.yml", text.replace("$NAME", "%s")),
+        format!("cat > /etc/patroni.yml <<END\n{text}  pgpass: \"\\$HOME/pass\"\nEND"),
+    ];
+    for (number, command) in commands.iter().enumerate() {
+        let script = format!("#!/bin/sh\n{command}\n");
+        check_tree(&format!("escapes-{number}"), &[("a.sh", &script)], &[("a.sh", "ttl: 30", "ttl: 20", "PTL201")]);
+    }
+    // In a literal heredoc the backslash stays, and Patroni cannot read the file.
+    let literal = format!("#!/bin/sh\ncat > /etc/patroni.yml <<'END'\n{split}END\n");
+    assert_eq!(outcome("escapes-literal", &[("a.sh", &literal)]).1, ["PTL001"]);
+}
+
+const TEMPLATE_TASK: &str = "- template: {src: patroni.yml.j2, dest: /etc/patroni.yml}\n";
+
+/// Checks a role that writes a configuration, with these files added or replaced.
+fn check_role(name: &str, template: &str, changed: &[(&str, &str)]) -> (i32, String) {
+    let usual = [
+        ("site.yml", "- hosts: db\n  roles: [pg]\n"),
+        ("inventory", "[db]\npg1\npg2\n"),
+        ("roles/pg/tasks/main.yml", TEMPLATE_TASK),
+        ("roles/pg/templates/patroni.yml.j2", template),
+    ];
+    run(&folder("reach", name, &[&usual, changed].concat()), &["check", "."])
+}
+
+#[test]
+fn a_script_may_complete_what_ansible_renders() {
+    let template = node("{{ inventory_hostname }}", "$HOST_IP");
+    let script = "#!/bin/sh\nsed -i \"s/\\$HOST_IP/$1/\" /etc/patroni.yml\n";
+    assert_eq!(check_role("completed", &template, &[("boot.sh", script)]).0, 0);
+    assert!(check_role("not-completed", &template, &[]).1.contains("error[PTL011]"));
+}
+
+#[test]
+fn recursive_includes_are_refused() {
+    let template = node("{{ inventory_hostname }}", "{{ inventory_hostname }}");
+    let thrice = |task: &str| format!("{TEMPLATE_TASK}{}", task.repeat(3));
+    let cases = [
+        ("roles/pg/tasks/main.yml", thrice("- include_tasks: main.yml\n")),
+        ("roles/pg/tasks/main.yml", thrice("- include_role: {name: pg}\n")),
+        ("roles/pg/meta/main.yml", "dependencies: [pg]\n".to_owned()),
+        ("site.yml", "- hosts: db\n  roles: [pg]\n- import_playbook: site.yml\n".to_owned()),
+    ];
+    for (number, (path, text)) in cases.iter().enumerate() {
+        let (code, printed) = check_role(&format!("recursive-{number}"), &template, &[(path, text)]);
+        assert!(1 < code && printed.contains(&format!("{path}: it includes itself")), "{printed}");
+    }
+    let retry = thrice("- {command: probe, register: result}\n- {include_tasks: main.yml, when: result.rc != 0}\n");
+    assert_eq!(check_role("retry", &template, &[("roles/pg/tasks/main.yml", &retry)]).0, 0);
+
+    let map = format!("apiVersion: v1\nkind: ConfigMap\ndata:\n  patroni.yml: |\n{}", indented(&node("a", "a"), 4));
+    let files = [
+        ("base/kustomization.yaml", "resources: [map.yaml, ../prod]\n"),
+        ("base/map.yaml", &map),
+        ("prod/kustomization.yaml", "resources: [../base]\n"),
+    ];
+    let (code, printed) = run(&folder("reach", "recursive-overlay", &files), &["check", "."]);
+    assert!(1 < code && printed.contains("base/kustomization.yaml: it includes itself"), "{printed}");
+}
