@@ -32,6 +32,11 @@ fn a_change_after_which_a_member_would_not_work_gets_no_commands() {
 }
 
 #[test]
+fn a_parameter_of_one_transaction_has_no_effect() {
+    assert_eq!(diff(&[HEALTHY, "-p", "transaction_deferrable=on"], 0)["changes"][0]["takes"], "nothing");
+}
+
+#[test]
 fn a_harmless_change_adds_no_finding() {
     for parameter in
         ["work_mem=8MB", "shared_buffers=64MB", "log_checkpoints=false", "max_wal_size=2GB", "timezone=UTC"]

@@ -22,6 +22,7 @@ use crate::report::{check, configuration, diagnosis, diff, failure, fleet, overv
 
 /// An answer as plain data.
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "A box would change a public variant, and a run has one report.")]
 pub enum Report<'a> {
     /// What is wrong, and where.
     Findings(check::Report<'a>),

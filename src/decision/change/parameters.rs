@@ -19,6 +19,9 @@ pub const NOT_BELOW_THE_PRIMARYS: [(&str, u32); 5] = [
     ("max_wal_senders", 120_000),
 ];
 
+/// PostgreSQL sets these at the start of each transaction, from their namesakes that begin with `default_`.
+const OF_ONE_TRANSACTION: [&str; 3] = ["transaction_deferrable", "transaction_isolation", "transaction_read_only"];
+
 /// What a change of a parameter takes, by `context` of `pg_settings`.
 ///
 /// Source: patroni/postgresql/config.py, `ConfigHandler.reload_config`, 4.1.5.
@@ -62,6 +65,7 @@ pub(super) fn parameter(
     let restarting = definitions.iter().filter(is_postmaster).count();
     let effect = match first.context {
         Context::Internal => Effect::Nothing(Reason::Preset),
+        _ if OF_ONE_TRANSACTION.contains(&name) => Effect::Nothing(Reason::Preset),
         _ if restarting == definitions.len() => Effect::RestartPostgresql(order(name, before, after, node.postgres)),
         _ if restarting != 0 => {
             let which = definitions.iter().filter(is_postmaster).map(|it| (it.first, it.last));

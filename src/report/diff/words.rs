@@ -115,7 +115,7 @@ pub fn reason(reason: &Reason, sources: &SourceMap) -> String {
         }
         Reason::SameValue => "PostgreSQL treats both values as equal".to_owned(),
         Reason::LeftOut => "Patroni leaves it out of postgresql.conf".to_owned(),
-        Reason::Preset => "this PostgreSQL parameter is read-only".to_owned(),
+        Reason::Preset => "no configuration file can set this PostgreSQL parameter".to_owned(),
     }
 }
 
