@@ -1,6 +1,7 @@
 //! What a repository puts on each host or pod: the services, their environment, and the files that they end up with.
 //!
 //! `ansible` and `charts` turn a repository's files into renderings, and `daemons` finds the processes that Compose files, manifests and units start.
+//! `services` puts these together into hosts with the services on them.
 //! Nothing is executed. A value that no file holds is unknown, and is never guessed.
 
 #![deny(clippy::disallowed_methods)]
@@ -9,6 +10,7 @@ pub mod ansible;
 pub mod charts;
 pub mod daemons;
 pub mod rendering;
+pub mod services;
 pub mod shell_variables;
 pub mod tracing;
 

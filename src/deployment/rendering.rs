@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use crate::deployment::Place;
+use crate::deployment::services::RenderedFile;
 
 /// A file as a deployment tool would write it. It contains secrets, and `Debug` shows none.
 #[derive(Clone, Default)]
@@ -60,6 +61,8 @@ pub enum PartKind {
 pub struct Evaluation {
     /// The files that it would write.
     pub renderings: Vec<Rendering>,
+    /// The files that it would write for the services around Patroni.
+    pub service_files: Vec<RenderedFile>,
     /// The files that these are made of, each with what it is. They are not read by themselves.
     pub inputs: Vec<(String, String)>,
     /// The bounds that were reached: a file, and what is not used.

@@ -115,6 +115,7 @@ impl Daemons {
             node: node.node.filter(|_| has_name),
             scope: node.scope.filter(|_| has_scope),
             cluster: daemon.is_replicated.then_some(source),
+            container: daemon.service.clone().map(|service| (daemon.file.clone(), service)),
             pod: daemon.pod.iter().filter_map(|(place, fact)| Some((self.span(place)?, fact.clone()))).collect(),
             ..node
         })

@@ -15,6 +15,7 @@ mod contradictions;
 pub mod coverage;
 mod daemons;
 pub mod dcs_servers;
+pub mod deployed;
 pub mod inferred_releases;
 pub mod input_assumptions;
 pub(crate) mod key_changes;
@@ -89,6 +90,8 @@ pub struct Snapshot {
     pub access_files: Vec<AccessFile>,
     /// The names of Patroni's variables in files that start it, by file.
     pub containers: Vec<Vec<Span>>,
+    /// The hosts that the repository deploys, and the services on them.
+    pub services: std::sync::Arc<crate::deployment::services::Services>,
     /// The files that rendered texts are made of.
     pub origin_files: Vec<SourceId>,
     /// The releases that the repository pins for these configurations.
@@ -429,6 +432,8 @@ pub struct LocalConfiguration {
     pub environment: Option<Environment>,
     /// The file that starts a whole cluster and this node with it: nodes that other files start are of other clusters.
     pub cluster: Option<SourceId>,
+    /// The Compose file and the service that have its variables.
+    pub container: Option<(String, String)>,
     /// What Kubernetes does around its daemon, each fact with its place.
     pub pod: Vec<(Span, PodFact)>,
     /// The releases that the repository pins for it.

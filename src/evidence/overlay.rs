@@ -112,6 +112,9 @@ impl Snapshot {
         overlaid.snapshot.problems.extend(newer.problems.iter().cloned());
         let by = overlaid.snapshot.sources.append(&newer.sources);
         overlaid.snapshot.origin_files.extend(newer.origin_files.iter().map(|source| source.renumbered(by)));
+        if !newer.services.sites.is_empty() {
+            overlaid.snapshot.services = newer.services.renumbered(by).into();
+        }
         if !newer.containers.is_empty() {
             overlaid.snapshot.containers.clone_from(&newer.containers);
             overlaid.snapshot.containers.iter_mut().flatten().for_each(|span| span.renumber(by));

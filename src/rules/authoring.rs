@@ -12,7 +12,7 @@ use crate::rules::place;
 use crate::rules::probe_facts;
 
 /// Names that exist on whatever a page is evaluated.
-const EVERYWHERE: [&str; 26] = [
+const EVERYWHERE: [&str; 27] = [
     "answers",
     "configurations",
     "dcs_doubts",
@@ -35,6 +35,7 @@ const EVERYWHERE: [&str; 26] = [
     "patroni",
     "postgres",
     "scope",
+    "services",
     "status",
     "sync",
     // The dynamic configuration exists for every subject whose cluster has one.

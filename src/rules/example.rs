@@ -5,6 +5,7 @@
 //! - `yaml patroni.yml`: a configuration file, to which what every file needs is added where it lacks it;
 //!   `yaml patroni.yml whole`: the file as it stands; `yaml b.yml part`: a further file of the directory of the one above;
 //! - `yaml patroni.yml.j2`: a template;
+//! - `yaml repository/compose.yml`: a file of a repository, which is read with the others as `check` reads a folder;
 //! - `text pg_hba.conf` and `text pg_ident.conf`: files of PostgreSQL;
 //! - `text patroni.env`: the environment variables of the node whose file stands above;
 //! - `text dcs:/service/demo`: keys of a DCS, one per line, the key relative to the scope, a blank, the value;
@@ -149,18 +150,18 @@ impl Example {
 
     /// The example as input. All clusters have the scope `demo`.
     pub fn snapshot(&self) -> Snapshot {
-        let manifests = self.inputs.iter().filter(|(name, _)| name == MANIFEST);
+        let manifests = self.inputs.iter().filter(|(name, _)| is_assembled(name));
         let manifests = manifests.map(|(name, text)| RawFile {
             name: name.clone(),
             bytes: text.clone().into(),
-            named: true,
+            named: name == MANIFEST,
             unread: None,
         });
         let mut snapshot = Snapshot::assemble(manifests.collect()).unwrap_or_default();
         let mut cluster =
             ClusterSnapshot { namespace: "service".to_owned(), scope: "demo".to_owned(), ..ClusterSnapshot::default() };
         for (name, text) in
-            self.inputs.iter().filter(|(name, _)| ![SETTINGS, BASELINE, MANIFEST].contains(&name.as_str()))
+            self.inputs.iter().filter(|(name, _)| ![SETTINGS, BASELINE].contains(&name.as_str()) && !is_assembled(name))
         {
             if name.starts_with("dcs:") {
                 let (name, incomplete) = match name.strip_suffix(" incomplete") {
@@ -262,6 +263,11 @@ fn completed(text: &str, node: usize) -> String {
 
 /// Name of the input with objects of Kubernetes.
 const MANIFEST: &str = "manifest.yaml";
+
+/// Whether an input is read by the loader of the commands.
+fn is_assembled(name: &str) -> bool {
+    name == MANIFEST || name.starts_with("repository/")
+}
 
 /// Name of the key that holds what is put into an example's sections; it is no part of the document.
 const COMPLETION: &str = "x-completion";

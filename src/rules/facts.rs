@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 use minijinja::Value;
 
 use crate::decision::quorum::situation::Situation;
+use crate::evidence::deployed::DeployedCluster;
 use crate::evidence::node::{Given, Node};
 use crate::evidence::node_configuration::NodeConfiguration;
 use crate::evidence::pins::common_release;
@@ -27,6 +28,7 @@ use crate::parse::dump::DcsServer;
 use crate::parse::forms::content::ViewKind;
 use crate::parse::python;
 use crate::parse::tree::{self, Mapping, Node as Tree, Span};
+use crate::rules::deployed_proxies::{self, DeployedProxy};
 use crate::rules::expression::{extended, mapping};
 use crate::rules::fault::WrongValue;
 use crate::rules::page::{Each, Need};
@@ -42,6 +44,8 @@ pub struct Scene<'a> {
     pub cluster: Option<&'a ClusterSnapshot>,
     /// The nodes' configuration files.
     pub configurations: Vec<&'a LocalConfiguration>,
+    /// The sites at which the repository deploys these nodes.
+    pub deployed: Vec<DeployedCluster<'a>>,
     /// The cluster as Patroni loads it from the DCS, or why it cannot; `None` without a DCS snapshot.
     pub loaded: Option<Result<Cluster, Raised>>,
     /// The release that decides for the cluster: the one given, else the leader's, else the newest that a member reports.
@@ -120,6 +124,8 @@ pub struct Subjects<'a> {
     sql: Vec<Subject<'a>>,
     hosts: Vec<Subject<'a>>,
     tools: Vec<Subject<'a>>,
+    /// The files of HAProxy and PgBouncer that are deployed with the nodes.
+    pub(super) proxies: Vec<DeployedProxy<'a>>,
 }
 
 impl<'a> Subjects<'a> {
@@ -284,6 +290,7 @@ impl<'a> Scene<'a> {
         let mut scene = Self {
             snapshot,
             cluster,
+            deployed: snapshot.deployed(&configurations),
             configurations,
             loaded: None,
             patroni: None,
@@ -454,6 +461,7 @@ impl<'a> Scene<'a> {
             sql: self.probes.sql.keys().map(of_member).collect(),
             hosts: self.probes.hosts.keys().map(of_member).collect(),
             tools: self.probes.tools.iter().map(of_tool).collect(),
+            proxies: deployed_proxies::all(self),
             cluster: vec![self.subject(None, None, self.dynamic())],
             members: self
                 .member_names()
@@ -476,7 +484,7 @@ impl<'a> Scene<'a> {
         self.members.get(name).cloned().unwrap_or_else(|| Value::from_pairs([("name", name)]))
     }
 
-    fn subject(
+    pub(super) fn subject(
         &'a self,
         member: Option<&'a str>,
         configuration: Option<(&'a LocalConfiguration, &Value)>,
@@ -529,6 +537,8 @@ impl<'a> Scene<'a> {
             put("postgres", postgres.major().into());
         }
         put("configurations", self.files.iter().cloned().collect());
+        let services = self.deployed.iter().flat_map(|it| &it.site.hosts).flat_map(|host| &host.services);
+        put("services", services.map(|service| service.kind.name()).collect::<BTreeSet<_>>().into_iter().collect());
         let Some(cluster) = self.cluster else { return base };
         let stalled = |name| cluster.stalled_seconds(name, &self.dynamic.as_ref()?.1);
         put("answers", cluster.rest.iter().map(|(name, answer)| answer_value(name, answer, stalled(name))).collect());

@@ -10,6 +10,7 @@ pub mod baseline;
 pub mod causes;
 pub mod comparison;
 mod declarations;
+mod deployed_proxies;
 pub mod example;
 pub mod expression;
 pub mod facts;
@@ -311,6 +312,10 @@ fn judge_together(rules: &[Rule], selection: Selection, outlines: &[&Outline<'_>
 
 fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tally) {
     let (scene, mut is_checked) = (subjects.scene, false);
+    if let Some(found) = deployed_proxies::check(rule, &subjects.proxies) {
+        tally.findings.extend(found.into_iter().map(|finding| (index, finding)));
+        return tally.checked.push(index as u32);
+    }
     if scene.cluster.is_none() && (rule.is_about_clusters || subjects.lack(&rule.keys)) {
         let lacks = if rule.is_about_clusters { "the state of a cluster" } else { "the settings that it is about" };
         trace!("{} is skipped: the input does not contain {lacks}", rule.code);

@@ -112,7 +112,7 @@ fn object<const N: usize>(parts: [Json; N]) -> Value {
     value(&Json::Object(objects.flatten().collect::<Map<_, _>>()))
 }
 
-fn value(json: &Json) -> Value {
+pub(super) fn value(json: &Json) -> Value {
     match json {
         Json::Null => Value::from(()),
         Json::Bool(truth) => Value::from(*truth),

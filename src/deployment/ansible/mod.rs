@@ -13,6 +13,7 @@ mod output;
 mod play;
 mod project;
 mod repository;
+mod service_files;
 mod task;
 mod templar;
 mod variable_file;

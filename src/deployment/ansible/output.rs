@@ -43,6 +43,8 @@ pub(super) enum OutputKind {
     /// What a task passes to `patronictl edit-config`.
     DynamicConfiguration,
     Hba,
+    /// A file of etcd, HAProxy or PgBouncer, or a unit.
+    Service,
 }
 
 /// The text that a task fills in: a template file, or the value of `content`.
@@ -73,6 +75,7 @@ impl OutputKind {
             Self::ClientConfiguration => "patronictl.yml",
             Self::DynamicConfiguration => "config.yml",
             Self::Hba => "pg_hba.conf",
+            Self::Service => "service",
         }
     }
 }
@@ -103,15 +106,15 @@ pub(super) fn render(scope: &Arc<Scope>, template: &TemplateText<'_>, kind: Outp
         let scope = scope.with_branch(branch);
         let Some(rendered) = scope.render(number) else { break };
         let has_alternative = branch == 0 && scope.evaluated.has_alternative.load(Relaxed);
-        let is_wanted =
-            matches!(kind, OutputKind::Hba | OutputKind::DynamicConfiguration) || is_configuration(&rendered.text);
+        let is_wanted = matches!(kind, OutputKind::Hba | OutputKind::DynamicConfiguration | OutputKind::Service)
+            || is_configuration(&rendered.text);
         let rendering = is_wanted.then(|| Traces { scope: &scope, template, rendered: &rendered }.rendering(kind));
         renderings.extend(rendering.filter(|new| renderings.iter().all(|known| known.text != new.text)));
         if !rendered.record.has_more_branches && !has_alternative {
             break;
         }
     }
-    if kind != OutputKind::Hba {
+    if !matches!(kind, OutputKind::Hba | OutputKind::Service) {
         renderings = without_artefacts(renderings);
     }
     renderings.iter_mut().skip(1).for_each(|rendering| rendering.is_alternative = true);

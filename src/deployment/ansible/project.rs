@@ -16,6 +16,7 @@ use crate::deployment::ansible::play::{Output, Run, host_pattern, imported_by};
 use crate::deployment::ansible::repository::{Repository, shared_depth};
 use crate::deployment::ansible::templar::Templar;
 use crate::deployment::rendering::{Evaluation, Rendering};
+use crate::deployment::services::RenderedFile;
 use crate::parse::deployment::PREFIX;
 use crate::parse::path::directory;
 use crate::parse::tree::Node;
@@ -29,6 +30,7 @@ pub(super) struct Projects<'a> {
     /// A hash of each deployment. Several playbooks often write the same.
     seen: HashSet<u64>,
     renderings: Vec<Rendering>,
+    service_files: Vec<RenderedFile>,
     /// The inventories and files of variables of the runs that wrote something.
     inputs: BTreeMap<String, &'static str>,
     /// The inventories that a limit has cut.
@@ -41,8 +43,9 @@ impl<'a> Projects<'a> {
             (path.ends_with(".j2") || format!("/{path}").contains("/templates/")) && is_configuration(text)
         };
         let pending = repository.files().filter(is_template).map(|(path, _)| path).collect();
-        let (templar, seen, renderings, inputs) = Default::default();
-        let mut projects = Self { repository, templar, pending, seen, renderings, inputs, cut_inventories: Vec::new() };
+        let (templar, seen, renderings, service_files, inputs) = Default::default();
+        let mut projects =
+            Self { repository, templar, pending, seen, renderings, service_files, inputs, cut_inventories: Vec::new() };
         let playbooks = playbooks(repository);
         let idle = projects.run_on_inventories(&playbooks);
         projects.run_without_inventory(&playbooks, &idle);
@@ -71,6 +74,8 @@ impl<'a> Projects<'a> {
                 let mut run = Run::new(repository, &self.templar, inventory, hosts);
                 run.playbook(playbook);
                 debug!("{playbook} writes {} files to the hosts of {path}", run.outputs.len());
+                let of_inventory = |file| RenderedFile { inventory: (*path).to_owned(), ..file };
+                self.service_files.extend(run.service_files.into_iter().map(of_inventory));
                 if self.add(path, run.outputs) {
                     self.inputs.insert((*path).to_owned(), "an inventory of Ansible");
                     has_written = true;
@@ -185,7 +190,7 @@ impl<'a> Projects<'a> {
     }
 
     fn finish(self, playbook: Option<&str>) -> Evaluation {
-        let Self { repository, templar, mut renderings, inputs, pending, cut_inventories, .. } = self;
+        let Self { repository, templar, mut renderings, service_files, inputs, pending, cut_inventories, .. } = self;
         let broken = repository.broken_files().filter(|_| !renderings.is_empty());
         let broken = broken.map(|path| (path, "it is not valid YAML, so the configuration was checked without it"));
         let unrendered = pending.into_iter().filter(|path| repository.role_around(path).is_some());
@@ -211,7 +216,7 @@ impl<'a> Projects<'a> {
             let reason = "it has too many hosts, groups or variables; check an inventory with only the database hosts";
             left_out.extend(cut_inventories.into_iter().map(|path| (path.to_owned(), reason.to_owned())));
         }
-        Evaluation { renderings, inputs: inputs.into_iter().collect(), left_out, unusable }
+        Evaluation { renderings, service_files, inputs: inputs.into_iter().collect(), left_out, unusable }
     }
 }
 

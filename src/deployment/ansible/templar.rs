@@ -98,6 +98,8 @@ pub(super) struct Templar {
     reading: Mutex<Vec<Reads>>,
     nesting: AtomicUsize,
     evaluated: AtomicUsize,
+    /// The expressions that [`Templar::aside`] has evaluated.
+    evaluated_aside: AtomicUsize,
 }
 
 #[derive(Default)]
@@ -213,6 +215,14 @@ impl Templar {
     /// Counts a step of the evaluation that is no expression, such as a task.
     pub fn count_step(&self) {
         self.evaluated.fetch_add(1, Relaxed);
+    }
+
+    /// Evaluates something on a budget of its own, so that it cannot crowd out Patroni's files.
+    pub fn aside<T>(&self, evaluate: impl FnOnce() -> Option<T>) -> Option<T> {
+        let own = self.evaluated.swap(self.evaluated_aside.load(Relaxed), Relaxed);
+        let result = if self.is_spent() { None } else { evaluate() }.filter(|_| !self.is_spent());
+        self.evaluated_aside.store(self.evaluated.swap(own, Relaxed), Relaxed);
+        result
     }
 
     /// Whether so much was evaluated that the rest is left out.

@@ -12,20 +12,41 @@ use crate::parse::tree::{Mapping, Node};
 const LINE_BYTES: usize = 8;
 
 /// A part of a service: of those that set the same, the last one counts.
-struct Layer<'a> {
-    file: &'a str,
-    deployment: &'a Deployment,
-    node: &'a Node,
+pub(super) struct Layer<'a> {
+    pub file: &'a str,
+    pub deployment: &'a Deployment,
+    pub node: &'a Node,
 }
 
 /// The services of a Compose file; those that only change others, in files that lie over it, are none.
 pub(super) fn daemons(files: &Files, file: &str, deployment: &Deployment) -> Vec<Daemon> {
-    let Some(services) = services(deployment).filter(|_| !is_override(file)) else { return Vec::new() };
+    let known = known_variables(files, file);
+    let of_service = |(name, layers): (&Node, Vec<Layer<'_>>)| Daemon {
+        service: name.as_str().map(str::to_owned),
+        ..daemon(files, file, &layers, &known)
+    };
+    let mut daemons: Vec<Daemon> =
+        layered_services(files, file, deployment).map(of_service).filter(|daemon| files.keeps(daemon)).collect();
+    let is_replicated = 1 < daemons.len();
+    daemons.iter_mut().for_each(|daemon| daemon.is_replicated |= is_replicated);
+    daemons
+}
+
+/// The variables in the `.env` beside a Compose file.
+pub(super) fn known_variables(files: &Files, file: &str) -> Variables {
     let path = format!("{}.env", prefix(file));
-    let known = files.variables.get(&path).map(|text| variables(&path, text, &Variables::new())).unwrap_or_default();
-    let mut daemons = Vec::new();
-    for entry in services.effective().take_while(|_| files.may_read(0)) {
-        let Some(name) = entry.key.as_str() else { continue };
+    files.variables.get(&path).map(|text| variables(&path, text, &Variables::new())).unwrap_or_default()
+}
+
+/// The name and the layers of each service that has an image.
+pub(super) fn layered_services<'a>(
+    files: &'a Files,
+    file: &'a str,
+    deployment: &'a Deployment,
+) -> impl Iterator<Item = (&'a Node, Vec<Layer<'a>>)> {
+    let entries = services(deployment).filter(|_| !is_override(file)).into_iter().flat_map(Mapping::effective);
+    entries.take_while(|_| files.may_read(0)).filter_map(move |entry| {
+        let name = entry.key.as_str()?;
         let mut layers = vec![Layer { file, deployment, node: &entry.value }];
         while let Some(below) = layers.last().and_then(|layer| layer.extended(files)) {
             if layers.len() == MAX_EXTENDED {
@@ -43,13 +64,9 @@ pub(super) fn daemons(files: &Files, file: &str, deployment: &Deployment) -> Vec
             let node = self::services(deployment).and_then(|services| services.get(name));
             layers.extend(node.map(|node| Layer { file, deployment, node }));
         }
-        if layers.iter().any(|layer| layer.node.get("image").is_some() || layer.node.get("build").is_some()) {
-            daemons.extend(Some(daemon(files, file, &layers, &known)).filter(|daemon| files.keeps(daemon)));
-        }
-    }
-    let is_replicated = 1 < daemons.len();
-    daemons.iter_mut().for_each(|daemon| daemon.is_replicated |= is_replicated);
-    daemons
+        let has_image = layers.iter().any(|layer| layer.node.get("image").or(layer.node.get("build")).is_some());
+        has_image.then_some((&entry.key, layers))
+    })
 }
 
 fn services(deployment: &Deployment) -> Option<&Mapping> {
@@ -80,14 +97,15 @@ impl<'a> Layer<'a> {
         Some(Layer { file, deployment, node: services(deployment)?.get(name)? })
     }
 
-    fn interpolated(&self, node: &Node, known: &Variables) -> Option<String> {
+    pub fn interpolated(&self, node: &Node, known: &Variables) -> Option<String> {
         let text = self.deployment.scalar(node).filter(|_| !self.deployment.is_filled_in(node))?;
         // Swarm fills in the name of a node or the number of a task.
         interpolated(&text, known).filter(|text| !text.contains("{{"))
     }
 }
 
-fn daemon(files: &Files, file: &str, layers: &[Layer<'_>], known: &Variables) -> Daemon {
+/// What the Compose file itself gives a container.
+pub(super) fn started(files: &Files, file: &str, layers: &[Layer<'_>], known: &Variables) -> Daemon {
     let mut daemon = Daemon::of_file(file);
     for layer in layers {
         let node = layer.node;
@@ -122,14 +140,23 @@ fn daemon(files: &Files, file: &str, layers: &[Layer<'_>], known: &Variables) ->
         let replicas = node.at(&["deploy", "replicas"]).and_then(|node| layer.interpolated(node, known));
         daemon.is_replicated |= replicas.is_some_and(|replicas| replicas != "1");
     }
-    let built = layers.iter().rev().find_map(|layer| {
+    daemon
+}
+
+/// The context and the Dockerfile of a container's image.
+pub(super) fn build(layers: &[Layer<'_>], known: &Variables) -> Option<(String, String)> {
+    layers.iter().rev().find_map(|layer| {
         let build = layer.node.get("build")?;
         let text = |node: Option<&Node>, default: &str| {
             node.map_or(Some(default.to_owned()), |node| layer.interpolated(node, known))
         };
         let context = text(if build.as_mapping().is_some() { build.get("context") } else { Some(build) }, ".")?;
         Some((resolved(layer.file, &context)?, text(build.get("dockerfile"), "Dockerfile")?))
-    });
+    })
+}
+
+fn daemon(files: &Files, file: &str, layers: &[Layer<'_>], known: &Variables) -> Daemon {
+    let (mut daemon, built) = (started(files, file, layers, known), build(layers, known));
     // The same image may run etcd or HAProxy.
     if daemon.is_patronis() {
         if let Some((context, dockerfile)) =

@@ -83,7 +83,7 @@ impl Workload<'_> {
             mounted.extend(variables.remove(name).map(|variable| Mounted::Text(variable.place, String::new())));
         }
         let command = self.deployment.command(&[container.get("command"), container.get("args")]);
-        Daemon { file: self.file.to_owned(), variables, mounted, command, is_replicated: true, pod: Vec::new() }
+        Daemon { variables, mounted, command, is_replicated: true, ..Daemon::of_file(self.file) }
     }
 
     fn variable(&self, name: &str, item: &Node, known: &BTreeMap<String, Variable>) -> Variable {

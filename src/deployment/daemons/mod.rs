@@ -4,8 +4,9 @@
 //! Absent: what the variables mean, and which configuration counts.
 
 mod compose;
+pub(super) mod container;
 pub mod image;
-mod interpolation;
+pub(super) mod interpolation;
 mod manifest;
 pub mod pod;
 mod unit;
@@ -62,6 +63,8 @@ pub enum Mounted {
 pub struct Daemon {
     /// The file that starts it.
     pub file: String,
+    /// Its name in a Compose file.
+    pub service: Option<String>,
     /// Its environment by name, as far as the files hold it.
     pub variables: BTreeMap<String, Variable>,
     /// The files that it can read.
@@ -78,7 +81,7 @@ impl Daemon {
     /// One of which nothing is known but the file that starts it.
     fn of_file(file: &str) -> Self {
         let (variables, mounted, command, pod) = Default::default();
-        Self { file: file.to_owned(), variables, mounted, command, is_replicated: false, pod }
+        Self { file: file.to_owned(), service: None, variables, mounted, command, is_replicated: false, pod }
     }
 
     fn is_patronis(&self) -> bool {

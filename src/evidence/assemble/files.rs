@@ -70,6 +70,9 @@ impl Assembly {
         {
             self.substitutions.add(text);
             self.shell_variables.add(&file.name, text);
+            if !FileName::of(&file.name, file.named).is_documentation() {
+                self.service_inputs.add(&file.name, text);
+            }
             self.pins.extend(pins::statements(&file.name, text));
             if FileName::of(&file.name, file.named).can_be_prose() {
                 self.mentions.extend(release_mentions::find(text));

@@ -17,6 +17,7 @@ mod probes;
 mod projects;
 mod renderings;
 mod server_merge;
+mod services;
 mod shell_values;
 mod tables;
 #[cfg(test)]
@@ -28,6 +29,7 @@ use tracing::debug;
 
 use crate::deployment::ansible;
 use crate::deployment::daemons::Files;
+use crate::deployment::services::ServiceInputs;
 use crate::deployment::shell_variables::ShellVariables;
 use crate::evidence::assemble::projects::Projects;
 use crate::evidence::capture_additions::CaptureAdditions;
@@ -224,6 +226,8 @@ struct Assembly {
     configurations: Vec<ConfigurationFile>,
     /// Files that start Patroni, and what these refer to.
     files: Files,
+    /// The files of the services around Patroni.
+    service_inputs: ServiceInputs,
     /// What other files fill in or replace in configurations.
     substitutions: Substitutions,
     shell_variables: ShellVariables,
@@ -302,8 +306,10 @@ impl Assembly {
         self.add_probes();
         self.add_times();
         self.add_configurations();
+        self.add_services();
         self.link_renderings();
         self.separate_alternatives();
+        self.account_for_services();
         self.excuse_mentions();
         self.refuse_crowds();
         self.account_for_unknown_output();

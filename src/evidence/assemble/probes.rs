@@ -11,6 +11,9 @@ use crate::parse::forms::problem::Problem;
 use crate::parse::path::directory;
 use crate::parse::probe::{Probe, ProbeLayer};
 
+/// Why the file of another program is not used.
+pub(super) const NEEDS_STATE: &str = "it is checked only together with the state of a cluster; add --online or a dump";
+
 impl Assembly {
     pub(super) fn add_probes(&mut self) {
         let (tools, of_members): (Vec<_>, Vec<_>) =
@@ -150,12 +153,11 @@ impl Assembly {
         let mut clusters = self.nearest(&file);
         clusters.retain(|index| self.snapshot.clusters[*index].dcs.as_ref().is_some_and(|dcs| dcs.settles_state()));
         if clusters.is_empty() {
-            let reason = "it is checked only together with the state of a cluster; add --online or a dump";
             if self.named.contains(&file) {
-                return self.problem(&file, reason);
+                return self.problem(&file, NEEDS_STATE);
             }
             self.foreign += 1;
-            return self.skip(file, reason);
+            return self.skip(file, NEEDS_STATE);
         }
         // A file that nobody named, or that lies beside several clusters, can be about something else.
         let is_discovered = probe.sections.values().any(|facts| facts["discovered"] == true);

@@ -26,6 +26,16 @@ pub(super) struct Renderings {
 }
 
 impl Renderings {
+    /// The rendering that was read under this name.
+    pub fn get(&self, name: &str) -> Option<&Rendering> {
+        self.by_name.get(name)
+    }
+
+    /// Adds renderings whose texts are already among the sources.
+    pub fn extend(&mut self, renderings: Vec<(String, Rendering)>) {
+        self.by_name.extend(renderings);
+    }
+
     /// Whether a block of a file, such as the `content` of a task, was rendered.
     pub fn covers(&self, file: &str, block: Span) -> bool {
         let is_within =
@@ -43,13 +53,15 @@ impl Assembly {
         files: &mut Vec<RawFile>,
         vocabulary: Vocabulary<'_>,
     ) {
-        let Evaluation { renderings, inputs, left_out, unusable } = evaluation;
+        let Evaluation { renderings, service_files, inputs, left_out, unusable } = evaluation;
         unusable.into_iter().for_each(|(name, reason)| self.problem(&name, reason));
-        let parts = renderings.iter().flat_map(|rendering| &rendering.origins);
+        let of_services = service_files.iter().map(|file| &file.rendering);
+        let parts = renderings.iter().chain(of_services).flat_map(|rendering| &rendering.origins);
         let traced: HashSet<&str> = parts.map(|part| part.place.file.as_str()).collect();
         for file in files.iter().filter(|file| traced.contains(file.name.as_str())) {
             self.renderings.texts.insert(file.name.clone(), String::from_utf8_lossy(&file.bytes).into_owned());
         }
+        self.service_inputs.rendered.extend(service_files);
         let replaced: HashSet<&str> = inputs.iter().map(|(name, _)| name.as_str()).collect();
         files.retain(|file| !replaced.contains(file.name.as_str()));
         self.snapshot.read.extend(inputs.into_iter().map(|(name, form)| ReadFile { name, form: form.into() }));

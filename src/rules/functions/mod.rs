@@ -16,6 +16,7 @@ mod parameters;
 mod safety;
 mod schema;
 mod security;
+mod services;
 mod standby;
 mod tags;
 mod timing;
@@ -85,8 +86,12 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("empty_sections", yaml::structure::empty_sections),
     ("empty_variables", environment::empty_variables),
     ("enforced_feedback", parameters::enforced_feedback),
+    ("etcd_addresses", services::etcd_clients::unserved_addresses),
+    ("etcd_members", services::etcd_members::inconsistent_members),
+    ("etcd_without_v2", services::etcd_clients::missing_v2_api),
     ("everybody", security::hba::everybody),
     ("exhausted_senders_and_slots", parameters::capacity::exhausted_senders_and_slots),
+    ("failing_logins", security::hba::failing_logins),
     ("failing_loops", failover::failing_loops),
     ("failover_chance", failover::failover_chance),
     ("failsafe_members", failover::failsafe_members),
@@ -157,6 +162,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("sexagesimal_integers", yaml::scalars::sexagesimal_integers),
     ("shared_addresses", nodes::shared_addresses),
     ("shared_member_addresses", nodes::shared_member_addresses),
+    ("shared_ports", services::ports::shared_ports),
     ("shared_slots", nodes::shared_slots),
     ("shortened_sessions", timing::shortened_sessions),
     ("single_endpoints", nodes::single_endpoints),
@@ -183,6 +189,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("unrecognised_modes", schema::settings::unrecognised_modes),
     ("unrendered_lines", security::hba::unrendered_lines),
     ("unsafe_durability", schema::settings::unsafe_durability),
+    ("unserved_databases", services::poolers::unserved_databases),
     ("unsupported_releases", versions::unsupported_releases),
     ("values_cut_by_comments", yaml::scalars::values_cut_by_comments),
     ("values_out_of_range", schema::values::values_out_of_range),

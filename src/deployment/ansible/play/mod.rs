@@ -21,6 +21,7 @@ use crate::deployment::ansible::task::{Module, Task};
 use crate::deployment::ansible::templar::Templar;
 use crate::deployment::ansible::variables::{Evaluated, Scope};
 use crate::deployment::rendering::Rendering;
+use crate::deployment::services::RenderedFile;
 use crate::parse::path::directory;
 use crate::parse::tree::Node;
 
@@ -39,6 +40,8 @@ pub(super) struct Run<'a> {
     ended: HashSet<usize>,
     /// The files that were written, in order.
     pub outputs: Vec<Output>,
+    /// Those of the services around Patroni.
+    pub service_files: Vec<RenderedFile>,
 }
 
 /// A file on one host.
@@ -83,8 +86,8 @@ impl<'a> Run<'a> {
         inventory: &'a Inventory,
         hosts: Hosts,
     ) -> Self {
-        let (finished_roles, ended, outputs) = Default::default();
-        Self { repository, templar, inventory, hosts: Arc::new(hosts), finished_roles, ended, outputs }
+        let (finished_roles, ended, outputs, service_files) = Default::default();
+        Self { repository, templar, inventory, hosts: Arc::new(hosts), finished_roles, ended, outputs, service_files }
     }
 
     pub fn playbook(&mut self, path: &'a str) {

@@ -11,6 +11,7 @@ use crate::deployment::ansible::jinja::{self, UNKNOWN, is_unknown, python_str, u
 use crate::deployment::ansible::output::{self, OutputKind, TemplateText};
 use crate::deployment::ansible::play::{MAX_DEPTH, Output, Run, Surroundings, Target, items_of, variables_of};
 use crate::deployment::ansible::repository::{Repository, is_of_variables};
+use crate::deployment::ansible::service_files;
 use crate::deployment::ansible::task::{FREE_FORM, Module, Task};
 use crate::deployment::ansible::variables::Scope;
 use crate::parse::path::directory;
@@ -234,13 +235,30 @@ impl<'a> Run<'a> {
         let scope = self.scope(around, target);
         if let Some(content) = task.argument(&["content", "block"]).map(|entry| &entry.value) {
             let (text, within) = (content.as_str().unwrap_or_default(), Some(content.span.start..content.span.end));
-            return self.write(&scope, target.host, &destination, &TemplateText { file: around.file, text, within });
+            let template = TemplateText { file: around.file, text, within };
+            // A block is only a part of its file.
+            if task.argument(&["content"]).is_some() {
+                self.write_for_service(&scope, target, &destination, &template);
+            }
+            return self.write(&scope, target.host, &destination, &template);
         }
         let (paths, is_known) = self.named_files(task, &["src"], "templates", around, target);
         for file in paths.iter().filter(|_| is_known) {
             let text = self.repository.text(file).unwrap_or_default();
-            self.write(&scope, target.host, &destination, &TemplateText { file, text: &text, within: None });
+            let template = TemplateText { file, text: &text, within: None };
+            self.write_for_service(&scope, target, &destination, &template);
+            self.write(&scope, target.host, &destination, &template);
         }
+    }
+
+    fn write_for_service(
+        &mut self,
+        scope: &Arc<Scope>,
+        target: &Target,
+        destination: &str,
+        template: &TemplateText<'_>,
+    ) {
+        self.service_files.extend(service_files::render(scope, target.host, destination, template, target.is_certain));
     }
 
     pub(super) fn write(&mut self, scope: &Arc<Scope>, host: usize, destination: &str, template: &TemplateText<'_>) {

@@ -235,10 +235,18 @@ impl<'a> Route<'a> {
         let is_in_use = !server.is_disabled && !server.is_drained && !backend.backend.is_disabled;
         let is_http = backend.backend.check.kind == CheckKind::Http && check.is_enabled;
         let asked = self.asked.filter(|_| is_http);
-        let has_wrong_tls = asked.is_some_and(|asked| check.uses_tls != (asked.api_scheme.as_deref() == Some("https")));
+        let has_wrong_tls = asked
+            .and_then(|asked| asked.api_scheme.as_deref())
+            .is_some_and(|scheme| check.uses_tls != (scheme == "https"));
         let lacks_certificate = check.uses_tls && !check.has_certificate && requires_certificate(subject, member);
         let cannot_talk = has_wrong_tls || asked.is_some() && (check.sends_proxy_header || lacks_certificate);
         let is_other_port = server.port.is_some_and(|port| port != member.port && port != POOLER_PORT);
+        let has_odd_port = match member.pooler_ports.as_deref() {
+            None => is_other_port && backend.is_direct(),
+            // An image may bring a pooler on its usual port.
+            Some([]) => is_other_port,
+            Some(ports) => server.port.is_some_and(|port| port != member.port && !ports.contains(&port)),
+        };
         let mut facts = json!(server);
         for (name, value) in [
             ("member", json!(member.name)),
@@ -248,7 +256,7 @@ impl<'a> Route<'a> {
             ("may_lead", json!(member.is_leader || member.is_candidate)),
             ("is_in_use", json!(is_in_use)),
             ("is_direct", json!(self.is_direct())),
-            ("has_odd_port", json!(is_other_port && backend.is_direct())),
+            ("has_odd_port", json!(has_odd_port)),
             ("has_less_room", json!(self.has_less_room(backend))),
             ("serves_reads", json!(is_in_use && !member.is_leader && !has_noloadbalance(subject, member))),
             ("asked", json!(asked.map(|asked| &asked.name))),

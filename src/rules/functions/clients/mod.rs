@@ -30,6 +30,9 @@ struct MemberAddress {
     api_port: Option<u16>,
     is_leader: bool,
     is_candidate: bool,
+    /// The ports of all poolers on its host, if a repository shows them.
+    #[serde(default)]
+    pooler_ports: Option<Vec<u16>>,
 }
 
 /// What the name of a backend or a database says about its clients.

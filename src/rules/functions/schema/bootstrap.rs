@@ -6,6 +6,7 @@ use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Span, Value};
 use crate::rules::facts::Subject;
 use crate::rules::functions::bounded;
+use crate::rules::functions::schema::basebackup::unknown_options;
 use crate::rules::functions::{Hit, documents, shown};
 use crate::rules::place;
 
@@ -65,7 +66,7 @@ pub fn initdb_options(subject: &Subject<'_>) -> Found {
 /// Options of pg_basebackup that Patroni drops, or with which the copy fails.
 pub fn basebackup_options(subject: &Subject<'_>) -> Found {
     let options = documents(subject).into_iter().filter_map(|document| document.at(&["postgresql", "basebackup"]));
-    Ok(options.flat_map(|options| unusable(subject, options, OF_BASEBACKUP)).collect())
+    Ok(options.flat_map(|it| [unusable(subject, it, OF_BASEBACKUP), unknown_options(subject, it)]).flatten().collect())
 }
 
 /// Programs that refuse unknown options, such as `--scope`.

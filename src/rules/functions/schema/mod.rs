@@ -1,5 +1,6 @@
 //! Keys, their types and their places: the functions of the pages in `rules/schema`.
 
+mod basebackup;
 pub mod bootstrap;
 mod consequences;
 pub mod placement;

@@ -3,6 +3,7 @@
 mod absence;
 mod exposure;
 mod foreign;
+mod login;
 mod managed;
 mod order;
 mod reach;
@@ -26,6 +27,7 @@ pub use crate::rules::functions::security::hba::exposure::{
 pub use crate::rules::functions::security::hba::foreign::{
     byte_order_marks, methods_of_other_platforms, unrendered_lines,
 };
+pub use crate::rules::functions::security::hba::login::failing_logins;
 pub use crate::rules::functions::security::hba::managed::refused_by_resource;
 pub use crate::rules::functions::security::hba::order::lines_without_effect;
 pub use crate::rules::functions::security::hba::reach::refused_members;

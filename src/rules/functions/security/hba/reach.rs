@@ -20,11 +20,11 @@ use crate::rules::functions::security::hba::{Lines, is_off};
 use crate::rules::functions::yaml::scalars::template_mark;
 
 /// The lines of so many nodes are compared with the addresses of all others.
-const MAX_SERVERS: usize = 30;
+pub(super) const MAX_SERVERS: usize = 30;
 
 /// What a connection is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Purpose {
+pub(super) enum Purpose {
     /// Patroni manages the server of its own node.
     Management,
     /// A replica streams WAL, or copies the data directory.
@@ -48,13 +48,13 @@ struct Wanted {
 }
 
 /// A node whose lines are known.
-struct Server<'a> {
+pub(super) struct Server<'a> {
     name: String,
-    settings: &'a Effective,
+    pub settings: &'a Effective,
     sources: &'a SourceMap,
-    rules: Vec<Rule>,
+    pub rules: Vec<Rule>,
     /// The place of each rule.
-    spans: Vec<Span>,
+    pub spans: Vec<Span>,
     /// The place of the list's name, or the last rule of a file.
     list: Span,
     /// The rules of other files that may just as well be this node's `pg_hba.conf`.
@@ -196,14 +196,14 @@ fn hit(wanted: Wanted, mut denials: Vec<Denial>) -> Hit {
 }
 
 /// The members of a cluster, by the addresses by which they find one another.
-struct Clients {
+pub(super) struct Clients {
     /// `None`: a name of a host, or unknown.
-    addresses: BTreeMap<String, Option<IpAddr>>,
+    pub addresses: BTreeMap<String, Option<IpAddr>>,
     names: BTreeMap<IpAddr, Vec<String>>,
 }
 
 impl Clients {
-    fn of(scene: &Scene<'_>) -> Self {
+    pub fn of(scene: &Scene<'_>) -> Self {
         let of_files = scene.configurations.iter().filter_map(|file| {
             let (node, address) = advertised(file.document.as_ref()?, &["postgresql", "connect_address"])?;
             let source = scene.snapshot.sources.get(node.span.source);
@@ -233,7 +233,7 @@ fn numeric(host: &str) -> Option<IpAddr> {
 
 impl<'a> Server<'a> {
     /// A node, unless another program writes lines, or PostgreSQL refuses one.
-    fn of(scene: &'a Scene<'a>, configuration: &'a LocalConfiguration) -> Option<Self> {
+    pub fn of(scene: &'a Scene<'a>, configuration: &'a LocalConfiguration) -> Option<Self> {
         let Some(Ok(settings)) = scene.effective(configuration) else { return None };
         let sources = &scene.snapshot.sources;
         if settings.settings.at(&["postgresql", "parameters", "hba_file"]).is_some() {
@@ -330,7 +330,7 @@ impl<'a> Server<'a> {
     }
 
     /// The role that connects; `None`: it is not known.
-    fn role(&self, purpose: Purpose) -> Option<String> {
+    pub fn role(&self, purpose: Purpose) -> Option<String> {
         let of = |section: &str| {
             let setting = self.setting(&["postgresql", "authentication", section, "username"])?;
             // In the old sections `postgresql.replication` and `postgresql.superuser`, the name is masked like the password.
@@ -345,7 +345,7 @@ impl<'a> Server<'a> {
     }
 
     /// A setting that no other program fills in.
-    fn setting(&self, path: &[&str]) -> Option<&'a Setting> {
+    pub fn setting(&self, path: &[&str]) -> Option<&'a Setting> {
         let setting = self.settings.settings.at(path)?;
         let is_unknown = match &setting.origin {
             effective::Origin::Written { span, .. } => self.sources.get(span.source).is_filled_in(span.start, span.end),

@@ -1,0 +1,214 @@
+//! The files that may describe a service, which are kept while a repository is read.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use memchr::memmem;
+
+use crate::deployment::rendering::Rendering;
+use crate::deployment::services::{MAX_SITES, NodeKey};
+use crate::input::source_map::SourceId;
+use crate::parse::deployment::Deployment;
+use crate::parse::{haproxy, yaml};
+
+/// So many files of services are kept.
+const MAX_FILES: usize = 512;
+
+/// What the services are put together from. It contains secrets.
+#[derive(Default)]
+pub struct ServiceInputs {
+    /// What Ansible writes.
+    pub rendered: Vec<RenderedFile>,
+    /// The files that need no rendering, by their paths.
+    pub(super) files: BTreeMap<String, (FileKind, String)>,
+    pub(super) mentions: BTreeSet<Mention>,
+    compose: BTreeMap<String, String>,
+    /// The names of the files that a script or a task may change.
+    edited: BTreeSet<String>,
+}
+
+/// What a file is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum FileKind {
+    /// `haproxy.cfg`
+    Haproxy,
+    /// `pgbouncer.ini`
+    Pgbouncer,
+    /// The file of etcd's `--config-file`.
+    EtcdYaml,
+    /// A file of `ETCD_` variables.
+    EtcdVariables,
+    /// A unit of systemd that starts etcd.
+    EtcdUnit,
+    /// A unit of systemd that starts Patroni.
+    PatroniUnit,
+}
+
+/// Something that a file speaks of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Mention {
+    /// A connection pooler.
+    Pooler,
+    /// The switch for etcd's v2 API.
+    EtcdV2,
+    /// A client certificate that libpq finds without `sslcert`.
+    ClientCertificate,
+    /// The variable for the password of the replication role.
+    ReplicationPassword,
+    /// Tasks that start containers, whose ports may be mapped.
+    ContainerTasks,
+}
+
+const MENTIONS: [(Mention, &[&str]); 5] = [
+    (Mention::Pooler, &["ouncer", "OUNCER", "pgpool", "odyssey", "pgcat", "pgdog", "doorman", "pgagroal"]),
+    (Mention::EtcdV2, &["enable-v2", "ENABLE_V2"]),
+    (Mention::ClientCertificate, &["postgresql.crt", "PGSSLCERT", "REPLICATION_SSLCERT"]),
+    (Mention::ReplicationPassword, &["PATRONI_REPLICATION_PASSWORD"]),
+    (Mention::ContainerTasks, &["docker_container:", "docker_compose", "podman_container:", "docker run"]),
+];
+
+/// A file that Ansible writes to a host.
+#[derive(Debug)]
+pub struct RenderedFile {
+    /// The path of the inventory.
+    pub inventory: String,
+    /// The name of the host in it.
+    pub host: String,
+    /// Its `ansible_host`.
+    pub address: Option<String>,
+    /// The path on the host.
+    pub destination: String,
+    /// The version of etcd that the host's variables name.
+    pub etcd_version: Option<String>,
+    /// What it is for.
+    pub kind: FileKind,
+    /// Its text.
+    pub rendering: Rendering,
+    /// Whether the task is known to run.
+    pub is_certain: bool,
+}
+
+/// A configuration of Patroni, and what is known of where it goes.
+pub struct NodeFile {
+    /// Which one.
+    pub key: NodeKey,
+    /// The path of its file or template.
+    pub path: String,
+    /// Where it begins in that file.
+    pub start: usize,
+    /// The inventory and the host for which it was rendered.
+    pub host: Option<(String, String)>,
+}
+
+impl ServiceInputs {
+    /// Keeps what the services may need of a file.
+    pub fn add(&mut self, path: &str, text: &str) {
+        let name = file_name(path);
+        let has = |word: &str| memmem::find(text.as_bytes(), word.as_bytes()).is_some();
+        for (mention, words) in MENTIONS {
+            let is_task = mention != Mention::ContainerTasks || has("- name:");
+            if !self.mentions.contains(&mention) && is_task && words.iter().any(|word| has(word)) {
+                self.mentions.insert(mention);
+            }
+        }
+        self.add_edited(text);
+        let is_yaml = name.ends_with(".yml") || name.ends_with(".yaml");
+        if is_yaml && (text.starts_with("services:") || has("\nservices:")) {
+            if self.compose.len() < MAX_SITES {
+                self.compose.insert(path.to_owned(), text.to_owned());
+            }
+        } else if self.files.len() < MAX_FILES
+            && let Some(kind) = FileKind::of_file(path, text)
+        {
+            self.files.insert(path.to_owned(), (kind, text.to_owned()));
+        }
+    }
+
+    fn add_edited(&mut self, text: &str) {
+        const EDITORS: [&str; 5] = ["sed ", "tee ", "> ", "envsubst", "perl "];
+        let has = |word: &str| memmem::find(text.as_bytes(), word.as_bytes()).is_some();
+        if !["haproxy", "pgbouncer", "etcd"].into_iter().any(has) {
+            return;
+        }
+        let has_editing_task = has("lineinfile:") || has("replace:");
+        let edits = |line: &&str| {
+            EDITORS.iter().any(|editor| line.contains(editor)) || has_editing_task && line.contains(" path: ")
+        };
+        for line in text.lines().filter(edits) {
+            let names = line.split([' ', '"', '\'', '>']).map(file_name);
+            let names = names.filter(|name| ["haproxy", "pgbouncer", "etcd"].iter().any(|it| name.starts_with(it)));
+            self.edited.extend(names.take(MAX_FILES.saturating_sub(self.edited.len())).map(str::to_owned));
+        }
+    }
+
+    /// Whether a script or a task may change a file of this name.
+    pub(super) fn is_edited(&self, path: &str) -> bool {
+        self.edited.contains(file_name(path))
+    }
+
+    /// The Compose files. One that cannot be parsed has no document.
+    pub(super) fn compose_files(&mut self) -> BTreeMap<String, Deployment> {
+        let parsed = |(path, text): (String, String)| {
+            let documents = Vec::from_iter(yaml::parse(SourceId(0), &text));
+            (path, Deployment { what: "a Compose file", text, documents, filled_in: Vec::new(), names: Vec::new() })
+        };
+        std::mem::take(&mut self.compose).into_iter().map(parsed).collect()
+    }
+}
+
+impl FileKind {
+    /// What a task writes to this path from this template.
+    pub fn of_template(destination: &str, text: &str) -> Option<Self> {
+        let is_named = |program: &str| destination.contains(program);
+        match Self::of_text(text) {
+            None if is_named("haproxy") && destination.ends_with(".cfg") => Some(Self::Haproxy),
+            Some(Self::EtcdYaml | Self::EtcdVariables) if !is_named("etcd") => None,
+            kind => kind,
+        }
+    }
+
+    /// What a file is that needs no rendering.
+    fn of_file(path: &str, text: &str) -> Option<Self> {
+        const EXTENSIONS: [&str; 7] = ["cfg", "conf", "env", "ini", "service", "yaml", "yml"];
+        let name = file_name(path);
+        if !name.rsplit_once('.').map_or(name.contains("etcd"), |(_, extension)| EXTENSIONS.contains(&extension)) {
+            return None;
+        }
+        let kind = Self::of_finished_text(text)?;
+        // A script or a shared `.env` may have etcd's variables without being what etcd gets.
+        (kind != Self::EtcdVariables || path.contains("etcd")).then_some(kind)
+    }
+
+    /// What a text is that has no marks of a template.
+    pub(super) fn of_finished_text(text: &str) -> Option<Self> {
+        let is_haproxy = || text.contains("server") && haproxy::section_keywords(text).is_some_and(|it| !it.is_empty());
+        let kind = Self::of_text(text).or_else(|| is_haproxy().then_some(Self::Haproxy))?;
+        let mut settings = text.lines().filter(|line| !line.trim_start().starts_with(['#', ';']));
+        (!settings.any(|line| ["{{", "{%", "<%"].iter().any(|mark| line.contains(mark)))).then_some(kind)
+    }
+
+    fn of_text(text: &str) -> Option<Self> {
+        let has_line = |start: &str| text.contains(start) && text.lines().any(|line| line.starts_with(start));
+        if has_line("[Service]") {
+            let starts = |program: &str| {
+                let commands = text.lines().filter_map(|line| line.strip_prefix("ExecStart="));
+                let mut words = commands.flat_map(str::split_whitespace);
+                words.any(|word| file_name(word) == program)
+            };
+            return [("etcd", Self::EtcdUnit), ("patroni", Self::PatroniUnit)]
+                .into_iter()
+                .find_map(|(program, kind)| starts(program).then_some(kind));
+        }
+        let marks = [
+            ("[pgbouncer]", Self::Pgbouncer),
+            ("listen-client-urls:", Self::EtcdYaml),
+            ("ETCD_LISTEN_CLIENT_URLS=", Self::EtcdVariables),
+        ];
+        marks.into_iter().find_map(|(start, kind)| has_line(start).then_some(kind))
+    }
+}
+
+pub(super) fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
+}
