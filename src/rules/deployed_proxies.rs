@@ -137,6 +137,9 @@ impl DeployedProxy<'_> {
                 "misses_api" => {
                     (&route["check"]["port"], format!("the REST API of {member} is on port {}", route["api_port"]))
                 }
+                "has_odd_port" if !route["pooler_port"].is_null() => {
+                    (&route["port"], format!("PgBouncer on {member} is on port {}", route["pooler_port"]))
+                }
                 "has_odd_port" => {
                     (&route["port"], format!("PostgreSQL on {member} is on port {}", route["member_port"]))
                 }

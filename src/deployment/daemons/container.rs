@@ -8,12 +8,16 @@ use crate::deployment::Place;
 use crate::deployment::daemons::compose::{self, Layer};
 use crate::deployment::daemons::interpolation::{Variables, interpolated};
 use crate::deployment::daemons::{Daemon, Files, Mounted, Variable, image};
+use crate::input::bounds::KEPT_VARIABLE;
 use crate::parse::deployment::CONFIGURATIONS;
 use crate::parse::path::resolved;
 use crate::parse::tree::Node;
 
 /// So many words of a command are read.
 const MAX_WORDS: usize = 512;
+
+/// So many mounts, names and ports of a container are read.
+const MAX_ITEMS: usize = 64;
 
 /// A service of a Compose file.
 pub(in crate::deployment) struct Container {
@@ -83,6 +87,11 @@ fn container(files: &Files, file: &str, key: &Node, layers: &[Layer<'_>], known:
     let Daemon { mut variables, mut mounted, .. } = compose::started(files, file, layers, known);
     let texts = CONFIGURATIONS.iter().filter_map(|name| variables.remove(*name));
     mounted.extend(texts.map(|variable| Mounted::Text(variable.place, String::new())));
+    // Through an anchor, each container may have all that the file holds. Past the bound, no further one is read.
+    files.may_read(KEPT_VARIABLE * variables.len() + mounted.len());
+    mounted.truncate(MAX_ITEMS);
+    built.mounted.truncate(MAX_ITEMS);
+    names.truncate(MAX_ITEMS);
     Container {
         name,
         place: Place::of(file, key),
@@ -91,7 +100,7 @@ fn container(files: &Files, file: &str, key: &Node, layers: &[Layer<'_>], known:
         is_built: last(&["build"]).is_some(),
         base_image: build.and_then(|(context, dockerfile)| base_image(files, &context, &dockerfile)),
         network_mode: last(&["network_mode"]).map(|_| text(&["network_mode"]).unwrap_or_default()),
-        ports: all("ports").filter_map(|(layer, item)| port(layer, item, known)).collect(),
+        ports: all("ports").take(MAX_ITEMS).filter_map(|(layer, item)| port(layer, item, known)).collect(),
         arguments: [words("entrypoint"), words("command")].concat(),
         variables,
         has_all_variables: all("env_file").all(has_file),
@@ -143,7 +152,7 @@ fn words(layer: &Layer<'_>, command: &Node, known: &Variables) -> Vec<Argument> 
         let text = layer.deployment.scalar(node).unwrap_or_default();
         let in_file = layer.deployment.text.get(node.span.start..node.span.end).unwrap_or_default();
         let mut from = 0;
-        for word in text.split_whitespace().filter(|word| *word != "\\").take(MAX_WORDS) {
+        for word in text.split_whitespace().filter(|word| *word != "\\").take(MAX_WORDS - all.len()) {
             let word = word.trim_matches(['"', '\'']);
             let mut place = Place::of(layer.file, node);
             if let Some(at) = in_file[from..].find(word) {

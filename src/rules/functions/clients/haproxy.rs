@@ -209,7 +209,8 @@ impl<'a> Route<'a> {
     /// Whether it cannot be another service, or another cluster, on the member's host.
     fn is_of_this_cluster(&self) -> bool {
         let is_pooler = self.server.port == Some(POOLER_PORT) && self.server.check.port == self.server.port;
-        self.is_direct() || self.asked.is_some() || is_pooler
+        let is_known_pooler = self.member.pooler_ports.iter().flatten().any(|port| self.server.port == Some(*port));
+        self.is_direct() || self.asked.is_some() || is_pooler || is_known_pooler
     }
 
     /// Whether the check is known to go to something that is no REST API of this cluster.
@@ -251,6 +252,7 @@ impl<'a> Route<'a> {
         for (name, value) in [
             ("member", json!(member.name)),
             ("member_port", json!(member.port)),
+            ("pooler_port", json!(member.pooler_ports.iter().flatten().next())),
             ("api_port", json!(member.api_port)),
             ("is_leader", json!(member.is_leader)),
             ("may_lead", json!(member.is_leader || member.is_candidate)),
