@@ -9,6 +9,7 @@
 pub mod ansible;
 pub mod charts;
 pub mod daemons;
+pub mod file_kind;
 pub mod rendering;
 pub mod services;
 pub mod shell_variables;

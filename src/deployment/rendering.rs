@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use crate::deployment::Place;
-use crate::deployment::services::RenderedFile;
+use crate::deployment::file_kind::FileKind;
 
 /// A file as a deployment tool would write it. It contains secrets, and `Debug` shows none.
 #[derive(Clone, Default)]
@@ -54,6 +54,28 @@ pub enum PartKind {
     Value,
     /// A value under the name of a secret. It stays hidden, wherever it is used.
     Secret,
+}
+
+/// A file that Ansible writes to a host for a service around Patroni.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct RenderedFile {
+    /// The path of the inventory.
+    pub inventory: String,
+    /// The name of the host in it.
+    pub host: String,
+    /// Its `ansible_host`.
+    pub address: Option<String>,
+    /// The path on the host.
+    pub destination: String,
+    /// The version of etcd that the host's variables name.
+    pub etcd_version: Option<String>,
+    /// What it is for.
+    pub kind: FileKind,
+    /// Its text.
+    pub rendering: Rendering,
+    /// Whether the task is known to run.
+    pub is_certain: bool,
 }
 
 /// All that a tool makes of a repository.

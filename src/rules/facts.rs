@@ -28,11 +28,11 @@ use crate::parse::dump::DcsServer;
 use crate::parse::forms::content::ViewKind;
 use crate::parse::python;
 use crate::parse::tree::{self, Mapping, Node as Tree, Span};
-use crate::rules::deployed_proxies::{self, DeployedProxy};
 use crate::rules::expression::{extended, mapping};
 use crate::rules::fault::WrongValue;
 use crate::rules::page::{Each, Need};
 use crate::rules::probe_facts::ProbeFacts;
+use crate::rules::proxy_facts::{self, DeployedProxy};
 use crate::rules::secret_value;
 use crate::rules::spot::Spot;
 
@@ -125,7 +125,7 @@ pub struct Subjects<'a> {
     hosts: Vec<Subject<'a>>,
     tools: Vec<Subject<'a>>,
     /// The files of HAProxy and PgBouncer that are deployed with the nodes.
-    pub(super) proxies: Vec<DeployedProxy<'a>>,
+    pub(super) proxies: Vec<(DeployedProxy<'a>, Subject<'a>)>,
 }
 
 impl<'a> Subjects<'a> {
@@ -456,12 +456,18 @@ impl<'a> Scene<'a> {
             let subject = self.subject(None, None, self.dynamic());
             Subject { values: extended(&subject.values, [("tool", tool.clone())]), ..subject }
         };
+        let of_proxy = |proxy: DeployedProxy<'a>| {
+            let subject = self.subject(None, None, proxy.first_node.and_then(bootstrap));
+            let values = extended(&subject.values, proxy.values.clone());
+            (proxy, Subject { values, ..subject })
+        };
+        let deployed = if self.cluster.is_none() { self.deployed.as_slice() } else { &[] };
         Subjects {
             scene: self,
             sql: self.probes.sql.keys().map(of_member).collect(),
             hosts: self.probes.hosts.keys().map(of_member).collect(),
             tools: self.probes.tools.iter().map(of_tool).collect(),
-            proxies: deployed_proxies::all(self),
+            proxies: proxy_facts::all(self.snapshot, deployed, self.patroni).into_iter().map(of_proxy).collect(),
             cluster: vec![self.subject(None, None, self.dynamic())],
             members: self
                 .member_names()
@@ -484,7 +490,7 @@ impl<'a> Scene<'a> {
         self.members.get(name).cloned().unwrap_or_else(|| Value::from_pairs([("name", name)]))
     }
 
-    pub(super) fn subject(
+    fn subject(
         &'a self,
         member: Option<&'a str>,
         configuration: Option<(&'a LocalConfiguration, &Value)>,

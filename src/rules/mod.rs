@@ -28,6 +28,7 @@ pub mod place;
 mod probe_facts;
 pub mod problem;
 pub mod proof;
+mod proxy_facts;
 pub mod registry;
 mod relocation;
 mod remedy;

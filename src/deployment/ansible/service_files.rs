@@ -5,7 +5,8 @@ use std::sync::Arc;
 use crate::deployment::ansible::jinja::{is_unknown, python_str};
 use crate::deployment::ansible::output::{self, OutputKind, TemplateText};
 use crate::deployment::ansible::variables::Scope;
-use crate::deployment::services::{FileKind, RenderedFile};
+use crate::deployment::file_kind::FileKind;
+use crate::deployment::rendering::RenderedFile;
 
 /// A larger inventory is not rendered for these services, because each host's file may list all hosts.
 const MAX_HOSTS: usize = 100;

@@ -3,7 +3,7 @@
 use crate::deployment::Place;
 use crate::deployment::daemons::container::{Argument, Container};
 use crate::deployment::daemons::{Files, Mounted};
-use crate::deployment::services::inputs::file_name;
+use crate::deployment::file_kind::file_name;
 use crate::deployment::services::texts::{Document, Texts};
 use crate::deployment::services::{
     FileKind, Host, MAX_HOSTS, NodeFile, Port, Service, ServiceInputs, ServiceKind, Site, SiteKind, etcd, haproxy,

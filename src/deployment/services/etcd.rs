@@ -5,7 +5,7 @@
 use crate::deployment::Place;
 use crate::deployment::daemons::container::Argument;
 use crate::deployment::daemons::interpolation::{Variables, variables};
-use crate::deployment::services::inputs::file_name;
+use crate::deployment::file_kind::file_name;
 use crate::deployment::services::texts::{Document, Texts, known};
 use crate::deployment::services::{FileKind, Port, Service, ServiceKind, is_local, unit};
 use crate::input::source_map::SourceId;

@@ -6,7 +6,7 @@ use crate::deployment::services::setting::{MASK, Setting, is_address_list};
 use crate::deployment::services::texts::{Document, Texts, UNKNOWN, known};
 use crate::deployment::services::{Port, ProxyFile, Service, ServiceKind};
 use crate::parse::haproxy;
-use crate::parse::secrets::{is_switch_or_measure, prose};
+use crate::parse::secrets::prose;
 use crate::parse::tree::Span;
 
 /// The keywords that decide where a backend sends its clients.
@@ -115,7 +115,10 @@ fn show<'a>(file: &Document, words: &[&'a str], is_header: bool, texts: &mut Tex
         _ if !is_plain => false,
         _ if index <= names => is_address_list(&word.replace(UNKNOWN, "")),
         _ if word.starts_with('/') => words[1] == "httpchk" && is_lowercase(word) && !prose::has_random_part(word),
-        _ => is_word(word) || is_word(words[index - 1]) && (word.parse::<u16>().is_ok() || is_switch_or_measure(word)),
+        _ => {
+            is_word(word)
+                || is_word(words[index - 1]) && word.trim_end_matches(['d', 'h', 'm', 's']).parse::<u16>().is_ok()
+        }
     };
     let shown = words.iter().enumerate().map(|(index, word)| {
         if is_harmless(index, word) {

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use memchr::memmem;
 
-use crate::deployment::rendering::Rendering;
+use crate::deployment::file_kind::{FileKind, file_name};
+use crate::deployment::rendering::RenderedFile;
 use crate::deployment::services::{MAX_SITES, NodeKey};
 use crate::input::source_map::SourceId;
 use crate::parse::deployment::Deployment;
-use crate::parse::{haproxy, yaml};
+use crate::parse::yaml;
 
 /// So many files of services are kept.
 const MAX_FILES: usize = 512;
@@ -24,24 +25,6 @@ pub struct ServiceInputs {
     compose: BTreeMap<String, String>,
     /// The names of the files that a script or a task may change.
     edited: BTreeSet<String>,
-}
-
-/// What a file is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-pub enum FileKind {
-    /// `haproxy.cfg`
-    Haproxy,
-    /// `pgbouncer.ini`
-    Pgbouncer,
-    /// The file of etcd's `--config-file`.
-    EtcdYaml,
-    /// A file of `ETCD_` variables.
-    EtcdVariables,
-    /// A unit of systemd that starts etcd.
-    EtcdUnit,
-    /// A unit of systemd that starts Patroni.
-    PatroniUnit,
 }
 
 /// Something that a file speaks of.
@@ -67,27 +50,6 @@ const MENTIONS: [(Mention, &[&str]); 5] = [
     (Mention::ReplicationPassword, &["PATRONI_REPLICATION_PASSWORD"]),
     (Mention::ContainerTasks, &["docker_container:", "docker_compose", "podman_container:", "docker run"]),
 ];
-
-/// A file that Ansible writes to a host.
-#[derive(Debug)]
-pub struct RenderedFile {
-    /// The path of the inventory.
-    pub inventory: String,
-    /// The name of the host in it.
-    pub host: String,
-    /// Its `ansible_host`.
-    pub address: Option<String>,
-    /// The path on the host.
-    pub destination: String,
-    /// The version of etcd that the host's variables name.
-    pub etcd_version: Option<String>,
-    /// What it is for.
-    pub kind: FileKind,
-    /// Its text.
-    pub rendering: Rendering,
-    /// Whether the task is known to run.
-    pub is_certain: bool,
-}
 
 /// A configuration of Patroni, and what is known of where it goes.
 pub struct NodeFile {
@@ -155,60 +117,4 @@ impl ServiceInputs {
         };
         std::mem::take(&mut self.compose).into_iter().map(parsed).collect()
     }
-}
-
-impl FileKind {
-    /// What a task writes to this path from this template.
-    pub fn of_template(destination: &str, text: &str) -> Option<Self> {
-        let is_named = |program: &str| destination.contains(program);
-        match Self::of_text(text) {
-            None if is_named("haproxy") && destination.ends_with(".cfg") => Some(Self::Haproxy),
-            Some(Self::EtcdYaml | Self::EtcdVariables) if !is_named("etcd") => None,
-            kind => kind,
-        }
-    }
-
-    /// What a file is that needs no rendering.
-    fn of_file(path: &str, text: &str) -> Option<Self> {
-        const EXTENSIONS: [&str; 7] = ["cfg", "conf", "env", "ini", "service", "yaml", "yml"];
-        let name = file_name(path);
-        if !name.rsplit_once('.').map_or(name.contains("etcd"), |(_, extension)| EXTENSIONS.contains(&extension)) {
-            return None;
-        }
-        let kind = Self::of_finished_text(text)?;
-        // A script or a shared `.env` may have etcd's variables without being what etcd gets.
-        (kind != Self::EtcdVariables || path.contains("etcd")).then_some(kind)
-    }
-
-    /// What a text is that has no marks of a template.
-    pub(super) fn of_finished_text(text: &str) -> Option<Self> {
-        let is_haproxy = || text.contains("server") && haproxy::section_keywords(text).is_some_and(|it| !it.is_empty());
-        let kind = Self::of_text(text).or_else(|| is_haproxy().then_some(Self::Haproxy))?;
-        let mut settings = text.lines().filter(|line| !line.trim_start().starts_with(['#', ';']));
-        (!settings.any(|line| ["{{", "{%", "<%"].iter().any(|mark| line.contains(mark)))).then_some(kind)
-    }
-
-    fn of_text(text: &str) -> Option<Self> {
-        let has_line = |start: &str| text.contains(start) && text.lines().any(|line| line.starts_with(start));
-        if has_line("[Service]") {
-            let starts = |program: &str| {
-                let commands = text.lines().filter_map(|line| line.strip_prefix("ExecStart="));
-                let mut words = commands.flat_map(str::split_whitespace);
-                words.any(|word| file_name(word) == program)
-            };
-            return [("etcd", Self::EtcdUnit), ("patroni", Self::PatroniUnit)]
-                .into_iter()
-                .find_map(|(program, kind)| starts(program).then_some(kind));
-        }
-        let marks = [
-            ("[pgbouncer]", Self::Pgbouncer),
-            ("listen-client-urls:", Self::EtcdYaml),
-            ("ETCD_LISTEN_CLIENT_URLS=", Self::EtcdVariables),
-        ];
-        marks.into_iter().find_map(|(start, kind)| has_line(start).then_some(kind))
-    }
-}
-
-pub(super) fn file_name(path: &str) -> &str {
-    path.rsplit('/').next().unwrap_or(path)
 }

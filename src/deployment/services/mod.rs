@@ -19,12 +19,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use crate::deployment::daemons::Files;
-use crate::deployment::rendering::Rendering;
+use crate::deployment::file_kind::FileKind;
+use crate::deployment::rendering::{RenderedFile, Rendering};
 use crate::input::source_map::{SourceId, SourceMap};
 use crate::parse::haproxy::Backend;
 use crate::parse::tree::Span;
 
-pub use crate::deployment::services::inputs::{FileKind, Mention, NodeFile, RenderedFile, ServiceInputs};
+pub use crate::deployment::services::inputs::{Mention, NodeFile, ServiceInputs};
 pub use crate::deployment::services::listing::{ListedSetting, SettingValue};
 pub use crate::deployment::services::setting::Setting;
 use crate::deployment::services::texts::Texts;

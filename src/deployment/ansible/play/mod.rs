@@ -20,8 +20,7 @@ use crate::deployment::ansible::repository::{ROOT, Repository};
 use crate::deployment::ansible::task::{Module, Task};
 use crate::deployment::ansible::templar::Templar;
 use crate::deployment::ansible::variables::{Evaluated, Scope};
-use crate::deployment::rendering::Rendering;
-use crate::deployment::services::RenderedFile;
+use crate::deployment::rendering::{RenderedFile, Rendering};
 use crate::parse::path::directory;
 use crate::parse::tree::Node;
 
