@@ -5,6 +5,7 @@ mod charts;
 mod discovery;
 mod findings;
 mod operators;
+mod services;
 
 use std::path::Path;
 use std::process::{Command, Stdio};
