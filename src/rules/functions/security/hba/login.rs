@@ -160,7 +160,9 @@ impl<'a> Replica<'a> {
                     .iter()
                     .all(|it| document.at(it).is_none())
         });
-        (self.is_complete && is_initdb && !has_other_file).then_some(false)
+        // Citus turns it on when the extension is created.
+        let has_citus = settings.get("citus").is_some();
+        (self.is_complete && is_initdb && !has_other_file && !has_citus).then_some(false)
     }
 
     fn parameter(&self, name: &str) -> Option<&'a Setting> {
