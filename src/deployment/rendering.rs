@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use crate::deployment::Place;
+use crate::deployment::file_kind::FileKind;
 
 /// A file as a deployment tool would write it. It contains secrets, and `Debug` shows none.
 #[derive(Clone, Default)]
@@ -55,11 +56,35 @@ pub enum PartKind {
     Secret,
 }
 
+/// A file that Ansible writes to a host for a service around Patroni.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct RenderedFile {
+    /// The path of the inventory.
+    pub inventory: String,
+    /// The name of the host in it.
+    pub host: String,
+    /// Its `ansible_host`.
+    pub address: Option<String>,
+    /// The path on the host.
+    pub destination: String,
+    /// The version of etcd that the host's variables name.
+    pub etcd_version: Option<String>,
+    /// What it is for.
+    pub kind: FileKind,
+    /// Its text.
+    pub rendering: Rendering,
+    /// Whether the task is known to run.
+    pub is_certain: bool,
+}
+
 /// All that a tool makes of a repository.
 #[derive(Debug, Default)]
 pub struct Evaluation {
     /// The files that it would write.
     pub renderings: Vec<Rendering>,
+    /// The files that it would write for the services around Patroni.
+    pub service_files: Vec<RenderedFile>,
     /// The files that these are made of, each with what it is. They are not read by themselves.
     pub inputs: Vec<(String, String)>,
     /// The bounds that were reached: a file, and what is not used.

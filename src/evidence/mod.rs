@@ -16,6 +16,7 @@ mod contradictions;
 pub mod coverage;
 mod daemons;
 pub mod dcs_servers;
+pub mod deployed;
 pub mod hooks;
 pub mod inferred_releases;
 pub mod input_assumptions;
@@ -92,6 +93,8 @@ pub struct Snapshot {
     pub access_files: Vec<AccessFile>,
     /// The names of Patroni's variables in files that start it, by file.
     pub containers: Vec<Vec<Span>>,
+    /// The hosts that the repository deploys, and the services on them.
+    pub services: std::sync::Arc<crate::deployment::services::Services>,
     /// The files that rendered texts are made of.
     pub origin_files: Vec<SourceId>,
     /// What identifies its files and nodes in another checkout.
@@ -436,6 +439,8 @@ pub struct LocalConfiguration {
     pub environment: Option<Environment>,
     /// The file that starts a whole cluster and this node with it: nodes that other files start are of other clusters.
     pub cluster: Option<SourceId>,
+    /// The Compose file and the service that have its variables.
+    pub container: Option<(String, String)>,
     /// What Kubernetes does around its daemon, each fact with its place.
     pub pod: Vec<(Span, PodFact)>,
     /// The releases that the repository pins for it.

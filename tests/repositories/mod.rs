@@ -7,6 +7,7 @@ mod findings;
 mod noise;
 mod operators;
 mod reach;
+mod services;
 
 use std::path::Path;
 use std::process::{Command, Stdio};

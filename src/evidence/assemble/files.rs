@@ -74,6 +74,9 @@ impl Assembly {
             if file.name.ends_with(".sls") {
                 self.salt_sources.extend(unreached::salt_sources(text));
             }
+            if !FileName::of(&file.name, file.named).is_documentation() {
+                self.service_inputs.add(&file.name, text);
+            }
             self.pins.extend(pins::statements(&file.name, text));
             if FileName::of(&file.name, file.named).can_be_prose() {
                 self.mentions.extend(release_mentions::find(text));

@@ -21,7 +21,7 @@ use crate::deployment::ansible::output::{OutputKind, TemplateText};
 use crate::deployment::ansible::repository::{ROOT, Repository};
 use crate::deployment::ansible::templar::Templar;
 use crate::deployment::ansible::variables::{Evaluated, Scope};
-use crate::deployment::rendering::Rendering;
+use crate::deployment::rendering::{RenderedFile, Rendering};
 use crate::parse::path::directory;
 use crate::parse::tree::Node;
 
@@ -42,6 +42,8 @@ pub(super) struct Run<'a> {
     open_files: Vec<&'a str>,
     /// The files that were written, in order.
     pub outputs: Vec<Output>,
+    /// Those of the services around Patroni.
+    pub service_files: Vec<RenderedFile>,
 }
 
 /// A file on one host.
@@ -86,8 +88,18 @@ impl<'a> Run<'a> {
         inventory: &'a Inventory,
         hosts: Hosts,
     ) -> Self {
-        let (finished_roles, ended, open_files, outputs) = Default::default();
-        Self { repository, templar, inventory, hosts: Arc::new(hosts), finished_roles, ended, open_files, outputs }
+        let (finished_roles, ended, open_files, outputs, service_files) = Default::default();
+        Self {
+            repository,
+            templar,
+            inventory,
+            hosts: Arc::new(hosts),
+            finished_roles,
+            ended,
+            open_files,
+            outputs,
+            service_files,
+        }
     }
 
     pub fn playbook(&mut self, path: &'a str) {

@@ -1,0 +1,134 @@
+//! Runs the rules on HAProxy and PgBouncer without a running cluster: `nodes` comes from the nodes' configurations.
+
+use serde_json::Value as Json;
+
+use crate::deployment::services::SiteKind;
+use crate::input::source_map::SourceMap;
+use crate::parse::tree::Span;
+use crate::rules::expression::extended;
+use crate::rules::facts::Subject;
+use crate::rules::finding::{Label, Severity};
+use crate::rules::probe_facts::value;
+use crate::rules::problem::{DescribedProblem, subject_of};
+use crate::rules::proxy_facts::DeployedProxy;
+use crate::rules::registry::Rule;
+use crate::rules::{declarations, finding, holds};
+
+/// The rules that need no state, each with its highest severity and with the fact that marks the servers at fault.
+const RULES: [(&str, Severity, Option<&str>); 16] = [
+    ("PTL750", Severity::Error, None),
+    // A callback may enable the server of the leader at run time.
+    ("PTL751", Severity::Note, None),
+    ("PTL752", Severity::Error, None),
+    ("PTL753", Severity::Error, None),
+    ("PTL754", Severity::Error, None),
+    ("PTL755", Severity::Error, Some("misses_api")),
+    ("PTL756", Severity::Error, Some("asks_another")),
+    ("PTL757", Severity::Error, Some("cannot_talk")),
+    ("PTL758", Severity::Note, None),
+    ("PTL759", Severity::Note, None),
+    ("PTL760", Severity::Note, None),
+    ("PTL761", Severity::Note, None),
+    ("PTL762", Severity::Error, None),
+    ("PTL763", Severity::Error, Some("has_odd_port")),
+    ("PTL767", Severity::Warning, None),
+    ("PTL795", Severity::Warning, None),
+];
+
+/// What a rule finds in these proxies; `None` if it applies to none.
+pub(super) fn check(rule: &Rule, proxies: &[(DeployedProxy<'_>, Subject<'_>)]) -> Option<Vec<DescribedProblem>> {
+    let (_, highest, fault) = RULES.iter().find(|(code, ..)| !proxies.is_empty() && *code == rule.code())?;
+    let (page, function) = (rule.page(), rule.function()?);
+    let is_true = |condition: &Option<_>, values: &_| {
+        condition.as_ref().is_none_or(|condition| holds(rule.compiled(), condition, values) == Ok(true))
+    };
+    let mut found: Option<Vec<DescribedProblem>> = None;
+    for (proxy, subject) in proxies.iter().filter(|(_, subject)| is_true(&page.applies, &subject.values)) {
+        for hit in function(subject).unwrap_or_default() {
+            let Some(mut item) = hit.values.first().and_then(|(_, item)| serde_json::to_value(item).ok()) else {
+                continue;
+            };
+            let (found, labels) = (found.get_or_insert_default(), proxy.labels(&item, *fault));
+            // With a single server, there may be no replica to send writes to.
+            let is_alone = rule.code() == "PTL752" && item["routes"].as_array().is_some_and(|it| it.len() < 2);
+            proxy.number_as_written(&mut item, &subject.scene.snapshot.sources);
+            let own = [("item", value(&item))];
+            let values = extended(&subject.values, own.clone());
+            if is_alone || !is_true(&page.when, &values) {
+                continue;
+            }
+            let mut finding = finding(rule, Some(subject), &values, labels);
+            finding.severity = finding.severity.min(*highest).min(proxy.highest_severity(rule, &item));
+            let problem = declarations::problem(rule, subject, &values, subject_of(&own), &finding);
+            found.push(DescribedProblem { problem, finding });
+        }
+    }
+    found
+}
+
+impl DeployedProxy<'_> {
+    fn highest_severity(&self, rule: &Rule, item: &Json) -> Severity {
+        let has_direct_route = item["routes"].as_array().into_iter().flatten().any(|it| it["is_direct"] == true);
+        let is_sure = match rule.code() {
+            // A folder may hold the file of a node that is no longer in use.
+            "PTL750" => self.site != SiteKind::Folder,
+            // Outside a container, something that the repository does not show may listen on that port.
+            "PTL763" => self.site == SiteKind::Compose || has_direct_route,
+            _ => true,
+        };
+        if self.is_certain && is_sure { Severity::Error } else { Severity::Warning }
+    }
+
+    /// The servers at fault, or else the line that begins the backend or defines the database.
+    fn labels(&self, item: &Json, fault: Option<&str>) -> Vec<Label> {
+        let routes = item["routes"].as_array().into_iter().flatten();
+        let at_fault = routes.filter(|route| fault.is_some_and(|fault| route[fault] == true));
+        let label = |route: &Json| {
+            let member = route["member"].as_str()?;
+            let (port, text) = match fault? {
+                "misses_api" => {
+                    (&route["check"]["port"], format!("the REST API of {member} is on port {}", route["api_port"]))
+                }
+                "has_odd_port" if !route["pooler_port"].is_null() => {
+                    (&route["port"], format!("PgBouncer on {member} is on port {}", route["pooler_port"]))
+                }
+                "has_odd_port" => {
+                    (&route["port"], format!("PostgreSQL on {member} is on port {}", route["member_port"]))
+                }
+                _ => (&Json::Null, String::new()),
+            };
+            let span = self.word(&route["line"], &port.to_string()).or_else(|| self.word(&route["line"], "server"))?;
+            Some(Label { span, text })
+        };
+        let labels: Vec<Label> = at_fault.filter_map(label).collect();
+        let header = self.word(&item["line"], item["name"].as_str().unwrap_or_default());
+        if labels.is_empty() { Vec::from_iter(header.map(|span| Label { span, text: String::new() })) } else { labels }
+    }
+
+    /// The last place of a word on a line.
+    fn word(&self, line: &Json, word: &str) -> Option<Span> {
+        let (start, text) = self.source.line(usize::try_from(line.as_u64()?).ok()?)?;
+        let is_word = |at: &usize| {
+            (*at == 0 || text[..*at].ends_with([' ', '\t', ':']))
+                && text[at + word.len()..].chars().next().is_none_or(|next| matches!(next, ' ' | '\t' | '='))
+        };
+        let at = text.rmatch_indices(word).map(|(at, _)| at).find(is_word)?;
+        Some(Span::new(self.file.source, start + at, start + at + word.len()))
+    }
+
+    /// Gives an item of a rendered file the line numbers of its template, because messages quote them.
+    fn number_as_written(&self, item: &mut Json, sources: &SourceMap) {
+        let renumber = |part: &mut Json| {
+            let (start, text) = self.source.line(usize::try_from(part["line"].as_u64()?).ok()?)?;
+            let start = start + text.len() - text.trim_start().len();
+            let written = Span::new(self.file.source, start, start + 1).editable(sources);
+            part["line"] = sources.get(written.source).line_of(written.start).into();
+            Some(())
+        };
+        for list in ["routes", "others"] {
+            item.get_mut(list).and_then(Json::as_array_mut).into_iter().flatten().for_each(|it| _ = renumber(it));
+        }
+        renumber(item);
+        item["place"] = format!("{}:{}", self.source.name, item["line"]).into();
+    }
+}
