@@ -144,6 +144,26 @@ fn an_operator_applies_its_resource_itself() {
     assert!(!report["steps"].to_string().contains("patronictl"), "{report}");
 }
 
+#[test]
+fn a_setting_of_a_proxy_is_a_change() {
+    let top = folder("checkouts-proxy");
+    for (side, port) in [("old", 8008), ("new", 8010)] {
+        let root = top.join(side);
+        project(&root);
+        file(
+            &root,
+            "site.yml",
+            format!("{PLAYBOOK}    - template: {{src: haproxy.cfg.j2, dest: /etc/haproxy/haproxy.cfg}}\n"),
+        );
+        let proxy = format!(
+            "listen writes\n  bind *:5000\n  option httpchk GET /primary\n  server ash ash:5432 check port {port}\n"
+        );
+        file(&root, "templates/haproxy.cfg.j2", proxy);
+    }
+    let (_, report) = diff(&top, &["old", "new"]);
+    assert!(report["state_changes"][0]["after"].as_str().is_some_and(|text| text.contains("8010")), "{report}");
+}
+
 fn files_below(folder: &Path) -> Vec<PathBuf> {
     let mut entries =
         Vec::from_iter(fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path()));

@@ -1,8 +1,9 @@
-//! What differs between two checkouts beside Patroni's settings: the set of nodes, an operator's instances, versions and `pg_hba.conf`.
+//! What differs between two checkouts beside Patroni's settings: the set of nodes, an operator's instances, versions, `pg_hba.conf` and other services.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::decision::change::observed::StateChange;
+use crate::deployment::services::SettingValue;
 use crate::evidence::checkout::{ClusterName, EVERY_NODE, node_name, resources};
 use crate::evidence::pins::Pinned;
 use crate::evidence::{Overlaid, Snapshot};
@@ -38,6 +39,7 @@ pub(crate) fn other_changes(before: &Snapshot, after: &Overlaid) -> Vec<StateCha
         found.extend(changed_versions(&name, old.pinned, new.0.pinned));
     }
     found.extend(changed_access(before, newer));
+    found.extend(changed_services(before, newer));
     found.sort_by(|one, other| one.place.cmp(&other.place));
     let mut seen = BTreeSet::new();
     found.retain(|it| seen.insert((it.place.clone(), it.key.clone(), it.before.clone(), it.after.clone())));
@@ -104,4 +106,35 @@ fn changed_access(before: &Snapshot, after: &Snapshot) -> Vec<StateChange> {
         found.extend(new.difference(&old).filter_map(|line| change(&file, key, None, Some(line.clone()))));
     }
     found
+}
+
+/// The settings of etcd, the proxies and the containers. A service that only one checkout has is one change.
+fn changed_services(before: &Snapshot, after: &Snapshot) -> Vec<StateChange> {
+    type Settings = BTreeMap<String, Option<SettingValue>>;
+    let mut services: BTreeMap<_, [Settings; 2]> = BTreeMap::new();
+    for (side, snapshot) in [before, after].into_iter().enumerate() {
+        for setting in snapshot.services.settings() {
+            let [site, host] = [&setting.site, &setting.host].map(|name| snapshot.checkout.relative(name).to_owned());
+            services.entry((site, setting.service.name(), host)).or_default()[side].insert(setting.key, setting.value);
+        }
+    }
+    let mut hosts: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    for ((site, program, host), sides @ [old, new]) in &services {
+        let mut add = |key: &str, values| hosts.entry((site, program, key.to_owned(), values)).or_default().push(host);
+        if old.is_empty() || new.is_empty() {
+            add("service", sides.each_ref().map(|side| (!side.is_empty()).then_some("deployed")));
+            continue;
+        }
+        for key in
+            BTreeSet::from_iter(old.keys().chain(new.keys())).into_iter().filter(|key| old.get(*key) != new.get(*key))
+        {
+            add(key, sides.each_ref().map(|side| Some(side.get(key)?.as_ref().map_or("unknown", SettingValue::shown))));
+        }
+    }
+    let changes = hosts.into_iter().map(|((site, program, key, values), hosts)| {
+        let [before, after] = values.map(|value: Option<&str>| value.map(str::to_owned));
+        let site = if site.is_empty() { String::new() } else { format!(" in {site}") };
+        StateChange { place: format!("{program} on {}{site}", hosts.join(", ")), key, before, after }
+    });
+    changes.collect()
 }
