@@ -180,3 +180,12 @@ fn the_seed_determines_a_trace() {
     assert_eq!(trace(7), trace(7));
     assert_ne!(trace(7), trace(8));
 }
+
+#[test]
+fn procedures_for_hosts_are_refused_in_kubernetes() {
+    for task in ["stop", "start", "change-password superuser", "renew-certificates", "move-dcs etcd3"] {
+        let plan = plan_of_pods(task, &[]);
+        assert!(plan["obstacle"].to_string().contains("runs in Kubernetes"), "{plan}");
+        assert_eq!((&plan["verdict"], &plan["steps"], &plan["changes"]), (&json!("no-go"), &json!([]), &json!([])));
+    }
+}

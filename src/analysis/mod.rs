@@ -6,7 +6,7 @@ mod diagnose;
 mod ongoing_incidents;
 mod status;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use miette::Diagnostic;
@@ -27,6 +27,7 @@ use crate::evidence::coverage::Coverage;
 use crate::evidence::node::Given;
 use crate::evidence::node_configuration::nodes;
 use crate::evidence::overview::Overview;
+use crate::evidence::procedure_facts::{ProcedureFacts, last_leader};
 use crate::evidence::upkeep::Upkeep;
 use crate::evidence::world::World;
 use crate::evidence::{ClusterSnapshot, OverlayError, Snapshot, SnapshotError};
@@ -48,6 +49,9 @@ use crate::rules::causes::pages::CausePages;
 use crate::rules::registry::Registry;
 use crate::rules::settings::Settings;
 use crate::words::prediction::{how_to_tell, missing};
+
+/// Makes a simulation of a cluster.
+type SimulationStart = fn(&World, &BTreeMap<String, Upkeep>, u64) -> Result<Simulation, Unfit>;
 
 /// A file to look at: a configuration, a dump of the DCS, an answer of the REST API, a table, an archive's member.
 ///
@@ -464,12 +468,13 @@ impl Analysis {
     pub fn plan(&self, goal: &Goal) -> Result<plan::Report, AnalysisError> {
         let cluster = self.cluster()?;
         let courses: Vec<Simulation> =
-            (0..COURSES).map(|seed| self.simulation(seed, &goal.returning())).collect::<Result<_, _>>()?;
+            (0..COURSES).map(|seed| self.simulation_for(goal, seed)).collect::<Result<_, _>>()?;
         let mut strangers = goal.members().iter().filter(|name| courses[0].index(name).is_none());
         strangers.try_for_each(|name| AnalysisError::need_member(cluster, name))?;
         let findings = self.check();
         let flaws = flaws(cluster, &Vec::from_iter(findings.problems()));
-        let mut plan = Plan::of(goal, courses, &cluster.voided, flaws);
+        let facts = ProcedureFacts::of(&self.snapshot, cluster, self.given);
+        let mut plan = Plan::of(goal, courses, &cluster.voided, flaws, facts);
         plan.withdraw_guarantees(&self.predict(&Question::crash())?, &cluster.voided);
         if let Some(dcs) = &cluster.dcs {
             plan.respect_owners(&dcs.owners);
@@ -481,7 +486,8 @@ impl Analysis {
             None => Question::crash(),
         };
         let Prediction { scope, mut depends_on, assumptions, seen, .. } = self.predict(&question)?;
-        depends_on.retain(|_| cluster.dcs_unreachable.is_none());
+        // Stopped members report nothing, and the order of a start does not depend on them.
+        depends_on.retain(|_| cluster.dcs_unreachable.is_none() && !goal.begins_stopped() && self.has_members());
         if cluster.assumes_default_settings() {
             // The steps change the cluster, and settings such as synchronous_mode_strict decide whether they are safe.
             depends_on.insert(0, Dependency::on_configuration(cluster));
@@ -511,7 +517,9 @@ impl Analysis {
         if scope != recorded.scope {
             return Err(AnalysisError::unknown("cluster", &recorded.scope, [scope.to_owned()].into_iter()));
         }
-        let progress = recorded.progress(&self.simulation(0, &[])?, done);
+        let may_be_stopped = recorded.steps.iter().any(|(action, _)| action.is_of_whole_cluster());
+        let simulation = if may_be_stopped { self.stopped_simulation(0, &[]) } else { self.simulation(0, &[]) };
+        let progress = recorded.progress(&simulation?, done);
         let rest = recorded.steps[progress.done..].iter().filter(|_| progress.differences.is_empty());
         let goal = Goal::Continue(rest.map(|(action, _)| action.clone()).collect(), recorded.is_rescue);
         Ok(plan::Report { progress: Some(progress), ..self.plan(&goal)? })
@@ -527,7 +535,8 @@ impl Analysis {
         if cluster.dcs.is_none() {
             return Err(AnalysisError::no_keys(cluster));
         }
-        let simulation = self.simulation(0, &[])?;
+        let may_be_stopped = conditions.iter().any(|it| it.aspect == Aspect::State && it.values == "down");
+        let simulation = if may_be_stopped { self.stopped_simulation(0, &[]) } else { self.simulation(0, &[]) }?;
         let refuses_writes = cluster.refuses_writes();
         let unmet = |condition: &Condition| match condition.aspect {
             Aspect::Writes if refuses_writes => {
@@ -538,13 +547,39 @@ impl Analysis {
         Ok(conditions.iter().filter_map(|it| Some((it.clone(), unmet(it)?))).collect())
     }
 
+    /// The cluster, ready to be simulated for this goal.
+    fn simulation_for(&self, goal: &Goal, seed: u64) -> Result<Simulation, AnalysisError> {
+        // After the last step of a stop, nothing is left of the plan.
+        if goal.begins_stopped() || matches!(goal, Goal::Continue(rest, _) if rest.is_empty()) {
+            let last_leader = last_leader(self.cluster()?);
+            self.stopped_simulation(seed, &Vec::from_iter(goal.returning().into_iter().chain(last_leader)))
+        } else {
+            self.simulation(seed, &goal.returning())
+        }
+    }
+
     /// The cluster, ready to be simulated; `absent` are members of which no input need show anything.
     fn simulation(&self, seed: u64, absent: &[&str]) -> Result<Simulation, AnalysisError> {
+        self.simulation_by(Simulation::of, seed, absent)
+    }
+
+    /// The same if every member key may have expired. `/config` stays, and shows that the input is complete.
+    fn stopped_simulation(&self, seed: u64, absent: &[&str]) -> Result<Simulation, AnalysisError> {
+        let has_config = self.cluster()?.dcs.as_ref().is_some_and(|dcs| dcs.keys.contains_key("config"));
+        self.simulation_by(if has_config { Simulation::of_stopped } else { Simulation::of }, seed, absent)
+    }
+
+    /// Whether a simulation has found a member key or an answer of a member.
+    fn has_members(&self) -> bool {
+        self.world.get().is_some_and(|world| !world.nodes.is_empty())
+    }
+
+    fn simulation_by(&self, start: SimulationStart, seed: u64, absent: &[&str]) -> Result<Simulation, AnalysisError> {
         let cluster = self.cluster()?;
         let world = self.world.get_or_init(|| World::collect(cluster, self.given));
         let mut upkeep = Upkeep::of_members(cluster, &self.snapshot.configurations);
         absent.iter().for_each(|name| _ = upkeep.entry((*name).to_owned()).or_default());
-        Simulation::of(world, &upkeep, seed).map_err(|unfit| match unfit {
+        start(world, &upkeep, seed).map_err(|unfit| match unfit {
             Unfit::NoMembers => AnalysisError::no_keys(cluster),
             Unfit::TooLarge => AnalysisError::TooLarge,
             Unfit::Unloadable(raised) => {

@@ -34,6 +34,7 @@ pub mod overview;
 pub mod pins;
 mod probe_validation;
 pub mod probes;
+pub(crate) mod procedure_facts;
 mod roles;
 pub mod tools;
 pub mod upkeep;

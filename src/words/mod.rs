@@ -13,6 +13,7 @@ pub(crate) mod obstacle;
 pub(crate) mod phrase;
 pub mod plan;
 pub mod prediction;
+pub(crate) mod procedure;
 pub mod quorum;
 pub mod quorum_advice;
 pub(crate) mod reason;

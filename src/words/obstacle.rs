@@ -3,6 +3,7 @@
 use crate::decision::plan::Progress;
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
+use crate::decision::plan::hindrance::Hindrance;
 use crate::decision::plan::owners;
 use crate::decision::plan::step::{Mishap, Obstacle};
 use crate::words::phrase::size;
@@ -33,6 +34,9 @@ impl Objection {
 
 /// Why there is no safe plan.
 pub fn obstacle(obstacle: &Obstacle) -> Objection {
+    if let Some((hindrance, member)) = obstacle.hindrance() {
+        return hindered(hindrance, member);
+    }
     match obstacle {
         Obstacle::Unready(condition, found) => unready(condition, found),
         Obstacle::Fails(failing, mishap) => failure(failing, mishap),
@@ -88,6 +92,60 @@ pub fn deviation(Progress { total, done, differences, .. }: &Progress) -> Object
     );
     let differences: Vec<String> = differences.iter().map(|(condition, found)| mismatch(condition, found)).collect();
     objection.with(format!("The closest match is the state {place} of {total}, but {}.", differences.join(", and ")))
+}
+
+/// Why a procedure is refused.
+fn hindered(hindrance: Hindrance, member: &str) -> Objection {
+    match hindrance {
+        Hindrance::Kubernetes => Objection::new(
+            "it runs in Kubernetes, and this plan is for hosts",
+            "Make the change in the operator's resource, the chart or the Secret, as their documentation describes.",
+        )
+        .with("Kubernetes starts a stopped pod again, and replaces a file that was changed in a pod."),
+        Hindrance::Citus => Objection::new(
+            "the other Citus groups depend on it",
+            "Change all groups together. patrolint plans only one group at a time.",
+        )
+        .with("The groups of a Citus cluster find each other in one DCS, and log in to each other as the superuser."),
+        Hindrance::ReadOnlyRoles => Objection::new(
+            "it is a standby cluster, whose roles are read-only",
+            "Plan the change on the source cluster, and treat the members of this cluster as further replicas.",
+        ),
+        Hindrance::StandbyLeader => Objection::new(
+            "it is a standby cluster",
+            "Save the output of patronictl show-config, and stop the cluster with patrolint plan stop. Change every member, and start the former leader first.",
+        )
+        .with("While paused, only a primary takes the leader key, so the new DCS would get no leader and no configuration."),
+        Hindrance::Absent => Objection::new(
+            format!("{member} is down, lags or is not streaming"),
+            format!("Repair {member}, or remove it permanently, then plan again."),
+        )
+        .with(format!("{member} would miss the change, and come back with the old settings.")),
+        Hindrance::Behind => Objection::new(
+            format!("{member} is behind in replay"),
+            format!("Let {member} catch up, then plan again."),
+        )
+        .with(format!("A password is replicated like other data, so {member} would keep the old one.")),
+        Hindrance::KillMode => Objection::new(
+            format!("systemd would stop PostgreSQL on {member} together with Patroni"),
+            "Set KillMode=process in the unit and run systemctl daemon-reload, then plan again.",
+        )
+        .with("The plan restarts Patroni while the cluster is paused, so nothing would start PostgreSQL again."),
+        Hindrance::NoRole => Objection::new(
+            format!("its configuration has no {member} role"),
+            "Patroni uses the superuser instead. Run patrolint plan change-password superuser for the steps.",
+        ),
+        Hindrance::UnknownLeader => Objection::new(
+            "it is not known which member was the last leader",
+            "Run pg_controldata on each member. The last primary has the latest checkpoint, and a state without the word \"recovery\". Name it with --leader, and the other members with --node.",
+        )
+        .with("A replica that starts first can be promoted without the last commits."),
+        Hindrance::OtherLeader => Objection::new(
+            format!("the DCS shows {member} as the last leader"),
+            format!("Plan again with --leader {member}. If {member} is lost or was renamed, start the member with the latest checkpoint in pg_controldata yourself, then run patrolint plan recover --lost {member}."),
+        )
+        .with(format!("If {member} was promoted while the member that you named was down, that member may have commits that {member} lacks. Back up its data directory before you start it.")),
+    }
 }
 
 fn unready(condition: &Condition, found: &str) -> Objection {

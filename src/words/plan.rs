@@ -11,10 +11,14 @@ use crate::evidence::UNNAMED;
 use crate::evidence::wal_retention::{SlotLifetime, WalRetention};
 use crate::model::time::human_duration;
 use crate::words::phrase::{any_of, listed, size};
+use crate::words::procedure;
 use crate::words::simulation::seconds;
 
 /// What is to be done.
 pub fn goal(goal: &Goal) -> String {
+    if let Some(procedure) = goal.procedure() {
+        return procedure::task(procedure, "the cluster");
+    }
     match goal {
         Goal::Reboot(names) if names.is_empty() => "reboot every member".to_owned(),
         Goal::Reboot(names) => format!("reboot {}", listed(names)),
@@ -45,6 +49,9 @@ pub fn goal(goal: &Goal) -> String {
 /// The goal with its cluster, to follow "You can".
 pub fn task(goal: &Goal, scope: &str) -> String {
     let cluster = if scope == UNNAMED { "the cluster".to_owned() } else { format!("cluster {scope}") };
+    if let Some(procedure) = goal.procedure() {
+        return procedure::task(procedure, &cluster);
+    }
     match goal {
         Goal::Pause | Goal::Resume => format!("{} {cluster}", self::goal(goal)),
         Goal::Recover(lost) if lost.is_empty() => format!("recover {cluster}"),
@@ -67,7 +74,11 @@ pub fn action(action: &Action) -> String {
 }
 
 /// The same for a member that runs in this systemd unit.
-pub fn action_in_unit(Action { verb, subject, value }: &Action, unit: &str) -> String {
+pub fn action_in_unit(action: &Action, unit: &str) -> String {
+    if let Some(operation) = action.operation() {
+        return procedure::title(operation, action, unit);
+    }
+    let Action { verb, subject, value } = action;
     match verb {
         Verb::Wait => "Wait for Patroni to act on its own".to_owned(),
         Verb::CatchUp => {
@@ -125,6 +136,9 @@ pub fn action_in_unit(Action { verb, subject, value }: &Action, unit: &str) -> S
 /// What would make a step unsafe, beyond what its conditions check.
 pub fn risk(step: &Step) -> Option<String> {
     let subject = &step.action.subject;
+    if step.action.operation().is_some() || step.action.is_of_whole_cluster() {
+        return procedure::risk(&step.action, step.stops_cluster() || step.leaves_subject_leading());
+    }
     Some(match step.action.verb {
         Verb::Wait | Verb::CatchUp | Verb::Examine | Verb::Expire | Verb::Fence | Verb::RepairDcs => return None,
         Verb::Stop => format!("Clients of {subject} are disconnected. If it has become the leader in the meantime, this causes a failover."),

@@ -4,6 +4,7 @@ mod advice;
 mod broken;
 mod damage;
 mod guarantees;
+mod procedures;
 mod unread;
 
 use std::path::{Path, PathBuf};

@@ -8,6 +8,7 @@ use crate::cli::plan::PlanOptions;
 use crate::cli::quorum::site;
 use crate::cli::{Failure, in_any_case};
 use crate::decision::plan::goal::Goal;
+use crate::decision::plan::procedure::DCS_TARGETS;
 use crate::decision::quorum::Site;
 use crate::decision::quorum::situation::Mode;
 use crate::model::postgresql::version::PostgresVersion;
@@ -19,8 +20,8 @@ pub(super) struct Task {
     pub name: &'static str,
     about: &'static str,
     operands: Operands,
-    /// The long name of its own option among [`TaskOptions`].
-    option: Option<&'static str>,
+    /// The long names of its own options among [`TaskOptions`].
+    options: &'static [&'static str],
     goal: GoalBuilder,
 }
 
@@ -36,21 +37,21 @@ enum Operands {
     Members(&'static str),
 }
 
-static TASKS: [Task; 16] = [
+static TASKS: [Task; 21] = [
     Task::new("switchover", "Plan a switchover to a given member, or to the best one", switchover)
         .members("[NODE]")
-        .option("candidate"),
+        .options(&["candidate"]),
     Task::new("reinit", "Plan rebuilding a replica from a new base backup", |words, _| Ok(Goal::reinit(&words[0])))
         .requires(&[("NODE", "The replica to rebuild")]),
     Task::new("reboot", "Plan rebooting hosts (default: all)", |nodes, _| Ok(Goal::Reboot(nodes.to_vec())))
         .members("[NODE]...")
-        .option("node"),
+        .options(&["node"]),
     Task::new("restart", "Plan restarting PostgreSQL (default: where a restart is pending)", |nodes, _| {
         Ok(Goal::Restart(nodes.to_vec()))
     })
     .members("[NODE]...")
-    .option("node"),
-    Task::new("upgrade", "Plan a Patroni upgrade or a minor PostgreSQL upgrade", upgrade).option("to"),
+    .options(&["node"]),
+    Task::new("upgrade", "Plan a Patroni upgrade or a minor PostgreSQL upgrade", upgrade).options(&["to"]),
     Task::new("rename", "Plan renaming a member", |words, _| Ok(Goal::Rename(words[0].clone(), words[1].clone())))
         .requires(&[("NODE", "The member to rename"), ("NAME", "Its new name")]),
     Task::new("remove", "Plan removing a member permanently", |words, _| Ok(Goal::Remove(words[0].clone())))
@@ -60,7 +61,7 @@ static TASKS: [Task; 16] = [
     Task::new("dcs", "Plan restarting every DCS server", |_, _| Ok(Goal::Dcs)),
     Task::new("switch-site", "Plan moving the leader to another site", switch_site)
         .requires(&[("SITE", "The target: NAME=NODE,NODE, or a name from --site")])
-        .option("site"),
+        .options(&["site"]),
     Task::new("promote-standby-cluster", "Plan promoting a standby cluster, so that it accepts writes", |_, _| {
         Ok(Goal::PromoteStandbyCluster)
     }),
@@ -71,12 +72,26 @@ static TASKS: [Task; 16] = [
     Task::new("pause", "Plan pausing the cluster, which turns automatic failover off", |_, _| Ok(Goal::Pause)),
     Task::new("resume", "Plan resuming the cluster, which turns automatic failover on", |_, _| Ok(Goal::Resume)),
     Task::new("recover", "Plan the recovery of a broken cluster", |_, options| Ok(Goal::Recover(options.lost.clone())))
-        .option("lost"),
+        .options(&["lost"]),
+    Task::new("stop", "Plan stopping the whole cluster, without a failover", |_, _| Ok(Goal::stop_cluster())),
+    Task::new("start", "Plan starting a stopped cluster", |nodes, options| {
+        Ok(Goal::start_cluster(options.leader.as_deref(), nodes))
+    })
+    .members("[NODE]...")
+    .options(&["node", "leader"]),
+    Task::new("change-password", "Plan changing the password of one of Patroni's roles", change_password)
+        .requires(&[("ROLE", "The role: superuser, replication or rewind")]),
+    Task::new("renew-certificates", "Plan renewing the certificates of PostgreSQL and the REST API", |_, options| {
+        Ok(if options.has_new_authority { Goal::change_authority() } else { Goal::renew_certificates() })
+    })
+    .options(&["new-authority"]),
+    Task::new("move-dcs", "Plan moving to another DCS, or from etcd's v2 API to v3", move_dcs)
+        .requires(&[("SECTION", "The new DCS: etcd3, etcd, consul, zookeeper or exhibitor")]),
 ];
 
 impl Task {
     const fn new(name: &'static str, about: &'static str, goal: GoalBuilder) -> Self {
-        Self { name, about, operands: Operands::Required(&[]), option: None, goal }
+        Self { name, about, operands: Operands::Required(&[]), options: &[], goal }
     }
 
     const fn requires(self, operands: &'static [(&'static str, &'static str)]) -> Self {
@@ -87,8 +102,8 @@ impl Task {
         Self { operands: Operands::Members(usage), ..self }
     }
 
-    const fn option(self, name: &'static str) -> Self {
-        Self { option: Some(name), ..self }
+    const fn options(self, options: &'static [&'static str]) -> Self {
+        Self { options, ..self }
     }
 
     /// The task of this name, in any case.
@@ -106,7 +121,7 @@ impl Task {
             }
         };
         let options = TaskOptions::all().filter_map(|option| {
-            match (option.get_id().as_str(), option.get_long() == self.option) {
+            match (option.get_id().as_str(), self.options.contains(&option.get_id().as_str())) {
                 ("candidate", true) => Some(option.alias("to")),
                 ("to", true) => Some(option.required(true)),
                 (_, true) => Some(option),
@@ -127,6 +142,8 @@ pub(super) struct TaskOptions {
     upgrade: Option<Goal>,
     sites: Vec<Site>,
     lost: Vec<String>,
+    leader: Option<String>,
+    has_new_authority: bool,
 }
 
 impl TaskOptions {
@@ -140,6 +157,12 @@ impl TaskOptions {
             option("to", "VERSION").value_parser(version).help("Such as 4.1.5 for Patroni, or 16.4 for PostgreSQL"),
             repeated("site", "SITE").value_parser(site).help("Define a site as NAME=NODE,NODE; can be repeated"),
             repeated("lost", "NODE").help("A member that will not come back; can be repeated"),
+            option("leader", "NODE").help("The member that was the leader last (default: as the DCS shows)"),
+            Arg::new("new-authority")
+                .long("new-authority")
+                .action(ArgAction::SetTrue)
+                .help_heading("Task")
+                .help("The new certificates come from another authority"),
         ]
         .into_iter()
     }
@@ -199,6 +222,8 @@ impl FromArgMatches for TaskArguments {
             upgrade: values(matches, "to").pop(),
             sites: values(matches, "site"),
             lost: values(matches, "lost"),
+            leader: values(matches, "leader").pop(),
+            has_new_authority: values(matches, "new-authority").contains(&true),
         };
         Ok(Self { task, operands, own_options, options: PlanOptions::from_arg_matches(matches)? })
     }
@@ -269,6 +294,21 @@ fn demote(operands: &[String], _: &TaskOptions) -> Result<Goal, Failure> {
         .parse()
         .map_err(|_| Failure::new("the port of the source is not valid").with_help("write it like 10.0.1.1:5432"))?;
     Ok(Goal::DemoteToStandbyCluster(host.trim_matches(['[', ']']).to_owned(), port))
+}
+
+/// The error does not repeat the operand, which may be the password itself.
+fn change_password(operands: &[String], _: &TaskOptions) -> Result<Goal, Failure> {
+    Goal::change_password(&operands[0].to_lowercase()).ok_or_else(|| {
+        Failure::new("Patroni has no such role")
+            .with_help("use superuser, replication or rewind, and not the user name")
+    })
+}
+
+fn move_dcs(operands: &[String], _: &TaskOptions) -> Result<Goal, Failure> {
+    Goal::move_dcs(&operands[0].to_lowercase()).ok_or_else(|| {
+        Failure::new(format!("{} is not a DCS that a running cluster can move to", operands[0]))
+            .with_help(format!("name its section in Patroni's configuration: {}", DCS_TARGETS.join(", ")))
+    })
 }
 
 fn change_mode(operands: &[String], _: &TaskOptions) -> Result<Goal, Failure> {

@@ -2,6 +2,7 @@
 
 use crate::decision::api::{Kind, Request};
 use crate::decision::plan::condition::{Aspect, Condition};
+use crate::decision::plan::operation::{LAST_LEADER, Operation};
 use crate::decision::simulation::Simulation;
 use crate::decision::simulation::chance::SECOND;
 use crate::decision::simulation::stimulus::{Stimulus, Touch};
@@ -47,7 +48,7 @@ verbs! {
     Wait "wait",
     /// Remove what makes it lag.
     CatchUp "catch-up",
-    /// Find out why it does not stream.
+    /// Find out why it does not stream. With a value, it is another step, which [`Action::name`] names.
     Examine "examine",
     /// Stop Patroni.
     Stop "stop",
@@ -118,6 +119,9 @@ impl Verb {
 impl Action {
     /// Begins it; `wait` lets the cluster come to rest where an operator takes an unknown time. `None`: there is no such member or value.
     pub(super) fn begin(&self, simulation: &mut Simulation, mut wait: impl FnMut(&mut Simulation)) -> Option<()> {
+        if let Some(operation) = self.operation() {
+            return self.begin_operation(operation, simulation);
+        }
         let (subject, value) = (self.subject.as_str(), self.value.as_str());
         let node = simulation.index(subject);
         let on = |touch: Touch| Some(Stimulus::On(node?, touch));
@@ -135,6 +139,10 @@ impl Action {
             Verb::Wait | Verb::Examine | Verb::Retire | Verb::Expire | Verb::Fence | Verb::RepairDcs => return Some(()),
             Verb::CatchUp => on(Touch::Thaw)?,
             Verb::Stop => on(Touch::Stop)?,
+            Verb::Start if value == LAST_LEADER => {
+                simulation.suppose_last_leader(node?);
+                on(Touch::Start)?
+            }
             Verb::Start => on(Touch::Start)?,
             Verb::Reboot => {
                 simulation.apply(&on(Touch::LoseHost)?);
@@ -183,6 +191,10 @@ impl Action {
         let up = Aspect::State.is(subject, "up");
         match self.verb {
             Verb::Set if subject == "synchronous_mode" => vec![Aspect::Mode.is("", value)],
+            Verb::Examine if self.operation() == Some(Operation::MoveLeader) => {
+                vec![Aspect::Leader.is("", subject), up, Aspect::Pause.is("", "on")]
+            }
+            Verb::Examine if self.operation().is_some() && !subject.is_empty() => vec![up],
             Verb::Wait | Verb::Examine | Verb::Fence | Verb::Set => Vec::new(),
             Verb::Stop => vec![Aspect::State.is(subject, "down")],
             Verb::Retire | Verb::Expire => vec![Aspect::Key.is(subject, "gone")],

@@ -1,6 +1,7 @@
 //! What can be planned.
 
 use crate::decision::plan::action::{Action, Verb};
+use crate::decision::plan::operation::Operation;
 use crate::decision::quorum::Site;
 use crate::decision::quorum::situation::Mode;
 use crate::model::version::PatroniVersion;
@@ -38,7 +39,7 @@ pub enum Goal {
     Resume,
     /// Get out of the present trouble, without these members, which are lost for good.
     Recover(Vec<String>),
-    /// The rest of a plan; with whether that is a recovery.
+    /// The rest of a plan; with whether that is a recovery. The goals that functions such as [`Goal::stop_cluster`] make have this form too.
     Continue(Vec<Action>, bool),
 }
 
@@ -71,8 +72,10 @@ impl Goal {
     /// The members that an earlier step may have stopped, so that their keys are gone.
     pub(crate) fn returning(&self) -> Vec<&str> {
         let Self::Continue(actions, _) = self else { return Vec::new() };
-        let starts =
-            |it: &&Action| matches!(it.verb, Verb::Start | Verb::Reboot | Verb::UpgradePatroni | Verb::UpgradePostgres);
+        let starts = |it: &&Action| {
+            matches!(it.verb, Verb::Start | Verb::Reboot | Verb::UpgradePatroni | Verb::UpgradePostgres)
+                || it.operation() == Some(Operation::MoveReplica)
+        };
         actions.iter().filter(starts).map(|action| action.subject.as_str()).collect()
     }
 

@@ -4,6 +4,8 @@ use crate::decision::plan::Plan;
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::plan::goal::Goal;
+use crate::decision::plan::operation::Operation;
+use crate::decision::plan::procedure::Procedure;
 use crate::decision::plan::rehearsal::Rehearsal;
 use crate::decision::plan::step::{Obstacle, Step, Writes};
 use crate::decision::prediction::Prediction;
@@ -32,19 +34,24 @@ impl Rehearsal {
 
     /// Refuses an action that promotes a bad candidate, or that stops a member which commits need or which would not start.
     pub(super) fn need_guarantees(&self, action: &Action) -> Result<(), Obstacle> {
-        let restarted = action.starts_postgres().then_some(action.subject.as_str());
+        // Nobody stops a cluster that would not start again.
+        let stops_cluster = action.verb == Verb::Stop && action.is_of_whole_cluster();
+        let starts = action.starts_postgres() || action.restarts_replica(self.usual()) || stops_cluster;
+        let restarted = starts.then_some(action.subject.as_str());
         if let Some(voided) = restarted.and_then(|member| self.denial(Guarantee::Restart, member)) {
             return Err(obstacle(Aspect::State.is(&action.subject, "up"), voided));
         }
-        let stops =
-            matches!(action.verb, Verb::Stop | Verb::Reinit) || action.starts_postgres() && action.verb != Verb::Start;
-        if let Some(voided) = self.denial(Guarantee::Absence, &action.subject).filter(|_| stops) {
+        let stops = matches!(action.verb, Verb::Stop | Verb::Reinit) || starts && action.verb != Verb::Start;
+        if let Some(voided) = self.denial(Guarantee::Absence, &action.subject).filter(|_| stops && !stops_cluster) {
             return Err(obstacle(Aspect::InSync.is(&action.subject, "no"), voided));
         }
         if let Some(voided) = self.denial(Guarantee::Shutdown, &action.subject).filter(|_| stops) {
             return Err(obstacle(Aspect::State.is(&action.subject, "down"), voided));
         }
-        let starts_patroni = action.ends_absence() || action.verb == Verb::Start;
+        let starts_patroni = action.ends_absence()
+            || action.verb == Verb::Start
+            || stops_cluster
+            || action.operation().is_some_and(Operation::restarts_patroni);
         if let Some(voided) = self.denial(Guarantee::PatroniStart, &action.subject).filter(|_| starts_patroni) {
             return Err(obstacle(Aspect::State.is(&action.subject, "up"), voided));
         }
@@ -63,8 +70,13 @@ impl Rehearsal {
 
     /// The obstacle if something is broken now. Work on the broken member itself, or on a new one, may be the repair.
     pub(super) fn breakage(&self, goal: &Goal) -> Option<Obstacle> {
+        if goal.begins_stopped() || goal.continues_without_replicas() {
+            return None;
+        }
         let is_repair = |member: Option<&String>| {
-            matches!(goal, Goal::Add(_) | Goal::Continue(..))
+            matches!(goal, Goal::Add(_))
+                || goal.has_given_steps()
+                || goal.procedure() == Some(Procedure::RenewCertificates)
                 || !matches!(goal, Goal::SwitchSite(_)) && member.is_some_and(|member| goal.members().contains(member))
         };
         let broken = self.voided.iter().find(|it| match it.guarantee {

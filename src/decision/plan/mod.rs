@@ -7,7 +7,12 @@ pub mod condition;
 pub mod estimates;
 pub mod goal;
 mod guarantees;
+pub(crate) mod hindrance;
+pub(crate) mod operation;
+mod operation_action;
 pub(crate) mod owners;
+pub(crate) mod procedure;
+mod procedure_recipes;
 mod recipe;
 mod rehearsal;
 pub mod step;
@@ -18,6 +23,7 @@ use crate::decision::plan::goal::Goal;
 use crate::decision::plan::rehearsal::{Flaws, Rehearsal};
 use crate::decision::plan::step::{Mishap, Obstacle, Step, Writes};
 use crate::decision::simulation::Simulation;
+use crate::evidence::procedure_facts::ProcedureFacts;
 use crate::model::guarantee::VoidedGuarantee;
 
 /// Every step is tried in the courses of the seeds below this: usual, fastest, slowest, and random ones.
@@ -46,10 +52,16 @@ pub struct Plan {
 
 impl Plan {
     /// Plans on at least one simulation of the cluster.
-    pub(crate) fn of(goal: &Goal, courses: Vec<Simulation>, voided: &[VoidedGuarantee], flaws: Flaws) -> Self {
+    pub(crate) fn of(
+        goal: &Goal,
+        courses: Vec<Simulation>,
+        voided: &[VoidedGuarantee],
+        flaws: Flaws,
+        facts: ProcedureFacts,
+    ) -> Self {
         // A rescue takes whichever member is left.
         let mut start = Rehearsal::new(courses, if goal.is_rescue() { &[] } else { voided });
-        start.flaws = flaws.into();
+        (start.flaws, start.facts) = (flaws.into(), facts.into());
         let refused = |obstacle, steps| Self {
             goal: goal.clone(),
             obstacle: Some(obstacle),
@@ -60,8 +72,15 @@ impl Plan {
         if let Some(name) = unusable_name(start.usual(), goal) {
             return refused(Obstacle::UnusableName(name), Vec::new());
         }
+        if let Some(obstacle) = goal.procedure().and_then(|it| start.need_suitable_cluster(it).err()) {
+            return refused(obstacle, Vec::new());
+        }
         let servers = start.usual().dcs_servers();
-        if servers.is_down || servers.has_error && (!goal.is_rescue() || start.usual().cluster().members.is_empty()) {
+        // After a power failure, the cluster should not wait for the last server of the DCS.
+        let can_start = goal.begins_stopped() && start.facts.is_dcs_reachable;
+        if servers.is_down
+            || servers.has_error && !can_start && (!goal.is_rescue() || start.usual().cluster().members.is_empty())
+        {
             return refused(
                 Obstacle::Unready(Aspect::Dcs.is("", "healthy"), "failing".to_owned()),
                 vec![repair_of_dcs()],
@@ -71,7 +90,10 @@ impl Plan {
         if !goal.is_rescue() && start.take(Verb::Wait.on("")).is_ok() {
             start.steps.clear();
         }
-        let down = start.usual().nodes().iter().filter(|node| goal.is_for_all() && !node.runs());
+        if goal.begins_stopped() {
+            start.expect_stopped_members();
+        }
+        let down = start.usual().nodes().iter().filter(|node| goal.skips(node));
         let left_out = down.map(|node| node.name.clone()).collect();
         let mut tried = start.clone();
         let mut obstacle = tried.pursue(goal).err();
@@ -83,7 +105,7 @@ impl Plan {
         }
         let steps = match obstacle {
             None => tried.steps,
-            Some(_) if matches!(goal, Goal::Continue(..) | Goal::Resume) => Vec::new(),
+            Some(_) if goal.has_given_steps() || goal.begins_stopped() || *goal == Goal::Resume => Vec::new(),
             Some(Obstacle::Trouble | Obstacle::OtherMajor | Obstacle::NoQuorumMode(_) | Obstacle::SharedHost(..)) => {
                 Vec::new()
             }

@@ -15,7 +15,7 @@ use crate::decision::simulation::node::{Daemon, Node};
 use crate::model::behaviour::Behaviour;
 use crate::model::postgresql::version::PostgresVersion;
 
-type Planned = Result<(), Obstacle>;
+pub(super) type Planned = Result<(), Obstacle>;
 
 /// A replica with at most one WAL segment left to replay is promoted without a delay.
 const SMALL_BACKLOG_BYTES: i128 = 16 << 20;
@@ -24,8 +24,11 @@ impl Rehearsal {
     /// Adds the steps to a goal.
     pub fn pursue(&mut self, goal: &Goal) -> Planned {
         self.is_rescue = goal.is_rescue();
-        if !self.is_rescue && !matches!(goal, Goal::Continue(..)) {
+        if !self.is_rescue && !goal.has_given_steps() && !goal.begins_stopped() {
             self.need_calm(goal)?;
+        }
+        if let Some(procedure) = goal.procedure() {
+            return self.follow(procedure);
         }
         match goal {
             Goal::Reboot(names) => self.reboot(|node| names.contains(&node.name) || names.is_empty() && node.runs()),
@@ -92,15 +95,19 @@ impl Rehearsal {
         if !matches!(goal, Goal::Dcs | Goal::Restart(_) | Goal::ChangeMode(_)) {
             need(Aspect::Pause.is("", "off"))?;
         }
+        self.need_working_leader()
+    }
+
+    pub(super) fn need_working_leader(&self) -> Planned {
         let works = self.always(|course| course.serves() && course.leader().is_some_and(|leader| course.is_up(leader)));
         if works { Ok(()) } else { Err(Obstacle::Trouble) }
     }
 
-    fn take_all(&mut self, actions: impl IntoIterator<Item = Action>) -> Planned {
+    pub(super) fn take_all(&mut self, actions: impl IntoIterator<Item = Action>) -> Planned {
         actions.into_iter().try_for_each(|action| self.take(action))
     }
 
-    fn unless_done(&mut self, action: Action) -> Planned {
+    pub(super) fn unless_done(&mut self, action: Action) -> Planned {
         if action.aims().iter().all(|aim| self.unmet(aim).is_none()) { Ok(()) } else { self.take(action) }
     }
 
@@ -117,7 +124,7 @@ impl Rehearsal {
         })
     }
 
-    fn while_paused(&mut self, actions: Vec<Action>) -> Planned {
+    pub(super) fn while_paused(&mut self, actions: Vec<Action>) -> Planned {
         self.take_all([Verb::Pause.on("")].into_iter().chain(actions).chain([Verb::Resume.on("")]))
     }
 
@@ -126,7 +133,7 @@ impl Rehearsal {
     }
 
     /// Those that are down first, then replicas for which no commit waits, the leader last.
-    fn in_order(&self, is_meant: impl Fn(&Node) -> bool) -> Vec<String> {
+    pub(super) fn in_order(&self, is_meant: impl Fn(&Node) -> bool) -> Vec<String> {
         let (usual, leader) = (self.usual(), self.leader());
         let mut nodes: Vec<&Node> = usual.nodes().iter().filter(|node| is_meant(node)).collect();
         nodes.sort_by_key(|node| (node.name == leader, node.runs(), usual.cluster().sync.is_standby(&node.name)));
@@ -240,7 +247,7 @@ impl Rehearsal {
     }
 
     /// A standby needs some parameters at least as large as its primary has them: what grows is restarted there first, what shrinks last.
-    fn restart(&mut self, names: &[String]) -> Planned {
+    pub(super) fn restart(&mut self, names: &[String]) -> Planned {
         let is_meant =
             |node: &Node| names.contains(&node.name) || names.is_empty() && node.upkeep.pending_restart.is_some();
         let (mut standbys, leader) = (self.in_order(is_meant), self.leader());

@@ -1,14 +1,16 @@
 //! Tries actions one after another, in several courses at once: what goes wrong in one of them is not planned.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
+use crate::decision::plan::operation::Operation;
 use crate::decision::plan::step::{Mishap, Obstacle, Step, Writes};
 use crate::decision::simulation::Simulation;
 use crate::decision::simulation::chance::Millis;
 use crate::decision::simulation::journal::{Exposure, Happening};
+use crate::evidence::procedure_facts::ProcedureFacts;
 use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::python;
 
@@ -27,6 +29,7 @@ pub(super) struct Rehearsal {
     /// What findings deny.
     pub voided: Arc<[VoidedGuarantee]>,
     pub flaws: Arc<Flaws>,
+    pub facts: Arc<ProcedureFacts>,
 }
 
 /// For each member, how many problems and how many notes speak against it as the next leader.
@@ -50,9 +53,22 @@ impl Rehearsal {
             has_margins: false,
             voided: voided.into(),
             flaws: Arc::default(),
+            facts: Arc::default(),
         };
         rehearsal.state = rehearsal.common(Aspect::Leader.of(rehearsal.usual(), ""));
         rehearsal
+    }
+
+    /// Adds to the state that the stopped members stay so until their steps. The leader key of a stopped member may expire at any time.
+    pub fn expect_stopped_members(&mut self) {
+        let down = self.usual().nodes().iter().map(|node| Aspect::State.is(&node.name, "down"));
+        let down: Vec<Condition> = down.filter(|it| self.unmet(it).is_none()).collect();
+        for leader in self.state.iter_mut().filter(|it| it.aspect == Aspect::Leader) {
+            if down.iter().any(|it| it.member == leader.values) {
+                leader.values += ",none";
+            }
+        }
+        self.state.extend(down);
     }
 
     pub fn usual(&self) -> &Simulation {
@@ -89,10 +105,11 @@ impl Rehearsal {
         let is_aimed_at =
             |known: &Condition| aims.iter().any(|aim| (&aim.member, aim.aspect) == (&known.member, known.aspect));
         let kept: Vec<&Condition> = self.state.iter().filter(|known| !is_aimed_at(known)).collect();
-        // Who was up stays up, and no step changes the mode in passing.
+        let moves = action.operation().is_some_and(Operation::moves);
+        // Who was up stays up, and no step changes the mode in passing. A new DCS shows only the members that have moved.
         let must_stay = |known: &&Condition| {
             !self.is_rescue
-                && (known.values == "up"
+                && (known.values == "up" && action.operation() != Some(Operation::MoveLeader)
                     || known.aspect == Aspect::Mode
                         && !matches!(action.verb, Verb::PromoteCluster | Verb::DemoteCluster))
         };
@@ -103,6 +120,8 @@ impl Rehearsal {
         let restarted = upkeep.and_then(|it| it.started_at).map(|time| Aspect::StartedAfter.is(subject, time));
         let lasting = kept.into_iter().filter(|known| !known.member.is_empty()).chain(&aims).chain(&restarted);
         let mut after = next.common(leaders);
+        // The standbys that confirm commits may be among those that it does not show.
+        after.retain(|it| !moves || it.aspect != Aspect::Writes);
         for condition in lasting.filter(|condition| next.unmet(condition).is_none()) {
             let is_visible = condition.member.is_empty()
                 || matches!(condition.aspect, Aspect::State | Aspect::Key)
@@ -173,6 +192,9 @@ impl Rehearsal {
             _ if !is_at_rest => Err(Mishap::Restless),
             _ if self.is_rescue => Ok(outcome),
             Some(raised) => Err(raised),
+            None if action.is_of_whole_cluster() => Ok(outcome),
+            // An input from the middle of a move lacks standbys that confirm commits.
+            None if action.operation() == Some(Operation::MoveReplica) && !self.usual().serves() => Ok(outcome),
             None if serves && course.serves() => Ok(outcome),
             None => Err(Mishap::StopsWrites),
         }
@@ -181,6 +203,9 @@ impl Rehearsal {
     /// Who may lead after an action, separated by commas. A few courses need not show every winner of a race: it is any that may win.
     fn leaders_after(&self, action: &Action, next: &Self) -> String {
         let before = self.state.iter().find(|known| known.aspect == Aspect::Leader);
+        if action.is_of_whole_cluster() {
+            return self.leaders_in_whole_cluster_step(action, next);
+        }
         let may_change = self.is_rescue || matches!(action.verb, Verb::Switchover | Verb::DemoteCluster);
         let stays =
             |before: &&Condition| !may_change || action.verb != Verb::Switchover && next.unmet(before).is_none();
@@ -196,6 +221,15 @@ impl Rehearsal {
         able.chain((self.is_rescue && next.courses.iter().any(is_vacant)).then_some("none"))
             .collect::<Vec<_>>()
             .join(",")
+    }
+
+    /// While the cluster stops, nobody takes over. While it starts, the leader is whoever wins without a loss of commits.
+    fn leaders_in_whole_cluster_step(&self, action: &Action, next: &Self) -> String {
+        if action.verb == Verb::Stop {
+            return if self.leader() == action.subject { "none".to_owned() } else { self.leader() };
+        }
+        let winners: BTreeSet<String> = next.courses.iter().map(|course| Aspect::Leader.of(course, "")).collect();
+        Vec::from_iter(winners).join(",")
     }
 
     /// What holds in every course, of all that every plan relies on.

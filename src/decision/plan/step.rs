@@ -1,7 +1,7 @@
 //! A step that was tried, or what stands in its way.
 
-use crate::decision::plan::action::Action;
-use crate::decision::plan::condition::Condition;
+use crate::decision::plan::action::{Action, Verb};
+use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::simulation::chance::Millis;
 use crate::decision::simulation::journal::Exposure;
 use crate::model::cluster::Raised;
@@ -27,6 +27,26 @@ pub struct Step {
     pub loses: Option<Exposure>,
     /// The members whose loss at some moment of the step stops writes until somebody acts.
     pub indispensable: Vec<String>,
+}
+
+impl Step {
+    /// Whether it is the last step of a stop of the whole cluster.
+    pub(crate) fn stops_cluster(&self) -> bool {
+        self.action.verb == Verb::Stop
+            && self.action.is_of_whole_cluster()
+            && self.after.contains(&Aspect::Leader.is("", "none"))
+    }
+
+    /// Whether its member is the leader after it.
+    pub(crate) fn leaves_subject_leading(&self) -> bool {
+        self.after.contains(&Aspect::Leader.is("", &self.action.subject))
+    }
+
+    /// The members that the plan has stopped up to here.
+    pub(crate) fn stopped_members(&self) -> impl Iterator<Item = &str> {
+        let down = self.after.iter().filter(|it| it.aspect == Aspect::State && it.values == "down");
+        down.map(|it| it.member.as_str())
+    }
 }
 
 /// What clients notice of a step.

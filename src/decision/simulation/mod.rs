@@ -14,6 +14,7 @@ pub mod stimulus;
 mod store;
 mod task;
 mod wal;
+mod whole_cluster;
 
 use std::sync::Arc;
 

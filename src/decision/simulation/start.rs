@@ -27,6 +27,12 @@ impl Simulation {
     ///
     /// The input is of no cluster that can be simulated.
     pub fn of(world: &World, upkeep: &BTreeMap<String, Upkeep>, seed: u64) -> Result<Self, Unfit> {
+        let simulation = Self::of_stopped(world, upkeep, seed)?;
+        if world.nodes.is_empty() { Err(Unfit::NoMembers) } else { Ok(simulation) }
+    }
+
+    /// The same for a cluster whose member keys may all have expired.
+    pub(crate) fn of_stopped(world: &World, upkeep: &BTreeMap<String, Upkeep>, seed: u64) -> Result<Self, Unfit> {
         if MAX_SIMULATED_BYTES < world.settings().entries.iter().map(|it| it.key.size() + it.value.size()).sum() {
             return Err(Unfit::TooLarge);
         }
@@ -66,9 +72,6 @@ impl Simulation {
                 (node.release, node.behaviours) = (world.leader_version(), world.read_by_leader().behaviours());
                 (node.postgres, node.upkeep) = (Postgres::Stopped, upkeep.get(name).cloned().unwrap_or_default());
             }
-        }
-        if world.nodes.is_empty() {
-            return Err(Unfit::NoMembers);
         }
         world.nodes.values().enumerate().for_each(|(me, seen)| simulation.adopt(me, seen, world));
         simulation.place_in_wal(world);
@@ -170,7 +173,9 @@ impl Simulation {
         };
         let places: Vec<(i128, i128)> = self.nodes.iter().map(place).collect();
         let mut from = None;
-        for timeline in places.iter().map(|(timeline, _)| *timeline).collect::<BTreeSet<_>>() {
+        // The WAL needs a branch even if no member is known.
+        let timelines = places.iter().map(|(timeline, _)| *timeline).chain(places.is_empty().then_some(newest));
+        for timeline in timelines.collect::<BTreeSet<_>>() {
             let branch = self.wal.branch(timeline, from);
             let later = places.iter().filter(|place| timeline < place.0).map(|(_, lsn)| *lsn);
             from = later.min().map(|lsn| Position { branch, lsn: lsn - 1 });

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
+use crate::decision::plan::operation::{LAST_LEADER, Operation};
 use crate::decision::plan::step::Step;
 use crate::model::command::CommandTarget;
 use crate::model::kubectl::Kubectl;
 use crate::parse::shell::quoted;
 use crate::report::plan::deployment::Deployment;
 use crate::report::plan::runbook;
-use crate::words::plan as words;
+use crate::words::{plan as words, procedure};
 
 /// How commands reach the cluster.
 pub struct Commands<'a> {
@@ -44,6 +45,8 @@ impl Commands<'_> {
             Verb::Start => format!("start {unit}"),
             Verb::Reboot => "reboot".to_owned(),
             Verb::Retire => format!("disable {unit}"),
+            _ if action.operation() == Some(Operation::ReloadPatroni) => format!("reload {unit}"),
+            _ if action.operation() == Some(Operation::RestartPatroni) => format!("restart {unit}"),
             _ => return self.patronictl(action, step),
         };
         Some(format!("ssh {} sudo systemctl {arguments}", host(step)))
@@ -54,7 +57,7 @@ impl Commands<'_> {
         let subject = &step.action.subject;
         let port = self.deployment.ports.get(subject).filter(|port| **port != 5432);
         let psql = format!("psql -X{} -c CHECKPOINT", port.map(|port| format!(" -p {port}")).unwrap_or_default());
-        runbook::stops_primary(step).then(|| match self.kubectl() {
+        (runbook::stops_primary(step) || step.stops_cluster()).then(|| match self.kubectl() {
             Some(kubectl) => format!("{}{psql} -U postgres", kubectl.exec(subject)),
             None => format!("ssh {} sudo -iu postgres {psql}", host(step)),
         })
@@ -148,7 +151,17 @@ impl Commands<'_> {
     /// How to go back after a step: a command, or an instruction.
     pub fn undo(&self, step: &Step) -> Option<String> {
         let Action { verb, subject, value } = &step.action;
+        if let Some(operation) = step.action.operation() {
+            return procedure::way_back(operation).map(str::to_owned);
+        }
+        if step.stops_cluster() {
+            // The member keys expire, so this command remembers the names.
+            let replicas = step.stopped_members().filter(|name| name != subject);
+            let replicas: String = replicas.map(|name| format!(" --node {}", quoted(name))).collect();
+            return Some(format!("patrolint plan start --leader {}{replicas} {}", quoted(subject), self.live()));
+        }
         let (verb, value) = match verb {
+            Verb::Start if value == LAST_LEADER => return Some(format!("patrolint plan stop {}", self.live())),
             Verb::Stop | Verb::Expire | Verb::Retire => (Verb::Start, ""),
             Verb::Start | Verb::Add => (Verb::Stop, ""),
             Verb::Pause => (Verb::Resume, ""),

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use serde_json::{Value, json};
 
 use crate::decision::plan::Recorded;
-use crate::decision::plan::action::{Action, Verb};
+use crate::decision::plan::action::Action;
 use crate::decision::plan::condition::Condition;
 use crate::decision::plan::step::{Step, Writes};
 use crate::decision::prediction::Verdict;
@@ -91,9 +91,9 @@ fn step(report: &Report, index: usize, step: &Step, deployment: &Deployment) -> 
     };
     json!({
         "number": report.number(index),
-        "verb": action.verb.name(),
+        "verb": action.name(),
         "subject": action.subject,
-        "value": action.value,
+        "value": action.argument(),
         "title": runbook::title(action, deployment),
         "check": commands.guard(action),
         "drain": runbook::drain(step, deployment),
@@ -125,8 +125,8 @@ pub fn read(bytes: &[u8]) -> Option<Recorded> {
     let conditions =
         |list: &Value| list.as_array()?.iter().map(|text| text.as_str()?.parse().ok()).collect::<Option<Vec<_>>>();
     let step = |step: &Value| {
-        let text = |field: &str| step[field].as_str().map(str::to_owned);
-        let action = Action { verb: Verb::named(&text("verb")?)?, subject: text("subject")?, value: text("value")? };
+        let text = |field: &str| step[field].as_str();
+        let action = Action::named(text("verb")?, text("subject")?, text("value")?)?;
         Some((action, conditions(&step["after"])?))
     };
     let is_plan = document["schema_version"] == SCHEMA_VERSION && document["verdict"] == "go";

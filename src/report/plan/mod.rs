@@ -10,7 +10,7 @@ pub(crate) mod script;
 pub(crate) mod text;
 
 use crate::assessment::{Answer, Assessment};
-use crate::decision::plan::step::Writes;
+use crate::decision::plan::step::{Step, Writes};
 use crate::decision::plan::{Plan, Progress};
 use crate::decision::prediction::Verdict;
 use crate::decision::prediction::open::{Assumption, Dependency};
@@ -114,7 +114,9 @@ impl Report {
             .iter()
             .filter_map(|step| if let Writes::Pause(gap) = step.writes { Some(seconds(gap)) } else { None });
         let returns = steps.iter().position(|step| matches!(step.writes, Writes::Return(_)));
+        let stops_cluster = steps.last().is_some_and(Step::stops_cluster);
         let downtime = match (returns, pauses.clone().count(), pauses.max()) {
+            (None, ..) if stops_cluster => ", without a failover".to_owned(),
             (Some(step), ..) => format!(". Writes resume after step {}", self.number(step)),
             (_, 1, Some(most)) => format!(", with up to {most} s of downtime"),
             (_, times, Some(most)) => format!(". Writes stop {times} times, for up to {most} s each"),

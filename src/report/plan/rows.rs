@@ -1,5 +1,6 @@
 //! The rows of one step, for the text and for the comments of the script.
 
+use crate::decision::plan::action::Verb;
 use crate::decision::plan::step::{Step, Writes};
 use crate::report::plan::Report;
 use crate::report::plan::deployment::Deployment;
@@ -58,6 +59,9 @@ pub fn of(report: &Report, index: usize, deployment: &Deployment, detail: Detail
 }
 
 fn downtime(report: &Report, step: &Step, deployment: &Deployment, detail: Detail) -> Option<String> {
+    if step.writes == Writes::Stopped && step.action.verb == Verb::Stop && step.action.is_of_whole_cluster() {
+        return Some("Clients cannot write until the cluster is started again.".to_owned());
+    }
     let measured = runbook::measured(step, deployment).map(|text| format!(", {text}"));
     let is_news = match step.writes {
         Writes::GoOn | Writes::Elsewhere => false,

@@ -7,7 +7,7 @@ use crate::parse::pod_owner::Operator;
 use crate::report::plan::deployment::Deployment;
 use crate::report::terminal::Detail;
 use crate::words::phrase::listed;
-use crate::words::plan;
+use crate::words::{plan, procedure};
 
 /// What to do, as an imperative. In Kubernetes a pod is deleted instead of stopped.
 pub fn title(action: &Action, deployment: &Deployment) -> String {
@@ -62,10 +62,15 @@ pub fn stops_primary(step: &Step) -> bool {
     matches!(step.writes, Writes::Pause(_)) && (step.action.verb == Verb::Switchover || is_restart && leads)
 }
 
-/// How to take the clients off the member before the step.
+/// How to take the clients off the member before the step, or what else a person prepares.
 pub fn drain(step: &Step, deployment: &Deployment) -> Option<String> {
     let subject = &step.action.subject;
+    if let Some(operation) = step.action.operation() {
+        return procedure::preparation(operation, &step.action);
+    }
     match step.action.verb {
+        Verb::Stop if step.action.is_of_whole_cluster() => (step.stopped_members().count() == 1)
+            .then(|| "Stop the applications first, so that the replicas have their last commits.".to_owned()),
         _ if stops_primary(step) && deployment.has_pooler => Some(
             "Run PAUSE on each PgBouncer, and RESUME after this step, so that open transactions end first.".to_owned(),
         ),
@@ -109,6 +114,9 @@ pub fn measured(step: &Step, deployment: &Deployment) -> Option<String> {
 
 /// What to look at after a change of the leader, beyond what `status` shows. Checks that are not known to apply are for `--verbose`.
 pub fn checks_afterwards(step: &Step, deployment: &Deployment, detail: Detail) -> Vec<String> {
+    if let Some(operation) = step.action.operation() {
+        return Vec::from_iter(procedure::check_afterwards(operation, &step.action));
+    }
     if step.action.verb == Verb::UpgradePostgres {
         return vec![
             "After the last member, run ALTER EXTENSION … UPDATE for each extension that \\dx shows as outdated."

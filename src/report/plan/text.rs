@@ -143,7 +143,10 @@ fn notes(report: &Report) -> Vec<Field> {
     let is_up = |name: &&String| report.plan.before.iter().any(|it| it.to_string() == format!("{name}.state=up"));
     let needless = report.plan.goal.reinitialised().filter(|name| is_up(name) && report.plan.obstacle.is_none());
     let needless = needless.map(|name| ("Note", format!("{name} is streaming, so it may not need a reinit.")));
-    progress.map(|it| ("Progress", words::progress(it))).chain(needless).collect()
+    let is_start = report.progress.is_none() && report.plan.goal.begins_stopped() && report.plan.obstacle.is_none();
+    let expired = "The key of a stopped member expires. If this plan lacks a member, add it with --node.";
+    let expired = is_start.then(|| ("Note", expired.to_owned()));
+    progress.map(|it| ("Progress", words::progress(it))).chain(needless).chain(expired).collect()
 }
 
 /// The blockers, and then the warnings.

@@ -1,0 +1,36 @@
+//! What an operator does to the whole cluster, and what is then known of members that the DCS does not show.
+
+use crate::decision::simulation::Simulation;
+use crate::decision::simulation::journal::Postgres;
+use crate::decision::simulation::wal::Position;
+
+impl Simulation {
+    /// Gives a stopped node all the WAL that there is, because it was the last primary.
+    pub(crate) fn suppose_last_leader(&mut self, me: usize) {
+        if !self.nodes[me].runs() && self.nodes.iter().all(|node| node.postgres != Postgres::Primary) {
+            let lsn = self.nodes.iter().map(|node| node.position.lsn).fold(self.acknowledged.0.lsn, i128::max);
+            self.nodes[me].position = Position { branch: self.wal.newest(), lsn };
+        }
+    }
+
+    /// From now on the DCS is a new one, which only this node reaches. The settings stay, because every node has a copy of them.
+    pub(crate) fn change_to_empty_dcs(&mut self, me: usize) {
+        for node in 0..self.nodes.len() {
+            self.nodes[node].faults.lacks_dcs = node != me;
+            self.expire_member(node);
+        }
+        self.set_leader(None);
+        self.write_sync(None);
+        self.store.change(|cluster, _| cluster.failsafe = None);
+    }
+
+    /// Lets a replica reach the new DCS. An input from there cannot show the replica yet, so one without a key is taken to be running.
+    pub(crate) fn join_new_dcs(&mut self, me: usize) {
+        self.nodes[me].faults.lacks_dcs = false;
+        let is_unseen = !self.nodes[me].runs() && self.nodes[me].key_until.is_none();
+        if let Some(leader) = self.leader().filter(|_| is_unseen) {
+            self.nodes[me].position = self.nodes[leader].position;
+            self.set_postgres(me, Postgres::Standby);
+        }
+    }
+}
