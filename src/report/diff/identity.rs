@@ -84,9 +84,9 @@ fn hazard(identity: Identity, settings: &str, nodes: &str, is_to_etcd3: bool) ->
             "After a restart, Patroni looks for its cluster in a different place, and does not see the old leader key or \
              dynamic configuration. The node can become the primary of a second cluster, beside the primary of the \
              other members (split-brain).",
-            "plan a migration with downtime. Save the output of patronictl show-config, and stop Patroni on all members, \
-             the leader last. Change every member, start the former leader, restore the dynamic configuration, and \
-             then start the replicas.",
+            "plan a migration. If only the DCS changes, get the steps from patrolint plan move-dcs. Otherwise it needs \
+             downtime. Save the output of patronictl show-config, and follow patrolint plan stop. Change every member, \
+             start the former leader, restore the dynamic configuration, and then start the replicas.",
         ),
         Identity::Data => (
             format!("can leave {nodes} with an empty data directory"),
@@ -103,7 +103,7 @@ fn hazard(identity: Identity, settings: &str, nodes: &str, is_to_etcd3: bool) ->
         ),
     };
     let procedure = if is_to_etcd3 {
-        "do it while the cluster is paused, as patrolint explain PTL502 describes."
+        "do it while the cluster is paused. Get the steps from patrolint plan move-dcs etcd3."
     } else {
         procedure
     };

@@ -116,8 +116,8 @@ impl Report<'_> {
         });
         let step = |role: String| {
             format!(
-                "On the leader, give the {role} role its new password with ALTER ROLE, or with \\password in psql. Patroni does not do that. \
-                 Go on at once, because the members cannot reconnect until they have it."
+                "Change the {role} password by the steps of patrolint plan change-password {role}. Patroni does not run ALTER ROLE, \
+                 and the wrong order can lock it out."
             )
         };
         BTreeSet::from_iter(roles).into_iter().map(|role| (step(role), None)).collect()
