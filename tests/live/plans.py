@@ -19,10 +19,11 @@ import sys
 import time
 import traceback
 
+import procedures
 from courses import STRICT, TWO, play
 from lab import Lab, Node, environment
 from motion import COMMIT_SECONDS, Writer
-from servers import SECRET, Etcd, Servers, binary, part, patrolint, wait_for
+from servers import HOST, SECRET, Etcd, Servers, binary, part, patrolint, wait_for
 from situations import FAILSAFE, roles
 from stimuli import perform, sql
 from stores.zookeeper import ZooKeeper
@@ -32,6 +33,9 @@ EVERY_TASK = ['reboot {leader}', 'restart 50 8', 'switch-site there={other}', 'd
               'resume', 'rename {other} renamed', 'add new', 'remove new', 'upgrade --to {release}']
 QUICK = ['reboot {leader}', 'change-mode on', 'restart 50 8', 'remove {other}', 'dcs']
 RECOVER = ['recover']
+# A switchover makes every member connect again, with the new password or certificate.
+PASSWORDS = ['change-password replication', 'change-password rewind', 'change-password superuser', 'switchover']
+CERTIFICATES = ['renew-certificates', 'renew-certificates --new-authority', 'switchover']
 BOTH_LOST = '0 crash S; 0 crash L; 25 wait 0'
 DIVERGED = '0 stop S; 0 stop O; 0 write 1000; 2 crash L; 0 expire L; 0 start S; 0 start O; 20 start L; 15 wait 0'
 
@@ -93,6 +97,11 @@ STATES = [
     state('other: a standby cluster', '4.1.5', 'off', follow, ['reboot {leader}', 'promote-standby-cluster', 'demote-to-standby-cluster {source}'], nodes=1),
     state('other: an old release', '2.1.7', 'on', tasks=['restart 30 8', 'upgrade --to 4.1.5']),
     state('other: a strict pair', '4.1.5', 'on', tasks=['upgrade --to 4.0.5', 'reboot {leader}'], nodes=2, settings=STRICT),
+    state('procedures: v2 to v3, passwords, stop and start', '4.1.5', 'on', tasks=['move-dcs etcd3', *PASSWORDS, 'stop'], dcs='etcd'),
+    state('procedures: certificates, stop and start', '4.0.5', 'off', procedures.use_tls, [*CERTIFICATES, 'stop']),
+    state('more procedures: a strict quorum', '4.1.5', 'quorum', tasks=['move-dcs etcd3', 'stop'], settings=STRICT),
+    state('more procedures: to another etcd in failsafe mode', '3.3.11', 'off', tasks=['move-dcs etcd3', 'stop'], settings=FAILSAFE),
+    state('more procedures: PostgreSQL 12', '3.3.11', 'on', tasks=PASSWORDS, postgresql=12),
     state('trouble: failsafe-415-etcd-down', '4.1.5', 'off', '4 stop-dcs; 10 wait 0', RECOVER, settings=FAILSAFE),
     state('trouble: quorum-415-leader-crash', '4.1.5', 'quorum', '0 crash L; 8 wait 0', RECOVER),
     state('trouble: quorum-415-after-leader-crash', '4.1.5', 'quorum', '0 crash L; 35 wait 0', RECOVER),
@@ -148,7 +157,7 @@ def hook(lab, verb, subject='', value=''):
             time.sleep(2 * lab.settings['retry_timeout'])
             etcd.start(number)
         case _:
-            assert verb in ('examine', 'fence'), verb
+            assert verb in ('examine', 'fence') or procedures.carry_out(lab, verb, subject, value), verb
 
 
 class Work:
@@ -157,7 +166,7 @@ class Work:
     def __init__(self, lab, judges_times):
         self.lab, self.judges_times = lab, judges_times
         self.plan, self.script, self.hook = (lab.folder / name for name in ('plan.json', 'plan.sh', 'hook'))
-        self.hook.write_text('#!/bin/sh\necho "HOOK $*" && read -r _\n')
+        self.hook.write_text('#!/bin/sh\necho "HOOK $1|$2|$3" && read -r _\n')
         self.hook.chmod(0o755)
         (lab.folder / 'patrolint').symlink_to(binary())
         self.variables = {**os.environ, 'PATH': f'{lab.folder}:{lab.environment / "bin"}:{os.environ["PATH"]}', 'PLAN_HOOK': str(self.hook),
@@ -165,7 +174,7 @@ class Work:
 
     def patrolint(self, *arguments):
         files = [node.configuration for node in self.lab.nodes.values()]
-        return patrolint('plan', *arguments, *files[1:], '--online', '-c', files[0], '--rest-timeout', 10)
+        return patrolint('plan', *arguments, *files[1:], '--online', '-c', files[0], '--rest-timeout', 10, '--sql-trust', HOST)
 
     def planned(self, task):
         outcome = self.patrolint(*task.split(), '-o', f'json={self.plan}', '-o', f'sh={self.script}')
@@ -174,6 +183,8 @@ class Work:
 
     def carry_out(self, task):
         """Returns what was done."""
+        if task.split()[0] in procedures.TASKS:
+            return self.follow_procedure(task)
         if task.startswith('restart'):
             task = self.change_parameters(*task.split()[1:])
         plan = self.planned(task)
@@ -186,9 +197,29 @@ class Work:
             self.shell(step['wait'] or ':')
         plan = self.planned(task) if changes else plan
         assert plan['verdict'] == 'go', (plan['summary'], plan['depends_on'])
-        subprocess.run(['shellcheck', self.script], check=True)
         with Writer(self.lab) as writer:
             times = self.execute()
+        return ''.join(f'[no-go: {step["title"][:40]}] ' for step in changes) + self.judge(plan, writer, times)
+
+    def follow_procedure(self, task):
+        """After a stop, the start is planned by the command that the last step names, once the member keys have expired."""
+        before, plan = procedures.lasting_state(self.lab), self.planned(task)
+        assert SECRET not in self.plan.read_text() + self.script.read_text()
+        assert plan['verdict'] == 'go', (plan['summary'], plan['depends_on'])
+        with Writer(self.lab) as writer:
+            times = self.execute(checks_every_step=True)
+            if task == 'stop':
+                assert not any(node.postmaster() for node in self.lab.nodes.values())
+                wait_for(lambda: not any(key.startswith('members/') for key in self.lab.keys()), 'the end of the member keys')
+                self.shell(f'{plan["steps"][-1]["go_back"]} -o json={self.plan} -o sh={self.script}')
+                plan['steps'] += json.loads(self.plan.read_text())['steps']
+                times[-1:] = self.execute(checks_every_step=True)
+        assert writer.acknowledged and procedures.lasting_state(self.lab) == before
+        assert not any(step['can_lose_commits'] for step in plan['steps'])
+        procedures.check_effect(self.lab, task)
+        return f'{self.judge(plan, writer, times)}; {len(writer.acknowledged)} commits, longest gap {writer.gap():.1f} s'
+
+    def judge(self, plan, writer, times):
         gaps = [writer.gap(*during) for during in itertools.pairwise(times)]
         for step, gap in zip(plan['steps'], gaps, strict=True):
             stated = step['writes_stop_seconds']
@@ -197,7 +228,7 @@ class Work:
         assert may_lose or not writer.lost(), 'commits are lost'
         steps = [step['verb'] + (f' ({gap:.0f} of {stated} s)' if (stated := step['writes_stop_seconds']) else '')
                  for step, gap in zip(plan['steps'], gaps)]
-        return ''.join(f'[no-go: {step["title"][:40]}] ' for step in changes) + ', '.join(steps)
+        return ', '.join(steps)
 
     def shell(self, command):
         subprocess.run(command, shell=True, env=self.variables, check=True, capture_output=True, timeout=180)
@@ -209,8 +240,9 @@ class Work:
         wait_for(lambda: all(node.status().get('pending_restart') for node in self.lab.nodes.values()), 'pending restarts')
         return 'restart'
 
-    def execute(self):
+    def execute(self, checks_every_step=False):
         """When each step began, and when the last one ended."""
+        subprocess.run(['shellcheck', self.script], check=True)
         times, lines = [], []
         with subprocess.Popen(['sh', self.script, '--execute'], env=self.variables, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT) as script:
@@ -219,10 +251,11 @@ class Work:
                 if line.startswith('== '):
                     times.append(time.monotonic())
                 elif line.startswith('HOOK '):
-                    if len(times) == 2:
+                    if len(times) == 2 or checks_every_step:
                         check = self.patrolint('--check', self.plan, '--format', 'json').json
-                        assert check['verdict'] == 'go' and 1 in (check['progress']['done'], *check['progress']['alike']), check
-                    hook(self.lab, *line.split()[1:])
+                        found = (check['progress']['done'], *check['progress']['alike'])
+                        assert check['verdict'] == 'go' and len(times) - 1 in found, check
+                    hook(self.lab, *line.removeprefix('HOOK ').rstrip().split('|'))
                     print(file=script.stdin, flush=True)
         assert script.returncode == 0 and not re.search('[Ff]ailed[,:]', ''.join(lines)), ''.join(lines[-25:])
         return [*times, time.monotonic()]
