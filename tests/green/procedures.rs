@@ -72,6 +72,14 @@ fn a_saved_stop_is_done_when_the_keys_have_expired() {
 }
 
 #[test]
+fn in_strict_mode_writes_resume_only_with_the_first_replica() {
+    let mut cluster =
+        Cluster::new("start-strict", json!({"synchronous_mode": "quorum", "synchronous_mode_strict": true}));
+    cluster.keys["sync"] = json!({"leader": "pg1", "sync_standby": null, "quorum": 0});
+    cluster.stopped().run("plan start pg2 pg3").exits(0).says("Writes resume after step 2");
+}
+
+#[test]
 fn a_paused_cluster_resumes_before_a_replica_starts() {
     let cluster = Cluster::new("start-paused", json!({"pause": true})).stopped();
     assert_eq!(cluster.steps("start pg2 --leader pg1"), ["start pg1", "resume", "start pg2"]);

@@ -170,6 +170,10 @@ impl Rehearsal {
         let mut stopped_at = (!course.serves() || course.config().standby_cluster).then(|| course.now());
         let mut serves = true;
         action.begin(course, |course| serves &= course.settle() && course.serves()).ok_or(Mishap::Refused(None))?;
+        if action.is_of_whole_cluster() {
+            course.settle();
+            course.suppose_strict_commits();
+        }
         let is_at_rest = course.settle();
         let mut outcome = Outcome { gap: None, loses: None };
         for moment in std::mem::take(&mut course.journal) {

@@ -13,6 +13,17 @@ impl Simulation {
         }
     }
 
+    /// Makes commits wait on a primary that has no standby in strict mode, as they do in a cluster that is read in this state.
+    /// A promotion in quorum mode would otherwise leave `synchronous_standby_names` empty.
+    pub(crate) fn suppose_strict_commits(&mut self) {
+        let is_strict = self.config().synchronous_mode && self.config().synchronous_mode_strict;
+        let primary = self.leader().filter(|me| is_strict && self.nodes[*me].postgres == Postgres::Primary);
+        if let Some(me) = primary.filter(|me| self.nodes[*me].standby_names.0.is_empty()) {
+            self.set_standby_names(me, "*".to_owned());
+            self.reconnect();
+        }
+    }
+
     /// From now on the DCS is a new one, which only this node reaches. The settings stay, because every node has a copy of them.
     pub(crate) fn change_to_empty_dcs(&mut self, me: usize) {
         for node in 0..self.nodes.len() {
