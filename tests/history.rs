@@ -433,6 +433,19 @@ fn constantly_slow_loops_end_with_three_healthy_ones() {
     assert!(!is_ongoing("history-slow-loops-ended", &lines));
 }
 
+#[test]
+fn a_leader_race_has_ended_if_the_replica_follows_a_leader_again() {
+    let mut lines = vec![
+        loops("pg1", 0..50, &following("pg2")),
+        line(70, "WARNING: Primary (pg2) is still alive"),
+        line(70, "INFO: following a different leader because i am not the healthiest node"),
+    ];
+    let is_ongoing = |test, lines: &[String]| incidents(test, lines).iter().any(|it| it["ongoing"] == true);
+    assert!(is_ongoing("history-alive", &lines));
+    lines.push(loops("pg1", 71..120, &following("pg2")));
+    assert!(!is_ongoing("history-alive-ended", &lines));
+}
+
 fn server_line(second: u32, message: &str) -> String {
     format!("2026-05-19 10:{:02}:{:02}.000 UTC [51] LOG:  {message}\n", second / 60, second % 60)
 }

@@ -211,6 +211,7 @@ impl Occurrence<'_> {
             Some((has_ended, _)) => has_ended.then_some(period.last),
             None => self.end(observations).or_else(|| {
                 let recovery = self.recovery(observations).or_else(|| self.return_to_service(observations));
+                let recovery = recovery.or_else(|| self.return_of_leader(observations));
                 let silence = quiet.and_then(went_on);
                 recovery.filter(|_| silence.is_some() || !self.outlasts_restart(observations)).or(silence).map(Some)
             }),
@@ -330,6 +331,16 @@ impl Occurrence<'_> {
             || !history.loops.has_log(member, back) && back + RETRY_MICROS < history.end;
         let stays = has_worked && relapse.iter().flatten().all(|it| back + RETRY_MICROS < it.from);
         self.subject.period.last.filter(|_| stays && has_witness).map(|clock| clock.moved_to(back))
+    }
+
+    /// When the cluster had a leader again, if a member kept it from one and only the logs of the others show that.
+    fn return_of_leader(&self, observations: &Observations) -> Option<Stamp> {
+        let (member, last, history) =
+            (self.subject.member.as_deref()?, self.subject.period.last?, &observations.history);
+        let is_seen_by_others =
+            self.page.front.incident == Some(Action::Failover) && !history.loops.has_log(member, last.micros());
+        let led = history.outages.led_after(last.micros())?;
+        (is_seen_by_others && history.loops.is_calm_between(led, i64::MAX)).then(|| last.moved_to(led))
     }
 
     /// Whether the member has come back since, and no log of its Patroni shows if that lasts.
