@@ -393,12 +393,15 @@ impl Occurrence<'_> {
     /// Whether the member had several healthy loops of the usual length between its first and its last line.
     fn alternates_with_usual_loops(&self, observations: &Observations) -> bool {
         let Some((first, last)) = self.subject.period.micros() else { return false };
-        let longest_loop = observations.history.loops.loop_micros * 3 / 2;
+        let usual_loop = observations.history.loops.loop_micros;
         let runs = ["patroni.leads", "patroni.follows"].map(|id| observations.around(id, self.subject.period.first));
         let mut own = runs.into_iter().flatten().filter(|(_, run)| run.writer() == self.subject.member.as_deref());
         own.any(|(_, run)| {
             run.span().is_some_and(|(from, until)| {
-                2 * longest_loop < until.min(last) - from.max(first) && until - from <= run.count as i64 * longest_loop
+                // A run can go on before or after the failure, with loops of the usual length.
+                let within = until.min(last) - from.max(first);
+                let loops_within = run.count as i64 - (until - from - within) / usual_loop;
+                3 * usual_loop < within && within <= loops_within * usual_loop * 3 / 2
             })
         })
     }
