@@ -79,6 +79,20 @@ fn an_unknown_value_changes_with_its_origin() {
 }
 
 #[test]
+fn quotes_around_an_unknown_value_change_no_setting() {
+    let top = folder("checkouts-quotes");
+    for (side, password) in [("old", "${SECRET}"), ("new", "\"${SECRET}\"")] {
+        let configuration = format!(
+            "scope: orders\nname: ash\nrestapi:\n  listen: 0.0.0.0:8008\netcd3:\n  host: kv1:2379\npostgresql:\n  listen: 0.0.0.0:5432\n  \
+             data_dir: /srv/16\n  authentication:\n    superuser:\n      password: {password}\n"
+        );
+        file(&top.join(side), "start.sh", format!("#!/bin/sh\ncat > /etc/patroni.yml <<END\n{configuration}END\n"));
+    }
+    let (_, report) = diff(&top, &["old", "new"]);
+    assert_eq!((&report["nodes"][0]["compared"], &report["changes"]), (&json!("all"), &json!([])));
+}
+
+#[test]
 fn a_changed_password_is_not_shown() {
     let (headline, report) = edited("checkouts-secret", "prod/group_vars/db.yml", "Kq83hZp0vLw2", "Xw51mTr7bNc9");
     assert!(headline.starts_with("1 CHANGE") && !report.to_string().contains("Xw51"), "{report}");

@@ -67,7 +67,7 @@ impl Snapshot {
     /// The ways to recognise a node in another checkout, the surest first.
     fn identities(&self, node: &LocalConfiguration) -> [Option<String>; 6] {
         let file = self.file_of(node.source);
-        let host = self.checkout.destinations.get(&node.source).and_then(|it| it.host.as_deref());
+        let host = self.host_of(node);
         let place = format!("{:?} {host:?}", self.deployment_of(node));
         let (name, scope) = (&node.node, &node.scope);
         [
@@ -78,6 +78,12 @@ impl Snapshot {
             Some(format!("{file:?} {place}")),
             Some(format!("{name:?} {scope:?}")).filter(|_| name.is_some()),
         ]
+    }
+
+    /// The host or the container that a node is deployed to.
+    fn host_of<'a>(&'a self, node: &'a LocalConfiguration) -> Option<&'a str> {
+        let host = self.checkout.destinations.get(&node.source).and_then(|it| it.host.as_deref());
+        host.or(node.container.as_ref().map(|(_, service)| service.as_str()))
     }
 
     /// The path of a text below the root.
@@ -150,7 +156,7 @@ pub const EVERY_NODE: &str = "every node";
 
 /// The name of a node in a checkout. If only the deployment fills it in, the host stands for it.
 pub(crate) fn node_name(snapshot: &Snapshot, node: &LocalConfiguration) -> String {
-    let host = || snapshot.checkout.destinations.get(&node.source)?.host.clone();
+    let host = || snapshot.host_of(node).map(str::to_owned);
     node.node
         .clone()
         .filter(|_| is_known(snapshot, node, "name"))

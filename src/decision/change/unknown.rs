@@ -43,7 +43,7 @@ fn unknown_value(setting: &Setting, sources: &SourceMap) -> Option<UnknownValue>
 
 fn shown(setting: &Setting, unknown: Option<&UnknownValue>) -> Value {
     match (setting.value(), unknown) {
-        (Value::String(_), Some(unknown)) => Value::String(unknown.shown.trim().trim_matches(['"', '\'']).into()),
+        (Value::String(_), Some(unknown)) => Value::String(unknown.shown.as_str().into()),
         (Value::Sequence(mut items), Some(unknown)) if unknown.shown.lines().count() == items.len() => {
             for (item, line) in items.iter_mut().zip(unknown.shown.lines()).filter(|(it, _)| it.as_str().is_some()) {
                 item.value = Value::String(line.trim().trim_start_matches("- ").trim_matches(['"', '\'']).into());

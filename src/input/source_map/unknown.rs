@@ -46,6 +46,10 @@ impl SourceMap {
             }
         }
         value.push(source, done..range.end);
+        // Quotes around the whole do not change it.
+        for text in [&mut value.shown, &mut value.written] {
+            *text = text.trim().trim_matches(['"', '\'']).to_owned();
+        }
         Some(value)
     }
 }

@@ -122,7 +122,7 @@ fn changed_services(before: &Snapshot, after: &Snapshot) -> Vec<StateChange> {
     for ((site, program, host), sides @ [old, new]) in &services {
         let mut add = |key: &str, values| hosts.entry((site, program, key.to_owned(), values)).or_default().push(host);
         if old.is_empty() || new.is_empty() {
-            add("service", sides.each_ref().map(|side| (!side.is_empty()).then_some("deployed")));
+            add("its settings", sides.each_ref().map(|side| Some(if side.is_empty() { "not found" } else { "found" })));
             continue;
         }
         for key in

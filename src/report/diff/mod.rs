@@ -233,7 +233,7 @@ impl Report<'_> {
             if !node.unknown.is_empty() {
                 let names = Vec::from_iter(node.unknown.iter().map(|path| path.join(".")));
                 remarks.push(format!(
-                    "Only the deployment fills in {}, so the result may be the same as before.",
+                    "Only the deployment fills in {}, so patrolint compared what is written instead of the result.",
                     listed(&names)
                 ));
             }
@@ -241,6 +241,11 @@ impl Report<'_> {
                 remarks.push(format!(
                     "The configuration of {} was not compared, because too much of it is unknown.",
                     node.name
+                ));
+            } else if let (Standing::RefusedBefore(raised), true) = (&node.standing, self.after.is_checkout) {
+                remarks.push(format!(
+                    "A configuration of {} does not load in {before} ({raised}), so it was not compared.",
+                    node.cluster
                 ));
             } else if let Standing::RefusedBefore(raised) = &node.standing {
                 remarks.push(format!(

@@ -117,9 +117,12 @@ impl Report<'_> {
             [_, section, role, key] if section == "authentication" && key == "password" => Some(role.clone()),
             _ => None,
         });
+        let is_unknown = |path: &Vec<String>| path.last().is_some_and(|key| key == "password");
+        let is_certain = !self.cluster.nodes.iter().flat_map(|node| &node.unknown).any(is_unknown);
         let step = |role: String| {
+            let lead = if is_certain { "Change" } else { "If its value is new, change" };
             format!(
-                "Change the {role} password by the steps of patrolint plan change-password {role}. Patroni does not run ALTER ROLE, \
+                "{lead} the {role} password by the steps of patrolint plan change-password {role}. Patroni does not run ALTER ROLE, \
                  and the wrong order can lock it out."
             )
         };

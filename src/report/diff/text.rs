@@ -327,10 +327,13 @@ impl Text<'_, '_> {
             .filter(|scope| !scope.is_empty() && !self.report.has_several_clusters())
             .map(|scope| format!("cluster {scope}"));
         let leader = cluster.leader.as_ref().map(|leader| format!("leader {leader}"));
-        let facts: Vec<String> = scope.into_iter().chain(leader).chain([self.versions()]).collect();
+        let versions = (!cluster.nodes.is_empty()).then(|| self.versions());
+        let facts: Vec<String> = scope.into_iter().chain(leader).chain(versions).collect();
         self.out.gap();
         self.out.fields("Note", &self.report.remarks());
-        self.out.field("Based on", facts.join(", "));
+        if !facts.is_empty() {
+            self.out.field("Based on", facts.join(", "));
+        }
         if self.is_full {
             self.out.field("Compared", self.report.names.join(" → "));
         }
