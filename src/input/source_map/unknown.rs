@@ -5,11 +5,17 @@ use std::ops::Range;
 use crate::input::source_map::{Source, SourceId, SourceMap};
 
 /// A value with unknown parts. Two are equal if their known parts and their origins are.
-#[derive(Clone, Default, PartialEq, Eq)]
+#[derive(Clone, Default)]
 pub struct UnknownValue {
     /// The value with each origin in place of its part, such as `{{ address }}:8008`. Secrets are masked.
     pub shown: String,
     written: String,
+}
+
+impl PartialEq for UnknownValue {
+    fn eq(&self, other: &Self) -> bool {
+        self.written == other.written
+    }
 }
 
 impl std::fmt::Debug for UnknownValue {
