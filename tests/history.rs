@@ -575,3 +575,24 @@ fn a_successor_whose_promotion_is_not_in_the_logs_may_have_led_all_along() {
         finish(&mut program(&["diagnose", &old, &file(&folder, "pg2.log", loops("pg2", 48..100, LEADS))])).stdout;
     assert!(answer.contains("PTD401") && !answer.contains("at least"), "{answer}");
 }
+
+#[test]
+fn a_later_success_in_the_statistics_ends_a_failure_of_archiving() {
+    const FAILED_AT: u64 = 1_798_311_720;
+    let log = "2026-12-26 20:02:00.000 +01 [41] LOG:  archive command failed with exit code 1\n\
+               2026-12-26 20:02:00.000 +01 [41] DETAIL:  The failed archive command was: cp pg_wal/000000010000000000000001 /wal\n";
+    for (member, archived_at, is_ongoing) in
+        [("pg1", FAILED_AT + 9, false), ("pg1", FAILED_AT - 9, true), ("pg2", FAILED_AT + 9, true)]
+    {
+        let folder = folder("history-archived");
+        let archiver = json!({"archived": 3, "failed": 1, "is_failing": false, "last_archived_at": archived_at, "last_failed_at": null});
+        let probe =
+            json!({"patrolint_probe": 1, "layer": "sql", "member": member, "section": "archiver", "value": archiver});
+        let input = [file(&folder, "pg1/postgresql.log", log), file(&folder, "sql.jsonl", format!("{probe}\n"))];
+        let mut command =
+            program(&["diagnose", "--json", "fixtures/status/healthy/dcs", "fixtures/status/healthy/rest"]);
+        let report: Value = serde_json::from_str(&finish(command.args(input)).stdout).expect("JSON");
+        let incidents = report["incidents"].as_array().expect("a list");
+        assert_eq!(incidents.iter().any(|it| it["ongoing"] == true), is_ongoing, "{member} {archived_at}: {report}");
+    }
+}

@@ -110,7 +110,7 @@ impl Linker<'_, '_> {
         let slug = self.occurrences.get(effect).map(|it| &it.page.front.slug);
         let mut effects = occurrence.page.front.explains.iter().filter(|it| Some(&it.effect) == slug);
         let can_wait = !occurrence.subject.is_ended && effects.any(|it| WAITING_SECONDS <= it.within_seconds());
-        let repaired = occurrence.ended_at.filter(|_| slug.is_some() && !occurrence.page.front.ends.is_empty());
+        let repaired = occurrence.ended_at.filter(|_| slug.is_some() && occurrence.page.front.has_logged_end());
         let is_repaired =
             repaired.zip(other.first).is_some_and(|(end, it)| AFTERMATH_MICROS < it.micros() - end.micros());
         is_repaired

@@ -18,6 +18,7 @@ use crate::parse::log::{Program, Stamp};
 use crate::parse::python;
 use crate::parse::tree::Node;
 use crate::rules::causes::intervals::{self, Interval};
+use crate::rules::causes::page::WAL_ARCHIVED;
 use crate::rules::finding::Severity;
 use crate::rules::problem::DescribedProblem;
 use crate::rules::traits::Trait;
@@ -124,7 +125,10 @@ impl Observations {
         observations.add_gaps(events);
         diagnosis.incidents.iter().for_each(|incident| observations.add_episode(incident));
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
-        cluster.into_iter().for_each(|cluster| observations.add_rows(cluster));
+        if let Some(cluster) = cluster {
+            observations.add_rows(cluster);
+            observations.add_archiving(cluster);
+        }
         // A table or a dump shows better than a silent log whether a member is down.
         if cluster
             .and_then(|it| it.dcs.as_ref())
@@ -422,6 +426,16 @@ impl Observations {
             ("requested", Some(yes_or_no(is_requested))),
         ];
         self.add("episode.leader_change".into(), None, period, fields);
+    }
+
+    fn add_archiving(&mut self, cluster: &ClusterSnapshot) {
+        for (member, probe) in &cluster.probes.sql {
+            let archived_at = probe.field("archiver", "last_archived_at").as_f64();
+            let time = archived_at.and_then(|seconds| Some(Stamp::read_epoch(&format!("{seconds:.6}"))?.0));
+            if time.is_some() && probe.field("archiver", "is_failing") == false {
+                self.add(WAL_ARCHIVED.into(), Some(member), Period { first: time, last: time }, []);
+            }
+        }
     }
 
     fn add_rows(&mut self, cluster: &ClusterSnapshot) {

@@ -10,7 +10,7 @@ use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::context::{Context, Subject};
 use crate::rules::causes::observations::{Observations, Period};
-use crate::rules::causes::page::{CausePage, ENDINGS};
+use crate::rules::causes::page::{CausePage, ENDINGS, WAL_ARCHIVED};
 use crate::rules::causes::pages::CausePages;
 
 /// What comes back after this long is a new occurrence.
@@ -168,7 +168,7 @@ fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations
     // A standby retries every few seconds, and Patroni in every loop. What happens once has no end to wait for.
     let front = &earlier.page.front;
     let is_prompt = front.incident.is_none()
-        || !front.ends.is_empty() && front.quiet.is_none_or(|it| it <= 60)
+        || front.has_logged_end() && front.quiet.is_none_or(|it| it <= 60)
         || earlier.is_about_streaming();
     let is_prompt = is_prompt || front.incident == Some(Action::Loop) && front.symptom;
     let is_interrupted = (is_prompt && RETRY_MICROS < pause
@@ -176,7 +176,7 @@ fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations
         && observations.is_calm_between(earlier.subject.period, next.period);
     !has_ended
         && !is_interrupted
-        && (pause <= longest || !earlier.page.front.ends.is_empty() && earlier.page.front.quiet.is_none())
+        && (pause <= longest || earlier.page.front.has_logged_end() && earlier.page.front.quiet.is_none())
 }
 
 fn is_about_unnamed_standby(event: &LogEvent) -> bool {
@@ -213,7 +213,8 @@ impl Occurrence<'_> {
                 let recovery = self.recovery(observations).or_else(|| self.return_to_service(observations));
                 let recovery = recovery.or_else(|| self.return_of_leader(observations));
                 let silence = quiet.and_then(went_on);
-                recovery.filter(|_| silence.is_some() || !self.outlasts_restart(observations)).or(silence).map(Some)
+                let recovery = recovery.filter(|_| silence.is_some() || !self.outlasts_restart(observations));
+                recovery.or(silence).or_else(|| self.last_before_archiving(observations)).map(Some)
             }),
         };
         let is_masked = end.is_some() && self.is_masked_by_healthy_loops(observations);
@@ -285,7 +286,7 @@ impl Occurrence<'_> {
         let restart = history.service.next(member, Lack::Down, first - RETRY_MICROS);
         front.incident == Some(Action::Join)
             && !(front.symptom || front.advisory || front.shared)
-            && front.ends.is_empty()
+            && !front.has_logged_end()
             && front.quiet.is_some()
             && restart.is_some_and(|it| it.from <= last + SAME_LOOP_MICROS && is_brief(it))
             && self.interruptions(observations).all(is_brief)
@@ -343,6 +344,18 @@ impl Occurrence<'_> {
         (is_seen_by_others && history.loops.is_calm_between(led, i64::MAX)).then(|| last.moved_to(led))
     }
 
+    /// Its last line, if the member has archived a file since. The statistics do not tell when the first success came.
+    fn last_before_archiving(&self, observations: &Observations) -> Option<Stamp> {
+        // A time without a zone cannot be compared with the server's clock.
+        let last = self.subject.period.last.filter(|last| last.offset_seconds().is_some())?;
+        let member = self.subject.member.as_deref()?;
+        let mut successes = observations.with_id(WAL_ARCHIVED).iter().map(|index| &observations.all[*index].event);
+        // A log can have whole seconds.
+        let is_later = |it: &LogEvent| it.time.is_some_and(|time| last.micros() + SECOND < time.micros());
+        let has_archived = successes.any(|it| it.writer() == Some(member) && is_later(it));
+        (has_archived && self.page.front.ends.iter().any(|id| id == WAL_ARCHIVED)).then_some(last)
+    }
+
     /// Whether the member has come back since, and no log of its Patroni shows if that lasts.
     fn has_just_returned(&self, observations: &Observations) -> bool {
         let back = self.interruptions(observations).filter_map(|it| it.until).max();
@@ -366,14 +379,14 @@ impl Occurrence<'_> {
             Some(Action::Loop) if self.page.front.symptom && self.subject.count > 2 => 2 * interval,
             _ if is_retried_start => 2 * interval + SECOND,
             // The host fails only the calls that need what it lacks, so its errors have no rhythm.
-            _ if is_of_host && self.page.front.ends.is_empty() && !self.page.front.symptom => RETRY_MICROS,
+            _ if is_of_host && !self.page.front.has_logged_end() && !self.page.front.symptom => RETRY_MICROS,
             _ => (3 * interval).max(if is_steady { RETRY_MICROS } else { SLOWEST_RETRY_MICROS }),
         };
         // A state such as paused replay is logged once, and lasts until the event that ends it.
         let repeats = is_steady
             || is_retried_start
             || self.page.front.quiet.is_some()
-            || self.page.front.ends.is_empty() && self.subject.count > 1;
+            || !self.page.front.has_logged_end() && self.subject.count > 1;
         repeats && last + pause < observations.history.end && observations.history.loops.is_calm_between(last, i64::MAX)
     }
 
@@ -418,7 +431,7 @@ impl Occurrence<'_> {
         let (front, loops) = (&self.page.front, &observations.history.loops);
         let is_of_unnamed_standby = front.member.is_some()
             && self.subject.member.is_none()
-            && !front.ends.is_empty()
+            && front.has_logged_end()
             && front.incident == Some(Action::Join);
         (self.is_about_streaming() || is_of_unnamed_standby)
             && !self.observations.iter().any(is_of_standby)

@@ -18,6 +18,9 @@ pub(super) const WAITING_SECONDS: i64 = 3600;
 /// How the ids of the reasons for Patroni's decisions begin.
 pub(super) const DECISION_PREFIX: &str = "decision.";
 
+/// The last success in a member's `pg_stat_archiver`. PostgreSQL logs only the archiver's failures.
+pub(super) const WAL_ARCHIVED: &str = "sql.wal_archived";
+
 /// A page that is ready to be evaluated.
 #[derive(Debug)]
 pub struct CausePage {
@@ -198,7 +201,7 @@ impl CausePage {
 
     /// What is wrong with the page by itself: events that do not exist, and Jinja that does not compile.
     pub fn mistakes(&self) -> Vec<String> {
-        const NO_LINES: [&str; 13] = [
+        const NO_LINES: [&str; 14] = [
             "system_reason",
             "burst",
             "gap.member",
@@ -206,6 +209,7 @@ impl CausePage {
             "ticket.mistake",
             "ticket.parameter",
             "sql.row",
+            WAL_ARCHIVED,
             "gap.patroni",
             "episode.leader_change",
             "episode.no_leader",
@@ -255,6 +259,11 @@ impl CausePage {
 }
 
 impl FrontMatter {
+    /// Whether a line of a log shows its end.
+    pub(super) fn has_logged_end(&self) -> bool {
+        self.ends.iter().any(|id| id != WAL_ARCHIVED)
+    }
+
     fn advice(&self) -> impl Iterator<Item = &AdviceTemplate> {
         self.fix.iter().chain(&self.prevent)
     }
