@@ -40,6 +40,8 @@ pub(crate) enum MissingTest {
     Route(String),
     /// A run of the user's script.
     Hook(Hook),
+    /// The member's configuration file, which can name such a script.
+    Configuration(String, Hook),
     /// The state of a running HAProxy.
     ProxyState,
     /// The same from its socket, because its statistics page does not show a replica in DRAIN.
@@ -169,9 +171,9 @@ impl Switchover<'_> {
         let has_pods = self.cluster.dcs.as_ref().is_some_and(|dcs| dcs.kind == DcsKind::Kubernetes);
         let tested = match self.test(claim) {
             Ok(()) => Standing::Shown,
-            Err(Standing::NotTried(MissingTest::Host(_) | MissingTest::ReplicationLogin)) if has_pods => {
-                Standing::NotTried(MissingTest::InPod)
-            }
+            Err(Standing::NotTried(
+                MissingTest::Host(_) | MissingTest::Configuration(..) | MissingTest::ReplicationLogin,
+            )) if has_pods => Standing::NotTried(MissingTest::InPod),
             Err(standing) => standing,
         };
         match (blocking.is_empty(), doubting.is_empty()) {
@@ -202,7 +204,6 @@ impl Switchover<'_> {
                 // Only a probe that has `clients` is new enough for a comparison of all settings.
                 self.sql(self.candidate, &["settings", "file_settings", "recovery", "clients"])?;
                 let leader = self.sql(self.leader, &["settings", "file_settings", "extensions"])?;
-                self.has_no(Hook::PrePromote, self.candidate)?;
                 let mut servers =
                     leader.sections.get("foreign_servers").and_then(Value::as_array).into_iter().flatten();
                 let is_remote = |server: &Value| {
@@ -211,7 +212,8 @@ impl Switchover<'_> {
                 need(
                     !servers.any(is_remote) && leader.field("subscriptions", "enabled").as_u64().unwrap_or(0) == 0,
                     MissingTest::Outgoing,
-                )
+                )?;
+                self.has_no(Hook::PrePromote, self.candidate)
             }
             Claim::Clients => {
                 let by_hba = self.sql(self.candidate, &["access"]).and(self.sql(self.leader, &["clients", "access"]));
@@ -275,7 +277,10 @@ impl Switchover<'_> {
     }
 
     fn has_no(&self, hook: Hook, member: &str) -> Tested {
-        need(!self.cluster.may_run(member, hook), MissingTest::Hook(hook))
+        match self.cluster.has_hook(member, hook) {
+            Some(has_hook) => need(!has_hook, MissingTest::Hook(hook)),
+            None => need(false, MissingTest::Configuration(member.to_owned(), hook)),
+        }
     }
 
     fn host(&self, member: &str) -> Tested {

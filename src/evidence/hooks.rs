@@ -37,13 +37,12 @@ impl Hook {
 }
 
 impl ClusterSnapshot {
-    /// Whether a member may run this hook. If its own configuration was not read, it may be like that of any other member.
-    pub(crate) fn may_run(&self, member: &str, hook: Hook) -> bool {
+    /// Whether a member has this hook. Only its own configuration can show that it has none.
+    pub(crate) fn has_hook(&self, member: &str, hook: Hook) -> Option<bool> {
         let dynamic = self.dcs.as_ref().and_then(|dcs| dcs.keys.get("config")?.json.as_deref());
-        let is_local = match self.hooks.get(member) {
-            Some(own) => own.contains(&hook),
-            None => self.hooks.values().any(|others| others.contains(&hook)),
-        };
-        is_local || dynamic.is_some_and(|dynamic| hook.is_in(dynamic))
+        if dynamic.is_some_and(|dynamic| hook.is_in(dynamic)) {
+            return Some(true);
+        }
+        self.hooks.get(member).map(|own| own.contains(&hook))
     }
 }

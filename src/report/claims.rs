@@ -135,6 +135,9 @@ fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
             MissingTest::ClientLogin => "needs --client-dsn, with haproxy.cfg or all hosts".to_owned(),
             MissingTest::Route(address) => format!("where {address} will lead is unknown; add haproxy.cfg, if any"),
             MissingTest::Hook(hook) => format!("patrolint does not run {}; test it yourself", hook.name()),
+            MissingTest::Configuration(member, hook) => {
+                format!("add --ssh to see if {member} has a {} script", hook.name())
+            }
             MissingTest::ProxyState => "HAProxy's running state was not read".to_owned(),
             MissingTest::ProxySocket => "only HAProxy's socket shows a replica in DRAIN".to_owned(),
             MissingTest::Role(role) => format!("add a --client-dsn for {role}"),
