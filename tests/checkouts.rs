@@ -117,6 +117,36 @@ fn a_task_that_is_not_evaluated_is_named_and_a_comment_is_not() {
 }
 
 #[test]
+fn a_changed_file_counts_unless_it_is_known_to_be_unrelated() {
+    for (name, counts) in [
+        ("roles/tune/tasks/main.yml", true),
+        ("files/users.txt", true),
+        (".site.env", true),
+        (".editorconfig", false),
+        ("shop/Cart.java", false),
+        ("docs/guide.md", false),
+    ] {
+        let top = folder("checkouts-relevance");
+        for side in ["old", "new"] {
+            project(&top.join(side));
+            file(&top.join(side), "start.sh", ". ./.site.env\nexec patroni /etc/patroni.yml\n");
+            file(&top.join(side), name, format!("- value: {side}\n"));
+        }
+        let (headline, report) = diff(&top, &["old", "new"]);
+        assert_eq!(report["other_files"], json!(Vec::from_iter(counts.then_some(name))), "{name}");
+        assert_eq!(headline.starts_with("NO CHANGES"), !counts, "{name}: {headline}");
+    }
+}
+
+#[test]
+fn a_template_that_no_longer_yields_a_configuration_is_no_all_clear() {
+    for text in ["", "{{ whole_file }}\n"] {
+        let (headline, _) = edited("checkouts-emptied", "templates/patroni.yml.j2", TEMPLATE, text);
+        assert!(headline.starts_with("UNDETERMINED"), "{headline}");
+    }
+}
+
+#[test]
 fn a_revision_is_compared_with_the_checkout() {
     let top = folder("checkouts-revision");
     project(&top);

@@ -2,11 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use memchr::memmem;
+
+use crate::deployment::file_kind::file_name;
 use crate::input::RawFile;
 use crate::parse::forms::FileName;
 
-/// A file that names one of these programs may reach it in a way that patrolint does not evaluate.
+/// The programs of a cluster.
 const SERVICES: [&str; 8] = ["patroni", "spilo", "postgres", "pg_", "etcd", "consul", "haproxy", "pgbouncer"];
+
+/// The extensions of an application's source code and of its pictures. Any other kind of file may be a part of the deployment.
+const APPLICATION_EXTENSIONS: [&str; 24] = [
+    "c", "cpp", "cs", "css", "drawio", "gif", "go", "h", "html", "ico", "java", "jpeg", "jpg", "js", "jsx", "kt",
+    "pdf", "php", "png", "rs", "scss", "svg", "ts", "tsx",
+];
 
 /// A file that was added, removed or edited.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,20 +24,34 @@ pub struct ChangedFile {
     pub path: String,
     /// Whether the second checkout has it.
     pub is_in_after: bool,
-    /// Whether its path, or its text on either side, names one of a cluster's programs.
-    pub names_a_service: bool,
+    /// Whether nothing shows that it is unrelated to the clusters.
+    pub may_reach_a_service: bool,
 }
 
 /// Compares two sets of files by their paths below the root. Documentation, blank lines and comment lines do not count.
 pub fn changed_files(before: &BTreeMap<&str, &RawFile>, after: &BTreeMap<&str, &RawFile>) -> Vec<ChangedFile> {
     let paths = BTreeSet::from_iter(before.keys().chain(after.keys()).copied());
+    let is_referred_to = |name: &str| {
+        let mut texts = after.iter().filter(|(path, _)| !FileName::of(path, false).is_documentation());
+        texts.any(|(_, file)| memmem::find(&file.bytes, name.as_bytes()).is_some() && names_a_service(&file.bytes))
+    };
     let changed = paths.into_iter().filter(|path| !FileName::of(path, false).is_documentation()).filter_map(|path| {
         let [old, new] = [before, after].map(|side| side.get(path).map_or(&[][..], |file| &file.bytes));
-        let is_same = old == new || significant_lines(old).eq(significant_lines(new));
-        (!is_same).then(|| ChangedFile {
+        if old == new || significant_lines(old).eq(significant_lines(new)) {
+            return None;
+        }
+        let name = file_name(path);
+        let is_unrelated = match name.rsplit_once('.') {
+            _ if [path.as_bytes(), old, new].into_iter().any(names_a_service) => false,
+            // Compose reads `.env` without being told to.
+            _ if name.starts_with('.') => name != ".env" && !is_referred_to(name),
+            Some((_, extension)) => APPLICATION_EXTENSIONS.contains(&extension),
+            None => false,
+        };
+        Some(ChangedFile {
             path: path.to_owned(),
             is_in_after: after.contains_key(path),
-            names_a_service: [path.as_bytes(), old, new].into_iter().any(names_a_service),
+            may_reach_a_service: !is_unrelated,
         })
     });
     changed.collect()
@@ -40,11 +63,12 @@ fn significant_lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
         let content = line.trim_ascii_start();
         let is_comment = content.starts_with(b"#") && !content.starts_with(b"#!") && !content.starts_with(b"#jinja2:");
         // Jinja evaluates a statement inside a YAML comment.
-        !content.is_empty() && (!is_comment || memchr::memmem::find(content, b"{%").is_some())
+        !content.is_empty() && (!is_comment || memmem::find(content, b"{%").is_some())
     })
 }
 
-fn names_a_service(bytes: &[u8]) -> bool {
+/// Whether a text names one of the programs of a cluster.
+pub(super) fn names_a_service(bytes: &[u8]) -> bool {
     let text = bytes.to_ascii_lowercase();
-    SERVICES.iter().any(|name| memchr::memmem::find(&text, name.as_bytes()).is_some())
+    SERVICES.iter().any(|name| memmem::find(&text, name.as_bytes()).is_some())
 }

@@ -25,7 +25,7 @@ pub struct Comparison {
 /// if the place has moved.
 pub fn compare(before: (&Snapshot, &[Judgement]), after: (&Snapshot, &[Judgement])) -> Comparison {
     let (mut old, mut new) = (located(before), located(after));
-    let mut remaining = 0;
+    let mut remaining = HashSet::new();
     // The same place and identity, the same place, the same identity in the same text.
     for (by_place, by_identity) in [(true, true), (true, false), (false, true)] {
         let mut known: HashMap<Key<'_>, Vec<usize>> = HashMap::new();
@@ -36,7 +36,13 @@ pub fn compare(before: (&Snapshot, &[Judgement]), after: (&Snapshot, &[Judgement
             new.iter().map(|found| known.get_mut(&found.key(by_place, by_identity))?.pop()).collect();
         let gone: HashSet<usize> = same.iter().flatten().copied().collect();
         // A bug that the release has anyway is no news.
-        remaining += gone.iter().filter(|index| old[**index].finding.latent_in.is_none()).count();
+        let unchanged = gone.iter().map(|index| &old[*index].finding).filter(|finding| finding.latent_in.is_none());
+        // Hosts that share a template share its mistakes.
+        remaining.extend(unchanged.map(|finding| {
+            let place = finding.span().map(|span| span.editable(&before.0.sources));
+            let place = place.map(|span| (before.0.sources.get(span.source).name.clone(), span.start));
+            (finding.code.clone(), finding.message.clone(), place)
+        }));
         let mut index = 0..;
         old.retain(|_| index.next().is_none_or(|index| !gone.contains(&index)));
         let mut same = same.into_iter();
@@ -47,7 +53,7 @@ pub fn compare(before: (&Snapshot, &[Judgement]), after: (&Snapshot, &[Judgement
         findings.sort_by(|one, other| other.severity.cmp(&one.severity).then_with(|| one.code.cmp(&other.code)));
         findings
     };
-    Comparison { appeared: findings(new), vanished: findings(old), remaining }
+    Comparison { appeared: findings(new), vanished: findings(old), remaining: remaining.len() }
 }
 
 /// What two findings have in common that are the same: rule, severity, text, the route in it, identity.

@@ -31,12 +31,17 @@ impl Checkouts {
         if !is_revision && ![before, after].iter().all(|path| Path::new(path).is_dir()) {
             return Ok(None);
         }
-        let read = |path: &str| offline::read_entries(&[path.to_owned()], Entries::OfRepository);
+        let read = |path: &str| {
+            offline::read_entries(&[path.to_owned()], Entries::OfRepository).map(offline::with_hidden_files)
+        };
         let new = read(after)?;
         let (old, old_root) =
             if is_revision { (earlier::files_at(before, after, &new)?, after) } else { (read(before)?, before) };
-        let changed_files = changed_files(&by_path(&old, old_root), &by_path(&new, after));
+        let (old_paths, new_paths) = (by_path(&old, old_root), by_path(&new, after));
+        let changed_files = changed_files(&old_paths, &new_paths);
+        let has_every_file = old_paths.keys().all(|path| new_paths.contains_key(path));
         let load = |files: Vec<RawFile>, root: &str| {
+            let files = offline::without_hidden_files(files);
             choice.assemble(files, &[root.to_owned()], LoadOptions { only_deployed: true, ..LoadOptions::default() })
         };
         let (before, after) = match (load(old, old_root), load(new, after)) {
@@ -51,7 +56,8 @@ impl Checkouts {
         if !changed_files.is_empty() {
             report_problems(&after)?;
         }
-        let is_complete = !before.has_members() && !after.has_members() && (is_revision || after.is_repository());
+        let is_checkout = is_revision || after.is_repository() || has_every_file && before.is_repository();
+        let is_complete = is_checkout && !before.has_members() && !after.has_members();
         Ok(Some(Self { before, after, changed_files, is_complete }))
     }
 }

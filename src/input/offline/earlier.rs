@@ -50,7 +50,8 @@ pub fn files_at(revision: &str, path: &str, files: &[RawFile]) -> Result<Vec<Raw
     }
     let root = in_repository(path).unwrap_or_default();
     for (name, _) in statuses.iter().filter(|(_, status)| **status == "D") {
-        let below = Path::new(name).strip_prefix(&root).ok().and_then(Path::to_str).filter(|it| !is_hidden(it));
+        let below =
+            Path::new(name).strip_prefix(&root).ok().and_then(Path::to_str).filter(|it| !is_in_hidden_folder(it));
         if let Some(below) = below {
             earlier.push(restored(RawFile { name: format!("{}{below}", prefix(path)), ..RawFile::default() }, name)?);
         }
@@ -70,6 +71,6 @@ fn words(output: &[u8]) -> Vec<String> {
     words.map(|word| String::from_utf8_lossy(word).into_owned()).collect()
 }
 
-fn is_hidden(path: &str) -> bool {
-    path.split('/').any(|part| part.starts_with('.') && part != ".env")
+fn is_in_hidden_folder(path: &str) -> bool {
+    path.rsplit('/').skip(1).any(|folder| folder.starts_with('.'))
 }

@@ -12,7 +12,7 @@ const DEPENDENCIES: [&str; 7] =
     ["__pycache__", "bower_components", "node_modules", "site-packages", "third_party", "vendor", "venv"];
 
 /// The hidden file that is read: Compose takes variables from it.
-const ENVIRONMENT: &str = ".env";
+pub(super) const ENVIRONMENT: &str = ".env";
 
 /// What a hidden entry is, for [`crate::input::Unread::Excluded`].
 pub(super) const HIDDEN: &str = "hidden";

@@ -65,6 +65,30 @@ pub fn read_entries(paths: &[String], entries: Entries) -> Result<Vec<RawFile>, 
     Reader { entries, ..Reader::default() }.read(paths)
 }
 
+/// Reads the hidden files among those of a directory, so that they can be compared. Hidden folders stay unread.
+pub(crate) fn with_hidden_files(mut files: Vec<RawFile>) -> Vec<RawFile> {
+    for file in files.iter_mut().filter(|file| file.unread == Some(Unread::Excluded(exclusion::HIDDEN))) {
+        // A link may lead out of the input.
+        let is_plain = fs::symlink_metadata(&file.name).is_ok_and(|it| it.is_file() && it.len() <= MAX_FILE_BYTES);
+        let is_of_git = file.name.rsplit('/').next() == Some(".git");
+        if let Some(Ok(bytes)) = (is_plain && !is_of_git).then(|| fs::read(&file.name)) {
+            (file.bytes, file.unread) = (bytes, None);
+        }
+    }
+    files
+}
+
+/// Undoes [`with_hidden_files`].
+pub(crate) fn without_hidden_files(mut files: Vec<RawFile>) -> Vec<RawFile> {
+    for file in files.iter_mut().filter(|file| file.unread.is_none() && !file.named) {
+        let name = file.name.rsplit('/').next().unwrap_or_default();
+        if name.starts_with('.') && name != exclusion::ENVIRONMENT {
+            (file.bytes, file.unread) = (Vec::new(), Some(Unread::Excluded(exclusion::HIDDEN)));
+        }
+    }
+    files
+}
+
 /// A file that is too large to be kept.
 pub enum Large<'l> {
     /// It is on disk, and can be read later.

@@ -242,6 +242,9 @@ impl Report<'_> {
                     "The configuration of {} was not compared, because too much of it is unknown.",
                     node.name
                 ));
+            } else if self.after.is_checkout && node.starts == [Start::Environment; 2] && node.cluster.scope.is_none() {
+                // These are variables for a file that the deployment names.
+                continue;
             } else if let (Standing::RefusedBefore(raised), true) = (&node.standing, self.after.is_checkout) {
                 remarks.push(format!(
                     "A configuration of {} does not load in {before} ({raised}), so it was not compared.",

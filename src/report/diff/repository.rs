@@ -7,6 +7,7 @@ use crate::decision::change::{Change, Effect, Place};
 use crate::deployment::changed_files::ChangedFile;
 use crate::evidence::Snapshot;
 use crate::evidence::checkout::ClusterName;
+use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::model::config::effective::Origin;
 use crate::parse::shell::quoted;
 use crate::report::diff::Report;
@@ -20,8 +21,25 @@ impl Report<'_> {
     pub(crate) fn account_for(&mut self, files: Vec<ChangedFile>) {
         let sides = [self.before, &self.after.snapshot];
         let used = BTreeSet::from_iter(sides.into_iter().flat_map(used_files));
-        let relevant = files.into_iter().filter(|file| file.names_a_service || used.contains(file.path.as_str()));
-        self.changed_files = Some(relevant.map(|file| file.path).collect());
+        let relevant = files.iter().filter(|file| file.may_reach_a_service || used.contains(file.path.as_str()));
+        self.changed_files = Some(relevant.map(|file| file.path.clone()).collect());
+        let emptied = files.into_iter().filter(|file| file.is_in_after && self.has_lost_its_configuration(&file.path));
+        let reason = "it held a configuration of Patroni before the change, but patrolint finds none in it now";
+        let gaps = Vec::from_iter(emptied.map(|file| CoverageGap::new(file.path, GapKind::NotChecked, reason)));
+        self.rollout.gaps.extend(gaps);
+    }
+
+    /// Whether a file no longer yields any configuration, and one of its nodes has not moved to another file.
+    fn has_lost_its_configuration(&self, path: &str) -> bool {
+        let after = &self.after;
+        let newer = || (0..after.snapshot.configurations.len()).filter(|index| after.is_newer[*index]);
+        let is_of_file = |index: usize| {
+            let name = &after.snapshot.sources.get(after.snapshot.configurations[index].source).name;
+            name.strip_suffix(path).is_some_and(|folder| folder.is_empty() || folder.ends_with('/'))
+        };
+        let mut own =
+            self.before.configurations.iter().enumerate().filter(|(_, it)| self.before.file_of(it.source) == path);
+        own.any(|(old, _)| newer().all(|index| after.replaces[index] != Some(old))) && !newer().any(is_of_file)
     }
 
     /// Whether no file differs that could reach a service. Then it does not matter what patrolint cannot evaluate.

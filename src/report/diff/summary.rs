@@ -27,6 +27,10 @@ pub fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &mut Docu
     let restarts =
         rows.iter().any(|row| matches!(row.change.effect, Effect::RestartPatroni | Effect::RestartPostgresql(_)));
     let mut consequences = consequences(report);
+    let effects = || rows.iter().map(|row| &row.change.effect).filter(|it| !matches!(it, Effect::Nothing(_)));
+    if effects().next().is_some() && effects().all(|it| *it == Effect::Bootstrap) {
+        consequences.iter_mut().for_each(|(_, text)| *text = format!("This applies to a new cluster. {text}"));
+    }
     // A restart matters more than a different failover delay.
     let is_major = |(it, _): &(Consequence, String)| !(restarts && matches!(it, Consequence::FailoverDelay { .. }));
     let first = consequences.first().is_some_and(is_major).then(|| consequences.remove(0));

@@ -149,7 +149,7 @@ impl Text<'_, '_> {
             return;
         }
         self.out.gap();
-        self.out.heading(2, "Other changed files, whose effect is not known");
+        self.out.heading(2, "Other changed files, whose effect is not fully known");
         let most = if self.is_full { files.len() } else { MAXIMUM_ITEMS };
         let more = (most < files.len()).then(|| format!("and {} more, which -v shows", files.len() - most));
         for line in files.iter().take(most).map(|file| printable(file).into_owned()).chain(more) {
