@@ -91,6 +91,8 @@ pub struct Evaluation {
     pub left_out: Vec<(String, String)>,
     /// The files that could have changed the result but cannot be used, each with the reason.
     pub unusable: Vec<(String, &'static str)>,
+    /// The files that look like a configuration and are never deployed, each with what it is.
+    pub unused: Vec<(String, &'static str)>,
 }
 
 impl std::fmt::Debug for Rendering {

@@ -275,6 +275,11 @@ mod tests {
             "name: {{ a }}-b",
             ("expected another key or a smaller indentation, but found a value", "-b", template),
         );
+        let indented = "indent this line as far as the others of its section";
+        check_error(
+            "a:\n  b: 1\n c:\n  d: 2",
+            ("expected another key or a smaller indentation, but found a key", "", indented),
+        );
         let quoted = "quote the whole value, in the other kind of quotes if it contains some";
         check_error("a: \"b\" c", ("more text after a closing quote", "c", quoted));
         let second = "quote the value, or put the nested key on a line of its own";

@@ -1,6 +1,6 @@
 //! Runs the rules on HAProxy and PgBouncer without a running cluster: `nodes` comes from the nodes' configurations.
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use crate::deployment::services::SiteKind;
 use crate::input::source_map::SourceMap;
@@ -35,8 +35,14 @@ const RULES: [(&str, Severity, Option<&str>); 16] = [
     ("PTL795", Severity::Warning, None),
 ];
 
+/// The rule on a line for which HAProxy may refuse its file.
+const REFUSED_FILE: &str = "PTL499";
+
 /// What a rule finds in these proxies; `None` if it applies to none.
 pub(super) fn check(rule: &Rule, proxies: &[(DeployedProxy<'_>, Subject<'_>)]) -> Option<Vec<DescribedProblem>> {
+    if rule.code() == REFUSED_FILE && !proxies.is_empty() {
+        return Some(proxies.iter().filter_map(|(proxy, subject)| refused_line(rule, proxy, subject)).collect());
+    }
     let (_, highest, fault) = RULES.iter().find(|(code, ..)| !proxies.is_empty() && *code == rule.code())?;
     let (page, function) = (rule.page(), rule.function()?);
     let is_true = |condition: &Option<_>, values: &_| {
@@ -64,6 +70,22 @@ pub(super) fn check(rule: &Rule, proxies: &[(DeployedProxy<'_>, Subject<'_>)]) -
         }
     }
     found
+}
+
+fn refused_line(rule: &Rule, proxy: &DeployedProxy<'_>, subject: &Subject<'_>) -> Option<DescribedProblem> {
+    let mut doubt = serde_json::to_value(proxy.file.doubt.as_ref()?).ok()?;
+    let (start, line) = proxy.source.line(proxy.file.doubt.as_ref()?.line)?;
+    let keyword = line.split_whitespace().next()?;
+    let start = start + line.find(keyword)?;
+    let label = Label { span: Span::new(proxy.file.source, start, start + keyword.len()), text: String::new() };
+    proxy.number_as_written(&mut doubt, &subject.scene.snapshot.sources);
+    let tool = json!({"kind": "haproxy", "file": proxy.source.name, "doubt": doubt, "is_partial": true});
+    let values = extended(&subject.values, [("tool", value(&tool))]);
+    let mut finding = finding(rule, Some(subject), &values, vec![label]);
+    // A script may complete the file.
+    finding.severity = finding.severity.min(if proxy.is_certain { Severity::Warning } else { Severity::Note });
+    let problem = declarations::problem(rule, subject, &values, vec![proxy.source.name.clone()], &finding);
+    Some(DescribedProblem { problem, finding })
 }
 
 impl DeployedProxy<'_> {

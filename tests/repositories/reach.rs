@@ -149,6 +149,28 @@ fn a_script_may_complete_what_ansible_renders() {
 }
 
 #[test]
+fn a_template_that_no_task_can_name_is_left_out() {
+    let template = node("{{ inventory_hostname }}", "{{ inventory_hostname }}");
+    let draft = ("roles/pg/templates/draft.yml.j2", &*format!("{template}watchdg: {{mode: required}}\n"));
+    assert_eq!(check_role("left-over", &template, &[draft]).0, 0);
+    for source in ["draft.yml.j2", "'{{ chosen }}'"] {
+        let task = format!("- template: {{src: {source}, dest: /etc/patroni.yml}}\n");
+        assert_eq!(check_role("left-over-named", &template, &[draft, ("roles/pg/tasks/other.yml", &task)]).0, 1);
+    }
+}
+
+#[test]
+fn a_line_of_pg_hba_is_cited_where_it_is_written() {
+    let lines = "  pg_hba:\n  - host all all {{ net }} trust\n  - host all all {{ net }} reject\n";
+    let template = node("{{ inventory_hostname }}", "{{ inventory_hostname }}")
+        .replace("\npostgresql:\n", &format!("\npostgresql:\n{lines}"));
+    let variables = ("group_vars/db.yml", "net: 2001:db8:1111:2222:3333:4444::/96\n");
+    let line = template.lines().position(|line| line.ends_with("trust")).expect("it has the line") + 1;
+    let printed = check_role("hba-line", &template, &[variables]).1;
+    assert!(printed.contains(&format!("move it above line {line},")), "{printed}");
+}
+
+#[test]
 fn recursive_includes_are_refused() {
     let template = node("{{ inventory_hostname }}", "{{ inventory_hostname }}");
     let thrice = |task: &str| format!("{TEMPLATE_TASK}{}", task.repeat(3));

@@ -76,6 +76,8 @@ fn proxies_in_compose() {
         (&[(PROXY, "/primary", "/primry")], &["error PTL754 proxy/haproxy.cfg:12"]),
         (&[(PROXY, "second:5432", "second:15432")], &["error PTL763 proxy/haproxy.cfg:17"]),
         (&[(PROXY, "    server two second:5432 check port 8008\n", "")], &["error PTL750 proxy/haproxy.cfg:12"]),
+        (&[(PROXY, "timeout client", "timeout clint")], &["warning PTL499 proxy/haproxy.cfg:4"]),
+        (&[(PROXY, "server two", "server one")], &["warning PTL499 proxy/haproxy.cfg:17"]),
         (&[("pgbouncer.ini", "port=5000", "port=5001")], &["error PTL584 pgbouncer.ini:2"]),
         (&[("compose.yml", "15432:5432", "15431:5432")], &["error PTL578 compose.yml:45"]),
     ];
@@ -152,9 +154,22 @@ fn files_that_lie_together() {
         (&[], &[]),
         (&[("haproxy.cfg", "port 8008", "port 8009")], &["error PTL755 haproxy.cfg:16"]),
         (&[("etcd.yml", "name: e1", "name: one")], &["error PTL576 etcd.yml:1"]),
+        (&[("etcd.yml", "name: e1", "name: e1 data-dir: /kv")], &["error PTL576 etcd.yml:1"]),
         (&[("etcd.yml", ":2379", ":2479")], &["warning PTL575 pg1.yml:8"]),
     ];
     check_edits("folder", "folder", cases);
+}
+
+#[test]
+fn a_compose_file_that_is_no_yaml_is_not_understood() {
+    let environment = "services:\n  pg1:\n    environment:\n      PATRONI_NAME: pg1\n     PATRONI_SCOPE: shop\n";
+    let beside_nodes = files("compose", &[("compose.yml", "TZ: UTC", "TZ: [UTC")]);
+    for (name, files) in [("broken", beside_nodes), ("broken-alone", vec![("compose.yml".into(), environment.into())])]
+    {
+        let files: Vec<(&str, &str)> = files.iter().map(|(name, text)| (name.as_str(), text.as_str())).collect();
+        let (code, printed) = run(&folder("services", name, &files), &["check", "."]);
+        assert!(Some(1) < code && printed.contains("compose.yml: line"), "{printed}");
+    }
 }
 
 #[test]

@@ -16,6 +16,7 @@ use crate::deployment::ansible::output::is_configuration;
 use crate::deployment::ansible::play::{Output, Run, host_pattern, imported_by};
 use crate::deployment::ansible::repository::{Repository, shared_depth};
 use crate::deployment::ansible::templar::Templar;
+use crate::deployment::file_kind::file_name;
 use crate::deployment::rendering::{Evaluation, RenderedFile, Rendering};
 use crate::parse::deployment::PREFIX;
 use crate::parse::path::directory;
@@ -49,8 +50,26 @@ impl<'a> Projects<'a> {
         let playbooks = playbooks(repository);
         let idle = projects.run_on_inventories(&playbooks);
         projects.run_without_inventory(&playbooks, &idle);
+        let unused = Vec::from_iter(projects.pending.iter().copied().filter(|path| projects.is_left_over(path)));
+        projects.pending.retain(|path| !unused.contains(path));
         projects.run_roles();
-        projects.finish(playbooks.first().copied())
+        let reason = "a template that no task of its role names; name it to have it read";
+        let unused = unused.into_iter().map(|path| (path.to_owned(), reason)).collect();
+        Evaluation { unused, ..projects.finish(playbooks.first().copied()) }
+    }
+
+    /// Whether a role writes another configuration, and nothing can lead it to this template.
+    fn is_left_over(&self, template: &str) -> bool {
+        let repository = self.repository;
+        let Some(role) = repository.role_around(template) else { return false };
+        let stem = file_name(template).trim_end_matches(".j2");
+        let has_computed_source = |text: &str| {
+            let is_computed = |line: &str| line.split_once("src").is_some_and(|(_, rest)| rest.contains("{{"));
+            text.lines().any(is_computed)
+        };
+        self.renderings.iter().any(|it| repository.role_around(&it.template) == Some(role))
+            && !repository.below(role).filter_map(|path| repository.text(path)).any(|text| has_computed_source(&text))
+            && repository.files().all(|(path, text)| path == template || !text.contains(stem))
     }
 
     /// Returns the playbooks that wrote nothing.
@@ -95,7 +114,13 @@ impl<'a> Projects<'a> {
             groups.entry(format!("{folder}group_vars")).or_default().extend(name.split(['/', '.']).next());
         }
         let groups: Vec<(String, BTreeSet<&str>)> = groups.into_iter().collect();
-        let is_used = |folder: &str| self.inputs.keys().any(|path| path.starts_with(folder));
+        // A folder with nothing but encrypted files would only repeat a cluster.
+        let is_used = |folder: &str| {
+            self.inputs.keys().any(|path| path.starts_with(folder))
+                || repository
+                    .below(folder)
+                    .all(|path| repository.text(path).is_some_and(|it| it.starts_with("$ANSIBLE_VAULT")))
+        };
         let unused: BTreeSet<&str> =
             groups.iter().map(|(folder, _)| folder.as_str()).filter(|it| !is_used(it)).collect();
         let (is_first, pending) = (self.renderings.is_empty(), self.pending.clone());
@@ -218,7 +243,14 @@ impl<'a> Projects<'a> {
             let reason = "it has too many hosts, groups or variables; check an inventory with only the database hosts";
             left_out.extend(cut_inventories.into_iter().map(|path| (path.to_owned(), reason.to_owned())));
         }
-        Evaluation { renderings, service_files, inputs: inputs.into_iter().collect(), left_out, unusable }
+        Evaluation {
+            renderings,
+            service_files,
+            inputs: inputs.into_iter().collect(),
+            left_out,
+            unusable,
+            unused: Vec::new(),
+        }
     }
 }
 

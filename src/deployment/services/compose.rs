@@ -119,7 +119,7 @@ impl Reader<'_> {
         if service.settings.contains_key("config-file") || file.is_some() {
             let is_named = service.settings.contains_key("config-file");
             service = file.map_or(Service::new(ServiceKind::Etcd), |(file, _)| etcd::of_yaml(&file, texts));
-            service.is_certain = is_named;
+            service.is_certain &= is_named;
         } else {
             service = etcd::with_ports(service);
         }
@@ -166,7 +166,7 @@ impl Reader<'_> {
         let text = &self.files.deployments.get(&place.file)?.text;
         let start = place.start + text.get(place.start..place.end)?.find('\n')?;
         let blanks: String = text[..start].bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }).collect();
-        Some(blanks + &text[start..place.end])
+        Some(blanks + &text[start..place.end] + "\n")
     }
 }
 

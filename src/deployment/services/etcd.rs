@@ -105,7 +105,15 @@ pub(super) fn of_files(files: &[(FileKind, &Document)], texts: &mut Texts<'_>) -
 pub(super) fn of_yaml(file: &Document, texts: &mut Texts<'_>) -> Service {
     let mut service = Service::new(ServiceKind::Etcd);
     let text = file.known_lines();
-    let Ok(tree) = yaml::parse(SourceId(0), &text) else { return service };
+    let tree = match yaml::parse(SourceId(0), &text) {
+        Ok(tree) => tree,
+        Err(error) => {
+            // etcd accepts more tabs than PyYAML, and a missing line can be the cause.
+            let is_own = !file.has_unknown_lines() && !text.contains('\t');
+            let place = Place { file: file.name.clone(), start: error.span.start, end: error.span.end };
+            return Service { syntax_error: is_own.then(|| texts.span(&place)), is_certain: !file.is_open, ..service };
+        }
+    };
     service.is_complete = !file.is_open && !file.has_unknown_lines();
     let entries = |node: &'_ Node| -> Vec<(String, Node)> {
         let entries = node.as_mapping().into_iter().flat_map(|mapping| mapping.effective());

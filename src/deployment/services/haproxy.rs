@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::deployment::services::setting::{MASK, Setting, is_address_list};
 use crate::deployment::services::texts::{Document, Texts, UNKNOWN, known};
 use crate::deployment::services::{Port, ProxyFile, Service, ServiceKind};
-use crate::parse::haproxy;
+use crate::parse::haproxy::{self, Doubt, Fault};
 use crate::parse::secrets::prose;
 use crate::parse::tree::Span;
 
@@ -67,15 +67,25 @@ pub(super) fn service(file: &Document, texts: &mut Texts<'_>) -> Service {
     }
     let mut backends = haproxy::backends(&[(&file.name, &file.text)]);
     let count = backends.len();
+    // A line can be wrong only because of what stands in for an unknown value, or of a line that is missing.
+    let is_known_line = |doubt: &Doubt| file.text.lines().nth(doubt.line.saturating_sub(1)).and_then(known).is_some();
+    let doubt = backends.first().and_then(|backend| backend.doubt.clone());
+    let doubt = doubt.filter(|it| !file.is_open && unknown_sections.is_empty() && is_known_line(it));
     backends.retain(|backend| !has_unknown_defaults && !unknown_sections.contains(&backend.line));
     for backend in &mut backends {
         backend.has_unknown_servers |= file.is_open;
         if has_unknown_binds || !unknown_sections.is_empty() {
             backend.faults.clear();
         }
+        if doubt.as_ref().is_some_and(Doubt::is_repeated_name) {
+            backend.faults.retain(|fault| !matches!(fault, Fault::RepeatedServer));
+        }
     }
     let (source, is_partial) = (texts.span(&file.place(&file.text)).source, backends.len() < count);
-    Service { file: Some(ProxyFile { source, backends, pooler: serde_json::Value::Null, is_partial }), ..service }
+    Service {
+        file: Some(ProxyFile { source, backends, pooler: serde_json::Value::Null, is_partial, doubt }),
+        ..service
+    }
 }
 
 /// Whether a line has a variable or a placeholder that may change where clients go. The name and host of a server do not.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use memchr::memmem;
 
+use crate::deployment::changed_files::names_a_service;
 use crate::deployment::file_kind::{FileKind, file_name};
 use crate::deployment::rendering::RenderedFile;
 use crate::deployment::services::{MAX_SITES, NodeKey};
@@ -107,6 +108,17 @@ impl ServiceInputs {
     /// Whether a script or a task may change a file of this name.
     pub(super) fn is_edited(&self, path: &str) -> bool {
         self.edited.contains(file_name(path))
+    }
+
+    /// The Compose files that speak of a cluster's programs and are no YAML, each with the line of the mistake.
+    pub fn broken_compose_files(&self) -> impl Iterator<Item = (&str, usize)> {
+        // Compose has two tags of its own, and a template is not yet a Compose file.
+        let is_plain = |text: &str| !["!reset", "!override", "{{", "{%", "<%"].iter().any(|mark| text.contains(mark));
+        let files = self.compose.iter().filter(move |(_, text)| is_plain(text) && names_a_service(text.as_bytes()));
+        files.filter_map(|(path, text)| {
+            let start = yaml::parse(SourceId(0), text).err()?.span.start;
+            Some((path.as_str(), 1 + text.bytes().take(start).filter(|byte| *byte == b'\n').count()))
+        })
     }
 
     /// The Compose files. One that cannot be parsed has no document.

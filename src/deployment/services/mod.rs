@@ -22,11 +22,11 @@ use crate::deployment::daemons::Files;
 use crate::deployment::file_kind::FileKind;
 use crate::deployment::rendering::{RenderedFile, Rendering};
 use crate::input::source_map::{SourceId, SourceMap};
-use crate::parse::haproxy::Backend;
+use crate::parse::haproxy::{Backend, Doubt};
 use crate::parse::tree::Span;
 
 pub use crate::deployment::services::inputs::{Mention, NodeFile, ServiceInputs};
-pub use crate::deployment::services::listing::{ListedSetting, SettingValue};
+pub use crate::deployment::services::listing::SettingValue;
 pub use crate::deployment::services::setting::Setting;
 use crate::deployment::services::texts::Texts;
 
@@ -110,6 +110,8 @@ pub struct Service {
     pub file: Option<ProxyFile>,
     /// The configuration of Patroni.
     pub node: Option<NodeKey>,
+    /// Where its file stops being valid YAML.
+    pub syntax_error: Option<Span>,
 }
 
 /// The programs that are compared.
@@ -138,6 +140,8 @@ pub struct ProxyFile {
     pub pooler: serde_json::Value,
     /// Whether a backend or a database is left out.
     pub is_partial: bool,
+    /// A line for which HAProxy may refuse the file.
+    pub(crate) doubt: Option<Doubt>,
 }
 
 /// Which of the configurations a node has. Several containers may read one file.
@@ -193,6 +197,7 @@ impl Services {
             host.published.iter_mut().for_each(|port| port.span.renumber(by));
             for service in &mut host.services {
                 service.settings.values_mut().for_each(|setting| setting.span.renumber(by));
+                service.syntax_error.iter_mut().for_each(|span| span.renumber(by));
                 service.ports.iter_mut().for_each(|port| port.span.renumber(by));
                 service.file.iter_mut().for_each(|file| file.source = file.source.renumbered(by));
                 service.node.iter_mut().for_each(|node| node.source = node.source.renumbered(by));
@@ -222,8 +227,19 @@ impl Site {
 
 impl Service {
     fn new(kind: ServiceKind) -> Self {
-        let (settings, ports, version, file, node) = Default::default();
-        Self { kind, settings, ports, has_all_ports: false, is_certain: true, is_complete: false, version, file, node }
+        let (settings, ports, version, file, node, syntax_error) = Default::default();
+        Self {
+            kind,
+            settings,
+            ports,
+            has_all_ports: false,
+            is_certain: true,
+            is_complete: false,
+            version,
+            file,
+            node,
+            syntax_error,
+        }
     }
 
     /// The value of a setting, if it is set, known and no secret.

@@ -44,7 +44,7 @@ pub(super) fn service(file: &Document, texts: &mut Texts<'_>) -> Service {
     }
     let source = texts.span(&file.place(&file.text)).source;
     let is_partial = is_partial || !unknown_lines.is_empty();
-    Service { file: Some(ProxyFile { source, backends: Vec::new(), pooler, is_partial }), ..service }
+    Service { file: Some(ProxyFile { source, backends: Vec::new(), pooler, is_partial, doubt: None }), ..service }
 }
 
 /// A connection string, and whether its host and port are known.

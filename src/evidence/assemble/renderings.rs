@@ -59,7 +59,13 @@ impl Assembly {
         files: &mut Vec<RawFile>,
         vocabulary: Vocabulary<'_>,
     ) {
-        let Evaluation { renderings, service_files, inputs, left_out, unusable } = evaluation;
+        let Evaluation { renderings, service_files, inputs, left_out, unusable, unused } = evaluation;
+        for (name, what) in unused {
+            if !self.named.contains(&name) {
+                files.retain(|file| file.name != name);
+                self.skip(name, format!("it is {what}"));
+            }
+        }
         unusable.into_iter().for_each(|(name, reason)| self.problem(&name, reason));
         let of_services = service_files.iter().map(|file| &file.rendering);
         let parts = renderings.iter().chain(of_services).flat_map(|rendering| &rendering.origins);

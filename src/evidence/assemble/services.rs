@@ -17,6 +17,16 @@ impl Assembly {
     pub(super) fn add_services(&mut self) {
         let inputs = std::mem::take(&mut self.service_inputs);
         let has_state = self.snapshot.clusters.iter().any(|cluster| !cluster.member_names().is_empty());
+        for (name, line) in inputs.broken_compose_files().filter(|_| !has_state) {
+            if self.snapshot.problems.iter().all(|problem| problem.name != name) {
+                self.snapshot.skipped.retain(|file| file.name != name);
+                let advice = "check it with docker compose config";
+                self.problem(
+                    name,
+                    format!("line {line} is not valid YAML, so its containers were not checked; {advice}"),
+                );
+            }
+        }
         if has_state || !(1..=MAX_NODES).contains(&self.snapshot.configurations.len()) {
             return;
         }

@@ -13,9 +13,16 @@ use crate::parse::haproxy::{Backend, SECTIONS, Section, grammar, is_fragment};
 pub(crate) struct Doubt {
     /// The file, if the configuration has several.
     file: Option<String>,
-    line: usize,
+    pub line: usize,
     #[serde(flatten)]
     reason: DoubtReason,
+}
+
+impl Doubt {
+    /// Whether the line uses a name a second time.
+    pub fn is_repeated_name(&self) -> bool {
+        self.reason == DoubtReason::RepeatedName
+    }
 }
 
 /// What the lines that were read so far define, refer to, and leave in doubt.

@@ -13,7 +13,8 @@ use std::collections::{HashMap, HashSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::parse::haproxy::doubt::{Doubt, FileReview};
+pub(crate) use crate::parse::haproxy::doubt::Doubt;
+use crate::parse::haproxy::doubt::FileReview;
 use crate::parse::haproxy::grammar::DoubtReason;
 use crate::parse::haproxy::health_check::CheckSettings;
 pub use crate::parse::haproxy::health_check::{BodyTest, CheckKind, HealthCheck};

@@ -107,6 +107,10 @@ impl Composer<'_> {
                 .help("quote the whole value, in the other kind of quotes if it contains some");
         }
         let refusal = Refusal::new(format!("expected {expected}, but found {}", token.kind.name()), start, end);
+        let before = self.text[..start].rsplit(['\n', '\r']).next().unwrap_or_default();
+        if matches!(token.kind, Kind::BlockMappingStart | Kind::BlockSequenceStart) && before.trim().is_empty() {
+            return refusal.help("indent this line as far as the others of its section");
+        }
         match advice(self.text, start) {
             Some(help) => refusal.help(help),
             None => refusal,

@@ -391,6 +391,12 @@ fn wrong_values<'a>(subject: &Subject<'a>) -> Vec<WrongValue<'a>> {
                 matches!(key.kind, Kind::Section | Kind::Integer(_)) || matches!(key.kind, Kind::Map(_)) && is_whole;
             let (consequence, ends) = is_whole.then(|| consequence_of(subject, spot)).flatten().unwrap_or_default();
             let span = place::beginning(subject.scene, node, spot.entry);
+            let fault = match fault {
+                Fault::Validator(_) if !is_whole && node.value == Value::Null => {
+                    Fault::Validator("it has an item without a value".to_owned())
+                }
+                fault => fault,
+            };
             WrongValue { fault, node, key, span, path: spot.shown(), consequence, is_fatal: is_fatal || ends }
         }));
     });

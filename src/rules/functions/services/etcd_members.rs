@@ -46,6 +46,9 @@ fn members(server: &Service) -> Option<Vec<(&str, Url)>> {
 }
 
 fn refused_start(site: &Site, host: &Host, server: &Service) -> Option<(&'static str, Hit)> {
+    if let Some(span) = server.syntax_error {
+        return Some(("syntax", Hit::at(span, "").with("own", "").with("other", "")));
+    }
     let shadowed = server.settings.keys().find_map(|name| Some((name, name.strip_prefix(SHADOWED)?)));
     if let Some((variable, flag)) = shadowed.filter(|_| Some((3, 4)) <= server.version) {
         let name = format!("ETCD_{}", flag.to_ascii_uppercase().replace('-', "_"));

@@ -2,6 +2,7 @@
 
 use crate::model::postgresql::hba::{Connection, Method, Rule};
 use crate::parse::hba::Value;
+use crate::parse::tree::Span;
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
 use crate::rules::functions::security::hba::{Found, is_off, rules};
@@ -43,7 +44,8 @@ pub fn lines_without_effect(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<Strin
 }
 
 fn line(subject: &Subject<'_>, found: &Found) -> usize {
-    let span = found.span.editable(&subject.scene.snapshot.sources);
+    // Most of a rendered line can come from a variable, but its first word is where the line is written.
+    let span = Span { end: found.span.start + 1, ..found.span }.editable(&subject.scene.snapshot.sources);
     subject.scene.snapshot.sources.get(span.source).line_of(span.start)
 }
 
