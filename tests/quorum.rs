@@ -330,7 +330,7 @@ proptest! {
     }
 }
 
-/// The cases of docs/quorum.md, with what real Patroni answered.
+/// The cases of tests/quorum.md, with what real Patroni answered.
 fn cases() -> Vec<Value> {
     let text = fs::read_to_string(root().join("fixtures/quorum/cases.jsonl")).expect("the cases can be read");
     text.lines().map(|line| serde_json::from_str(line).expect("every line is JSON")).collect()
@@ -371,7 +371,7 @@ fn margins_equal_what_real_patroni_answered() {
     assert!(4 <= releases.len() && 1900 < compared, "{compared} losses with {releases:?}");
 }
 
-/// The table of docs/quorum.md: every case as patrolint judges it with the newest release.
+/// The table of tests/quorum.md: every case as patrolint judges it with the newest release.
 fn table() -> String {
     let mut rows = vec![
         "| case | commit waits for | election needs | may win without pg1 | failover survives | broken by the loss of | commits | writes survive |".to_owned(),
@@ -421,9 +421,9 @@ fn table() -> String {
 
 #[test]
 fn the_document_shows_what_is_judged() {
-    let document = fs::read_to_string(root().join("docs/quorum.md")).expect("the document can be read");
+    let document = fs::read_to_string(root().join("tests/quorum.md")).expect("the document can be read");
     let table = table();
-    assert!(document.contains(&table), "docs/quorum.md should hold this table:\n{table}");
+    assert!(document.contains(&table), "tests/quorum.md should hold this table:\n{table}");
 }
 
 #[test]

@@ -17,7 +17,7 @@ use serde_json::Value as Json;
 const RECORDED: &[u8] = include_bytes!("../fixtures/schema/validate.jsonl.gz");
 
 /// What patrolint says and the validator does not, with the reasons.
-const DOCUMENT: &str = include_str!("../docs/validate-config.md");
+const DOCUMENT: &str = include_str!("validate_config.md");
 
 /// Every so many cases are judged, unless `VALIDATE_CONFIG=all` asks for all of them, as `tests/run --long` does; a prime, so that every
 /// value meets many keys.
@@ -199,5 +199,5 @@ fn what_the_validator_reports_is_reported_and_the_rest_is_documented() {
     let rows: BTreeSet<&str> =
         DOCUMENT.lines().filter_map(|line| line.strip_prefix("| PTL").map(|_| &line[2..8])).collect();
     let undocumented: Vec<&String> = fired.iter().filter(|code| !rows.contains(code.as_str())).collect();
-    assert!(undocumented.is_empty(), "not in docs/validate-config.md: {undocumented:?}");
+    assert!(undocumented.is_empty(), "not in tests/validate_config.md: {undocumented:?}");
 }

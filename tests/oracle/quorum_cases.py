@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Ask real Patroni about the cases of docs/quorum.md: every set of lost members of each, one race a set.
+"""Ask real Patroni about the cases of tests/quorum.md: every set of lost members of each, one race a set.
 
 usage: quorum_cases.py --oracle DIR [--out fixtures/quorum/cases.jsonl] [RELEASE...]
 
