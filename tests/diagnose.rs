@@ -394,7 +394,7 @@ fn equal_incidents_are_told_once_and_the_timeline_has_all_nodes() {
 #[test]
 fn the_readme_shows_the_ticket_that_it_diagnoses() {
     let read = |name: &str| fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(name)).expect("readable");
-    assert!(read("docs/usage.md").contains(&read("fixtures/field/refused-switchover/ticket.txt")));
+    assert!(read("docs/refused-switchover.md").contains(&read("fixtures/field/refused-switchover/ticket.txt")));
 }
 
 #[test]
