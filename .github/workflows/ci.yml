@@ -36,6 +36,8 @@ jobs:
           - faults
           - drills
           - hazards
+          - switchovers changes operators
+          - laws render
           - rules release
           - healthy
           - api deny web

@@ -1,4 +1,4 @@
-"""The recipes of docs/fleets.md on the recorded clusters. Spark is in packaging/test, for it needs the wheel."""
+"""The recipes of docs/fleets.md on the recorded clusters."""
 import contextlib
 import json
 import os
