@@ -45,7 +45,7 @@ pub struct FleetOptions {
     fleet: bool,
 
     /// Check only every Nth entry, starting at entry I (counted from 0); implies --fleet
-    #[arg(long, value_name = "I/N", value_parser = shard, conflicts_with_all = ["scope", "group"])]
+    #[arg(long, hide = true, value_name = "I/N", value_parser = shard, conflicts_with_all = ["scope", "group"])]
     #[cfg_attr(feature = "online", arg(conflicts_with = "watch"))]
     shard: Option<(u64, u64)>,
 }

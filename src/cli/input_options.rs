@@ -172,7 +172,7 @@ pub struct TimeOption {
     /// Assume this current time, such as 2026-02-28T17:00:00Z.
     ///
     /// The default is the time at which the input was captured.
-    #[arg(long, value_name = "TIME", value_parser = seconds_since_1970)]
+    #[arg(long, hide = true, value_name = "TIME", value_parser = seconds_since_1970)]
     pub now: Option<f64>,
 }
 

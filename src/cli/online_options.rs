@@ -51,7 +51,7 @@ pub struct OnlineOptions {
     pub insecure: bool,
 
     /// Use etcd's gRPC API instead of its JSON gateway, which Patroni uses
-    #[arg(long)]
+    #[arg(long, hide = true)]
     pub grpc: bool,
 
     /// Timeout for the DCS

@@ -46,7 +46,7 @@ pub struct OutputOptions {
     /// Write this version of the JSON schema, or fail.
     ///
     /// The commands check, diff and rules have versions 1 and 2. The others have version 1.
-    #[arg(long, value_name = "NUMBER")]
+    #[arg(long, hide = true, value_name = "NUMBER")]
     schema_version: Option<u64>,
 
     #[command(flatten)]

@@ -9,33 +9,33 @@ use crate::evidence::assumed::Assumed;
 #[command(next_help_heading = "What if")]
 pub struct WhatIfOptions {
     /// Assume that this member is down
-    #[arg(long, value_name = "NODE", value_parser = |node: &str| format!("{node}.state=down").parse::<Assumed>())]
+    #[arg(long, hide = true, value_name = "NODE", value_parser = |node: &str| format!("{node}.state=down").parse::<Assumed>())]
     down: Vec<Assumed>,
 
     /// Assume that a member has a tag, such as pg2.nofailover=true
-    #[arg(long, value_name = "NODE.TAG=VALUE")]
+    #[arg(long, hide = true, value_name = "NODE.TAG=VALUE")]
     tag: Vec<Assumed>,
 
     /// Assume that a member lags, such as pg2=16MB
-    #[arg(long, value_name = "NODE=SIZE", value_parser = |text: &str| of_member(text, "lag"))]
+    #[arg(long, hide = true, value_name = "NODE=SIZE", value_parser = |text: &str| of_member(text, "lag"))]
     lag: Vec<Assumed>,
 
     /// Assume that a switchover to this member has finished
-    #[arg(long, value_name = "NODE", value_parser = |node: &str| format!("promoted={node}").parse::<Assumed>())]
+    #[arg(long, hide = true, value_name = "NODE", value_parser = |node: &str| format!("promoted={node}").parse::<Assumed>())]
     promote: Option<Assumed>,
 
     /// Assume that no member can reach the DCS
-    #[arg(long)]
+    #[arg(long, hide = true)]
     without_dcs: bool,
 
     /// Assume that member A cannot reach the REST API of member B; also written A→B
-    #[arg(long, value_name = "A:B", value_parser = |pair: &str| format!("unreachable={pair}").parse::<Assumed>())]
+    #[arg(long, hide = true, value_name = "A:B", value_parser = |pair: &str| format!("unreachable={pair}").parse::<Assumed>())]
     unreachable: Vec<Assumed>,
 
     /// Supply a missing fact, or try another value; can be repeated.
     ///
     /// Facts about the cluster: config=defaults, config.KEY=VALUE, keys=complete, leader=NODE, sync=NODE,NODE,
-    /// quorum=NUMBER.
+    /// quorum=NUMBER, promoted=NODE (a switchover has finished), dcs=down, unreachable=A:B (A cannot reach the REST API of B).
     ///
     /// Facts about a member: NODE.lag=SIZE, NODE.reachable=no, NODE.release=VERSION,
     /// NODE.state=streaming|running|starting|stopped|down, NODE.nofailover=yes (and Patroni's other tags).

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::input::source_map::one_line;
 use crate::model::guarantee::VoidedGuarantee;
 use crate::report::check::grouping::distinct;
-use crate::report::check::help::add_help;
+use crate::report::check::help::{add_help, add_notes};
 use crate::report::document::Document;
 use crate::words::coverage as words;
 use crate::words::phrase::counted;
@@ -29,10 +29,10 @@ pub fn add_findings(title: &str, findings: &[&VoidedGuarantee], out: &mut Docume
     let (listed, rest) = findings.split_at(findings.len().min(LISTED));
     for alike in listed.chunk_by(|one, other| one.help == other.help) {
         out.fields(title, &alike.iter().map(|it| words::consequence(it)).collect::<Vec<_>>());
-        out.fields("", &distinct(alike.iter().flat_map(|it| &it.notes).map(|note| one_line(note))));
         if let Some(help) = &alike[0].help {
             add_help(out, "What to do", &one_line(help));
         }
+        add_notes(out, &distinct(alike.iter().flat_map(|it| &it.notes)));
     }
     if !rest.is_empty() {
         out.field("", format!("Run patrolint check to see {}.", counted(rest.len(), "more finding")));

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use crate::input::source_map::one_line;
 use crate::report::document::Document;
 
 const PROGRAMS: [&str; 22] = [
@@ -51,6 +52,12 @@ pub(crate) fn add_help(out: &mut Document<'_>, mut title: &str, help: &str) {
             HelpPart::Command(command) => out.command(std::mem::take(&mut title), command),
         }
     }
+}
+
+/// Adds the caveats and the background of a finding, which follow its fix.
+pub(crate) fn add_notes(out: &mut Document<'_>, notes: &[impl AsRef<str>]) {
+    let mut title = "Note";
+    notes.iter().for_each(|note| out.field(std::mem::take(&mut title), &*one_line(note.as_ref())));
 }
 
 /// A help that is wider than `columns`, split around its commands.

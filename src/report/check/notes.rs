@@ -45,11 +45,12 @@ pub(super) fn add(notes: &[&FindingGroup<'_>], bugs: &[KnownBugs<'_>], room: usi
             HelpPart::Text(text) => rows(HELP_COLUMN, HELP_COLUMN, text),
             HelpPart::Command(command) => (HELP_COLUMN + command.len()).div_ceil(80),
         });
-        let needed: usize = remarks.clone().map(height).chain(help_rows).sum();
+        let needed: usize = remarks.map(height).chain(help_rows).sum();
         if others.is_empty() && needed <= room {
             room -= needed;
-            remarks.for_each(|remark| add_row("", remark, &mut list));
+            note.similar.iter().for_each(|text| add_row("", text, &mut list));
             help.enumerate().for_each(|(index, line)| add_help(&mut list, if index == 0 { "help:" } else { "" }, line));
+            note.notes.iter().for_each(|text| add_row("", text, &mut list));
         }
     }
     if !others.is_empty() {

@@ -66,8 +66,12 @@ fn finding<'a>(report: &'a Report<'_>, detail: Detail, group: &FindingGroup<'a>)
     let lead = [kind, Cell::new(" "), Tone::Bold.of(&finding.slug), Cell::new(": ")];
     out.line(Role::Heading, 0, lead, Some(4), &group.message);
     add_locations(report, detail, group, &mut out);
-    for note in shortened(group.notes.clone(), detail) {
-        out.paragraph(2, 2, note);
+    let helps = group.help.iter().flat_map(|help| help.lines()).map(str::to_owned).collect();
+    for (index, help) in shortened(helps, detail).iter().enumerate() {
+        add_help(&mut out, if index == 0 { "help:" } else { "" }, help);
+    }
+    for (index, note) in shortened(group.notes.clone(), detail).into_iter().enumerate() {
+        out.field(if index == 0 { "note:" } else { "" }, note);
     }
     if let Some(cause) = &finding.caused_by {
         out.paragraph(2, 2, format!("This is a consequence of {}.", cause.code));
@@ -76,10 +80,6 @@ fn finding<'a>(report: &'a Report<'_>, detail: Detail, group: &FindingGroup<'a>)
         Confidence::High => {}
         Confidence::Medium => out.paragraph(2, 2, "Confidence: medium. This may not apply to an unusual setup."),
         Confidence::Low => out.paragraph(2, 2, "Confidence: low. Ignore this if it is intended."),
-    }
-    let helps = group.help.iter().flat_map(|help| help.lines()).map(str::to_owned).collect();
-    for (index, help) in shortened(helps, detail).iter().enumerate() {
-        add_help(&mut out, if index == 0 { "help:" } else { "" }, help);
     }
     out.field("more:", format!("patrolint explain {}", finding.code));
     out.gap();

@@ -9,7 +9,7 @@ use crate::decision::quorum::margins::Property;
 use crate::evidence::checkout::ClusterName;
 use crate::parse::python;
 use crate::parse::tree::Value;
-use crate::report::check::help::add_help;
+use crate::report::check::help::{add_help, add_notes};
 use crate::report::diff::words::{consequence, effect, event, meanwhile, not_followed, posture, reason, remark};
 use crate::report::diff::{Report, Row, grouped, places, summary};
 use crate::report::document::{Cell, Document, Role};
@@ -267,8 +267,8 @@ impl Text<'_, '_> {
         for (finding, places) in grouped(&findings.appeared, after) {
             self.finding(&format!("New {}", finding.severity.name()), finding, &places);
             if let Some(help) = finding.help.as_ref().filter(|_| finding.severity >= Severity::Warning) {
-                self.out.fields("", &finding.notes);
                 add_help(&mut self.out, "Fix", help);
+                add_notes(&mut self.out, &finding.notes);
             }
         }
         for (finding, places) in grouped(&findings.vanished, before) {

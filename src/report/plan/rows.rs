@@ -13,6 +13,9 @@ use crate::words::simulation::exposure;
 /// The title of the row that undoes a step.
 pub const ROLLBACK: &str = "Rollback";
 
+/// The shell function that runs patrolint with the options for the cluster.
+const FUNCTION: &str = "pl";
+
 /// A sentence or a command behind a title.
 pub struct StepRow {
     pub title: &'static str,
@@ -21,7 +24,8 @@ pub struct StepRow {
 
 impl StepRow {
     pub fn is_command(&self) -> bool {
-        ["patrolint ", "patronictl ", "ssh ", "kubectl ", "curl "].iter().any(|program| self.text.starts_with(program))
+        let program = self.text.split([' ', '(']).next().unwrap_or_default();
+        ["patrolint", "patronictl", "ssh", "kubectl", "curl", FUNCTION].contains(&program)
     }
 }
 
@@ -56,6 +60,23 @@ pub fn of(report: &Report, index: usize, deployment: &Deployment, detail: Detail
     runbook::checks_afterwards(step, deployment, detail).into_iter().for_each(|text| add("Verify", Some(text)));
     add(ROLLBACK, commands.undo(step));
     rows
+}
+
+/// Moves the `options` that several commands of patrolint repeat into a shell function, which the first step defines.
+pub fn share_options(steps: &mut [Vec<StepRow>], options: &str) {
+    let shortened = |row: &StepRow| {
+        let (before, after) = row.text.strip_prefix("patrolint ")?.split_once(&format!(" {options}"))?;
+        Some(format!("{FUNCTION} {before}{after}"))
+    };
+    if steps.iter().flatten().filter_map(shortened).count() < 2 {
+        return;
+    }
+    for row in steps.iter_mut().flatten() {
+        row.text = shortened(row).unwrap_or_else(|| std::mem::take(&mut row.text));
+    }
+    let first = &mut steps[0];
+    let at = first.iter().position(|row| row.title == "Before" || row.is_command()).unwrap_or(first.len());
+    first.insert(at, StepRow { title: "Before", text: format!("{FUNCTION}() {{ patrolint \"$@\" {options}; }}") });
 }
 
 fn downtime(report: &Report, step: &Step, deployment: &Deployment, detail: Detail) -> Option<String> {

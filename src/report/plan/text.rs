@@ -11,6 +11,7 @@ use crate::report::check::help::add_help;
 use crate::report::document::{Document, Role};
 use crate::report::palette::Tone;
 use crate::report::plan::deployment::Deployment;
+use crate::report::plan::rows::StepRow;
 use crate::report::plan::runbook;
 use crate::report::plan::{Report, rows};
 use crate::report::readiness::{PASSED, Readiness};
@@ -43,7 +44,7 @@ pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness,
     let claims = readiness.claims.rows();
     out.claims(&claims);
     let mut preface =
-        [safer_option(report, deployment), notes(report), findings(report, deployment), readiness.rows(detail)]
+        [safer_option(report, deployment), notes(report), findings(report, deployment, detail), readiness.rows(detail)]
             .concat();
     preface.retain(|(title, _)| *title != PASSED || !assessment.is_good() || detail == Detail::Full);
     if detail != Detail::Full {
@@ -62,11 +63,14 @@ pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness,
     }
     // Steps that rest on a guess must not be followed.
     if !assessment.is_undetermined() && readiness.claims.gaps().is_empty() || detail == Detail::Full {
-        for index in 0..report.plan.steps.len() {
+        let mut steps =
+            Vec::from_iter((0..report.plan.steps.len()).map(|index| rows::of(report, index, deployment, detail)));
+        rows::share_options(&mut steps, &report.commands(deployment).live());
+        for (index, rows) in steps.iter().enumerate() {
             if !is_short {
                 out.gap();
             }
-            add_step(report, index, deployment, detail, &mut out);
+            add_step(report, index, deployment, rows, detail, &mut out);
         }
     }
     if detail == Detail::Full {
@@ -91,7 +95,14 @@ fn add_fields(fields: Vec<Field>, out: &mut Document<'_>) {
     }
 }
 
-fn add_step(report: &Report, index: usize, deployment: &Deployment, detail: Detail, out: &mut Document<'_>) {
+fn add_step(
+    report: &Report,
+    index: usize,
+    deployment: &Deployment,
+    rows: &[StepRow],
+    detail: Detail,
+    out: &mut Document<'_>,
+) {
     let step = &report.plan.steps[index];
     let title = Tone::Bold.of(one_line(&runbook::title(&step.action, deployment)));
     let hint =
@@ -99,7 +110,7 @@ fn add_step(report: &Report, index: usize, deployment: &Deployment, detail: Deta
     out.line(Role::Heading, 0, format!("{:>3}  ", report.number(index)), Some(5), [title, Tone::Faint.of(hint)]);
     out.titles = STEP_TITLES;
     let mut last = "";
-    for row in rows::of(report, index, deployment, detail) {
+    for row in rows {
         let title = if std::mem::replace(&mut last, row.title) == row.title { "" } else { row.title };
         if row.is_command() {
             out.command(title, &one_line(&row.text));
@@ -149,8 +160,8 @@ fn notes(report: &Report) -> Vec<Field> {
     progress.map(|it| ("Progress", words::progress(it))).chain(needless).chain(expired).collect()
 }
 
-/// The blockers, and then the warnings.
-fn findings(report: &Report, deployment: &Deployment) -> Vec<Field> {
+/// The blockers, and then the warnings. Beside a GO, a finding is only named.
+fn findings(report: &Report, deployment: &Deployment, detail: Detail) -> Vec<Field> {
     let findings = report.findings();
     let mut fields = Vec::new();
     if let Some(objection) = report.objection() {
@@ -166,6 +177,7 @@ fn findings(report: &Report, deployment: &Deployment) -> Vec<Field> {
         let own = findings.iter().filter(|it| it.0 == blocks).map(|it| it.1);
         grouped_among(own, &members, None).into_iter().map(move |group| (blocks, group))
     });
+    let is_brief = report.assessment().is_good() && detail != Detail::Full;
     for (blocks, group) in groups {
         let finding = group.first();
         let title = match finding.severity {
@@ -173,9 +185,13 @@ fn findings(report: &Report, deployment: &Deployment) -> Vec<Field> {
             Severity::Error => "Error",
             _ => "Warning",
         };
-        let note = if title == "Error" && report.depends_on.is_empty() { " This does not block the plan." } else { "" };
+        let is_said = is_brief || !report.depends_on.is_empty();
+        let note = if title == "Error" && !is_said { " This does not block the plan." } else { "" };
         fields.push((title, format!("{} ({}).{note}", group.message, finding.code)));
-        fields.extend(group.similar.into_iter().chain(group.notes).map(|text| ("", text)));
+        fields.extend(group.similar.into_iter().map(|text| ("", text)));
+        if is_brief {
+            continue;
+        }
         // The order of restarts matters, and only the steps of a plan have it right.
         let command = group
             .help
@@ -190,6 +206,13 @@ fn findings(report: &Report, deployment: &Deployment) -> Vec<Field> {
             group.help
         };
         fields.extend(help.iter().flat_map(|help| help.lines()).map(|help| (FIX, help.to_owned())));
+        fields.extend(
+            group.notes.into_iter().enumerate().map(|(index, text)| (if index == 0 { "Note" } else { "" }, text)),
+        );
+    }
+    if is_brief && !fields.is_empty() {
+        let subject = if findings.len() == 1 { "This does" } else { "These do" };
+        fields.push(("", format!("{subject} not block the plan. -v shows the fixes.")));
     }
     fields
 }

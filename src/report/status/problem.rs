@@ -11,6 +11,8 @@ pub struct Problem {
     pub severity: Severity,
     pub code: String,
     pub message: String,
+    /// The same problem in other places, where its words differ.
+    pub similar: Vec<String>,
     pub notes: Vec<String>,
     /// It has a line for each member if they need different commands.
     pub help: Option<String>,
@@ -23,7 +25,8 @@ impl Problem {
             severity: group.first().severity,
             code: group.first().code.clone(),
             message: group.message,
-            notes: group.similar.into_iter().chain(group.notes).collect(),
+            similar: group.similar,
+            notes: group.notes,
             help: group.help,
         });
         problems.collect()

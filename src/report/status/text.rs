@@ -4,7 +4,7 @@ use crate::assessment::codes::State;
 use crate::evidence::UNNAMED;
 use crate::evidence::overview::{Known, Topic};
 use crate::input::source_map::one_line;
-use crate::report::check::help::add_help;
+use crate::report::check::help::{add_help, add_notes};
 use crate::report::coverage::add_to_document;
 use crate::report::document::{Block, Cell, Document};
 use crate::report::palette::Tone;
@@ -118,11 +118,12 @@ fn add_problems(status: &Status, detail: Detail, out: &mut Document<'_>) {
         }
         out.field(problem.label().text(), &*one_line(&problem.statement()));
         if index < fixes {
-            problem.notes.iter().for_each(|note| out.field("", &*one_line(note)));
+            problem.similar.iter().for_each(|text| out.field("", &*one_line(text)));
             let mut title = if index == 0 && status.problems.len() > 1 { "Fix first" } else { "Fix" };
             for help in problem.help.iter().flat_map(|help| help.lines()) {
                 add_help(out, std::mem::take(&mut title), help);
             }
+            add_notes(out, &problem.notes);
         }
     }
     if status.problems.len() > fixes {

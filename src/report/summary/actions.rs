@@ -40,7 +40,8 @@ pub(super) fn most_urgent(summary: &Summary<'_>) -> (Vec<ActionItem>, String) {
 /// The notes stay with the help, because they can state its risk.
 fn of_problem(problem: &Problem) -> ActionItem {
     let mut steps: Vec<_> = problem.help.iter().flat_map(|help| help.lines()).flat_map(help_steps).collect();
-    steps.extend((!problem.notes.is_empty()).then(|| (problem.notes.join(" "), None)));
+    let remarks = [&problem.similar[..], &problem.notes].concat();
+    steps.extend((!remarks.is_empty()).then(|| (remarks.join(" "), None)));
     ActionItem { label: problem.label(), problem: problem.statement(), steps, chapter: "Findings" }
 }
 
