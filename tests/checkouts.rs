@@ -147,6 +147,74 @@ fn a_template_that_no_longer_yields_a_configuration_is_no_all_clear() {
 }
 
 #[test]
+fn a_line_break_that_a_program_sees_is_a_change() {
+    for (old, new, counts) in [
+        ("{% endfor %}\nb: 1\n", "{% endfor %}\n\nb: 1\n", true),
+        ("a: 1", "a: 1\n", true),
+        ("a: 1\nb: 1\n", "a: 1\n\nb: 1\n\n", false),
+    ] {
+        let top = folder("checkouts-line-break");
+        for (side, text) in [("old", old), ("new", new)] {
+            project(&top.join(side));
+            file(&top.join(side), "templates/store.j2", text);
+        }
+        assert_eq!(diff(&top, &["old", "new"]).0.starts_with("NO CHANGES"), !counts, "{new}");
+    }
+}
+
+#[test]
+fn an_unknown_value_is_shown_once_with_its_known_part() {
+    let (_, report) = edited("checkouts-origin", "prod/group_vars/db.yml", "\"{{ ansible_eth0", "\"db-{{ ansible_eth0");
+    assert_eq!(report["changes"][0]["after"], "db-{{ ansible_eth0.ipv4.address }}:5432");
+}
+
+#[test]
+fn a_step_names_no_member_whose_name_is_unknown() {
+    let top = folder("checkouts-unnamed");
+    for side in ["old", "new"] {
+        project(&top.join(side));
+        edit(
+            &top.join(side).join("templates/patroni.yml.j2"),
+            "name: {{ inventory_hostname }}",
+            "name: {{ ansible_hostname }}",
+        );
+    }
+    edit(&top.join("new/prod/group_vars/db.yml"), "1GB", "2GB");
+    let steps = diff(&top, &["old", "new"]).1["steps"].to_string();
+    assert!(steps.contains("\"patronictl reload orders\""), "{steps}");
+}
+
+/// The report on two versions of one node's file.
+fn two_files(test: &str, old: &str, new: &str) -> Value {
+    let top = folder(test);
+    let usual = "scope: orders\nname: ash\netcd3: {host: 'kv1:2379'}\npostgresql:\n  listen: 0.0.0.0:5432\n  data_dir: /srv/16\n";
+    for (side, text) in [("old", old), ("new", new)] {
+        file(&top.join(side), "patroni.yml", format!("{usual}{text}"));
+    }
+    diff(&top, &["old", "new"]).1
+}
+
+#[test]
+fn a_value_that_moves_from_bootstrap_to_the_node_reaches_running_members() {
+    let old = "bootstrap: {dcs: {postgresql: {parameters: {work_mem: 8MB}}}}\nrestapi: {listen: ':8008'}\n";
+    let report = two_files("checkouts-moved", old, "  parameters: {work_mem: 8MB}\nrestapi: {listen: ':8008'}\n");
+    assert_eq!(
+        (&report["changes"][0]["key"], &report["changes"][0]["takes"]),
+        (&json!("postgresql.parameters.work_mem"), &json!("reload"))
+    );
+}
+
+#[test]
+fn what_is_left_of_a_finding_is_not_new() {
+    let text = |address| {
+        format!("  connect_address: {address}:5432\n  pgpass: /run/${{USER}}\nrestapi: {{listen: ':8008'}}\n")
+    };
+    let report = two_files("checkouts-shrunk", &text("${HOST}"), &text("10.0.0.1"));
+    assert_eq!(report["changes"][0]["key"], "postgresql.connect_address");
+    assert!(!report.to_string().contains("PTL011"), "{report}");
+}
+
+#[test]
 fn a_revision_is_compared_with_the_checkout() {
     let top = folder("checkouts-revision");
     project(&top);

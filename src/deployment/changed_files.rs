@@ -59,12 +59,18 @@ pub fn changed_files(before: &BTreeMap<&str, &RawFile>, after: &BTreeMap<&str, &
 
 /// `#!` and `#jinja2:` are instructions. An indented `#` can be the content of a block of text, but such blocks are files with comments, too.
 fn significant_lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
-    bytes.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).filter(|line| {
+    let mut is_joined = false;
+    let lines = bytes.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).filter(move |line| {
         let content = line.trim_ascii_start();
         let is_comment = content.starts_with(b"#") && !content.starts_with(b"#!") && !content.starts_with(b"#jinja2:");
+        // A tag of a template can remove the line break after it, and so does a backslash.
+        let joins_next = [&b"%}"[..], b"%>", b"-}}", b"\\"].iter().any(|end| line.ends_with(end));
         // Jinja evaluates a statement inside a YAML comment.
-        !content.is_empty() && (!is_comment || memmem::find(content, b"{%").is_some())
-    })
+        std::mem::replace(&mut is_joined, joins_next)
+            || !content.is_empty() && (!is_comment || memmem::find(content, b"{%").is_some())
+    });
+    // HAProxy refuses a file without a final line break.
+    lines.chain((!bytes.is_empty() && !bytes.ends_with(b"\n")).then_some(&b""[..]))
 }
 
 /// Whether a text names one of the programs of a cluster.

@@ -1,6 +1,6 @@
 //! Two checkouts of one repository. Each is complete, so its nodes are paired with those of the other, and nothing is taken over.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use crate::evidence::{ClusterSnapshot, LocalConfiguration, Overlaid, Snapshot};
 use crate::input::source_map::SourceId;
@@ -14,6 +14,8 @@ pub struct Checkout {
     pub is_project: bool,
     /// Where each rendered text goes.
     pub destinations: BTreeMap<SourceId, Destination>,
+    /// The configurations that nothing refers to, although a tool in the repository starts Patroni.
+    pub undeployed: BTreeSet<String>,
 }
 
 /// Where a deployment tool puts a file.
@@ -157,11 +159,12 @@ pub const EVERY_NODE: &str = "every node";
 /// The name of a node in a checkout. If only the deployment fills it in, the host stands for it.
 pub(crate) fn node_name(snapshot: &Snapshot, node: &LocalConfiguration) -> String {
     let host = || snapshot.host_of(node).map(str::to_owned);
-    node.node
-        .clone()
-        .filter(|_| is_known(snapshot, node, "name"))
-        .or_else(host)
-        .unwrap_or_else(|| EVERY_NODE.to_owned())
+    member_name(snapshot, node).or_else(host).unwrap_or_else(|| EVERY_NODE.to_owned())
+}
+
+/// The name under which a node joins its cluster, if that is known.
+pub(crate) fn member_name(snapshot: &Snapshot, node: &LocalConfiguration) -> Option<String> {
+    node.node.clone().filter(|_| is_known(snapshot, node, "name"))
 }
 
 fn is_known(snapshot: &Snapshot, node: &LocalConfiguration, key: &str) -> bool {

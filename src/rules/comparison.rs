@@ -48,6 +48,16 @@ pub fn compare(before: (&Snapshot, &[Judgement]), after: (&Snapshot, &[Judgement
         let mut same = same.into_iter();
         new.retain(|_| same.next().flatten().is_none());
     }
+    // What is left of a finding with several places is not new.
+    for larger in std::mem::take(&mut old) {
+        let count = new.len();
+        new.retain(|found| !found.is_part_of(&larger));
+        if new.len() < count {
+            remaining.insert((larger.finding.code, larger.finding.message, None));
+        } else {
+            old.push(larger);
+        }
+    }
     let findings = |located: Vec<Located>| {
         let mut findings: Vec<Finding> = located.into_iter().map(|located| located.finding).collect();
         findings.sort_by(|one, other| other.severity.cmp(&one.severity).then_with(|| one.code.cmp(&other.code)));
@@ -64,11 +74,21 @@ struct Located {
     finding: Finding,
     /// The text, and the route in it.
     place: (String, Vec<String>),
+    /// The same for each of its other labels.
+    other_places: Vec<(String, Vec<String>)>,
 }
 
 impl Located {
+    fn is_part_of(&self, larger: &Self) -> bool {
+        let is_within = |place: &(String, Vec<String>)| !place.1.is_empty() && larger.other_places.contains(place);
+        self.finding.code == larger.finding.code
+            && self.finding.severity <= larger.finding.severity
+            && is_within(&self.place)
+            && self.other_places.iter().all(is_within)
+    }
+
     fn key(&self, by_place: bool, by_identity: bool) -> Key<'_> {
-        let Self { finding, identity, place: (text, route) } = self;
+        let Self { finding, identity, place: (text, route), .. } = self;
         let (route, identity) = (by_place.then_some(route.as_slice()), by_identity.then_some(identity.as_str()));
         (&finding.code, finding.severity, text, route, identity)
     }
@@ -87,6 +107,7 @@ fn located((snapshot, judgements): (&Snapshot, &[Judgement])) -> Vec<Located> {
         .flatten()
         .map(|finding| Located {
             place: place(finding),
+            other_places: finding.labels.iter().skip(1).map(|label| self::place(snapshot, label.span)).collect(),
             identity: finding.problem.identity(finding, &snapshot.sources),
             finding: finding.finding.clone(),
         })

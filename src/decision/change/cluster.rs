@@ -7,7 +7,7 @@ use crate::decision::change::transition::Transition;
 use crate::decision::change::unknown::compare_origins;
 use crate::decision::change::{Change, Configured, Effect, changes, leave_to_restart, sort};
 pub use crate::evidence::checkout::EVERY_NODE;
-use crate::evidence::checkout::{ClusterName, ResourcePair, node_name, resources};
+use crate::evidence::checkout::{ClusterName, ResourcePair, member_name, node_name, resources};
 use crate::evidence::node::Given;
 use crate::evidence::node_configuration::NodeConfiguration;
 use crate::evidence::world::World;
@@ -74,6 +74,10 @@ pub struct NodeChanges {
     pub(crate) unknown: BTreeSet<Vec<String>>,
     /// Whether it was not compared because it does not load, which may be due to its unknown values.
     pub(crate) is_unevaluated: bool,
+    /// Whether `name` is that of the member, and not of its host or container.
+    pub(crate) is_name_known: bool,
+    /// The path of its configuration below the root of a checkout.
+    pub(crate) file: String,
 }
 
 /// What of a node could be compared.
@@ -114,6 +118,8 @@ pub fn cluster_changes(before: &Snapshot, after: &Overlaid, given: Given) -> Clu
         let starts = [start, configuration.start()];
         let mut node = node_changes(name, old.as_ref(), &new, after.is_newer[index], starts, sources);
         node.cluster = ClusterName::of_node(&after.snapshot, configuration);
+        node.is_name_known = member_name(&after.snapshot, configuration).is_some();
+        node.file = after.snapshot.file_of(configuration.source).to_owned();
         if let (Standing::Refused(raised) | Standing::RefusedBefore(raised), Some(known)) = (&node.standing, known) {
             let (side, failing) = if node.is_compared() { (sources[1], configuration) } else { (sources[0], known) };
             node.is_unevaluated = has_unknown_values(failing, side);
@@ -219,6 +225,8 @@ fn node_changes(
         cluster: ClusterName::default(),
         unknown: BTreeSet::new(),
         is_unevaluated: false,
+        is_name_known: true,
+        file: String::new(),
     };
     let Some(old) = old else {
         node.standing = Standing::New;
@@ -277,6 +285,8 @@ fn member_changes(
         cluster: ClusterName::default(),
         unknown: BTreeSet::new(),
         is_unevaluated: false,
+        is_name_known: true,
+        file: String::new(),
     };
     let effective =
         |side: &NodeConfiguration<'_>| dynamic_alone(side.dynamic, node.version, Behaviours::of(node.version));
@@ -310,6 +320,11 @@ impl NodeChanges {
         }
         self.consequences = of_settings(old, new);
         self.changes = found;
+    }
+
+    /// Whether it is a few variables without a file or a scope, as an application has them, or a unit that names an unknown file.
+    pub(crate) fn is_only_variables(&self) -> bool {
+        self.starts == [Start::Environment; 2] && self.cluster.scope.is_none()
     }
 
     /// Whether anything of it was compared.

@@ -219,6 +219,8 @@ fn settings(effective: &Effective) -> BTreeMap<Vec<String>, &Setting> {
 }
 
 fn change(path: &[String], old: Option<&&Setting>, new: Option<&&Setting>, node: &Configured<'_>) -> Option<Change> {
+    let is_same_value = is_same(old.map(|it| it.value()).as_ref(), new.map(|it| it.value()).as_ref());
+    let old = old.filter(|_| !(is_same_value && has_left_bootstrap(old, new)));
     let (before, after) = (old.map(|setting| setting.value()), new.map(|setting| setting.value()));
     if is_same(before.as_ref(), after.as_ref()) || is_of_bootstrap(old, new) {
         return None;
@@ -228,6 +230,13 @@ fn change(path: &[String], old: Option<&&Setting>, new: Option<&&Setting>, node:
     let origin = |setting: Option<&&Setting>| setting.map(|setting| setting.origin.clone());
     let (from, to) = (origin(old), origin(new));
     Some(Change { path: path.to_vec(), before, after, from, to, place, effect, remark })
+}
+
+/// Whether a node's file now sets what came from `bootstrap.dcs`. A running cluster may have another value, so even the same one is new.
+fn has_left_bootstrap(old: Option<&&Setting>, new: Option<&&Setting>) -> bool {
+    let [old, new] = [old, new].map(|setting| setting.map(|it| &it.origin));
+    matches!(old, Some(Origin::Written { layer: Layer::Bootstrap, .. }))
+        && matches!(new, Some(Origin::Written { layer: Layer::File, .. }))
 }
 
 fn place_of(old: Option<&&Setting>, new: Option<&&Setting>) -> Place {

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::decision::change::{Change, Configured, effect, is_of_bootstrap, place_of, settings, sort};
+use crate::decision::change::{
+    Change, Configured, effect, has_left_bootstrap, is_of_bootstrap, place_of, settings, sort,
+};
 use crate::input::source_map::{SourceMap, UnknownValue};
 use crate::model::config::effective::{Origin, Setting};
 use crate::parse::tree::Value;
@@ -15,8 +17,11 @@ pub(super) fn compare_origins(changes: &mut Vec<Change>, before: Side<'_>, after
     let (old, new) = (settings(before.0.effective), settings(after.0.effective));
     let mut changed = BTreeSet::new();
     for path in BTreeSet::from_iter(old.keys().chain(new.keys())) {
-        let (old, new) = (old.get(path), new.get(path));
-        let unknown = [(old, before.1), (new, after.1)].map(|(setting, sources)| unknown_value(setting?, sources));
+        let (mut old, new) = (old.get(path), new.get(path));
+        let mut unknown = [(old, before.1), (new, after.1)].map(|(setting, sources)| unknown_value(setting?, sources));
+        if unknown[0] == unknown[1] && has_left_bootstrap(old, new) {
+            (old, unknown[0]) = (None, None);
+        }
         if unknown[0] == unknown[1] || is_of_bootstrap(old, new) {
             continue;
         }

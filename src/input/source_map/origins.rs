@@ -78,6 +78,12 @@ impl Origins {
         (origin.is_verbatim && is_inside).then(|| (origin.source, origin.part(range.clone()).written))
     }
 
+    /// The whole text that the expression behind a range has printed.
+    pub(super) fn printed_around(&self, range: &Range<usize>) -> Option<Range<usize>> {
+        let [origin] = self.touching(range) else { return None };
+        (!origin.is_verbatim).then(|| origin.rendered.clone())
+    }
+
     /// The same origins where `by` sources have come before.
     pub fn renumbered(&self, by: u32) -> Self {
         Self(self.0.iter().map(|origin| Origin { source: origin.source.renumbered(by), ..origin.clone() }).collect())

@@ -39,7 +39,12 @@ impl SourceMap {
             return None;
         }
         let within = |part: &Range<usize>| part.start.max(range.start)..part.end.min(range.end);
-        let mut parts = Vec::from_iter(source.filled_in.iter().map(within).filter(|part| !part.is_empty()));
+        // An origin stands for all that it has printed, including the known text around the unknown part.
+        let printed = |part: Range<usize>| {
+            source.origins().and_then(|it| it.printed_around(&part)).map_or(part, |it| within(&it))
+        };
+        let mut parts =
+            Vec::from_iter(source.filled_in.iter().map(within).filter(|part| !part.is_empty()).map(printed));
         parts.sort_by_key(|part| part.start);
         let (mut value, mut done) = (UnknownValue::default(), range.start);
         for part in parts {

@@ -83,6 +83,7 @@ fn node<'a>(shown: &'a Shown<'_>, asked: Option<&str>, sources: &'a SourceMap) -
         Some(DynamicUse::Stored) => (Some("config"), None),
         Some(DynamicUse::Bootstrap) => (Some("bootstrap.dcs"), None),
         Some(DynamicUse::Unknown) => (Some("defaults"), None),
+        Some(DynamicUse::Rejected(_)) if shown.has_unknown_dynamic(sources) => (Some("defaults"), None),
         Some(DynamicUse::Rejected(raised)) => (Some("defaults"), Some(raised.to_string())),
     };
     let route: Option<Vec<String>> = asked.map(|asked| {

@@ -9,10 +9,10 @@ use std::io::{self, Write};
 use crate::evidence::node_configuration::NodeConfiguration;
 use crate::input::source_map::SourceMap;
 use crate::model::cluster::Raised;
-use crate::model::config::effective::{Because, DynamicUse, Effective, Layer, Origin};
+use crate::model::config::effective::{Because, DynamicUse, Effective, Layer, Origin, Setting};
 use crate::model::config::schema::{self, Document, Key};
 use crate::model::postgresql::parameter::Parameter;
-use crate::parse::tree::Span;
+use crate::parse::tree::{Span, Value};
 use crate::report::terminal::Look;
 use crate::words;
 
@@ -51,11 +51,26 @@ pub fn shown<'a>(nodes: Vec<NodeConfiguration<'a>>, key: Option<&'a str>, source
     Report { nodes, key, sources }
 }
 
+impl Shown<'_> {
+    /// Whether `bootstrap.dcs` may be rejected only for what stands in for its unknown values.
+    fn has_unknown_dynamic(&self, sources: &SourceMap) -> bool {
+        let mut unused = self.effective.iter().flat_map(|effective| &effective.unused);
+        unused.any(|it| it.because == Because::Rejected && unknown_value(&it.setting, sources).is_some())
+    }
+}
+
+/// The origin of a text that only the deployment fills in, such as `{{ address }}:8008`.
+fn unknown_value(setting: &Setting, sources: &SourceMap) -> Option<Value> {
+    let (Origin::Written { span, .. }, Value::String(_)) = (&setting.origin, setting.value()) else { return None };
+    Some(Value::String(sources.unknown_value(span.source, span.start..span.end)?.shown.as_str().into()))
+}
+
 impl<'a> Report<'a> {
     /// Whether Patroni starts on every node, and uses the dynamic configuration.
     pub fn is_sound(&self) -> bool {
         let is_sound = |shown: &Shown<'_>| {
-            shown.effective.as_ref().is_ok_and(|effective| !matches!(effective.dynamic, DynamicUse::Rejected(_)))
+            shown.has_unknown_dynamic(self.sources)
+                || shown.effective.as_ref().is_ok_and(|effective| !matches!(effective.dynamic, DynamicUse::Rejected(_)))
         };
         self.nodes.iter().all(is_sound)
     }
@@ -157,7 +172,7 @@ pub(in crate::report) fn because(because: &Because, sources: &SourceMap, folder:
 }
 
 /// Which dynamic configuration counts, in words; `None` where that is plain.
-fn dynamic_remark(shown: &Shown<'_>) -> Option<String> {
+fn dynamic_remark(shown: &Shown<'_>, sources: &SourceMap) -> Option<String> {
     let dynamic = match &shown.effective {
         Ok(effective) => &effective.dynamic,
         Err(_) => return None,
@@ -172,6 +187,9 @@ fn dynamic_remark(shown: &Shown<'_>) -> Option<String> {
         DynamicUse::Unknown => {
             Some("the input contains no dynamic configuration of the cluster: defaults are used instead".to_owned())
         }
+        DynamicUse::Rejected(_) if shown.has_unknown_dynamic(sources) => Some(
+            "only the deployment fills in some values of bootstrap.dcs, so the defaults are shown for all of it".to_owned(),
+        ),
         DynamicUse::Rejected(raised) => Some(format!(
             "Patroni rejects the dynamic configuration ({raised}): it goes on with what it used before, after a restart \
              with the defaults that are shown"

@@ -8,7 +8,7 @@ use crate::model::config::effective::{
 };
 use crate::parse::python;
 use crate::parse::tree::Value;
-use crate::report::configuration::{Shown, because, dynamic_remark, key, origin_below, release};
+use crate::report::configuration::{Shown, because, dynamic_remark, key, origin_below, release, unknown_value};
 use crate::report::terminal::{Look, printable};
 use crate::words::scalar;
 
@@ -28,7 +28,7 @@ pub fn write(nodes: &[Shown<'_>], sources: &SourceMap, look: Look, out: &mut imp
         if 0 < index {
             out.write_all(b"---\n")?;
         }
-        let mut page = Page { sources, folder: folder(shown, sources), look, lines: Vec::new() };
+        let mut page = Page::new(shown, sources, look);
         page.head(shown);
         if let Ok(effective) = &shown.effective {
             page.section(&effective.settings, &mut Vec::new(), 0, &effective.unused_by_path());
@@ -55,7 +55,7 @@ pub fn write_key(
         if 0 < index {
             out.write_all(b"---\n")?;
         }
-        let mut page = Page { sources, folder: folder(shown, sources), look, lines: Vec::new() };
+        let mut page = Page::new(shown, sources, look);
         page.head(shown);
         if let Ok(effective) = &shown.effective {
             match effective.find(asked) {
@@ -89,11 +89,17 @@ struct Page<'a> {
     /// Files are named as seen from there.
     folder: String,
     look: Look,
+    has_unknown_dynamic: bool,
     /// Code and comment of each line.
     lines: Vec<(String, String)>,
 }
 
-impl Page<'_> {
+impl<'a> Page<'a> {
+    fn new(shown: &Shown<'_>, sources: &'a SourceMap, look: Look) -> Self {
+        let has_unknown_dynamic = shown.has_unknown_dynamic(sources);
+        Self { sources, folder: folder(shown, sources), look, has_unknown_dynamic, lines: Vec::new() }
+    }
+
     fn comment(&mut self, text: &str) {
         let wrapped = self.look.wrap("# ", "#   ", text);
         self.lines.extend(wrapped.lines().map(|line| (String::new(), printable(line).into_owned())));
@@ -116,7 +122,7 @@ impl Page<'_> {
         } else if let Err(raised) = &shown.effective {
             self.comment(&format!("Patroni does not start with this configuration: {raised}"));
         }
-        if let Some(remark) = dynamic_remark(shown) {
+        if let Some(remark) = dynamic_remark(shown, self.sources) {
             self.comment(&remark);
         }
     }
@@ -151,8 +157,10 @@ impl Page<'_> {
             }
             return;
         }
-        let comment = format!("# {}", self.origins(setting, path, unused));
-        match setting.value() {
+        let unknown = unknown_value(setting, self.sources);
+        let comment =
+            format!("# {}{}", if unknown.is_some() { "unknown; " } else { "" }, self.origins(setting, path, unused));
+        match unknown.unwrap_or_else(|| setting.value()) {
             Value::Sequence(items) if !items.is_empty() => {
                 self.lines.push((format!("{pad}{name}:"), comment));
                 for item in &items {
@@ -176,7 +184,7 @@ impl Page<'_> {
         };
         for unused in unused.filter(is_news) {
             let from = origin_below(&unused.setting.origin, self.sources, &self.folder);
-            let value = scalar::inline(&unused.setting.value());
+            let value = self.inline(&unused.setting);
             let word = match unused.because {
                 Because::Overridden(_) | Because::Adjusted(_) => "instead of",
                 Because::Repeated(_) => "as well as",
@@ -219,10 +227,17 @@ impl Page<'_> {
         }
     }
 
+    fn inline(&self, setting: &Setting) -> String {
+        scalar::inline(&unknown_value(setting, self.sources).unwrap_or_else(|| setting.value()))
+    }
+
     fn unused(&mut self, unused: &Unused) {
-        let value = scalar::inline(&unused.setting.value());
+        let value = self.inline(&unused.setting);
         let from = origin_below(&unused.setting.origin, self.sources, &self.folder);
-        let why = because(&unused.because, self.sources, &self.folder);
+        let why = match unused.because {
+            Because::Rejected if self.has_unknown_dynamic => "not evaluated".to_owned(),
+            _ => because(&unused.because, self.sources, &self.folder),
+        };
         self.comment(&format!("  {}: {value} from {from}, {why}", key(&unused.path)));
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::decision::change::observed::StateChange;
-use crate::deployment::services::SettingValue;
+use crate::deployment::services::{ListedSetting, SettingValue};
 use crate::evidence::checkout::{ClusterName, EVERY_NODE, node_name, resources};
 use crate::evidence::pins::Pinned;
 use crate::evidence::{Overlaid, Snapshot};
@@ -113,9 +113,9 @@ fn changed_services(before: &Snapshot, after: &Snapshot) -> Vec<StateChange> {
     type Settings = BTreeMap<String, Option<SettingValue>>;
     let mut services: BTreeMap<_, [Settings; 2]> = BTreeMap::new();
     for (side, snapshot) in [before, after].into_iter().enumerate() {
-        for setting in snapshot.services.settings() {
-            let [site, host] = [&setting.site, &setting.host].map(|name| snapshot.checkout.relative(name).to_owned());
-            services.entry((site, setting.service.name(), host)).or_default()[side].insert(setting.key, setting.value);
+        for ListedSetting { site, host, service, key, value } in snapshot.services.settings() {
+            let [site, host] = [&site, &host].map(|name| snapshot.checkout.relative(name).to_owned());
+            services.entry((site, service.name(), host)).or_default()[side].insert(key, value);
         }
     }
     let mut hosts: BTreeMap<_, Vec<&str>> = BTreeMap::new();

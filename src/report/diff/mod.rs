@@ -237,14 +237,14 @@ impl Report<'_> {
                     listed(&names)
                 ));
             }
+            if self.after.is_checkout && node.is_only_variables() {
+                continue;
+            }
             if node.is_unevaluated {
                 remarks.push(format!(
                     "The configuration of {} was not compared, because too much of it is unknown.",
                     node.name
                 ));
-            } else if self.after.is_checkout && node.starts == [Start::Environment; 2] && node.cluster.scope.is_none() {
-                // These are variables for a file that the deployment names.
-                continue;
             } else if let (Standing::RefusedBefore(raised), true) = (&node.standing, self.after.is_checkout) {
                 remarks.push(format!(
                     "A configuration of {} does not load in {before} ({raised}), so it was not compared.",

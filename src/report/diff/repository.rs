@@ -27,6 +27,14 @@ impl Report<'_> {
         let reason = "it held a configuration of Patroni before the change, but patrolint finds none in it now";
         let gaps = Vec::from_iter(emptied.map(|file| CoverageGap::new(file.path, GapKind::NotChecked, reason)));
         self.rollout.gaps.extend(gaps);
+        let changed = self.changed_files.iter().flatten();
+        let uncompared = self.cluster.nodes.iter().filter(|node| node.is_unevaluated && !node.is_only_variables());
+        let uncompared = BTreeSet::from_iter(uncompared.map(|node| &node.file));
+        let reason = "too much of its configuration is unknown; compare the rendered files";
+        let gaps = changed
+            .filter(|file| uncompared.contains(file))
+            .map(|file| CoverageGap::new(file, GapKind::NotChecked, reason));
+        self.rollout.gaps.extend(gaps);
     }
 
     /// Whether a file no longer yields any configuration, and one of its nodes has not moved to another file.
@@ -111,8 +119,14 @@ fn steps_of_cluster(cluster: &ClusterName, nodes: &[&NodeChanges]) -> Vec<Worded
             scope.as_ref().map(|it| format!(" --scope {it}")).unwrap_or_default()
         ))
     };
+    // A command without names is for all members.
+    let has_names = nodes.iter().all(|node| node.is_name_known);
     let named = |nodes: &[String], lead: &str| -> String {
-        nodes.iter().filter(|name| *name != EVERY_NODE).map(|name| format!("{lead}{}", quoted(name))).collect()
+        nodes
+            .iter()
+            .filter(|name| has_names && *name != EVERY_NODE)
+            .map(|name| format!("{lead}{}", quoted(name)))
+            .collect()
     };
     let mut steps =
         Vec::from_iter(is_dynamic.then(|| (format!("Write the dynamic configuration of {cluster} to the DCS."), None)));

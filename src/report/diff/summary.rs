@@ -159,6 +159,9 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
         idle if idle == rows.len() => sentences.push("This would have no effect on running members.".to_owned()),
         idle => sentences.push(format!("{} would have no effect on running members.", counted(idle, "change"))),
     }
+    if let (false, files @ 1..) = (rows.is_empty(), report.other_files().len()) {
+        sentences.push(format!("This does not cover {}.", counted(files, "other changed file")));
+    }
     sentences.join(" ")
 }
 
