@@ -28,10 +28,11 @@ fn input(test: &str, lines: &[Value]) -> Vec<String> {
     ["capture.json", "dcs", "rest"].map(|name| format!("{HEALTHY}/{name}")).into_iter().chain(probes).collect()
 }
 
-/// A member's configuration file with this section `postgresql`.
-fn configuration(test: &str, member: &str, postgresql: &str) -> String {
+/// A member's configuration file with one more setting in the section `postgresql`.
+fn configuration(test: &str, member: &str, setting: &str) -> String {
     let text = format!(
-        "scope: demo\nname: {member}\netcd3: {{host: '127.0.0.1:2379'}}\nrestapi: {{listen: '127.0.0.1:8008'}}\npostgresql: {postgresql}\n"
+        "scope: demo\nname: {member}\netcd3: {{host: '127.0.0.1:2379'}}\nrestapi: {{listen: '127.0.0.1:8008'}}\n\
+         postgresql: {{listen: '127.0.0.1:5432', data_dir: /data, authentication: {{superuser: {{username: postgres}}, replication: {{username: replicator}}}}, {setting}}}\n"
     );
     file(&folder(test), "patroni.yml", text)
 }
@@ -68,7 +69,7 @@ fn a_script_that_patroni_waits_for_leaves_its_claim_open() {
         ("pg2", "pre_promote", "shutdown", "not_shown"),
     ] {
         let mut input = input("claims-hook", &[probe("pg3", "clients", "value", json!([]))]);
-        input.push(configuration("claims-hook-node", member, &format!("{{{hook}: /fence}}")));
+        input.push(configuration("claims-hook-node", member, &format!("{hook}: /fence")));
         let answer: Value = serde_json::from_str(&run("plan switchover pg3 --json", &input).stdout).expect("JSON");
         let found = answer["claims"].as_array().expect("a list").iter().find(|it| it["claim"] == claim);
         assert_eq!(found.expect("the claim")["standing"], expected, "{hook} on {member}");
@@ -120,12 +121,12 @@ fn a_subscriber_that_does_not_advance_blocks_a_shutdown_but_no_failover() {
     let subscriber = json!({"pid": 7, "name": "cdc", "address": null, "state": "streaming", "sync_state": "async", "is_logical": true, "lag_bytes": 8, "silent_seconds": 1});
     senders["value"].as_array_mut().expect("a list").push(subscriber);
     let mut unwatched = input("claims-progress", std::slice::from_ref(&senders));
-    unwatched.push(configuration("claims-progress-node", "pg1", "{use_slots: true}"));
+    unwatched.push(configuration("claims-progress-node", "pg1", "use_slots: true"));
     assert_eq!(standing("status", &unwatched, 0, "shutdown"), "not_shown");
     for (stalled, code, expected) in [(json!([]), 0, "shown"), (json!([7]), 1, "refuted")] {
         let progress = probe("pg1", "progress", "value", json!({"seconds": 21, "stalled": stalled}));
         let mut input = input("claims-progress", &[senders.clone(), progress]);
-        input.push(configuration("claims-progress-node", "pg1", "{use_slots: true}"));
+        input.push(configuration("claims-progress-node", "pg1", "use_slots: true"));
         assert_eq!(standing("plan switchover", &input, code, "shutdown"), expected);
         run("predict crash", &input).exits(0);
     }

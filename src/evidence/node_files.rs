@@ -146,6 +146,12 @@ impl LocalConfiguration {
         }
     }
 
+    /// Whether its container has a variable of Patroni whose value no file holds.
+    pub(crate) fn has_unknown_variables(&self, sources: &SourceMap) -> bool {
+        let mut spans = self.environment.iter().flat_map(|it| it.variables()).map(|variable| variable.span);
+        self.container.is_some() && spans.any(|span| sources.get(span.source).is_filled_in(span.start, span.end))
+    }
+
     /// What Patroni is started with to read it.
     pub fn start(&self) -> Start {
         match self.made_of {

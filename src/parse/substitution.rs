@@ -37,6 +37,8 @@ static PATTERN: LazyLock<Regex> = LazyLock::new(|| {
 pub struct Substitutions {
     /// The names of the files whose marks are filled in.
     rendered: HashSet<String>,
+    /// The names of all YAML files that a text mentions. That of a computed name is the part behind its last variable.
+    mentioned: HashSet<String>,
     /// The names under which each file is copied or mounted.
     copies: HashMap<String, BTreeSet<String>>,
     /// Placeholders that are replaced, such as `{IP}`.
@@ -51,6 +53,9 @@ impl Substitutions {
         if !text.contains(".yml") && !text.contains(".yaml") {
             return;
         }
+        let names = text.lines().flat_map(yaml_names).map(|name| name.rsplit(['$', '*']).next().unwrap_or(name));
+        let ends = names.map(|name| name.trim_start_matches(|it: char| it.is_ascii_uppercase()));
+        self.mentioned.extend(ends.take(MAX_WORDS).map(str::to_owned));
         self.rendered.extend(rendered(text).into_iter().map(str::to_owned));
         for line in text.lines().filter(|line| line.contains(".y")) {
             if let Some((from, to)) = copy(line) {
@@ -83,6 +88,12 @@ impl Substitutions {
         let is_named_so = name.split(['.', '-', '_']).any(|word| TEMPLATE_WORDS.contains(&word));
         let is_in_folder = matches!(parts.next(), Some("template" | "templates"));
         is_named_so || is_in_folder || self.names_of(name).iter().any(|name| self.rendered.contains(*name))
+    }
+
+    /// Whether any text may name the file at this path.
+    pub fn may_name(&self, path: &str) -> bool {
+        let name = path.rsplit('/').next().unwrap_or(path);
+        name.char_indices().any(|(start, _)| self.mentioned.contains(&name[start..]))
     }
 
     /// Where a text has placeholders that are replaced.
@@ -154,8 +165,10 @@ fn rendered(text: &str) -> Vec<&str> {
             None => {}
         }
         has_unnamed_input |= line.contains("envsubst") && line.contains('$') && yaml_names(line).count() < 2;
+        let is_opened_to_write = line.contains("open(") && (line.contains("'w'") || line.contains("\"w\""));
+        has_unnamed_input |= is_opened_to_write && yaml_names(line).next().is_none();
     }
-    // `envsubst < "$TEMPLATE"`: the name stands elsewhere in the script.
+    // `envsubst < "$TEMPLATE"` or `open(path, 'w')`: the name stands elsewhere in the script.
     if has_unnamed_input {
         names.extend(text.lines().flat_map(yaml_names));
     }

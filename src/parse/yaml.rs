@@ -34,8 +34,21 @@ pub struct YamlError {
 ///
 /// The text is one that PyYAML refuses.
 pub fn parse(source: SourceId, text: &str) -> Result<Node, YamlError> {
+    parse_in(compose::Dialect::Python, source, text)
+}
+
+/// Parses a file of Kubernetes, Compose or etcd. Their parser lets a later anchor replace an earlier one of the same name.
+///
+/// # Errors
+///
+/// Otherwise those of [`parse`].
+pub(crate) fn parse_as_go(source: SourceId, text: &str) -> Result<Node, YamlError> {
+    parse_in(compose::Dialect::Go, source, text)
+}
+
+fn parse_in(dialect: compose::Dialect, source: SourceId, text: &str) -> Result<Node, YamlError> {
     let document = check_printable(text)
-        .and_then(|()| compose::graph(text, scan::tokens(text)?))
+        .and_then(|()| compose::graph(text, scan::tokens(text)?, dialect))
         .and_then(|graph| construct::value(source, text, &graph));
     document.map_err(|refusal| refusal.at(source, text))
 }
@@ -52,7 +65,8 @@ pub(crate) fn parse_with_string_tags(
     text: &str,
     prefix_of: fn(&str) -> Option<&'static str>,
 ) -> Result<Node, YamlError> {
-    let graph = check_printable(text).and_then(|()| compose::graph(text, scan::tokens(text)?));
+    let graph =
+        check_printable(text).and_then(|()| compose::graph(text, scan::tokens(text)?, compose::Dialect::Python));
     let mut graph = graph.map_err(|refusal| refusal.at(source, text))?;
     for node in &mut graph.nodes {
         let Some(prefix) = node.tag.as_deref().and_then(prefix_of) else { continue };

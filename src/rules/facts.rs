@@ -628,6 +628,7 @@ impl<'a> Scene<'a> {
                         && configuration.files().is_some(),
                 ),
             ),
+            ("has_unknown_variables", Value::from(configuration.has_unknown_variables(&self.snapshot.sources))),
             ("is_rendered", Value::from(self.snapshot.sources.get(configuration.source).origins().is_some())),
             ("is_whole", Value::from(configuration.is_whole(&self.snapshot.sources))),
         ];

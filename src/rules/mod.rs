@@ -215,6 +215,7 @@ fn verdict(
         is_passed[rules.partition_point(|rule| rule.code < *added)] = false;
     }
     let mut omitted = omission::apply(snapshot, settings, &mut judgements);
+    samples::lower_undeployed(snapshot, &mut judgements);
     samples::report_once(snapshot, &mut judgements);
     if settings.has_severities() {
         weigh(registry, snapshot, settings, &mut judgements);

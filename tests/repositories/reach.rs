@@ -159,15 +159,103 @@ fn a_template_that_no_task_can_name_is_left_out() {
     }
 }
 
+/// A node whose first lines of `pg_hba` are these.
+fn with_hba(name: &str, lines: &[&str]) -> String {
+    let text = node(name, name);
+    let (before, after) = text.split_once("pg_hba:").expect("it has a list");
+    let indent = " ".repeat(before.len() - before.trim_end_matches(' ').len());
+    let rest = after.lines().skip(1).skip_while(|line| line.trim_start().starts_with('-'));
+    let lines = lines.iter().chain(&["host replication replicator 10.0.0.0/8 scram-sha-256"]);
+    let lines = lines.map(|line| format!("{indent}- {line}")).chain(rest.map(str::to_owned));
+    format!("{before}pg_hba:\n{}\n", Vec::from_iter(lines).join("\n"))
+}
+
 #[test]
 fn a_line_of_pg_hba_is_cited_where_it_is_written() {
-    let lines = "  pg_hba:\n  - host all all {{ net }} trust\n  - host all all {{ net }} reject\n";
-    let template = node("{{ inventory_hostname }}", "{{ inventory_hostname }}")
-        .replace("\npostgresql:\n", &format!("\npostgresql:\n{lines}"));
+    let template =
+        with_hba("{{ inventory_hostname }}", &["host all all {{ net }} trust", "host all all {{ net }} reject"]);
     let variables = ("group_vars/db.yml", "net: 2001:db8:1111:2222:3333:4444::/96\n");
     let line = template.lines().position(|line| line.ends_with("trust")).expect("it has the line") + 1;
     let printed = check_role("hba-line", &template, &[variables]).1;
     assert!(printed.contains(&format!("move it above line {line},")), "{printed}");
+}
+
+#[test]
+fn two_lines_of_pg_hba_can_hide_a_third() {
+    let (plain, tls, last) =
+        ("hostnossl all all all reject", "hostssl all all all md5", "host all all 10.2.0.0/16 password");
+    for (lines, hidden, exposed) in
+        [(&[plain, tls, last][..], true, false), (&[plain, last], false, false), (&[tls, last], false, true)]
+    {
+        let (_, codes) = outcome("hba-pair", &[("patroni.yml", &with_hba("pg1", lines))]);
+        let has = |code: &str| codes.iter().any(|it| it == code);
+        assert_eq!((has("PTL164"), has("PTL705")), (hidden, exposed), "{lines:?}");
+    }
+}
+
+#[test]
+fn a_role_may_wrap_the_role_of_a_collection_with_the_same_name() {
+    let template = node("{{ inventory_hostname }}", "{{ inventory_hostname }}");
+    let tasks = format!("{TEMPLATE_TASK}- include_role: {{name: acme.db.pg}}\n");
+    assert_eq!(check_role("wrapper", &template, &[("roles/pg/tasks/main.yml", &tasks)]).0, 0);
+}
+
+#[test]
+fn a_file_that_nothing_refers_to_has_no_error_beside_a_deployment() {
+    let spilo = "services:\n  db:\n    image: ghcr.io/zalando/spilo-17:4.0-p2\n    environment: {PATRONI_ETCD_HOSTS: \"'a:1,b:2'\"}\n";
+    let config = node("${NAME}", "10.0.0.1");
+    for (volume, code) in
+        [("", 0), ("./conf/one.yml:/etc/a.yml", 1), ("./conf:/etc/conf", 1), ("./${DIR}/${N}.yml:/etc/a.yml", 1)]
+    {
+        let compose = format!("{spilo}    volumes: [\"{volume}\"]\n");
+        let files = [(".gitignore", ""), ("compose.yml", &compose), ("conf/one.yml", &config)];
+        assert_eq!(outcome("undeployed", &files), (code, vec!["PTL011".to_owned()]), "{volume}");
+    }
+}
+
+#[test]
+fn a_program_that_rewrites_the_file_may_fill_in_its_marks() {
+    let config = node("$POD_NAME", "$POD_IP");
+    for (mode, code) in [("w", 0), ("r", 1)] {
+        let script = format!("path = '/etc/patroni.yml'\nwith open(path, '{mode}') as file:\n    work(file)\n");
+        assert_eq!(outcome("rewritten", &[("patroni.yml", &config), ("fill.py", &script)]).0, code);
+    }
+}
+
+#[test]
+fn only_the_dcs_that_patroni_uses_needs_its_settings() {
+    let (code, found) =
+        outcome("second-dcs", &[("patroni.yml", &(node("pg1", "10.0.0.1") + "kubernetes: {namespace: db}\n"))]);
+    assert!(code == 0 && !found.contains(&"PTL105".to_owned()), "{found:?}");
+}
+
+#[test]
+fn a_resource_is_read_as_kubernetes_reads_it() {
+    let resource = "apiVersion: acid.zalan.do/v1\nkind: postgresql\nmetadata: {name: &a orders, namespace: &a db}\nspec:\n  \
+                    numberOfInstances: 1\n  postgresql: {version: '16'}\n  patroni: {synchronous_mode: true, synchronous_mode_strict: true}\n";
+    assert_eq!(outcome("anchors", &[("db.yaml", resource)]).0, 1);
+    let broken = resource.replace("\n  postgresql", "\n postgresql");
+    let (code, printed) = run(&folder("reach", "broken-resource", &[("db.yaml", &broken)]), &["check", "."]);
+    assert!(1 < code && printed.contains("not valid YAML"), "{printed}");
+}
+
+#[test]
+fn an_unknown_variable_of_a_container_is_named() {
+    for (value, is_named) in [("${ADDRESS}:2379", true), ("kv1:2379", false)] {
+        let compose = format!(
+            "services:\n  db:\n    image: db\n    volumes: [./patroni.yml:/etc/patroni.yml]\n    environment:\n      PATRONI_ETCD3_HOSTS: {value}\n"
+        );
+        let files = [("compose.yml", &*compose), ("patroni.yml", &node("pg1", "10.0.0.1"))];
+        assert_eq!(run(&folder("reach", "unknown-variable", &files), &["check", "."]).1.contains("PTL016"), is_named);
+    }
+}
+
+#[test]
+fn an_unknown_value_is_shown_by_its_origin_and_is_not_rejected() {
+    let template = node("{{ ansible_hostname }}", "10.0.0.1").replace("ttl: 30", "ttl: {{ lease }}");
+    let (code, printed) = run(&folder("reach", "shown", &[("patroni.yml.j2", &template)]), &["show", "config", "."]);
+    assert!(code == 0 && printed.contains("{{ ansible_hostname }}\" # unknown"), "{printed}");
+    assert!(!printed.contains("rejects") && !printed.contains("xxx"), "{printed}");
 }
 
 #[test]

@@ -77,6 +77,10 @@ fn proxies_in_compose() {
         (&[(PROXY, "second:5432", "second:15432")], &["error PTL763 proxy/haproxy.cfg:17"]),
         (&[(PROXY, "    server two second:5432 check port 8008\n", "")], &["error PTL750 proxy/haproxy.cfg:12"]),
         (&[(PROXY, "timeout client", "timeout clint")], &["warning PTL499 proxy/haproxy.cfg:4"]),
+        (
+            &[(PROXY, "second:5432 check port 8008", "second:5432 check port 8008/primary")],
+            &["warning PTL499 proxy/haproxy.cfg:17"],
+        ),
         (&[(PROXY, "server two", "server one")], &["warning PTL499 proxy/haproxy.cfg:17"]),
         (&[("pgbouncer.ini", "port=5000", "port=5001")], &["error PTL584 pgbouncer.ini:2"]),
         (&[("compose.yml", "15432:5432", "15431:5432")], &["error PTL578 compose.yml:45"]),

@@ -260,7 +260,7 @@ impl Traces<'_> {
 /// The first variable that an expression read, if that is a single value. The result is probably computed from it.
 fn computed_from(reads: &Reads, output: &Range<usize>) -> Option<RenderedPart> {
     let [scalar] = &**reads.scalars.iter().find(|scalars| !scalars.is_empty())? else { return None };
-    Some(scalar.part(output.clone()))
+    (!reads.has_file).then(|| scalar.part(output.clone()))
 }
 
 /// The lines of a range, without the blanks around them.

@@ -152,11 +152,21 @@ impl Repository {
         let name = name.strip_prefix(ROOT).unwrap_or(name).trim_start_matches(['.', '/']).trim_end_matches('/');
         // A role of a collection is `namespace.collection.role`, and one of Galaxy `author.role`.
         let short = name.rsplit(['.', '/']).next().unwrap_or(name);
+        // A local role often wraps the role of a collection that has the same name.
+        let wrapper = self.role_around(from).filter(|_| name.contains('.') && !self.has_collection());
         [name, short].into_iter().find_map(|name| {
-            let has_name =
-                |role: &&String| role.strip_suffix(name).is_some_and(|rest| rest.is_empty() || rest.ends_with('/'));
+            let has_name = |role: &&String| {
+                wrapper != Some(role.as_str())
+                    && role.strip_suffix(name).is_some_and(|rest| rest.is_empty() || rest.ends_with('/'))
+            };
             self.roles.iter().filter(has_name).rev().max_by_key(|role| shared_depth(from, role)).map(String::as_str)
         })
+    }
+
+    /// Whether its own roles can have the names of a collection.
+    fn has_collection(&self) -> bool {
+        let manifest = |role: &String| joined(directory(directory(role)), "galaxy.yml");
+        self.roles.iter().filter_map(manifest).any(|path| self.files.contains_key(&path))
     }
 
     /// The folder of the role that a file belongs to.

@@ -42,6 +42,8 @@ pub(super) struct Reads {
     pub scalars: Vec<Arc<[Scalar]>>,
     pub has_unknown: bool,
     pub has_undefined: bool,
+    /// Whether a lookup has read a file, which then supplies the text instead of the variables.
+    pub has_file: bool,
     /// Whether it is only one of several values that are possible.
     pub is_guess: bool,
 }
@@ -123,6 +125,7 @@ impl Reads {
         }
         self.has_unknown |= other.has_unknown;
         self.has_undefined |= other.has_undefined;
+        self.has_file |= other.has_file;
         self.is_guess |= other.is_guess;
     }
 

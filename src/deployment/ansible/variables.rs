@@ -215,6 +215,7 @@ impl Scope {
             .next()
             .filter(|_| !name.contains(UNKNOWN))?;
         let text = self.repository.text(&path).filter(|text| !text.starts_with("$ANSIBLE_VAULT"))?;
+        self.templar.note(&Reads { has_file: true, ..Reads::default() });
         Some(Value::from(text.trim_end()))
     }
 
@@ -246,6 +247,7 @@ impl Context for Scope {
             scalars: vec![scalars],
             has_unknown: is_unknown(&value),
             has_undefined: false,
+            has_file: false,
             is_guess,
         });
         Some(value)

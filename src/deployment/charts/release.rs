@@ -128,5 +128,5 @@ fn is_usable(file: SourceId, text: &str) -> bool {
     const MARKS: [&str; 7] = ["PATRONI_", "SPILO_", "bootstrap:", "restapi:", "dcs:", "pg_hba:", "data_dir:"];
     let is_relevant = MARKS.iter().any(|mark| text.contains(mark)) || operator::is_likely(text);
     let is_definition = text.contains("kind: CustomResourceDefinition");
-    is_relevant && !is_definition && document_ranges(text).all(|range| yaml::parse(file, &text[range]).is_ok())
+    is_relevant && !is_definition && document_ranges(text).all(|range| yaml::parse_as_go(file, &text[range]).is_ok())
 }

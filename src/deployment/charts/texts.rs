@@ -97,7 +97,8 @@ impl<'a> Texts<'a> {
 
 /// Parses a text that begins at an offset of a file. It may be a template, as Helmfile's values are.
 fn parse(file: SourceId, text: &str, offset: usize) -> Option<Node> {
-    let mut tree = yaml::parse(file, text).or_else(|_| yaml::parse(file, &template::plain(text).text)).ok()?;
+    let mut tree =
+        yaml::parse_as_go(file, text).or_else(|_| yaml::parse_as_go(file, &template::plain(text).text)).ok()?;
     tree.shift(offset);
     Some(tree)
 }

@@ -4,7 +4,7 @@ use crate::deployment::Place;
 use crate::deployment::daemons::interpolation::{Variables, interpolated, only_variable, variables};
 use crate::deployment::daemons::{Daemon, Files, Mounted, Variable, image};
 use crate::input::bounds::MAX_EXTENDED;
-use crate::parse::deployment::{CONFIGURATIONS, Deployment};
+use crate::parse::deployment::{CONFIGURATIONS, Deployment, spilo};
 use crate::parse::path::{directory, resolved};
 use crate::parse::tree::{Mapping, Node};
 
@@ -157,6 +157,10 @@ pub(super) fn build(layers: &[Layer<'_>], known: &Variables) -> Option<(String, 
 
 fn daemon(files: &Files, file: &str, layers: &[Layer<'_>], known: &Variables) -> Daemon {
     let (mut daemon, built) = (started(files, file, layers, known), build(layers, known));
+    let image = layers.iter().rev().find_map(|layer| layer.interpolated(layer.node.get("image")?, known));
+    if built.is_none() && daemon.command.is_empty() && image.as_deref().is_some_and(spilo::is_image) {
+        daemon.variables.retain(|name, _| spilo::passes_on(name));
+    }
     // The same image may run etcd or HAProxy.
     if daemon.is_patronis() {
         if let Some((context, dockerfile)) =

@@ -8,6 +8,7 @@ mod machine;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::deployment::launchers::machine::Machine;
+use crate::parse::deployment::spilo;
 use crate::parse::path::directory;
 use crate::parse::purpose;
 use crate::parse::shell_commands::{ShellCommand, commands};
@@ -74,6 +75,26 @@ impl Launchers {
         let texts = self.dockerfiles.values().chain(self.compose_files.values()).chain(self.scripts.values());
         let mut lines = texts.filter(|text| text.contains(name)).flat_map(|text| text.lines());
         lines.any(|line| line.contains(name) && line.contains("atroni"))
+    }
+
+    /// Whether one of them may copy or mount a folder that has this file.
+    pub fn may_take_folder_of(&self, path: &str) -> bool {
+        let texts = self.dockerfiles.values().chain(self.compose_files.values()).chain(self.scripts.values());
+        let is_taken = |line: &str| {
+            let copies =
+                line.contains(":/") || ["ADD ", "COPY ", "cp ", "rsync ", "source:"].iter().any(|it| line.contains(it));
+            let mut last_parts =
+                line.split([' ', ':', '"', '\'']).map(|word| file_name(word.trim_end_matches(['/', '*'])));
+            copies
+                && last_parts
+                    .any(|part| part == "." || !part.is_empty() && path.rsplit('/').skip(1).any(|it| it == part))
+        };
+        self.is_incomplete || texts.flat_map(|text| text.lines()).any(is_taken)
+    }
+
+    /// Whether a Compose file runs Spilo, which writes Patroni's configuration itself.
+    pub fn run_spilo(&self) -> bool {
+        self.compose_files.values().flat_map(|text| text.split_whitespace()).any(spilo::is_image)
     }
 
     /// Follows each of them.

@@ -105,7 +105,7 @@ pub(super) fn of_files(files: &[(FileKind, &Document)], texts: &mut Texts<'_>) -
 pub(super) fn of_yaml(file: &Document, texts: &mut Texts<'_>) -> Service {
     let mut service = Service::new(ServiceKind::Etcd);
     let text = file.known_lines();
-    let tree = match yaml::parse(SourceId(0), &text) {
+    let tree = match yaml::parse_as_go(SourceId(0), &text) {
         Ok(tree) => tree,
         Err(error) => {
             // etcd accepts more tabs than PyYAML, and a missing line can be the cause.

@@ -97,7 +97,8 @@ fn is_undecided(words: &[&str], is_header: bool) -> bool {
         _ => return known(words[0]).is_none(),
     };
     let is_open = |pair: &[&str]| {
-        known(pair[1]).is_none() && !TUNING.contains(&pair[0]) || pair[0] == "port" && is_no_port(pair[1])
+        known(pair[1]).is_none() && !TUNING.contains(&pair[0])
+            || pair[0] == "port" && !pair[1].starts_with(|it: char| it.is_ascii_digit())
     };
     has_unknown_port || options.windows(2).any(is_open)
 }

@@ -116,7 +116,7 @@ impl ServiceInputs {
         let is_plain = |text: &str| !["!reset", "!override", "{{", "{%", "<%"].iter().any(|mark| text.contains(mark));
         let files = self.compose.iter().filter(move |(_, text)| is_plain(text) && names_a_service(text.as_bytes()));
         files.filter_map(|(path, text)| {
-            let start = yaml::parse(SourceId(0), text).err()?.span.start;
+            let start = yaml::parse_as_go(SourceId(0), text).err()?.span.start;
             Some((path.as_str(), 1 + text.bytes().take(start).filter(|byte| *byte == b'\n').count()))
         })
     }
@@ -124,7 +124,7 @@ impl ServiceInputs {
     /// The Compose files. One that cannot be parsed has no document.
     pub(super) fn compose_files(&mut self) -> BTreeMap<String, Deployment> {
         let parsed = |(path, text): (String, String)| {
-            let documents = Vec::from_iter(yaml::parse(SourceId(0), &text));
+            let documents = Vec::from_iter(yaml::parse_as_go(SourceId(0), &text));
             (path, Deployment { what: "a Compose file", text, documents, filled_in: Vec::new(), names: Vec::new() })
         };
         std::mem::take(&mut self.compose).into_iter().map(parsed).collect()

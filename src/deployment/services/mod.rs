@@ -26,7 +26,7 @@ use crate::parse::haproxy::{Backend, Doubt};
 use crate::parse::tree::Span;
 
 pub use crate::deployment::services::inputs::{Mention, NodeFile, ServiceInputs};
-pub use crate::deployment::services::listing::SettingValue;
+pub use crate::deployment::services::listing::{ListedSetting, SettingValue};
 pub use crate::deployment::services::setting::Setting;
 use crate::deployment::services::texts::Texts;
 

@@ -313,6 +313,7 @@ impl Assembly {
         self.add_probes();
         self.add_times();
         self.add_configurations();
+        self.note_undeployed();
         self.add_services();
         self.link_renderings();
         self.separate_alternatives();

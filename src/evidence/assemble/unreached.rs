@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use crate::deployment::launchers::FileUses;
 use crate::evidence::assemble::Assembly;
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
+use crate::evidence::{LocalConfiguration, MadeOf, Snapshot};
 use crate::model::config::schema::{self, DCS_SECTIONS, Document};
 use crate::parse::forms::FileName;
 use crate::parse::path::directory;
@@ -49,6 +50,30 @@ impl Assembly {
                 }
             }
         }
+    }
+
+    /// Notes the plain files that nothing refers to, if a tool gives Patroni another configuration.
+    pub(super) fn note_undeployed(&mut self) {
+        let Snapshot { configurations, sources, .. } = &self.snapshot;
+        let is_deployed = |node: &&LocalConfiguration| {
+            node.container.is_some() && node.files().is_some() || sources.get(node.source).rendering().is_some()
+        };
+        let (deployed, others): (Vec<_>, Vec<_>) = configurations.iter().partition(is_deployed);
+        if MAX_NODES < others.len() || self.snapshot.has_members() || deployed.is_empty() && !self.launchers.run_spilo()
+        {
+            return;
+        }
+        let files = others.into_iter().filter(|node| matches!(node.made_of, MadeOf::OneFile));
+        let is_unnamed = |name: &&String| {
+            FileName::of(name, false).is_yaml()
+                && self.is_found(name)
+                && self.projects.is_in_project(name)
+                && !self.files.deployments.contains_key(*name)
+                && !self.substitutions.may_name(name)
+                && !self.launchers.may_take_folder_of(name)
+        };
+        let undeployed = files.map(|node| &sources.get(node.source).name).filter(is_unnamed).cloned().collect();
+        self.snapshot.checkout.undeployed = undeployed;
     }
 
     /// Whether nothing but general keys suggests that the file is Patroni's. What it lacks is then no error.

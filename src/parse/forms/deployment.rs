@@ -64,6 +64,9 @@ pub(super) fn content(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let is_unit = text.text.lines().any(|line| line.trim_end() == "[Service]");
     let (is_definition, unit) = (tool.is_some(), is_unit.then_some("a unit of systemd"));
     let what = tool.or(unit).or_else(|| (!configurations.is_empty()).then_some("a file of another tool"))?;
+    if is_definition && text.text.split("\n---").take(MAX_OBJECTS).any(is_broken_resource) {
+        return Some(Err(Problem::Unusable("it has a resource of an operator that is not valid YAML".to_owned())));
+    }
     let (documents, mut filled_in) = if is_definition { documents(text.text) } else { Default::default() };
     if is_of_role || is_definition && operator::is_likely(text.text) {
         filled_in = template::plain(text.text).filled_in;
@@ -83,6 +86,12 @@ pub(super) fn content(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     Some(Ok(content))
 }
 
+/// A template is left to the tool that renders it.
+fn is_broken_resource(document: &str) -> bool {
+    let is_resource = document.lines().any(|line| line.starts_with("apiVersion:") && operator::is_likely(line));
+    is_resource && template::plain(document).filled_in.is_empty() && yaml::parse_as_go(NOWHERE, document).is_err()
+}
+
 /// The documents of a text, and what another program fills in; those that are no YAML are left out.
 fn documents(text: &str) -> (Vec<Node>, Vec<Range<usize>>) {
     let mut documents = Vec::new();
@@ -91,10 +100,10 @@ fn documents(text: &str) -> (Vec<Node>, Vec<Range<usize>>) {
     for part in text.split_inclusive("\n---").take(MAX_OBJECTS) {
         let (from, document) = (start, part.strip_suffix("---").unwrap_or(part));
         start += part.len();
-        let mut tree = yaml::parse(NOWHERE, document);
+        let mut tree = yaml::parse_as_go(NOWHERE, document);
         if tree.is_err() {
             let plain = template::plain(document);
-            tree = yaml::parse(NOWHERE, &plain.text);
+            tree = yaml::parse_as_go(NOWHERE, &plain.text);
             filled_in.extend(plain.filled_in.into_iter().map(|mark| mark.start + from..mark.end + from));
         }
         let Ok(mut tree) = tree else { continue };

@@ -32,10 +32,18 @@ pub(super) enum Content {
     Mapping(Vec<(NodeId, NodeId)>),
 }
 
+/// Whose rules apply.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Dialect {
+    Python,
+    /// An anchor may be defined again.
+    Go,
+}
+
 /// Composes the only document of a text.
-pub(super) fn graph(text: &str, tokens: Vec<Token>) -> Result<Graph, Refusal> {
-    let mut composer =
-        Composer { text, tokens, next: 0, nodes: Vec::new(), anchors: HashMap::new(), tag_prefixes: HashMap::new() };
+pub(super) fn graph(text: &str, tokens: Vec<Token>, dialect: Dialect) -> Result<Graph, Refusal> {
+    let (nodes, anchors, tag_prefixes) = Default::default();
+    let mut composer = Composer { text, tokens, dialect, next: 0, nodes, anchors, tag_prefixes };
     let root = composer.document()?;
     Ok(Graph { nodes: composer.nodes, root })
 }
@@ -63,6 +71,7 @@ struct Composer<'a> {
     text: &'a str,
     /// Ends with [`Kind::StreamEnd`], which is never stepped over.
     tokens: Vec<Token>,
+    dialect: Dialect,
     next: usize,
     nodes: Vec<GraphNode>,
     anchors: HashMap<String, NodeId>,
@@ -192,7 +201,7 @@ impl Composer<'_> {
             });
         }
         let Properties { anchor, tag, end: properties_end } = self.properties()?;
-        if anchor.as_ref().is_some_and(|anchor| self.anchors.contains_key(anchor)) {
+        if self.dialect == Dialect::Python && anchor.as_ref().is_some_and(|anchor| self.anchors.contains_key(anchor)) {
             return Err(Refusal::new("an anchor ('&') is defined a second time".to_owned(), start, end)
                 .help("give each anchor its own name"));
         }

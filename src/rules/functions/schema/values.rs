@@ -290,6 +290,11 @@ fn missing(subject: &Subject<'_>, need: Need) -> Vec<(String, Span)> {
             found.push((format!("{prefix}{}.{}", section.join("."), names.join("|")), span));
         }
     }
+    // Patroni reads only the first section of a DCS, but the validator looks at all of them.
+    let unused = model::DCS_SECTIONS.iter().filter(|name| document.get(name).is_some()).skip(1);
+    for section in unused.filter(|_| need != Need::Validator) {
+        found.retain(|(path, _)| path.split('.').next() != Some(section));
+    }
     found
 }
 

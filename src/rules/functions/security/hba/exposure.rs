@@ -6,6 +6,7 @@ use crate::parse::tree::{Node, Value};
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
 use crate::rules::functions::operators::managed;
+use crate::rules::functions::security::hba::order::covering;
 use crate::rules::functions::security::hba::{Found, Lines, majors, rules};
 use crate::rules::functions::{Hit, documents, shown};
 
@@ -72,15 +73,19 @@ pub fn everybody(subject: &Subject<'_>) -> Hits {
 
 /// Lines for which clients send passwords as they are, over connections that need no encryption.
 pub fn clear_passwords(subject: &Subject<'_>) -> Hits {
-    Ok(each_rule(subject, |list, found| {
-        let rule = &found.rule;
-        let may_be_plain =
-            matches!(rule.connection, Connection::Host | Connection::HostNoSsl | Connection::HostNoGssEnc);
-        (rule.method.sends_password() && may_be_plain && !rule.addresses.are_local()).then(|| {
-            let span = list.text.span(&rule.method_place).unwrap_or(found.span);
-            Hit::at(span, "").with("method", rule.method.name()).with("address", address(list, found))
-        })
-    }))
+    let mut hits = Vec::new();
+    for (list, all) in rules(subject) {
+        for (index, Found { rule, span, .. }) in all.iter().enumerate() {
+            let may_be_plain =
+                matches!(rule.connection, Connection::Host | Connection::HostNoSsl | Connection::HostNoGssEnc);
+            let is_reached = || covering(&all[..index], rule, Connection::HostNoSsl).is_none();
+            if rule.method.sends_password() && may_be_plain && !rule.addresses.are_local() && is_reached() {
+                let hit = Hit::at(list.text.span(&rule.method_place).unwrap_or(*span), "");
+                hits.push(hit.with("method", rule.method.name()).with("address", address(&list, &all[index])));
+            }
+        }
+    }
+    Ok(hits)
 }
 
 /// Lines that require passwords stored for SCRAM, where `password_encryption` makes PostgreSQL store them for MD5.

@@ -25,9 +25,7 @@ pub fn lines_without_effect(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<Strin
                 hits.push(Hit::at(later.span, "").with("effect", effect));
                 continue;
             }
-            let Some(earlier) = found[..index].iter().find(|earlier| covers(&earlier.rule, &later.rule)) else {
-                continue;
-            };
+            let Some(earlier) = first_match(&found[..index], &later.rule) else { continue };
             let labels = vec![
                 Label { span: later.span, text: "never decides".to_owned() },
                 Label { span: earlier.span, text: "matches first".to_owned() },
@@ -41,6 +39,19 @@ pub fn lines_without_effect(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<Strin
         }
     }
     Ok(bounded(hits, left_out, "lines of pg_hba"))
+}
+
+/// The line that takes the connections of a later one. If two lines share them, it is the one for connections without TLS.
+fn first_match<'a>(earlier: &'a [Found], later: &Rule) -> Option<&'a Found> {
+    covering(earlier, later, later.connection).or_else(|| {
+        covering(earlier, later, Connection::HostSsl).filter(|_| later.connection == Connection::Host)?;
+        covering(earlier, later, Connection::HostNoSsl)
+    })
+}
+
+/// The first of the earlier lines that matches all connections of this kind that the later one matches.
+pub(super) fn covering<'a>(earlier: &'a [Found], later: &Rule, kind: Connection) -> Option<&'a Found> {
+    earlier.iter().take(MAX_LINES).find(|it| covers_connection(it.rule.connection, kind) && covers(&it.rule, later))
 }
 
 fn line(subject: &Subject<'_>, found: &Found) -> usize {
@@ -70,11 +81,10 @@ fn mismatch(rule: &Rule, is_without_tls: bool) -> Option<&'static str> {
     (is_without_tls && rule.connection == Connection::HostSsl).then_some("unencrypted")
 }
 
-/// Whether the earlier line matches every connection that the later one matches.
+/// Whether the earlier line matches every address, database and role that the later one matches.
 fn covers(earlier: &Rule, later: &Rule) -> bool {
     // A mask of 0 behind an address is a mistake of its own.
     earlier.addresses.meant().is_none()
-        && covers_connection(earlier.connection, later.connection)
         && earlier.addresses.cover(&later.addresses)
         && later.databases.iter().all(|database| covers_database(&earlier.databases, database))
         && later.roles.iter().all(|role| covers_role(&earlier.roles, role))
