@@ -21,8 +21,8 @@ from commands import ROOT, write_configuration, write_log, write_ordinary_logs
 from fleet import measure, write_dump
 
 sys.path.insert(0, str(ROOT / 'tests/live'))
-from lab import Lab, environment  # noqa: E402
-from servers import Servers  # noqa: E402
+from harness.lab import Lab, environment
+from harness.servers import Servers
 
 RELEASE = '4.1.5'
 Command = Sequence[str | Path]

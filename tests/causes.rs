@@ -89,7 +89,7 @@ fn every_value_in_a_command_is_quoted() {
     assert_eq!(wrong.collect::<Vec<_>>(), [""; 0]);
 }
 
-/// `tests/live/fault_lab` records these folders on real clusters, and its `replay.py` checks the root causes of the faults.
+/// `tests/live/suites/fault_lab` records these folders on real clusters, and its `replay.py` checks the root causes of the faults.
 #[test]
 fn recordings_of_healthy_clusters_show_no_failure() {
     let folders = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/faults")).expect("it is there");

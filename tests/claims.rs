@@ -1,4 +1,4 @@
-//! A GO names the claims that it rests on, and no claim is shown without its test. `tests/live/switchover_lab` judges them live.
+//! A GO names the claims that it rests on, and no claim is shown without its test. `tests/live/suites/switchover_lab` judges them live.
 
 use std::fs;
 

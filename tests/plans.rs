@@ -1,4 +1,4 @@
-//! Plans, traces and what-if options on recorded clusters. `tests/live/plans.py` carries plans out.
+//! Plans, traces and what-if options on recorded clusters. `tests/live/suites/plans/run.py` carries plans out.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! `status`, and plans that rest on PostgreSQL itself, on recordings of a real cluster. `tests/live/hazard_lab` does it live.
+//! `status`, and plans that rest on PostgreSQL itself, on recordings of a real cluster. `tests/live/suites/hazard_lab` does it live.
 
 use std::fs;
 

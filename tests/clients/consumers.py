@@ -9,6 +9,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tarfile
 import unittest
 import urllib.parse
@@ -18,9 +19,12 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import junitparser
-import programs
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "live"))
+
 import yaml
-from servers import HOST, TOP, Etcd, Recorded, Servers, wait_for
+from harness import programs
+from harness.servers import HOST, TOP, Etcd, Recorded, Servers, wait_for
 
 PROGRAM = Path(os.environ["PATROLINT"]).resolve()
 TOOLS = Path(os.environ["TOOLS"])

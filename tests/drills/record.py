@@ -6,12 +6,11 @@ import os
 import sys
 from pathlib import Path
 
-LIVE = Path(__file__).resolve().parent.parent / "live"
-sys.path += [str(LIVE), str(LIVE / "fault_lab")]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "live"))
 
-import isolation  # noqa: E402
-from lab import environment  # noqa: E402
-from programs import postgresql  # noqa: E402
+from harness import isolation
+from harness.lab import environment
+from harness.programs import postgresql
 
 OVERTIME_SECONDS = 300
 

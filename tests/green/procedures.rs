@@ -1,4 +1,4 @@
-//! The plans for a whole cluster have a safe order, or are refused. `tests/live/plans.py` carries them out.
+//! The plans for a whole cluster have a safe order, or are refused. `tests/live/suites/plans/run.py` carries them out.
 
 use serde_json::{Value, json};
 

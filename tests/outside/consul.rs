@@ -1,4 +1,4 @@
-//! Consul's API with ACLs and with dead servers. `tests/live/consul.py` shows the same with a real one, except for the header.
+//! Consul's API with ACLs and with dead servers. `tests/live/suites/consul.py` shows the same with a real one, except for the header.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! What the program `consul` and its API print; `tests/live/record_consul.py` records it.
+//! What the program `consul` and its API print; `tests/live/recorders/record_consul.py` records it.
 
 use std::fs;
 

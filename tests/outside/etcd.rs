@@ -1,4 +1,4 @@
-//! What etcd 3.5.30 answers; `tests/live/etcd.py` runs the server itself.
+//! What etcd 3.5.30 answers; `tests/live/suites/etcd.py` runs the server itself.
 
 use std::net::TcpListener;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -1,4 +1,4 @@
-//! What kubectl 1.34 prints of healthy clusters and of an evicted pod; `tests/live/record_kubectl.py` records it.
+//! What kubectl 1.34 prints of healthy clusters and of an evicted pod; `tests/live/recorders/record_kubectl.py` records it.
 
 use std::fs;
 

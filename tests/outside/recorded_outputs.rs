@@ -1,4 +1,4 @@
-//! What etcdctl, psql, patronictl and ZooKeeper's tools print, as tests/live/record_outputs.py has recorded it in fixtures/outputs.
+//! What etcdctl, psql, patronictl and ZooKeeper's tools print, as tests/live/recorders/record_outputs.py has recorded it in fixtures/outputs.
 
 use patrolint::overview::Report as Clusters;
 use patrolint::report::format::{Format, Report};

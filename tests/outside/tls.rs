@@ -1,6 +1,6 @@
 //! Patroni uses OpenSSL: patrolint accepts the certificates and keys that it accepts, and refuses those that it refuses.
 //!
-//! `fixtures/tls/make.sh` makes the files. `tests/live/connections.py` compares patrolint with patronictl on real servers.
+//! `fixtures/tls/make.sh` makes the files. `tests/live/suites/connections.py` compares patrolint with patronictl on real servers.
 
 use std::fs;
 use std::io::{self, BufRead, BufReader, Write};

@@ -8,8 +8,8 @@ from http.client import HTTPException
 from typing import Any
 
 import psycopg2
-from cluster import Member
-from servers import SECRET
+from harness.cluster import Member
+from harness.servers import SECRET
 
 
 def connect(member: Member, user: str = "postgres", database: str = "shop", password: str = SECRET) -> Any:

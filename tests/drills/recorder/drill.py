@@ -8,8 +8,8 @@ from contextlib import closing
 from itertools import cycle
 from typing import Any
 
-from cluster import Cluster
-from servers import SECRET
+from harness.cluster import Cluster
+from harness.servers import SECRET
 
 from . import noise, output, rare_events
 from .clients import sql

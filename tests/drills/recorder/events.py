@@ -7,8 +7,8 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 
-from cluster import Cluster, Member
-from servers import SECRET
+from harness.cluster import Cluster, Member
+from harness.servers import SECRET
 
 from .clients import sql
 from .settings import HBA, HBA_WITHOUT_APP, TIMEOUTS

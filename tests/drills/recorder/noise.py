@@ -4,7 +4,7 @@ import random
 import socket
 import struct
 
-from cluster import Member
+from harness.cluster import Member
 
 from .clients import repeat, sql
 

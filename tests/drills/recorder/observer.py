@@ -6,7 +6,7 @@ from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster, Member
+from harness.cluster import Cluster, Member
 
 from .clients import connect, repeat
 from .settings import TIMEOUTS

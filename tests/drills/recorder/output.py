@@ -5,8 +5,8 @@ import json
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster
-from ticket import published
+from harness.cluster import Cluster
+from harness.ticket import published
 
 from .observer import Observer
 

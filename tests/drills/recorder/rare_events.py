@@ -6,7 +6,7 @@ from collections.abc import Callable
 from contextlib import closing, suppress
 
 import psycopg2
-from servers import SECRET
+from harness.servers import SECRET
 
 from .clients import connect, sql
 from .events import PAST_TTL, Scene, Steps, await_loop

@@ -1,6 +1,6 @@
 //! The chain from a server's certificate to a trusted root, and what OpenSSL requires of each certificate in it.
 //!
-//! Source: `openssl verify -purpose sslserver`, 3.0, as compared in tests/live/chains.py.
+//! Source: `openssl verify -purpose sslserver`, 3.0, as compared in tests/live/suites/chains.py.
 
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::{CertificateError, Error};

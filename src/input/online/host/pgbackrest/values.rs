@@ -1,6 +1,6 @@
 //! The values that `pgbackrest archive-push` accepts in a file.
 //!
-//! Source: pgBackRest 2.45, as compared in tests/live/refused_files.py.
+//! Source: pgBackRest 2.45, as compared in tests/live/suites/refused_files.py.
 
 /// The options of `archive-push` that take `y` or `n`, without the number of a repository. It ignores those of other commands.
 const SWITCHES: &str = "archive-async archive-check archive-header-check archive-mode-check compress log-subprocess \

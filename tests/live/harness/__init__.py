@@ -1,0 +1,1 @@
+"""The library of the live tests. It imports no suite and no recorder."""
