@@ -5,9 +5,11 @@ import functools
 import json
 import os
 import re
+import select
 import shutil
 import signal
 import subprocess
+import time
 import urllib.error
 import urllib.request
 
@@ -23,6 +25,8 @@ HBA = ['local all all trust', 'host replication replicator all md5', 'host all a
 # With the defaults, a busy machine causes elections in etcd.
 ETCD_TIMEOUTS = ['--heartbeat-interval', 250, '--election-timeout', 2000]
 QUIET_LOOP = r'no action\. I am'
+# What an operator answers to the questions of patronictl. Any other question gets its default.
+ANSWERS = {r'\[y/N\]: $': 'y', r'confirm the cluster name to remove: $': 'demo', r'"Yes I am aware": $': 'Yes I am aware', r'\]: $': ''}
 
 
 def programs(setup):
@@ -419,3 +423,18 @@ class Member:
     def says_again(self, pattern, times=1):
         """The condition that its logs have so many more matches than now."""
         return self.says(pattern, self.count(pattern) + times)
+
+
+def operate(cluster, arguments):
+    """Runs patronictl and answers its questions. Returns its output if it fails."""
+    process = cluster.start_ctl(arguments, stdin=subprocess.PIPE, bufsize=0)
+    output, deadline = '', time.monotonic() + 60
+    while select.select([process.stdout], [], [], max(0, deadline - time.monotonic()))[0] and (part := process.stdout.read(4096)):
+        output += part.decode(errors='replace')
+        answer = next((answer for question, answer in ANSWERS.items() if re.search(question, output)), None)
+        if answer is not None:
+            process.stdin.write(f'{answer}\n'.encode())
+    with contextlib.suppress(subprocess.TimeoutExpired):
+        process.wait(3)
+    process.kill()
+    return (output.strip() or 'no output') if process.wait() else None

@@ -23,6 +23,8 @@ from harness.servers import LIVE, SECRET, Etcd, Etcd2, end, wait_for
 # Patroni takes no shorter ttl.
 TTL_SECONDS = 20
 LOOP_WAIT_SECONDS = 2
+# How long an election may take: the leader key expires, everybody looks for it, the winner promotes.
+ELECTION_SECONDS = TTL_SECONDS + 10 * LOOP_WAIT_SECONDS
 # The leader's role has had several names; the last one is that of a standby cluster.
 LEADING = ('master', 'primary', 'standby_leader')
 RUNNING = ('running', 'streaming')

@@ -1,4 +1,4 @@
-"""The fault lab's cluster, with what a maintenance needs: clients, an operator's shell, and patrolint on each host."""
+"""A `Cluster` with what a maintenance needs: clients, an operator's shell, and patrolint on each host."""
 import contextlib
 import io
 import json
@@ -10,12 +10,13 @@ import tarfile
 import threading
 import time
 
-from suites.hazard_lab.hazard import expect
-
 from harness.cluster import Cluster
 from harness.network import run
+from harness.runner import expect
 from harness.servers import PATIENCE_SECONDS, SECRET, Certificates, Outcome, binary
 
+# Releases of Patroni, each with a major release of PostgreSQL that it supports.
+OLD, MIDDLE, NEW = SETUPS = ('3.3.11', 13), ('4.0.5', 15), ('4.1.5', 18)
 WRITE = 'INSERT INTO orders VALUES (1)'
 PROBE = '{"patrolint_probe":'
 
@@ -204,3 +205,10 @@ def holds_for(seconds, condition):
 
 def summary(plan):
     return json.dumps({key: plan.get(key) for key in ('verdict', 'errors', 'warnings')})
+
+
+def pgbackrest(stage, member, *arguments):
+    outcome = stage.run_on(member, 'pgbackrest', '--stanza=demo', *arguments, variables=member.variables)
+    if outcome.code:
+        raise RuntimeError(f'pgbackrest {arguments}: {outcome.text}')
+    return outcome.stdout

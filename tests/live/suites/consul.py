@@ -16,11 +16,11 @@ from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from suites import etcd
 from harness import lab
 from recorders import record_consul
 from harness.health import problems
 from harness.servers import HOST, Certificates, Recorded, Servers, binary, patrolint, wait_for
+from harness.store_checks import StoreChecks
 from harness.stores.consul import Consul
 
 RELEASE = '4.1.5'
@@ -89,10 +89,8 @@ def errors(outcome):
     return [finding['code'] for finding in outcome.json['findings'] if finding['severity'] == 'error']
 
 
-class Connections(ConsulTest):
+class Connections(StoreChecks, ConsulTest):
     count = 1
-    predict = etcd.EtcdTest.predict
-    assert_works = etcd.EtcdTest.assert_works
 
     def setUp(self):
         self.consul.delete('/service/demo/', recurse=True)

@@ -4,12 +4,10 @@
 
     tests/live/suites/courses.py [--only TEXT] [--part I/N]
 
-A step is `SECONDS WORDS`: it happens so long after the one before. In it L, S and O are the leader, a synchronous standby and another
-member at the beginning, or at the last `roles`. Needs root for its network.
+tests/live/harness/steps.py describes the steps. Needs root for its network.
 """
 import argparse
 import pathlib
-import re
 import sys
 import time
 
@@ -17,13 +15,11 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from harness.course import Course
 from harness.lab import Lab
-from suites.motion.run import Writer
+from harness.steps import FAILSAFE, STRICT, TWO, play
+from harness.writer import Writer
 from harness.network import Network
 from harness.servers import Servers, part
-from suites.motion.situations import FAILSAFE, roles
-from harness.stimuli import perform
 
-STRICT, TWO = {'synchronous_mode_strict': True}, {'synchronous_node_count': 2}
 # Every script lasts at least so long, and goes on so long after its last step.
 LEAST_SECONDS, REST_SECONDS = 120, 20
 
@@ -58,18 +54,6 @@ SCRIPTS = [
     ('lag', '3.3.11', 'off', 3, {}, '1 stall O; 1 write 4000000; 6 switchover O; 5 crash S; 5 crash L; 35 thaw O; 15 start L; 10 start S'),
     ('leaders in turn', '4.1.5', 'quorum', 4, {}, '1 crash L; 35 roles; 0 crash L; 35 roles; 0 crash L; 20 roles'),
 ]
-
-
-def play(lab, steps):
-    names = roles(lab)
-    for step in filter(None, steps.split('; ')):
-        seconds, words = step.split(' ', 1)
-        time.sleep(float(seconds))
-        if words == 'roles':
-            names = roles(lab)
-        else:
-            perform(lab, re.sub(r'\b[LSO]\b', lambda found: names[{'L': 'leader', 'S': 'standby', 'O': 'other'}[found[0]]], words))
-    return names
 
 
 def main():

@@ -22,10 +22,10 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from harness import programs
-from harness.servers import (LIVE, HOST, SECRET, TARGET, USER, Certificates, Etcd, Etcd2, Recorded, Servers, binary, commands, has_api_2,
+from harness.servers import (LIVE, HOST, SECRET, TARGET, USER, Certificates, Etcd, Etcd2, Recorded, Servers, binary, has_api_2,
                              patrolint, wait_for)
+from harness.store_checks import RECORDED, StoreChecks
 
-RECORDED = 'quorum-405-3n-nc1'
 # More than patrolint may take beside what it waits for.
 SLACK_SECONDS = 8
 
@@ -68,37 +68,11 @@ def put_with_lease(etcd, key, value):
     etcd.post('kv/put', {'key': key, 'value': value, 'lease': lease}).close()
 
 
-class EtcdTest(unittest.TestCase):
+class EtcdTest(StoreChecks, unittest.TestCase):
 
     def setUp(self):
         self.servers = Servers()
         self.addCleanup(self.servers.close)
-
-    def predict(self, *way):
-        """The prediction of a switchover to pg2, which the leader refuses; and what was told on standard error."""
-        outcome = patrolint('predict', 'switchover', '--candidate', 'pg2', *way, '--format', 'json')
-        self.assertEqual(('refused', 'leader', 1), (outcome.json['verdict'], outcome.json['gate'], outcome.code), outcome.stderr)
-        return outcome
-
-    def assert_works(self, store, *way):
-        """Every command tells something and complains of nothing; nothing is written, and of the members nothing is asked for
-        but what they tell."""
-        recorded = Recorded(self.servers, RECORDED).load(store)
-        before = store.revision(), store.keys('/')
-        self.assertEqual('', self.predict(*way).stderr)
-        for command in commands(*way):
-            outcome = patrolint(*command)
-            self.assertIn(outcome.code, (0, 1), outcome.text)
-            self.assertNotRegex(outcome.stderr, 'warning|error')
-        self.assertEqual(before, (store.revision(), store.keys('/')))
-        for member in recorded.members.values():
-            self.assertIn('GET /patroni', member.requests)
-            self.assertEqual([], [request for request in member.requests if not request.startswith('GET ')])
-
-    def assert_fails(self, reason, *way):
-        outcome = patrolint('predict', 'crash', *way)
-        self.assertEqual((2, ''), (outcome.code, outcome.stdout))
-        self.assertRegex(outcome.stderr, reason)
 
     def test_by_url(self):
         etcd = Etcd(self.servers)

@@ -20,6 +20,7 @@ def setUpModule():
 
 
 class GrpcTest(etcd.EtcdTest):
+    transport = ('--grpc',)
     # Of the API v2.
     test_api_2 = test_api_2_without_a_majority = test_other_api = None
 

@@ -16,9 +16,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from harness import stores
 from harness.health import expect_silence, problems
 from harness.lab import Lab
+from harness.predictions import Trial
 from harness.servers import Servers, patrolint, wait_for
-
-from suites.predict_then_do import Trial
 
 RELEASE = "4.1.5"
 # The DCS does not answer, or a server of it does not.

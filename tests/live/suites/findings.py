@@ -13,9 +13,9 @@ from datetime import datetime, timedelta, timezone
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from suites.courses import STRICT, play
+from harness.steps import STRICT, play
 from harness.lab import TTL_SECONDS, Lab
-from suites.motion.run import Writer
+from harness.writer import Writer
 from harness.network import Network
 from harness.servers import Servers, part, wait_for
 

@@ -12,11 +12,10 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from harness.health import expect_silence, record
 from harness.lab import Lab
+from harness.predictions import Trial
 from harness.servers import Etcd, Servers
 from harness.stores.raft import Raft
 from harness.stores.zookeeper import ZooKeeper
-
-from suites.predict_then_do import Trial
 
 RELEASE = "4.1.5"
 RECORDED = {"standby-cluster", "zookeeper", "cascade", "raft", "postgresql-18"}

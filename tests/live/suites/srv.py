@@ -16,8 +16,8 @@ import urllib.parse
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from suites import etcd
 from harness.servers import Etcd, Recorded, Servers, binary
+from harness.store_checks import RECORDED
 
 # Where nothing else listens; the port is that of every name server.
 NAME_SERVER = '127.9.5.3', 53
@@ -73,7 +73,7 @@ class SrvTest(unittest.TestCase):
         self.resolver = self.servers.folder / 'resolv.conf'
         self.resolver.write_text(f'nameserver {NAME_SERVER[0]}\noptions timeout:1 attempts:1\n')
         self.etcd = Etcd(self.servers)
-        Recorded(self.servers, etcd.RECORDED).load(self.etcd)
+        Recorded(self.servers, RECORDED).load(self.etcd)
         self.port = int(self.etcd.hosts[0].split(':')[1])
 
     def predict(self, section='etcd3', **settings):

@@ -19,9 +19,9 @@ import unittest.mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from suites import etcd
 from harness import full
 from harness.servers import HOST, SECRET, USER, Certificates, Recorded, Servers, patrolint, wait_for
+from harness.store_checks import RECORDED, StoreChecks
 from harness.stores.zookeeper import ZooKeeper, need_kazoo
 
 
@@ -30,10 +30,7 @@ def setUpModule():
     need_kazoo()
 
 
-class ZooKeeperTest(unittest.TestCase):
-    predict = etcd.EtcdTest.predict
-    assert_works = etcd.EtcdTest.assert_works
-    assert_fails = etcd.EtcdTest.assert_fails
+class ZooKeeperTest(StoreChecks, unittest.TestCase):
 
     def setUp(self):
         self.servers = Servers()
@@ -75,7 +72,7 @@ class ZooKeeperTest(unittest.TestCase):
 
     def test_a_refused_word_is_no_fault(self):
         zookeeper = ZooKeeper(self.servers, settings={'4lw.commands.whitelist': 'srvr'})
-        Recorded(self.servers, etcd.RECORDED).load(zookeeper)
+        Recorded(self.servers, RECORDED).load(zookeeper)
         # What another ZooKeeper says instead.
         self.assertIn('not in the whitelist', zookeeper.ask(0, 'stat'))
         self.assertEqual('', self.predict(*self.way(hosts=zookeeper.hosts)).stderr)
@@ -85,7 +82,7 @@ class ZooKeeperTest(unittest.TestCase):
         client = zookeeper.client()
         client.create('/below/that', makepath=True)
         client.chroot = '/below/that'
-        Recorded(self.servers, etcd.RECORDED).load(zookeeper)
+        Recorded(self.servers, RECORDED).load(zookeeper)
         host, = zookeeper.hosts
         self.assertEqual('', self.predict(*self.way(hosts=[f'{host}/below/that'])).stderr)
         self.assert_fails('no cluster demo', *self.way(hosts=[host]))
@@ -94,7 +91,7 @@ class ZooKeeperTest(unittest.TestCase):
         from kazoo.security import make_digest_acl
         zookeeper = ZooKeeper(self.servers)
         zookeeper.client(default_acl=[make_digest_acl(USER, SECRET, all=True)], auth_data=[('digest', f'{USER}:{SECRET}')])
-        Recorded(self.servers, etcd.RECORDED).load(zookeeper)
+        Recorded(self.servers, RECORDED).load(zookeeper)
         self.assertEqual('', self.predict(*self.way(hosts=zookeeper.hosts, auth_data={'digest': f'{USER}:{SECRET}'})).stderr)
         self.assert_fails('/service/demo.*not authorized', *self.way(hosts=zookeeper.hosts))
         self.assert_fails('/service/demo.*not authorized', *self.way(hosts=zookeeper.hosts, auth_data={'digest': f'{USER}:not'}))
@@ -107,7 +104,7 @@ class ZooKeeperTest(unittest.TestCase):
             'authProvider.sasl': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider'})
         from kazoo.security import make_acl
         zookeeper.client(default_acl=[make_acl('sasl', USER, all=True), make_acl('world', 'anyone', create=True)])
-        Recorded(self.servers, etcd.RECORDED).load(zookeeper)
+        Recorded(self.servers, RECORDED).load(zookeeper)
         self.assertEqual('', self.predict(*self.way(hosts=zookeeper.hosts, auth_data={'sasl': f'{USER}:{SECRET}'})).stderr)
         self.assert_fails('/service/demo.*not authorized', *self.way(hosts=zookeeper.hosts))
         self.assert_fails('authentication failed|a session', *self.way(hosts=zookeeper.hosts, auth_data={'sasl': f'{USER}:not'}))
@@ -115,7 +112,7 @@ class ZooKeeperTest(unittest.TestCase):
     def test_tls(self):
         certificates = Certificates(self.servers)
         zookeeper = ZooKeeper(self.servers, certificates=certificates)
-        Recorded(self.servers, etcd.RECORDED).load(zookeeper)
+        Recorded(self.servers, RECORDED).load(zookeeper)
 
         def way(hosts=zookeeper.secure_hosts, **settings):
             files = {name: value and str(value) for name, value in settings.items()}
@@ -164,7 +161,7 @@ class ZooKeeperTest(unittest.TestCase):
 
     def test_majorities(self):
         zookeeper = ZooKeeper(self.servers, count=3)
-        Recorded(self.servers, etcd.RECORDED).load(zookeeper)
+        Recorded(self.servers, RECORDED).load(zookeeper)
         way = *self.way(hosts=zookeeper.hosts), '--dcs-timeout', '30'
         self.assertEqual('', self.predict(*way).stderr)
         servers = json.loads(self.captured(*way)['demo/dcs/servers.json'])['servers']
@@ -181,7 +178,7 @@ class ZooKeeperTest(unittest.TestCase):
         # Without local sessions, a server in read-only mode opens no session for any client.
         settings = {'localSessionsEnabled': 'true', 'localSessionsUpgradingEnabled': 'true'}
         zookeeper = ZooKeeper(self.servers, count=3, observers=1, settings=settings, java=['-Dreadonlymode.enabled=true'])
-        Recorded(self.servers, etcd.RECORDED).load(zookeeper)
+        Recorded(self.servers, RECORDED).load(zookeeper)
         way = *self.way(hosts=zookeeper.hosts), '--dcs-timeout', '30'
         servers = json.loads(self.captured(*way)['demo/dcs/servers.json'])['servers']
         self.assertEqual([False, False, True], [server.get('is_learner', False) for server in servers])

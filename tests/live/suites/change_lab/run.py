@@ -24,9 +24,8 @@ from harness import isolation
 from harness.cluster import programs
 from harness.lab import environment
 from harness.servers import binary
-from harness.stage import Stage
+from harness.stage import MIDDLE, Stage
 from harness.values import alternatives
-from suites.hazard_lab.hazard import MIDDLE
 
 SETTINGS = "SELECT json_agg(s ORDER BY name) FROM pg_settings s WHERE context <> 'internal'"
 # Values near the present ones are seldom bad, so a quarter of the changes come from here.

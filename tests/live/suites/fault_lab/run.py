@@ -11,17 +11,15 @@ import json
 import os
 import pathlib
 import re
-import select
 import shlex
 import shutil
-import subprocess
 import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
 from harness import isolation, ticket
-from harness.cluster import Cluster, programs
+from harness.cluster import Cluster, operate, programs
 from harness.lab import environment
 from harness.servers import TOP, binary, patrolint
 from harness.stores import kubernetes
@@ -30,8 +28,6 @@ from suites.fault_lab.roots import PRIMARY, REPLICA, differences, roots_of
 
 MODULES = 'joining', 'first_start', 'settings', 'demotion', 'resources', 'takeover', 'pairs', 'healthy'
 FIXTURES = TOP / 'fixtures' / 'faults'
-# What an operator answers to the questions of patronictl. Any other question gets its default.
-ANSWERS = {r'\[y/N\]: $': 'y', r'confirm the cluster name to remove: $': 'demo', r'"Yes I am aware": $': 'Yes I am aware', r'\]: $': ''}
 # The healthy cluster that this worker has left over from its last fault.
 spare = []
 
@@ -66,21 +62,6 @@ def is_runnable(words):
 
 def opens_editor(words):
     return 'edit-config' in words and not any(re.match(r'-[sp]|--(set|pg|apply|replace)', word) for word in words)
-
-
-def operate(cluster, arguments):
-    """Runs patronictl and answers its questions. Returns its output if it fails."""
-    process = cluster.start_ctl(arguments, stdin=subprocess.PIPE, bufsize=0)
-    output, deadline = '', time.monotonic() + 60
-    while select.select([process.stdout], [], [], max(0, deadline - time.monotonic()))[0] and (part := process.stdout.read(4096)):
-        output += part.decode(errors='replace')
-        answer = next((answer for question, answer in ANSWERS.items() if re.search(question, output)), None)
-        if answer is not None:
-            process.stdin.write(f'{answer}\n'.encode())
-    with contextlib.suppress(subprocess.TimeoutExpired):
-        process.wait(3)
-    process.kill()
-    return (output.strip() or 'no output') if process.wait() else None
 
 
 def failed_fix(fault, cluster, incidents, repair):

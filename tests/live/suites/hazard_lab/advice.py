@@ -2,8 +2,8 @@
 import re
 import shlex
 
-from suites.fault_lab.run import operate
-from suites.hazard_lab.hazard import expect
+from harness.cluster import operate
+from harness.runner import expect
 
 SQL = r'(?:ALTER|SELECT|GRANT|SET) '
 PROGRAM = r'(?:patronictl|chmod|chown|pgbackrest|systemctl) '

@@ -2,8 +2,8 @@
 import os
 import time
 
-from harness.stage import WRITE, holds_for
-from suites.hazard_lab.hazard import MIDDLE, OLD, Planted, hazards_of
+from harness.stage import MIDDLE, OLD, WRITE, holds_for, pgbackrest
+from suites.hazard_lab.hazard import Planted, hazards_of
 from suites.hazard_lab.replication import hangs_in_shutdown
 
 
@@ -97,13 +97,6 @@ def configure_pgbackrest(stage, member, repository):
     (member.etc / 'pgbackrest.conf').write_text(
         f'[global]\nrepo1-path={stage.shared / repository}\nrepo1-retention-full=2\nlog-level-file=off\nlock-path={member.sockets}\n'
         f'start-fast=y\ncompress-type=lz4\n[demo]\npg1-path={member.data}\npg1-socket-path={member.sockets}\n')
-
-
-def pgbackrest(stage, member, *arguments):
-    outcome = stage.run_on(member, 'pgbackrest', '--stanza=demo', *arguments, variables=member.variables)
-    if outcome.code:
-        raise RuntimeError(f'pgbackrest {arguments}: {outcome.text}')
-    return outcome.stdout
 
 
 def info_of(stage, member):

@@ -4,9 +4,10 @@ import os
 import re
 import socket
 
+from harness.runner import expect
 from harness.servers import SECRET, binary
 from harness.stage import WRITE, holds_for
-from suites.hazard_lab.hazard import Planted, expect, guarantees_of, hazards_of
+from suites.hazard_lab.hazard import Planted, guarantees_of, hazards_of
 from suites.hazard_lab.systemd import Unit, systemctl
 
 hazard = hazards_of('clients')

@@ -3,8 +3,8 @@ import dataclasses
 import typing
 import zlib
 
-# Releases of Patroni, each with a major release of PostgreSQL that it supports.
-OLD, MIDDLE, NEW = SETUPS = ('3.3.11', 13), ('4.0.5', 15), ('4.1.5', 18)
+from harness.stage import SETUPS
+
 HAZARDS, GUARANTEES = {}, {}
 
 
@@ -66,12 +66,3 @@ def guarantees_of(kind, **defaults):
     def guarantee(**options):
         return lambda function: register(GUARANTEES, Case, kind, function, {**defaults, **options})
     return guarantee
-
-
-class Miss(Exception):
-    """patrolint gave a wrong answer."""
-
-
-def expect(holds, otherwise):
-    if not holds:
-        raise Miss(otherwise)

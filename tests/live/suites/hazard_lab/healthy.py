@@ -1,8 +1,9 @@
 """Healthy clusters get a GO without a warning."""
 import json
 
-from harness.stage import summary
-from suites.hazard_lab.hazard import MIDDLE, NEW, OLD, expect, guarantees_of
+from harness.runner import expect
+from harness.stage import MIDDLE, NEW, OLD, summary
+from suites.hazard_lab.hazard import guarantees_of
 
 guarantee = guarantees_of('healthy', members=3)
 

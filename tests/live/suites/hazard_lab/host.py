@@ -2,7 +2,9 @@
 import re
 import shlex
 
-from suites.hazard_lab.hazard import NEW, Planted, expect, guarantees_of, hazards_of
+from harness.runner import expect
+from harness.stage import NEW
+from suites.hazard_lab.hazard import Planted, guarantees_of, hazards_of
 from suites.hazard_lab.systemd import Unit, systemctl
 
 hazard = hazards_of('host')

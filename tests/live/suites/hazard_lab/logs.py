@@ -2,8 +2,9 @@
 import collections
 import re
 
-from harness.stage import Stage
-from suites.hazard_lab.hazard import MIDDLE, NEW, expect, guarantees_of
+from harness.runner import expect
+from harness.stage import MIDDLE, NEW, Stage
+from suites.hazard_lab.hazard import guarantees_of
 from suites.hazard_lab.sessions import all_answer
 
 guarantee = guarantees_of('logs', prepare=Stage.start_with_tls)

@@ -2,9 +2,10 @@
 import re
 import signal
 
+from harness.runner import expect
 from harness.servers import SECRET, end
-from harness.stage import WRITE, Stage, holds_for
-from suites.hazard_lab.hazard import OLD, Planted, expect, hazards_of
+from harness.stage import OLD, WRITE, Stage, holds_for
+from suites.hazard_lab.hazard import Planted, hazards_of
 
 hazard = hazards_of('replication')
 # Far longer than a shutdown of these small servers takes.

@@ -19,10 +19,11 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
 from harness import machine, programs
 from harness.lab import environment
+from harness.runner import Miss, expect
 from harness.servers import LIVE, binary, wait_for
 from harness.stage import summary
 from suites.hazard_lab import advice
-from suites.hazard_lab.hazard import GUARANTEES, HAZARDS, Hazard, Miss, expect
+from suites.hazard_lab.hazard import GUARANTEES, HAZARDS, Hazard
 from suites.hazard_lab.systemd import SystemdStage
 
 MODULES = 'startup', 'replication', 'workload', 'archive', 'clients', 'host', 'healthy', 'sessions', 'logs'

@@ -10,9 +10,10 @@ import struct
 
 from harness.cluster import Log
 from harness.programs import postgresql
+from harness.runner import expect
 from harness.servers import SECRET, Certificates, Etcd
-from harness.stage import WRITE, Stage, summary
-from suites.hazard_lab.hazard import MIDDLE, NEW, OLD, expect, guarantees_of
+from harness.stage import MIDDLE, NEW, OLD, WRITE, Stage, summary
+from suites.hazard_lab.hazard import guarantees_of
 
 guarantee = guarantees_of('sessions')
 # What a PostgreSQL that does not answer may add to a run.

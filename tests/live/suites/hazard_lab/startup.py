@@ -1,8 +1,8 @@
 """PostgreSQL runs, but would not start again."""
 import pathlib
 
-from harness.stage import Stage
-from suites.hazard_lab.hazard import MIDDLE, Planted, hazards_of
+from harness.stage import MIDDLE, Stage
+from suites.hazard_lab.hazard import Planted, hazards_of
 
 hazard = hazards_of('startup')
 

@@ -2,8 +2,8 @@
 import signal
 
 from harness.servers import SECRET
-from harness.stage import WRITE, Stage, holds_for
-from suites.hazard_lab.hazard import MIDDLE, Planted, hazards_of
+from harness.stage import MIDDLE, WRITE, Stage, holds_for
+from suites.hazard_lab.hazard import Planted, hazards_of
 
 hazard = hazards_of('workload')
 

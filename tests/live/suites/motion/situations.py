@@ -9,16 +9,14 @@ import subprocess
 import time
 import typing
 
-from harness.lab import LOOP_WAIT_SECONDS, TTL_SECONDS
+from harness.lab import ELECTION_SECONDS, LOOP_WAIT_SECONDS
 from harness.network import is_available
 from harness.servers import HOST, end, wait_for
+from harness.steps import FAILSAFE
 from harness.stimuli import ENVIRONMENT, meanwhile, perform, psql, sql
 
-# An election, and what a slow machine adds to it.
-ELECTION_SECONDS = TTL_SECONDS + 10 * LOOP_WAIT_SECONDS
 SYNC, QUORUM = {'synchronous_mode': True}, {'synchronous_mode': 'quorum'}
 STRICT = {**SYNC, 'synchronous_mode_strict': True}
-FAILSAFE = {'failsafe_mode': True}
 
 
 @dataclasses.dataclass
@@ -94,14 +92,6 @@ class Load:
     def __exit__(self, *_):
         if self.is_busy:
             end(self.process)
-
-
-def roles(lab):
-    """The leader, the member that /sync names first, and another one."""
-    leader = wait_for(lab.leader, 'a leader', ELECTION_SECONDS)
-    standbys = (json.loads(lab.keys().get('sync') or '{}').get('sync_standby') or '').split(',')
-    names = sorted((name for name in lab.nodes if name != leader), key=lambda name: (name not in standbys, name))
-    return dict(zip(('leader', 'standby', 'other'), (leader, *names)))
 
 
 # What happens. Each returns who leads then.

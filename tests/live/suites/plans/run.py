@@ -21,12 +21,11 @@ import traceback
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
+from harness.steps import FAILSAFE, STRICT, TWO, play, roles
+from harness.writer import COMMIT_SECONDS, Writer
 from suites.plans import procedures
-from suites.courses import STRICT, TWO, play
 from harness.lab import Lab, Node, environment
-from suites.motion.run import COMMIT_SECONDS, Writer
 from harness.servers import HOST, SECRET, Etcd, Servers, binary, part, patrolint, wait_for
-from suites.motion.situations import FAILSAFE, roles
 from harness.stimuli import perform, sql
 from harness.stores.zookeeper import ZooKeeper
 

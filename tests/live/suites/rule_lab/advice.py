@@ -7,8 +7,9 @@ import shutil
 import subprocess
 import tempfile
 
+from harness.runner import Miss
 from harness.servers import binary, wait_for
-from suites.rule_lab.page import Miss, paths
+from suites.rule_lab.page import paths
 from suites.rule_lab.sandbox import ETCD_ADDRESSES
 
 FINDING_SECONDS = 20

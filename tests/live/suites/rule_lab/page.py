@@ -4,14 +4,11 @@ import functools
 import json
 import re
 
+from harness.runner import Miss
 from harness.servers import TOP
 
 RULES = TOP / 'rules'
 KEYS = 'dcs:/service/demo'
-
-
-class Miss(Exception):
-    """The servers did not do what the page says."""
 
 
 @dataclasses.dataclass

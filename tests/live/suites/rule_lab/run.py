@@ -16,6 +16,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
 from harness import programs
 from harness.lab import environment
+from harness.runner import Miss
 from harness.servers import Servers, binary, part, wait_for
 from suites.rule_lab import accounts, advice, page, sandbox
 from suites.rule_lab.cases import CASES
@@ -48,7 +49,7 @@ class Trial:
         while time.monotonic() < deadline and not self.scene.first.has_exited():
             time.sleep(1)
             if observation.works(self.scene):
-                raise page.Miss('the Bad example works')
+                raise Miss('the Bad example works')
 
     def follow_help(self, example):
         """Returns how it was followed. A change of a node's file or tags gets a new cluster."""

@@ -1,9 +1,9 @@
-"""Puts the services and the clients on the hazard lab's stage."""
+"""Puts the services and the clients on a `Stage`."""
 
 import json
 
 from harness.servers import SECRET
-from suites.hazard_lab.archive import pgbackrest
+from harness.stage import pgbackrest
 from suites.switchover_lab import services
 from suites.switchover_lab.application import Client
 

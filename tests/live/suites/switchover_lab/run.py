@@ -20,7 +20,7 @@ from harness import isolation
 from harness.cluster import programs
 from harness.lab import environment
 from harness.servers import binary
-from suites.hazard_lab.hazard import MIDDLE
+from harness.stage import MIDDLE
 from suites.switchover_lab import score
 from suites.switchover_lab.services import let_everybody_list_the_firewall, make_etc_private
 

@@ -6,8 +6,7 @@ import shutil
 import time
 
 from harness.servers import PATIENCE_SECONDS
-from harness.stage import Stage
-from suites.hazard_lab.hazard import MIDDLE
+from harness.stage import MIDDLE, Stage
 from suites.switchover_lab import observer
 from suites.switchover_lab.changes import random_change
 from suites.switchover_lab.deployment import Deployment
