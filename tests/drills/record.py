@@ -10,28 +10,26 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "live"))
 
 from harness import isolation
 from harness.lab import environment
-from harness.programs import postgresql
+from harness.runner import Arguments, install
 
 OVERTIME_SECONDS = 300
 
 
 def arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = Arguments(__doc__)
     parser.add_argument("--seed", type=int, required=True, help="chooses the order of the events and their members")
     parser.add_argument("--patroni", default="4.1.5", metavar="VERSION", help="default: %(default)s")
     parser.add_argument("--postgresql", type=int, default=15, metavar="MAJOR", help="default: %(default)s")
     parser.add_argument("--mode", choices=["off", "on", "quorum"], required=True, help="synchronous_mode")
     parser.add_argument("--rare", action="store_true", help="play the faults of rare_events.py instead of the usual ones")
     parser.add_argument("--minutes", type=float, default=12, help="default: %(default)s")
-    parser.add_argument("--scratch", help=argparse.SUPPRESS)
     parser.add_argument("out", type=Path, help="a new folder for the recording")
     args = parser.parse_args()
     if args.mode == "quorum" and args.patroni.startswith(("2.", "3.")):
         parser.error("quorum mode needs Patroni 4")
     if args.out.exists():
         parser.error(f"{args.out} already exists")
-    if os.geteuid() != 0:
-        parser.error("the recorder needs root for its namespaces and mounts")
+    parser.require_root()
     return args
 
 
@@ -45,8 +43,7 @@ def main() -> int:
         return 0
     # The judge reads a time without a zone as UTC.
     os.environ["TZ"] = "UTC"
-    # There is no network inside, so everything is installed first.
-    postgresql(args.postgresql)
+    install([(args.patroni, args.postgresql)])
     return isolation.rerun(f"{environment(args.patroni)}/bin/python", args.minutes * 60 + OVERTIME_SECONDS)
 
 

@@ -29,10 +29,6 @@ QUIET_LOOP = r'no action\. I am'
 ANSWERS = {r'\[y/N\]: $': 'y', r'confirm the cluster name to remove: $': 'demo', r'"Yes I am aware": $': 'Yes I am aware', r'\]: $': ''}
 
 
-def programs(setup):
-    return postgresql(setup[1])
-
-
 def assign(tree, changes):
     """Sets values by their dotted paths. `None` removes a key."""
     for path, value in changes.items():
@@ -74,7 +70,7 @@ class Cluster:
 
     def __init__(self, setup, members, etcd_on_members=False):
         self.setup, self.servers = setup, Servers()
-        self.environment, self.programs = environment(setup[0]), programs(setup)
+        self.environment, self.programs = environment(setup[0]), postgresql(setup[1])
         self.folder = self.servers.folder
         self.folder.chmod(0o755)
         self.network = Network(self.servers)

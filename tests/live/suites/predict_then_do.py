@@ -16,6 +16,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from harness.lab import ELECTION_SECONDS, Lab
 from harness.predictions import Trial
+from harness.runner import print_logs
 from harness.servers import Servers, binary, commands, patrolint, wait_for
 
 
@@ -38,8 +39,7 @@ def main():
                 except Exception:
                     trial.failures += 1
                     traceback.print_exc()
-                    for log in sorted(servers.folder.glob('*/*/patroni.log')):
-                        print(f'\n{log}:', *log.read_text(errors='replace').splitlines()[-20:], sep='\n', flush=True)
+                    print_logs(servers)
                 pairs, failures = pairs + trial.pairs, failures + trial.failures
     print(f'{pairs} predictions tried in {time.monotonic() - started:.0f} s, {failures} differ')
     return 1 if failures else 0

@@ -5,7 +5,6 @@ A GO must leave every member running, and "reload" or "restart" must be what Pos
 to count those that were needless. Needs root and Linux.
 """
 
-import argparse
 import collections
 import contextlib
 import json
@@ -13,7 +12,6 @@ import os
 import pathlib
 import random
 import re
-import shutil
 import subprocess
 import sys
 import textwrap
@@ -21,8 +19,8 @@ import textwrap
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
 from harness import isolation
-from harness.cluster import programs
 from harness.lab import environment
+from harness.runner import Arguments, install
 from harness.servers import binary
 from harness.stage import MIDDLE, Stage
 from harness.values import alternatives
@@ -121,7 +119,7 @@ def restore(stage, settings):
 
 def run_all(options):
     isolation.prepare(options.scratch)
-    os.environ["PATROLINT"] = shutil.copy(binary(), f"{options.scratch}/patrolint")
+    isolation.share_binary(options.scratch)
     print(f"Seed {options.seed}", flush=True)
     numbers, counts = options.only or list(range(1, options.count + 1)), collections.Counter()
     while numbers:
@@ -142,16 +140,15 @@ def run_all(options):
 
 
 def main():
-    arguments = argparse.ArgumentParser(description=__doc__)
+    arguments = Arguments(__doc__)
     arguments.add_argument("--seed", type=int, default=random.randrange(1_000_000), help="chooses the changes (default: a new one)")
     arguments.add_argument("--count", type=int, default=40, help="the number of changes (default: %(default)s)")
     arguments.add_argument("--only", type=int, nargs="+", metavar="N", help="run only these trials of the seed")
-    arguments.add_argument("--scratch", help=argparse.SUPPRESS)
     options = arguments.parse_args()
     if options.scratch:
         return run_all(options)
-    # There is no network inside, so everything is installed and built first.
-    programs(MIDDLE)
+    arguments.require_root()
+    install([MIDDLE])
     binary()
     return isolation.rerun(str(environment(MIDDLE[0]) / "bin" / "python"))
 

@@ -3,12 +3,10 @@
 
 Needs root and Linux. Everything runs in new namespaces for processes, mounts and the network, which end with the run.
 """
-import argparse
 import concurrent.futures
 import contextlib
 import importlib
 import json
-import os
 import pathlib
 import re
 import shlex
@@ -19,8 +17,8 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
 from harness import isolation, ticket
-from harness.cluster import Cluster, operate, programs
-from harness.lab import environment
+from harness.cluster import Cluster, operate
+from harness.runner import Arguments, install, report
 from harness.servers import TOP, binary, patrolint
 from harness.stores import kubernetes
 from suites.fault_lab.fault import FAULTS, PRIMARY_STOPPED
@@ -166,8 +164,7 @@ def run_all(faults, options):
             roots += misses.get('root', 'not run') is None
             fixes += misses.get('fix', 'not run') is None
             repaired += 'lab' not in misses
-            lines = [f'\n       {kind}: {text}' for kind, text in misses.items() if text]
-            print(f'{"MISS" if lines else "ok":4} {seconds:3.0f} s  {name}{"".join(lines)}', flush=True)
+            report(name, seconds, [f'{kind}: {text}' for kind, text in misses.items() if text])
     if not options.diagnose:
         print(f'{repaired} of {len(faults)} faults: injected and repaired')
         return repaired == len(faults)
@@ -176,33 +173,22 @@ def run_all(faults, options):
 
 
 def main():
-    arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    arguments = Arguments(__doc__)
     arguments.add_argument('--record', action='store_true', help='write the tickets to fixtures/faults')
     arguments.add_argument('--no-diagnose', dest='diagnose', action='store_false', help='only inject and repair')
-    arguments.add_argument('--only', default='', metavar='REGEX', help='the faults whose name or class matches')
-    arguments.add_argument('--jobs', type=int, default=2, help='clusters at a time (default: 2)')
+    arguments.add_choice('the faults', 'name or class')
+    arguments.add_jobs()
     arguments.add_argument('--keep', type=pathlib.Path, metavar='DIR', help='save the logs here if an injection or a repair fails')
-    arguments.add_argument('--list', action='store_true', help='list the faults')
-    arguments.add_argument('--scratch', help=argparse.SUPPRESS)
     options = arguments.parse_args()
     for module in MODULES:
         importlib.import_module(f'suites.fault_lab.{module}')
-    faults = [fault for fault in FAULTS.values() if re.search(options.only, fault.name) or re.search(options.only, fault.kind)]
-    if not faults:
-        arguments.error(f'no fault matches {options.only}')
-    if options.list:
-        for fault in faults:
-            print(f'{fault.kind:12} {fault.name:42} {fault.setup[0]:7} {fault.setup[1]}  {fault.what}')
-        return 0
+    faults = arguments.choose(options, FAULTS.values(), lambda fault: (fault.name, fault.kind),
+                              lambda fault: f'{fault.kind:12} {fault.name:42} {fault.setup[0]:7} {fault.setup[1]}  {fault.what}')
     if options.scratch:
         # Faults that can share a cluster follow each other.
         return 0 if run_all(sorted(faults, key=lambda fault: (not fault.fresh, fault.setup)), options) else 1
-    if os.geteuid() != 0:
-        arguments.error('the lab needs root for its namespaces and mounts')
-    # There is no network inside, so everything is installed and built first.
-    for setup in {fault.setup for fault in faults}:
-        environment(setup[0])
-        programs(setup)
+    arguments.require_root()
+    install(fault.setup for fault in faults)
     if any(fault.name.startswith('kubernetes') for fault in faults):
         kubernetes.binaries()
     if options.diagnose:

@@ -7,9 +7,7 @@ import argparse
 import collections
 import contextlib
 import importlib
-import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -18,8 +16,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
 from harness import machine, programs
-from harness.lab import environment
-from harness.runner import Miss, expect
+from harness.runner import Arguments, Miss, expect, install, report
 from harness.servers import LIVE, binary, wait_for
 from harness.stage import summary
 from suites.hazard_lab import advice
@@ -118,8 +115,7 @@ def attempt(case, options):
             (KEPT / case.name).mkdir(parents=True, exist_ok=True)
             for log in [*stage.folder.glob('*.log'), *stage.folder.glob('*-log/*')]:
                 shutil.copy(log, KEPT / case.name / '-'.join(log.relative_to(stage.folder).parts))
-    lines = ''.join(f'\n       {step}: {text}' for step, text in trial.misses.items())
-    print(f'{"MISS" if lines else "ok":4} {time.monotonic() - started:3.0f} s  {case.name}{lines}', flush=True)
+    report(case.name, time.monotonic() - started, [f'{step}: {text}' for step, text in trial.misses.items()])
     return trial
 
 
@@ -135,10 +131,7 @@ def run_all(cases, options):
 
 def run_in_machine(cases, options):
     """Runs this script again in a new machine, and returns its exit code."""
-    # There is no network inside, so everything is installed and built first.
-    for release, major in {case.setup for case in cases}:
-        environment(release)
-        programs.postgresql(major)
+    install(case.setup for case in cases)
     with machine.boot(LIVE, programs.folder()) as host:
         if options.plan:
             shutil.copy(binary(), host.path(PROGRAM))
@@ -153,10 +146,13 @@ def run_in_machine(cases, options):
                 shutil.copytree(host.path(KEPT), options.keep, dirs_exist_ok=True)
 
 
+def listed(case):
+    return f'{case.kind:12} {case.name:36} {getattr(case, "code", ""):7} {case.setup[0]:7} {case.setup[1]}  {case.what}'
+
+
 def main():
-    arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    arguments.add_argument('--list', action='store_true', help='list the hazards and guarantees')
-    arguments.add_argument('--only', default='', metavar='REGEX', help='those whose name or class matches')
+    arguments = Arguments(__doc__)
+    arguments.add_choice('the hazards and guarantees', 'name or class')
     arguments.add_argument('--no-plan', dest='plan', action='store_false', help='only plant, repair and observe, without patrolint')
     arguments.add_argument('--verbose', action='store_true', help='print the blockers and warnings of each plan, and the help')
     arguments.add_argument('--keep', type=pathlib.Path, metavar='DIR', help='save the logs of each miss here')
@@ -164,18 +160,11 @@ def main():
     options = arguments.parse_args()
     for module in MODULES:
         importlib.import_module(f'suites.hazard_lab.{module}')
-    cases = [case for case in [*(GUARANTEES.values() if options.plan else ()), *HAZARDS.values()]
-             if re.search(options.only, case.name) or re.search(options.only, case.kind)]
-    if not cases:
-        arguments.error(f'nothing matches {options.only}')
-    if options.list:
-        for case in cases:
-            print(f'{case.kind:12} {case.name:36} {getattr(case, "code", ""):7} {case.setup[0]:7} {case.setup[1]}  {case.what}')
-        return 0
+    cases = [*(GUARANTEES.values() if options.plan else ()), *HAZARDS.values()]
+    cases = arguments.choose(options, cases, lambda case: (case.name, case.kind), listed)
     if options.inside:
         return 0 if run_all(cases, options) else 1
-    if os.geteuid() != 0:
-        arguments.error('the lab needs root for its namespaces and mounts')
+    arguments.require_root()
     return run_in_machine(cases, options)
 
 

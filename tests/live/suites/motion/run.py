@@ -23,6 +23,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 from harness.course import Course
 from harness.lab import LOOP_WAIT_SECONDS, Lab
 from harness.network import Network, is_available
+from harness.runner import print_logs
 from harness.servers import Servers, binary, part, patrolint
 from harness.steps import roles
 from harness.writer import Writer
@@ -75,8 +76,7 @@ def try_out(release, situations, is_quick):
                     yield trials.for_situation(current).try_out(current)
             except Exception:
                 traceback.print_exc()
-                for log in sorted(servers.folder.glob('*/*/patroni.log')):
-                    print(f'\n{log}:', *log.read_text(errors='replace').splitlines()[-20:], sep='\n', flush=True)
+                print_logs(servers)
                 yield Outcome(False)
         if trials is None:
             return

@@ -4,9 +4,7 @@
 Needs root and Linux. Everything runs in new namespaces for processes, mounts and the network, which end with the run.
 """
 
-import argparse
 import contextlib
-import os
 import pathlib
 import shlex
 import signal
@@ -17,6 +15,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
 from harness import full, isolation, lab
+from harness.runner import Arguments
 from harness.servers import TOP, Servers
 from harness.stores.kubernetes import binaries
 from suites.operator_lab.case import Case
@@ -64,12 +63,11 @@ def hold(cluster):
 
 
 def main():
-    arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    arguments = Arguments(__doc__)
     add = arguments.add_argument
     add("--layout", choices=LAYOUTS, action="append", help="test only this layout (default: all)")
     add("-k", dest="patterns", action="append", default=[], metavar="TEXT", help="run only the tests with this text in their name")
     add("--hold", choices=LAYOUTS, help="start a cluster, print how to reach it, and wait")
-    add("--scratch", help=argparse.SUPPRESS)
     options = arguments.parse_args()
     if options.scratch:
         isolation.prepare(options.scratch)
@@ -78,8 +76,7 @@ def main():
                 hold(next(running))
             passed = [test(cluster, options.patterns) for cluster in running]
         return 0 if all(passed) else 1
-    if os.geteuid() != 0:
-        arguments.error("the lab needs root for its namespaces and mounts")
+    arguments.require_root()
     # There is no network inside, so everything is installed and built first.
     subprocess.run([TOP / "packaging" / "need", "python3-aiohttp", "curl", "procps", "iproute2"], check=True)
     lab.environment(RELEASE)

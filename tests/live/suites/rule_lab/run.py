@@ -4,19 +4,15 @@
 Needs root and Linux. Everything runs in new namespaces for processes, mounts and the network, which end with the run.
 """
 import argparse
-import os
 import pathlib
-import re
-import subprocess
 import sys
 import tempfile
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
-from harness import programs
-from harness.lab import environment
-from harness.runner import Miss
+from harness import isolation, programs
+from harness.runner import Arguments, Miss, install, report
 from harness.servers import Servers, binary, part, wait_for
 from suites.rule_lab import accounts, advice, page, sandbox
 from suites.rule_lab.cases import CASES
@@ -81,16 +77,15 @@ class Trial:
 
 def attempt(site, case, options):
     """Returns whether the case passed."""
-    started, trial, passed = time.monotonic(), Trial(site, case), True
+    started, trial, title, misses = time.monotonic(), Trial(site, case), f'{case.code}  {case.observation.what}', []
     try:
-        told = f'; works after {trial.run()}'
+        title += f'; works after {trial.run()}'
     except Exception as error:
-        lines = [f'{trial.step}: {type(error).__name__}: {error}', *(trial.scene.last_lines(options.lines) if trial.scene else ())]
-        told, passed = ''.join(f'\n       {line}' for line in lines), False
+        misses = [f'{trial.step}: {type(error).__name__}: {error}', *(trial.scene.last_lines(options.lines) if trial.scene else ())]
     finally:
         trial.stop()
-    print(f'{"ok" if passed else "MISS":4} {time.monotonic() - started:3.0f} s  {case.code}  {case.observation.what}{told}', flush=True)
-    return passed
+    report(title, time.monotonic() - started, misses)
+    return not misses
 
 
 def run_part(cases, options):
@@ -104,48 +99,28 @@ def run_part(cases, options):
 
 
 def run_all(cases, jobs):
-    # There is no network inside, so everything is installed and built first.
-    environment(PATRONI)
-    programs.postgresql(POSTGRESQL)
+    install([(PATRONI, POSTGRESQL)])
     binary()
-    with tempfile.TemporaryDirectory(prefix='rules-') as scratch:
-        # Bash is process 1 there, and reaps the postmasters that Patroni detaches.
-        command = ['unshare', '--mount', '--net', '--ipc', '--pid', '--kill-child', '--mount-proc', 'bash', '-c', '"$@"; exit $?', 'lab',
-                   sys.executable, __file__, *sys.argv[1:], '--scratch', scratch]
-        parts = [subprocess.Popen([*command, '--part', f'{number + 1}/{jobs}']) for number in range(jobs)]
-        try:
-            misses = sum(abs(process.wait()) for process in parts)
-        finally:
-            for process in parts:
-                process.kill()
+    misses = isolation.rerun_in_parts(jobs)
     print(f'{len(cases)} rules: ' + (f'{misses} missed' if misses else 'each Bad example failed, and worked after the help'))
     return not misses
 
 
 def main():
-    arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    arguments.add_argument('--list', action='store_true', help='list the rules with their observations, or with their accounts')
-    arguments.add_argument('--only', default='', metavar='REGEX', help='the rules whose code, name or group matches')
+    arguments = Arguments(__doc__)
+    arguments.add_choice('the rules with their observations, or with their accounts', 'code, name or group')
     arguments.add_argument('--accounts', action='store_true', help='check that each error rule is shown on real servers, or says why not')
-    arguments.add_argument('--jobs', type=int, default=2, metavar='N', help='run so many clusters at a time')
+    arguments.add_jobs()
     arguments.add_argument('--lines', type=int, default=8, metavar='N', help='print so many lines of each log after a miss')
-    arguments.add_argument('--scratch', help=argparse.SUPPRESS)
     arguments.add_argument('--part', help=argparse.SUPPRESS)
     options = arguments.parse_args()
     if options.accounts:
         return 0 if accounts.check(options.list) else 1
     names = {case.code: str(page.paths()[case.code].relative_to(page.RULES).with_suffix('')) for case in CASES}
-    cases = [case for case in CASES if re.search(options.only, names[case.code])]
-    if not cases:
-        arguments.error(f'nothing matches {options.only}')
-    if options.list:
-        for case in cases:
-            print(f'{names[case.code]:56} {case.observation.what}')
-        return 0
+    cases = arguments.choose(options, CASES, lambda case: [names[case.code]], lambda case: f'{names[case.code]:56} {case.observation.what}')
     if options.scratch:
         return run_part(cases, options)
-    if os.geteuid() != 0:
-        arguments.error('the lab needs root for its namespaces and mounts')
+    arguments.require_root()
     return 0 if run_all(cases, min(options.jobs, len(cases))) else 1
 
 

@@ -4,21 +4,18 @@
 Needs root and Linux. Everything runs in new namespaces for processes, mounts and the network, which end with the run.
 """
 
-import argparse
 import contextlib
-import os
 import pathlib
 import random
 import shlex
-import shutil
 import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
 from harness import isolation
-from harness.cluster import programs
 from harness.lab import environment
+from harness.runner import Arguments, install
 from harness.servers import binary
 from harness.stage import MIDDLE
 from suites.switchover_lab import score
@@ -32,8 +29,7 @@ def run_all(options):
     isolation.prepare(options.scratch)
     make_etc_private(options.scratch)
     let_everybody_list_the_firewall(options.scratch)
-    # The user postgres may not be able to reach the original.
-    os.environ["PATROLINT"] = shutil.copy(binary(), f"{options.scratch}/patrolint")
+    isolation.share_binary(options.scratch)
     print(f"Seed {options.seed}", flush=True)
     results = []
     with contextlib.closing(Trials(options)) as trials:
@@ -53,7 +49,7 @@ def run_all(options):
 
 
 def main():
-    arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    arguments = Arguments(__doc__)
     add = arguments.add_argument
     add("--seed", type=int, default=random.randrange(1_000_000), help="chooses the changes (default: a new one)")
     add("--count", type=int, default=60, help="the number of changes (default: %(default)s)")
@@ -62,14 +58,11 @@ def main():
     add("--ssh", action="store_true", help="start sshd on each member, and pass --ssh to patrolint")
     add("--plan-arguments", type=shlex.split, default=[], metavar="WORDS", help="more arguments for plan, as in --plan-arguments=--strict")
     add("--patience", type=int, default=20, metavar="SECONDS", help="a failure that lasts this long is harm (default: %(default)s)")
-    add("--scratch", help=argparse.SUPPRESS)
     options = arguments.parse_args()
     if options.scratch:
         return run_all(options)
-    if os.geteuid() != 0:
-        arguments.error("the lab needs root for its namespaces and mounts")
-    # There is no network inside, so everything is installed and built first.
-    programs(MIDDLE)
+    arguments.require_root()
+    install([MIDDLE])
     binary()
     return isolation.rerun(str(environment(MIDDLE[0]) / "bin" / "python"))
 
