@@ -10,11 +10,10 @@ import shutil
 import signal
 import subprocess
 import time
-import urllib.error
-import urllib.request
 
 from harness.lab import environment, owner
 from harness.network import Network, run
+from harness.patroni import BaseCluster, BaseMember
 from harness.programs import postgresql
 from harness.servers import SECRET, Etcd, Servers, end, wait_for
 
@@ -63,7 +62,7 @@ class Log:
         return self.path.read_bytes()[self.offset:].decode(errors='replace') if self.path.exists() else ''
 
 
-class Cluster:
+class Cluster(BaseCluster):
     """The cluster `demo`. `primary` and `replica` are the members that had these roles when the fault began."""
     # The names of the programs that may stream from a healthy leader, beside the members.
     subscribers = frozenset()
@@ -206,14 +205,12 @@ class Cluster:
         return None if all(goal() for goal in self.goals) else 'the fault is still there'
 
     def wait_until_healthy(self, seconds=50):
-        try:
-            wait_for(lambda: not self.ailment(), 'a healthy cluster', seconds)
-        except TimeoutError as error:
-            raise TimeoutError(f'{error}: {self.ailment()}') from None
+        self.wait_for_health(lambda: not self.ailment(), seconds)
 
 
-class Member:
+class Member(BaseMember):
     """Patroni with its PostgreSQL. The logs are on another file system than the data."""
+    rest_seconds = 3
 
     def __init__(self, cluster, name, host):
         self.cluster, self.name, self.host = cluster, name, host
@@ -232,6 +229,10 @@ class Member:
         folder.mkdir(mode=0o755)
         shutil.chown(folder, 'postgres', 'postgres')
         return folder
+
+    @property
+    def rest(self):
+        return f'{self.address}:8008'
 
     def defaults(self):
         users = {'superuser': 'postgres', 'replication': 'replicator', 'rewind': 'rewinder'}
@@ -314,9 +315,6 @@ class Member:
         self.cluster.wait(self.says(r'initialized a new cluster'))
         self.cluster.wait(self.leads)
 
-    def runs(self):
-        return self.process is not None and self.process.poll() is None
-
     def has_exited(self):
         """the exit of Patroni"""
         return not self.runs()
@@ -358,12 +356,12 @@ class Member:
 
     def kill(self):
         """Ends every process on its host, as a power cut does."""
-        pids = subprocess.run(['ip', 'netns', 'pids', self.host.name], capture_output=True, text=True).stdout.split()
+        pids = self.host.pids()
         # All are stopped first, so that no process logs the death of another.
         for number in (signal.SIGSTOP, signal.SIGKILL):
             for pid in pids:
                 with contextlib.suppress(ProcessLookupError):
-                    os.kill(int(pid), number)
+                    os.kill(pid, number)
         if self.process:
             self.process.wait()
 
@@ -386,21 +384,6 @@ class Member:
 
     def drop_replicas(self):
         self.sql('SELECT pg_terminate_backend(pid) FROM pg_stat_replication')
-
-    def ask(self, method, path, body=None, seconds=3):
-        data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(f'http://{self.address}:8008{path}', data, method=method)
-        try:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=seconds) as answer:
-                return answer.status, answer.read().decode()
-        except urllib.error.HTTPError as answer:
-            return answer.code, answer.read().decode()
-        except OSError as error:
-            return None, str(error)
-
-    def status(self):
-        status, body = self.ask('GET', '/patroni')
-        return json.loads(body) if status else {}
 
     def leads(self):
         """a primary with the leader lock"""

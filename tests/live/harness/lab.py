@@ -13,11 +13,10 @@ import signal
 import subprocess
 import tempfile
 import time
-import urllib.error
-import urllib.request
 
 from harness import programs as installed
 from harness.network import Loopback
+from harness.patroni import BaseCluster, BaseMember
 from harness.servers import LIVE, SECRET, Etcd, Etcd2, end, wait_for
 
 # Patroni takes no shorter ttl.
@@ -30,7 +29,7 @@ LEADING = ('master', 'primary', 'standby_leader')
 RUNNING = ('running', 'streaming')
 
 
-class Lab:
+class Lab(BaseCluster):
     """A running cluster `demo` with the nodes pg1, pg2, …
 
     `mode` is that of `synchronous_mode`: off, on or quorum; `tags` are by node, `settings` dynamic ones. With a `network` each node has
@@ -111,10 +110,7 @@ class Lab:
         """Until the leader leads, all that run stream from it, and /sync says what it has to, twice in a row."""
         def twice():
             return not self.ailment() and not (time.sleep(1) or self.ailment())
-        try:
-            wait_for(twice, 'a healthy cluster', 240)
-        except TimeoutError as error:
-            raise TimeoutError(f'{error}: {self.ailment()}') from None
+        self.wait_for_health(twice, 240)
 
     def recover(self):
         """Like `wait_until_healthy`; each member that does not find back by itself gets a new copy, as from an operator."""
@@ -174,8 +170,9 @@ class Lab:
         return None
 
 
-class Node:
+class Node(BaseMember):
     """Patroni with its PostgreSQL."""
+    rest_seconds = 120
 
     def __init__(self, lab, name, tags):
         self.lab, self.name, self.tags = lab, name, tags
@@ -234,9 +231,6 @@ class Node:
         self.lab.note('watchdog', self.name, changes.get('watchdog', {}).get('device'))
         self.process.send_signal(signal.SIGHUP)
 
-    def runs(self):
-        return self.process is not None and self.process.poll() is None
-
     def shut_down(self):
         self.lab.note('stop', self.name)
         end(self.process, signal.SIGTERM)
@@ -259,27 +253,10 @@ class Node:
             return None
         return int(pid) if folder == str(self.data) and state not in 'ZX' else None
 
-    def ask(self, method, path, body=None):
-        """Status and body of what its REST API answers; status `None`: nothing."""
-        data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(f'http://{self.rest}{path}', data, {'Content-Type': 'application/json'}, method=method)
-        try:
-            with urllib.request.urlopen(request, timeout=120) as answer:
-                return answer.status, answer.read().decode()
-        except urllib.error.HTTPError as answer:
-            return answer.code, answer.read().decode()
-        except OSError as error:
-            return None, str(error)
-
     def standbys(self):
         """Who streams from it."""
         rows = self.status().get('replication', [])
         return {row.get('application_name') for row in rows if row.get('state') == 'streaming'}
-
-    def status(self):
-        """Its answer to `GET /patroni`; empty if there is none."""
-        status, body = self.ask('GET', '/patroni')
-        return json.loads(body) if status else {}
 
 
 @functools.cache

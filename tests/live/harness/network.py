@@ -42,6 +42,10 @@ class Host:
         """What a command begins with that runs there as this user."""
         return 'ip', 'netns', 'exec', self.name, 'setpriv', '--reuid', owner, '--regid', owner, '--init-groups'
 
+    def pids(self):
+        """The processes that run there."""
+        return list(map(int, subprocess.run(['ip', 'netns', 'pids', self.name], capture_output=True, text=True).stdout.split()))
+
     def cut(self):
         """Pulls the cable: what is sent to or from it is lost."""
         run('ip', 'link', 'set', self.name, 'down')

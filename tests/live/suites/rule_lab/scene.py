@@ -86,10 +86,10 @@ class Node:
             end(self.process)
 
         def is_empty():
-            pids = subprocess.run(['ip', 'netns', 'pids', self.host.name], capture_output=True, text=True).stdout.split()
+            pids = self.host.pids()
             for pid in pids:
                 with contextlib.suppress(ProcessLookupError):
-                    os.kill(int(pid), signal.SIGKILL)
+                    os.kill(pid, signal.SIGKILL)
             return not pids
         wait_for(is_empty, f'the end of {self.name}')
 
