@@ -14,6 +14,7 @@ from harness.stimuli import perform
 # Dynamic settings that several suites start a cluster with.
 STRICT, TWO = {'synchronous_mode_strict': True}, {'synchronous_node_count': 2}
 FAILSAFE = {'failsafe_mode': True}
+PLACES = {'L': 'leader', 'S': 'standby', 'O': 'other'}
 
 
 def roles(lab):
@@ -32,5 +33,5 @@ def play(lab, steps):
         if words == 'roles':
             names = roles(lab)
         else:
-            perform(lab, re.sub(r'\b[LSO]\b', lambda found: names[{'L': 'leader', 'S': 'standby', 'O': 'other'}[found[0]]], words))
+            perform(lab, re.sub(r'\b[LSO]\b', lambda found, names=names: names[PLACES[found[0]]], words))
     return names

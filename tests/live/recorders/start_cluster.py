@@ -5,6 +5,7 @@
                                           [--tag pg2.nofailover=true]
 """
 import argparse
+import contextlib
 import json
 import pathlib
 import re
@@ -32,10 +33,8 @@ def main():
     with Servers() as servers:
         lab = Lab(servers, options.release, options.mode, options.nodes, options.dcs, tags)
         print(lab.ctl('list').stdout + '\n'.join(str(node.configuration) for node in lab.nodes.values()), flush=True)
-        try:
+        with contextlib.suppress(KeyboardInterrupt):
             signal.pause()
-        except KeyboardInterrupt:
-            pass
 
 
 if __name__ == '__main__':
