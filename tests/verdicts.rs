@@ -32,7 +32,10 @@ const UNSEEN: &[(&str, &str)] = &[
     ("api-works-without-leader in 3.0.3", "a request that names no leader or another one is refused before"),
     ("primary-by-role-or-location in 3.0.4", "primary-role-is-replica goes first"),
     ("slots-need-leader in 2.0.2", "loops do not begin with the slots"),
-    ("start-frees-commits in 3.1.1", "no recorded decision is about a start; tests/live/suites/motion/run.py loses such commits"),
+    (
+        "start-frees-commits in 3.1.1",
+        "no recorded decision is about a start; tests/live/suites/motion/run.py loses such commits",
+    ),
     ("start-frees-commits in 3.1.2", "no recorded decision is about a start"),
     (
         "cluster-demotes-cleanly in 4.0.11",
