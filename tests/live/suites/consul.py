@@ -16,8 +16,7 @@ from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from harness import lab
-from recorders import record_consul
+from harness import consul_outputs, lab
 from harness.health import problems
 from harness.servers import HOST, Certificates, Recorded, Servers, binary, patrolint, wait_for
 from harness.store_checks import StoreChecks
@@ -195,7 +194,7 @@ class DeadServers(ConsulTest):
         for section in (operator, gossip, blind, on_server, blind | {'consistency': 'stale'}):
             self.assert_both_read(section)
 
-        victim = record_consul.stop_follower(self.consul)
+        victim = consul_outputs.stop_follower(self.consul)
         wait_for(lambda: 'failed' in client.cli('members').stdout, 'the gossip')
         for section in (operator, gossip):
             self.assertTrue(self.patronictl(section))
@@ -222,7 +221,7 @@ class RealCluster(ConsulTest):
 
     def test_each_dump_gives_the_verdict_of_the_live_cluster(self):
         cluster = lab.Lab(self.servers, RELEASE, mode='on', store=self.consul)
-        record_consul.add_other_keys(self.consul)
+        consul_outputs.add_other_keys(self.consul)
         folder = self.servers.folder
 
         def verdicts(*source):
@@ -239,13 +238,13 @@ class RealCluster(ConsulTest):
         answers = save({f'{name}.json': node.ask('GET', '/patroni')[1] for name, node in cluster.nodes.items()})
         expected = verdicts(*live)
         self.assertEqual([], expected[0])
-        dumps = save(record_consul.dumps(self.consul.agent))
+        dumps = save(consul_outputs.dumps(self.consul.agent))
         for dump in dumps:
             self.assertEqual(expected, verdicts(dump, *answers), dump.name)
 
-        record_consul.stop_follower(self.consul)
+        consul_outputs.stop_follower(self.consul)
         self.assertEqual(['warning'], severities(patrolint('check', '--format', 'json', *live), 'PTL511'))
-        lists = record_consul.server_lists(self.consul.agent)
+        lists = consul_outputs.server_lists(self.consul.agent)
         for path in save({name: lists[name] for name in ('members.txt', 'members-detailed.txt', 'api-autopilot-health.json')}):
             self.assertEqual(['warning'], severities(patrolint('check', '--format', 'json', dumps[0], path), 'PTL511'), path.name)
         for node in cluster.nodes.values():

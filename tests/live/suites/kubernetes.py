@@ -24,11 +24,10 @@ import urllib.error
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from harness import full, health
+from harness import full, health, kubectl_outputs
 from harness.lab import Lab
 from harness.servers import HOST, SECRET, USER, Certificates, Servers, binary, patrolint, respond, wait_for
 from harness.stores.kubernetes import LABELS, NAMESPACE, ApiServer, Kubernetes, token
-from recorders import record_kubectl
 
 SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 # Without the members' keys, nothing shows that the lab's loopback addresses are meant.
@@ -106,9 +105,9 @@ class WithCluster:
         self.assertNotIn("no configuration file of demo", patrolint("check", *self.online).text)
 
     def test_kubectl_prints_nothing_that_gives_a_finding(self):
-        record_kubectl.create_events(self.lab)
+        kubectl_outputs.create_events(self.lab)
         folder = pathlib.Path(tempfile.mkdtemp(dir=SERVERS.folder))
-        for name, text in record_kubectl.outputs(API, self.namespace, self.kind):
+        for name, text in kubectl_outputs.outputs(API, self.namespace, self.kind):
             with self.subTest(name):
                 (folder / name).write_text(text)
                 outcome = patrolint("check", "--format", "json", folder / name, self.lab.configuration)
