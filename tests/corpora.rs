@@ -47,6 +47,11 @@ fn every_command_answers_what_a_fuzzer_kept() {
 }
 
 #[test]
+fn folders_that_a_fuzzer_kept_are_checked() {
+    replay("projects", inputs::check_folder);
+}
+
+#[test]
 fn parsers_accept_what_reached_new_code() {
     replay_packed("parsers", inputs::parse);
 }

@@ -147,6 +147,14 @@ fn ask(text: &str, facts: &[Assumed], question: usize, variant: usize) -> Result
     Ok(())
 }
 
+/// Checks the files as a folder in which they were found. Only then are Ansible, charts and the services around Patroni evaluated.
+pub fn check_folder(bytes: &[u8], variant: usize) {
+    static REGISTRY: LazyLock<Registry> = LazyLock::new(Registry::builtin);
+    let raw = |(name, text): (&str, &str)| RawFile { name: name.into(), bytes: text.into(), ..RawFile::default() };
+    let Ok(snapshot) = &Snapshot::assemble(parts(&String::from_utf8_lossy(bytes)).map(raw).collect()) else { return };
+    write(&Report::Findings(check::judged(snapshot, &REGISTRY, Default::default(), &Settings::default())), variant);
+}
+
 /// What else is made of findings: the line of a fleet, a baseline, corrected files.
 fn correct(text: &str) {
     static REGISTRY: LazyLock<Registry> = LazyLock::new(Registry::builtin);

@@ -28,7 +28,7 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 HERE = TOP / "tests/mutants"
 FOLDER = "src/decision"
 
-# Judges, besides the unit tests. Of those that are none the first asks about the table of behaviours, and the others about
+# The modules of tests/main.rs that judge, besides the unit tests. Of those that are none the first asks about the table of behaviours, and the others about
 # the form of the output; all take long.
 TARGETS = ["verdicts", "quorum", "resolver", "predict", "lab", "edges", "diff"]
 NO_JUDGES = {
@@ -123,7 +123,7 @@ def build(work):
         excluded.extend(broken)
         print(f"{len(excluded)} mutants do not compile", flush=True)
     (work / "mutants.jsonl").write_text(lines)
-    targets = ["--lib", *(part for name in TARGETS for part in ("--test", name))]
+    targets = ["--lib", "--test", "promises"]
     messages = cargo(work, source, ["test", "--no-run", *targets])
     built = [message for message in messages if message.get("executable") and message["profile"]["test"]]
     binaries = {message["target"]["name"]: message["executable"] for message in built}
@@ -202,7 +202,10 @@ def measure(work, binaries, jobs):
     for target, binary in binaries.items():
         listed = command([binary, "--list", "--format", "terse"], work)
         found = [line.removesuffix(": test") for line in listed.splitlines() if line.endswith(": test")]
-        names.extend((target, binary, name) for name in found if name not in NO_JUDGES)
+        for name in (name for name in found if name.rsplit("::", 1)[-1] not in NO_JUDGES):
+            module = name.split("::")[0] if target == "promises" else target
+            if target != "promises" or module in TARGETS:
+                names.append((module, binary, name))
     folder = work / "reached"
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir()
@@ -319,8 +322,8 @@ def judge(work, mutant, tests):
 def steps(tests):
     """The quick tests of a binary in one process, the slow ones each in its own; what takes the least time goes first."""
     found = []
-    for binary in {test["binary"] for test in tests}:
-        own = [test for test in tests if test["binary"] == binary]
+    for target, binary in {(test["target"], test["binary"]) for test in tests}:
+        own = [test for test in tests if test["target"] == target]
         quick = [test for test in own if test["seconds"] < SLOW]
         if quick:
             found.append(Step(binary, quick, sum(test["seconds"] for test in quick)))

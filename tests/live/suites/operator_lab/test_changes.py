@@ -40,11 +40,11 @@ class Changes(Case):
         plan = self.plan()
         self.assert_outcome(plan, 0, "GO  ")
         commands = re.findall(
-            r"^ {5}(?:Before|Check|Prepare|Run|Wait|Verify)? +((?:patrolint|kubectl|patronictl|ssh) .*)", plan.stdout, re.M
+            r"^ {5}(?:Before|Check|Prepare|Run|Wait|Verify)? +((?:pl\(\)|pl|patrolint|kubectl|patronictl|ssh) .*)", plan.stdout, re.M
         )
         self.assertTrue(any(command.startswith("kubectl") for command in commands), plan.text)
-        for command in commands:
-            self.assert_outcome(self.checked("sh", "-xc", command), 0)
+        self.assertTrue(any(command.startswith("pl wait") for command in commands), plan.text)
+        self.assert_outcome(self.checked("sh", "-exc", "\n".join(commands)), 0)
         self.assertIs(self.cluster.leader(), self.replica)
 
     def test_the_script_moves_the_leader_and_diagnose_sees_it(self):
