@@ -207,7 +207,7 @@ fn a_value_that_moves_from_bootstrap_to_the_node_reaches_running_members() {
 #[test]
 fn what_is_left_of_a_finding_is_not_new() {
     let text = |address| {
-        format!("  connect_address: {address}:5432\n  pgpass: /run/${{USER}}\nrestapi: {{listen: ':8008'}}\n")
+        format!("  connect_address: {address}:5432\nrestapi: {{listen: ':8008', connect_address: '${{HOST}}:8008'}}\n")
     };
     let report = two_files("checkouts-shrunk", &text("${HOST}"), &text("10.0.0.1"));
     assert_eq!(report["changes"][0]["key"], "postgresql.connect_address");

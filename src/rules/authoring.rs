@@ -49,7 +49,10 @@ const WITH_FIELDS: [(&str, &[&str]); 5] = [
     ("effective", &facts::EFFECTIVE),
     ("requested", &["ttl", "loop_wait", "retry_timeout"]),
     ("sync", &["known", "unknown", "active", "leader", "standbys", "quorum", "is_derived"]),
-    ("configuration", &["file", "is_finished", "is_rendered", "is_template", "is_whole", "name", "document"]),
+    (
+        "configuration",
+        &["file", "has_unknown_variables", "is_finished", "is_rendered", "is_template", "is_whole", "name", "document"],
+    ),
 ];
 
 /// Functions of the Jinja language.

@@ -61,7 +61,7 @@ impl Launchers {
         } else {
             return;
         };
-        if [".yml", ".yaml", "atroni"].iter().any(|word| text.contains(word)) {
+        if [".yml", ".yaml", "atroni", "spilo"].iter().any(|word| text.contains(word)) {
             match count < MAX_LAUNCHERS {
                 true => _ = kind.insert(path.to_owned(), text.to_owned()),
                 false => self.is_incomplete = true,

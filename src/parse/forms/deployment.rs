@@ -65,7 +65,10 @@ pub(super) fn content(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let (is_definition, unit) = (tool.is_some(), is_unit.then_some("a unit of systemd"));
     let what = tool.or(unit).or_else(|| (!configurations.is_empty()).then_some("a file of another tool"))?;
     if is_definition && text.text.split("\n---").take(MAX_OBJECTS).any(is_broken_resource) {
-        return Some(Err(Problem::Unusable("it has a resource of an operator that is not valid YAML".to_owned())));
+        return Some(Err(Problem::Malformed {
+            form: "a Kubernetes manifest",
+            reason: "it is not valid YAML".to_owned(),
+        }));
     }
     let (documents, mut filled_in) = if is_definition { documents(text.text) } else { Default::default() };
     if is_of_role || is_definition && operator::is_likely(text.text) {
@@ -86,9 +89,10 @@ pub(super) fn content(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     Some(Ok(content))
 }
 
-/// A template is left to the tool that renders it.
+/// Whether an operator's resource, or one with Patroni's variables, is no YAML. A template is left to the tool that renders it.
 fn is_broken_resource(document: &str) -> bool {
-    let is_resource = document.lines().any(|line| line.starts_with("apiVersion:") && operator::is_likely(line));
+    let version = document.lines().find(|line| line.starts_with("apiVersion:"));
+    let is_resource = version.is_some_and(|line| operator::is_likely(line) || document.contains(PREFIX));
     is_resource && template::plain(document).filled_in.is_empty() && yaml::parse_as_go(NOWHERE, document).is_err()
 }
 

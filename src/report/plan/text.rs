@@ -65,7 +65,9 @@ pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness,
     if !assessment.is_undetermined() && readiness.claims.gaps().is_empty() || detail == Detail::Full {
         let mut steps =
             Vec::from_iter((0..report.plan.steps.len()).map(|index| rows::of(report, index, deployment, detail)));
-        rows::share_options(&mut steps, &report.commands(deployment).live());
+        if !is_short {
+            rows::share_options(&mut steps, &report.commands(deployment).live());
+        }
         for (index, rows) in steps.iter().enumerate() {
             if !is_short {
                 out.gap();
