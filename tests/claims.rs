@@ -77,6 +77,15 @@ fn a_script_that_patroni_waits_for_leaves_its_claim_open() {
 }
 
 #[test]
+fn the_configuration_of_the_option_c_counts_for_a_claim() {
+    for (setting, expected) in [("use_slots: true", "shown"), ("before_stop: /drain", "not_shown")] {
+        let mut input = input("claims-option", &[]);
+        input.extend(["-c".to_owned(), configuration("claims-option-node", "pg1", setting)]);
+        assert_eq!(standing("plan switchover", &input, 0, "shutdown"), expected);
+    }
+}
+
+#[test]
 fn only_a_member_that_the_switchover_needs_has_to_be_read() {
     for (member, code) in [("pg1", 3), ("pg2", 0), ("pg3", 3)] {
         let input = input("claims-unread", &[probe(member, "connection", "error", json!("it refuses the password"))]);

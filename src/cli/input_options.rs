@@ -323,6 +323,9 @@ impl InputOptions {
         };
         let given = self.choice.given().unwrap_or_default();
         let named = self.node_configuration()?.add_to(&mut snapshot, self.is_live(), node, given)?;
+        if named.is_some() {
+            snapshot.read_addresses();
+        }
         snapshot.live_configuration = self.node_configuration()?.path().filter(|_| self.is_live()).map(quoted);
         #[cfg(feature = "online")]
         {

@@ -90,7 +90,7 @@ fn addresses(setting: &Node) -> Vec<String> {
 
 impl Snapshot {
     /// Gives each cluster the addresses in the configurations of its members.
-    pub(super) fn read_addresses(&mut self) {
+    pub(crate) fn read_addresses(&mut self) {
         let mut of_scope: HashMap<&str, Vec<usize>> = HashMap::new();
         for (index, cluster) in self.clusters.iter().enumerate() {
             of_scope.entry(&cluster.scope).or_default().push(index);

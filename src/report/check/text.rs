@@ -371,8 +371,9 @@ mod tests {
                ·           ╰── Patroni reads this key from the dynamic configuration only
                ╰────
               also: pg2/patroni.yml:3:3
-              The cluster runs asynchronously: /config in the DCS has no synchronous_mode.
               help: patronictl edit-config -s synchronous_mode=quorum
+              note: The cluster runs asynchronously: /config in the DCS has no
+                    synchronous_mode.
               more: patrolint explain PTL107
 
             warning[PTL303] sync-names-unknown-member: /sync names pg9, which is not a

@@ -201,7 +201,7 @@ def haproxy_candidate_in_maint(stage):
 
 @guarantee()
 def options_of_a_site(stage):
-    """The first run prints the site's file. With it, one command shows every claim, and reads HAProxy's statistics page."""
+    """The first run prints the site's file. With it, one command shows every claim that needs no other host, and reads HAProxy's statistics page."""
     stage.boot()
     proxy, file = HAProxy(stage), stage.primary.make(stage.shared / 'patrolint') / 'site.yml'
 
@@ -213,8 +213,9 @@ def options_of_a_site(stage):
     printed = re.search(r'clusters:\n( .*\n)+', first.stderr)[0]
     file.write_text(f'{printed}    client_dsn: {proxy.dsn} password={SECRET}\n    proxies: [{proxy.file}]\n')
     full = plan()
-    standings = {claim['standing'] for claim in full.json['claims']}
-    expect(full.code == 0 and standings <= {'shown', 'not_applicable'}, f'the full check: {json.dumps(full.json)}')
+    unshown = [claim['evidence'] for claim in full.json['claims'] if claim['standing'] not in ('shown', 'not_applicable')]
+    needs_ssh = f'add --ssh to see if {stage.replica.name} has a pre_promote script'
+    expect(full.code == 0 and unshown == [needs_ssh], f'the full check: {json.dumps(full.json)}')
     proxy.set_candidate('drain')
     proxy.socket.unlink()
     expect('PTL794' in plan().stdout, 'the statistics page was not read')
