@@ -596,3 +596,20 @@ fn a_later_success_in_the_statistics_ends_a_failure_of_archiving() {
         assert_eq!(incidents.iter().any(|it| it["ongoing"] == true), is_ongoing, "{member} {archived_at}: {report}");
     }
 }
+
+#[test]
+fn slow_loops_are_not_ongoing_after_three_usual_ones() {
+    let slow = |second| {
+        loops("pg1", second..second + 1, LEADS)
+            + &line(second, "WARNING: Loop time exceeded, rescheduling immediately.")
+    };
+    for (usual_loops, is_ongoing) in [(1, true), (3, false)] {
+        let slow_loops = (115..=240).step_by(18).map(slow).collect();
+        let lines = [loops("pg1", 0..101, LEADS), slow_loops, loops("pg1", 233..224 + 10 * usual_loops, LEADS)];
+        assert_eq!(
+            incidents("history-slow-loops", &lines).iter().any(|it| it["ongoing"] == true),
+            is_ongoing,
+            "{usual_loops}"
+        );
+    }
+}

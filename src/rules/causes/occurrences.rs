@@ -376,7 +376,10 @@ impl Occurrence<'_> {
         // Patroni tries again in every loop to start a PostgreSQL that is down.
         let is_retried_start = self.is_about_start() && self.subject.count > 2;
         let pause = match self.page.front.incident {
-            Some(Action::Loop) if self.page.front.symptom && self.subject.count > 2 => 2 * interval,
+            // Failing loops are longer than usual ones. What came in nearly every loop is overdue after the three healthy ones below.
+            Some(Action::Loop) if self.page.front.symptom && self.subject.count > 2 => {
+                if interval <= 3 * observations.history.loops.loop_micros { interval } else { 2 * interval }
+            }
             _ if is_retried_start => 2 * interval + SECOND,
             // The host fails only the calls that need what it lacks, so its errors have no rhythm.
             _ if is_of_host && !self.page.front.has_logged_end() && !self.page.front.symptom => RETRY_MICROS,

@@ -91,7 +91,9 @@ class Tickets:
         way = ["--online", "-c", self.lab.configuration, "--save-capture", saved]
         live = patrolint("diagnose", "--format", "json", *way, *options)
         replayed = patrolint("diagnose", "--format", "json", saved)
-        assert (live.code, live.stdout) == (replayed.code, replayed.stdout.replace(f"{saved}/", "")), live.text
+        # Only the advice for a live cluster can name its configuration.
+        general = live.stdout.replace(f"patronictl -c {self.lab.configuration} ", "patronictl ")
+        assert (live.code, general) == (replayed.code, replayed.stdout.replace(f"{saved}/", "")), live.text
         return live
 
     def set_parameters(self, **parameters):
