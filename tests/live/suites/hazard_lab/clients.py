@@ -201,7 +201,7 @@ def haproxy_candidate_in_maint(stage):
 
 @guarantee()
 def options_of_a_site(stage):
-    """The first run prints the site's file. With it, one command shows every claim that needs no other host, and reads HAProxy's statistics page."""
+    """The first run prints the site's file. With it, a plan shows all claims that need no ssh, and reads HAProxy's statistics page."""
     stage.boot()
     proxy, file = HAProxy(stage), stage.primary.make(stage.shared / 'patrolint') / 'site.yml'
 
