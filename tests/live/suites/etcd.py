@@ -270,7 +270,9 @@ class NewerEtcdTest(unittest.TestCase):
         for number in range(90):
             put_with_lease(etcd, f'/service/c{number // 3}/members/pg{number % 3}', '{"state": "running", "role": "replica"}')
         section = {'etcd3': {'hosts': [self.servers.run(Proxy(host, .02)).host for host in etcd.hosts]}}
-        keys = [key for dump in self.captured(section, 'keys.json', '--all-scopes') for key in dump['keys'].values()]
+        dumps = self.captured(section, 'keys.json', '--all-scopes')
+        # The server also has the recorded cluster.
+        keys = [key for dump in dumps for path, key in dump['keys'].items() if path.startswith('/service/c')]
         # How many leases answer in their share of the time depends on the load.
         self.assertEqual((90, True), (len(keys), any(key.get('ttl_seconds') for key in keys)))
 
