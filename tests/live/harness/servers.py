@@ -295,6 +295,10 @@ class Etcd(Store):
         """Until every server is well."""
         wait_for(lambda: self.ctl('endpoint', 'health').returncode == 0, 'etcd')
 
+    def wait_for_majority(self):
+        """Until the running servers have a leader, which a linearizable read needs."""
+        wait_for(lambda: self.ctl('get', '/').returncode == 0, 'a leader of etcd')
+
     def start(self, number):
         log = self.folder / f'{number}.log'
         inside = self.namespaces[number].inside('root') if self.namespaces else ()

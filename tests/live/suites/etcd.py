@@ -121,6 +121,7 @@ class EtcdTest(StoreChecks, unittest.TestCase):
         way = '--online', '-c', self.servers.configuration(etcd.section)
         for number in range(3):
             etcd.stop(number)
+            etcd.wait_for_majority()
             self.assertRegex(self.predict(*way).stderr, f'{etcd.hosts[number]}: connection refused')
             etcd.start(number)
             etcd.wait()

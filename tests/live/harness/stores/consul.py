@@ -125,7 +125,8 @@ class Consul(Store):
         # The servers begin with the legacy ACL system, and refuse policies until all have left it.
         wait_for(lambda: self.agent.request("PUT", "acl/policy", policy)[0] == 200, "the ACLs of Consul", 120)
         token = self.agent.json("PUT", "acl/token", {"Policies": [{"Name": policy["Name"]}]})["SecretID"]
-        wait_for(lambda: self.agent.request("GET", "acl/token/self", token=token)[0] == 200, "a token of Consul")
+        # Without `stale` the leader answers, which may know the token earlier than this server does.
+        wait_for(lambda: self.agent.request("GET", "acl/token/self?stale", token=token)[0] == 200, "a token of Consul")
         return token
 
     @property
