@@ -189,7 +189,7 @@ class FaultTest(unittest.TestCase):
                 outcome = patrolint('predict', 'switchover', '--candidate', 'pg2', *way, '--format', 'json')
                 self.assertEqual((3, 'depends'), (outcome.code, outcome.json['verdict']))
                 self.assertIn('REST responses from pg1, pg2, pg3', outcome.json['seen'])
-                self.assertRegex(outcome.json['depends_on'][0]['fact'], f'it could not be read .{url}: .*({told})')
+                self.assertRegex(outcome.json['depends_on'][0]['fact'], f'which could not be read .{url}: .*({told})')
                 self.assertRegex(outcome.stderr, f'the DCS: {url}: .*({told})')
                 self.assertLess(outcome.seconds, DCS_SECONDS + SLACK_SECONDS)
 
