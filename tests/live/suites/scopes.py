@@ -116,7 +116,7 @@ class Keys(unittest.TestCase):
     def test_a_printed_command_changes_its_own_group(self):
         coordinator = self.files["service", "db-13", 0]
         findings = self.check("--online", "-c", coordinator, "--group", 4).json["findings"]
-        commands = [finding["help"] for finding in findings if "patronictl resume" in (finding.get("help") or "")]
+        commands = [finding["help"] for finding in findings if " resume db-13" in (finding.get("help") or "")]
         self.assertTrue(commands and all("--group 4" in command for command in commands), commands)
 
 
