@@ -576,24 +576,61 @@ fn a_successor_whose_promotion_is_not_in_the_logs_may_have_led_all_along() {
     assert!(answer.contains("PTD401") && !answer.contains("at least"), "{answer}");
 }
 
+/// 2026-12-26 20:02:00 +01
+const FAILED_AT: u64 = 1_798_311_720;
+
+const ARCHIVE_FAILED: &str = "2026-12-26 20:02:00.200 +01 [41] LOG:  archive command failed with exit code 39\n\
+    2026-12-26 20:02:00.200 +01 [41] DETAIL:  The failed archive command was: pgbackrest archive-push pg_wal/000000010000000000000001\n";
+
+/// Whether an incident is ongoing, given these logs of pg1 and a member's last success in `pg_stat_archiver`.
+fn is_ongoing_after_archiving(logs: &[(&str, &str)], member: &str, archived_at: u64) -> bool {
+    let folder = folder(&format!("history-archived-{}", logs.len()));
+    let archiver = json!({"archived": 3, "failed": 1, "is_failing": false, "last_archived_at": archived_at, "last_failed_at": null});
+    let probe =
+        json!({"patrolint_probe": 1, "layer": "sql", "member": member, "section": "archiver", "value": archiver});
+    let mut command = program(&["diagnose", "--json", "fixtures/status/healthy/dcs", "fixtures/status/healthy/rest"]);
+    command.args(logs.iter().map(|(name, text)| file(&folder, &format!("pg1/{name}"), *text)));
+    command.arg(file(&folder, "sql.jsonl", format!("{probe}\n")));
+    let report: Value = serde_json::from_str(&finish(&mut command).stdout).expect("JSON");
+    let incidents = report["incidents"].as_array().expect("a list");
+    incidents.iter().any(|it| it["ongoing"] == true)
+}
+
 #[test]
 fn a_later_success_in_the_statistics_ends_a_failure_of_archiving() {
-    const FAILED_AT: u64 = 1_798_311_720;
-    let log = "2026-12-26 20:02:00.000 +01 [41] LOG:  archive command failed with exit code 1\n\
-               2026-12-26 20:02:00.000 +01 [41] DETAIL:  The failed archive command was: cp pg_wal/000000010000000000000001 /wal\n";
     for (member, archived_at, is_ongoing) in
         [("pg1", FAILED_AT + 9, false), ("pg1", FAILED_AT - 9, true), ("pg2", FAILED_AT + 9, true)]
     {
-        let folder = folder("history-archived");
-        let archiver = json!({"archived": 3, "failed": 1, "is_failing": false, "last_archived_at": archived_at, "last_failed_at": null});
-        let probe =
-            json!({"patrolint_probe": 1, "layer": "sql", "member": member, "section": "archiver", "value": archiver});
-        let input = [file(&folder, "pg1/postgresql.log", log), file(&folder, "sql.jsonl", format!("{probe}\n"))];
-        let mut command =
-            program(&["diagnose", "--json", "fixtures/status/healthy/dcs", "fixtures/status/healthy/rest"]);
-        let report: Value = serde_json::from_str(&finish(command.args(input)).stdout).expect("JSON");
-        let incidents = report["incidents"].as_array().expect("a list");
-        assert_eq!(incidents.iter().any(|it| it["ongoing"] == true), is_ongoing, "{member} {archived_at}: {report}");
+        let logs = [("postgresql.log", ARCHIVE_FAILED)];
+        assert_eq!(is_ongoing_after_archiving(&logs, member, archived_at), is_ongoing, "{member} {archived_at}");
+    }
+}
+
+#[test]
+fn a_failure_of_a_backup_tool_ends_only_with_a_success_of_the_same_command() {
+    let failed = |command: &str| {
+        format!(
+            "2026-12-26 20:02:00.000 P00   INFO: {command} command begin 2.50: --stanza=demo\n\
+             2026-12-26 20:02:00.100 P00  ERROR: [039]: HTTP request failed with 403 (Forbidden):\n\
+             2026-12-26 20:02:00.101 P00   INFO: {command} command end: aborted with exception [039]\n"
+        )
+    };
+    let completed = |command: &str| {
+        format!("2026-12-26 20:15:00.000 P00   INFO: {command} command end: completed successfully (900ms)\n")
+    };
+    let checkpoint = |time: &str| format!("2026-12-26 {time}.000 +01 [40] LOG:  checkpoint starting: time\n");
+    let (before, long_after) = (checkpoint("20:01:50"), checkpoint("20:21:50"));
+    for (postgresql, pgbackrest, is_ongoing) in [
+        (ARCHIVE_FAILED, failed("archive-push"), false),
+        (ARCHIVE_FAILED, failed("backup"), true),
+        (&before, failed("backup"), true),
+        (&before, failed("restore"), true),
+        (&long_after, failed("backup"), true),
+        (&long_after, failed("backup") + &completed("expire"), true),
+        (&long_after, failed("backup") + &completed("backup"), false),
+    ] {
+        let logs = [("postgresql.log", postgresql), ("pgbackrest.log", &pgbackrest)];
+        assert_eq!(is_ongoing_after_archiving(&logs, "pg1", FAILED_AT + 9), is_ongoing, "{postgresql}{pgbackrest}");
     }
 }
 

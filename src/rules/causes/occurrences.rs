@@ -10,7 +10,7 @@ use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::context::{Context, Subject};
 use crate::rules::causes::observations::{Observations, Period};
-use crate::rules::causes::page::{CausePage, ENDINGS, WAL_ARCHIVED};
+use crate::rules::causes::page::{CausePage, ENDINGS};
 use crate::rules::causes::pages::CausePages;
 
 /// What comes back after this long is a new occurrence.
@@ -26,7 +26,7 @@ const OTHER_SIDE_MICROS: i64 = 120 * SECOND;
 const RETRY_MICROS: i64 = 15 * SECOND;
 
 /// The archiver tries again after a minute.
-const SLOWEST_RETRY_MICROS: i64 = 62 * SECOND;
+pub(super) const SLOWEST_RETRY_MICROS: i64 = 62 * SECOND;
 
 /// So many of the latest runs of an occurrence are looked at.
 const MAX_RUNS: usize = 20;
@@ -206,7 +206,7 @@ impl Occurrence<'_> {
         };
         let interval = &observations.all[self.subject.observation].interval;
         let is_out_of_service = self.interruptions(observations).any(|it| it.until.is_none());
-        let quiet = self.page.front.quiet.filter(|_| !is_out_of_service);
+        let quiet = self.page.front.quiet.filter(|_| !is_out_of_service && !self.has_failed_backup(observations));
         let end = match interval {
             Some((has_ended, _)) => has_ended.then_some(period.last),
             None => self.end(observations).or_else(|| {
@@ -214,7 +214,8 @@ impl Occurrence<'_> {
                 let recovery = recovery.or_else(|| self.return_of_leader(observations));
                 let silence = quiet.and_then(went_on);
                 let recovery = recovery.filter(|_| silence.is_some() || !self.outlasts_restart(observations));
-                recovery.or(silence).or_else(|| self.last_before_archiving(observations)).map(Some)
+                let success = || self.last_before_archiving(observations).or_else(|| self.next_backup(observations));
+                recovery.or(silence).or_else(success).map(Some)
             }),
         };
         let is_masked = end.is_some() && self.is_masked_by_healthy_loops(observations);
@@ -342,18 +343,6 @@ impl Occurrence<'_> {
             self.page.front.incident == Some(Action::Failover) && !history.loops.has_log(member, last.micros());
         let led = history.outages.led_after(last.micros())?;
         (is_seen_by_others && history.loops.is_calm_between(led, i64::MAX)).then(|| last.moved_to(led))
-    }
-
-    /// Its last line, if the member has archived a file since. The statistics do not tell when the first success came.
-    fn last_before_archiving(&self, observations: &Observations) -> Option<Stamp> {
-        // A time without a zone cannot be compared with the server's clock.
-        let last = self.subject.period.last.filter(|last| last.offset_seconds().is_some())?;
-        let member = self.subject.member.as_deref()?;
-        let mut successes = observations.with_id(WAL_ARCHIVED).iter().map(|index| &observations.all[*index].event);
-        // A log can have whole seconds.
-        let is_later = |it: &LogEvent| it.time.is_some_and(|time| last.micros() + SECOND < time.micros());
-        let has_archived = successes.any(|it| it.writer() == Some(member) && is_later(it));
-        (has_archived && self.page.front.ends.iter().any(|id| id == WAL_ARCHIVED)).then_some(last)
     }
 
     /// Whether the member has come back since, and no log of its Patroni shows if that lasts.
