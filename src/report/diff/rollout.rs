@@ -106,6 +106,13 @@ impl Report<'_> {
         self.cluster.scope.as_deref().filter(|scope| !scope.is_empty()).unwrap_or(UNNAMED)
     }
 
+    /// The names of nodes as arguments. A node whose name is unknown goes by its file, which no command accepts.
+    fn members(&self, nodes: &[String]) -> Vec<String> {
+        let is_unnamed =
+            |name: &String| self.cluster.nodes.iter().any(|node| node.name == *name && !node.is_name_known);
+        nodes.iter().map(|name| if is_unnamed(name) { "NODE".to_owned() } else { quoted(name).to_string() }).collect()
+    }
+
     fn commands<'c>(&'c self, deployment: &'c Deployment) -> Commands<'c> {
         let config = self.before.live_configuration.clone().unwrap_or_else(|| USUAL_CONFIGURATION.to_owned());
         Commands { config, scope: self.scope(), group: self.before.only_group(), deployment }
@@ -145,7 +152,7 @@ impl Report<'_> {
             }
             Step::Reload(nodes) => Some((
                 format!("Install the new configuration on {}, then reload Patroni.", nodes.join(", ")),
-                Some(command("reload", &Vec::from_iter(nodes.iter().map(|node| quoted(node))).join(" "))),
+                Some(command("reload", &self.members(nodes).join(" "))),
             )),
             Step::RestartPatroni { of_files, of_environment, .. } => {
                 let news = [("configuration", of_files), ("environment", of_environment)]
@@ -196,7 +203,7 @@ impl Report<'_> {
                 "Restart Patroni on {}. Follow this plan, but start Patroni again instead of each reboot.",
                 listed(nodes)
             );
-            (text, format!("reboot --node {}", Vec::from_iter(nodes.iter().map(|node| quoted(node))).join(" --node ")))
+            (text, format!("reboot --node {}", self.members(nodes).join(" --node ")))
         });
         let needs_restart = self.steps.iter().any(|step| matches!(step, Step::RestartPostgresql { .. }));
         let text = "When the restart is pending, restart PostgreSQL by the steps of this plan.";
