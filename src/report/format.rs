@@ -234,7 +234,7 @@ impl Report<'_> {
             Self::Releases(report) => report.answer(),
             Self::Quorum(report) => Answer::of_fault_tolerance(report),
             Self::Change(report) => report.answer(),
-            Self::Configuration(report) => Answer::of_findings(&[], !report.is_sound(), false),
+            Self::Configuration(report) => Answer::of_findings(&[], report.is_refused(), report.is_unevaluated()),
             Self::Diagnosis(report) => report.answer(),
             Self::Plan(report) => Answer::of_plan(report.verdict()),
             Self::Overview(_) | Self::Chapters(_) | Self::Rules(_) | Self::Fleet(_) => {

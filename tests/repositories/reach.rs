@@ -258,6 +258,83 @@ fn an_unknown_value_is_shown_by_its_origin_and_is_not_rejected() {
     assert!(!printed.contains("rejects") && !printed.contains("xxx"), "{printed}");
 }
 
+const TEMPLATE: &str = "\
+scope: {{ cluster }}
+name: pg1
+etcd3:
+  hosts:
+    - {{ first }}:2379
+    - 10.0.0.2:2379
+restapi:
+  listen: 0.0.0.0:8008
+bootstrap:
+  dcs:
+    loop_wait: 5
+    synchronous_mode: {{ mode }}
+    postgresql:
+      parameters:
+        max_connections: {{ connections }}
+        {{ extra }}: 1
+  initdb:
+    - encoding: {{ encoding }}
+postgresql:
+  listen: {{ address }}:5433
+  data_dir: /data
+{% if is_debian %}
+  bin_dir: /usr/lib/postgresql/15/bin
+{% endif %}
+";
+
+/// The exit code of `show config` for a template, and its node in JSON.
+fn shown_node(name: &str, template: &str) -> (i32, serde_json::Value) {
+    let folder = folder("reach", name, &[("patroni.yml.j2", template)]);
+    let (_, text) = run(&folder, &["show", "config", "patroni.yml.j2"]);
+    let (code, json) = run(&folder, &["show", "config", "patroni.yml.j2", "--format", "json"]);
+    assert!(!text.contains("xxx") && !json.contains("xxx") && !text.contains("does not start"), "{text}{json}");
+    (code, serde_json::from_str::<serde_json::Value>(&json).expect("JSON")["nodes"][0].take())
+}
+
+#[test]
+fn what_depends_on_an_unknown_value_is_unknown() {
+    use serde_json::json;
+    let (port, loop_wait) = ("postgresql.parameters.port", "loop_wait");
+    let cases = [
+        (("", ""), "etcd3.hosts", json!(["{{ first }}:2379", "10.0.0.2:2379"]), true),
+        (("", ""), "bootstrap.initdb", json!([{"encoding": "{{ encoding }}"}]), true),
+        (("", ""), "synchronous_mode", json!("{{ mode }}"), true),
+        (("", ""), "postgresql.parameters.max_connections", json!("{{ connections }}"), true),
+        (("", ""), "postgresql.parameters.cluster_name", json!("{{ cluster }}"), true),
+        (("", ""), "postgresql.parameters.listen_addresses", json!("{{ address }}"), true),
+        (("", ""), "postgresql.bin_dir", json!("/usr/lib/postgresql/15/bin"), true),
+        (("", ""), "postgresql.data_dir", json!("/data"), false),
+        (("", ""), port, json!("5433"), false),
+        ((":5433", ""), port, json!("{{ address }}"), true),
+        (("5433", "{{ port }}"), port, json!("{{ address }}:{{ port }}"), true),
+        (("", ""), loop_wait, json!(5), false),
+        // Patroni shortens `loop_wait` to fit into `ttl`.
+        (("synchronous_mode", "ttl"), loop_wait, json!(5), true),
+    ];
+    for (number, ((old, new), key, value, is_unknown)) in cases.into_iter().enumerate() {
+        let (code, node) = shown_node(&format!("dependent-{number}"), &TEMPLATE.replacen(old, new, 1));
+        let setting = node["settings"].as_array().expect("a list").iter().find(|it| it["key"] == key).expect(key);
+        assert_eq!((code, &setting["value"], &setting["is_unknown"]), (0, &value, &json!(is_unknown)), "{key}");
+    }
+}
+
+#[test]
+fn an_unknown_section_is_not_said_to_stop_patroni() {
+    let (code, node) = shown_node("unknown-section", &format!("{TEMPLATE}  parameters: {{{{ all | to_json }}}}\n"));
+    assert!(code == 3 && node["refused"].is_null() && node["is_partial"] == true, "{code} {node}");
+}
+
+#[test]
+fn a_file_name_is_not_taken_for_a_member_in_a_command() {
+    let unnamed = TEMPLATE.replace("pg1", "{{ host }}");
+    let files = [("old.yml.j2", &*unnamed), ("new.yml.j2", &unnamed.replace(":5433", ":5434"))];
+    let (_, printed) = run(&folder("reach", "unnamed", &files), &["diff", "old.yml.j2", "new.yml.j2"]);
+    assert!(printed.contains("patronictl reload SCOPE NODE"), "{printed}");
+}
+
 #[test]
 fn recursive_includes_are_refused() {
     let template = node("{{ inventory_hostname }}", "{{ inventory_hostname }}");

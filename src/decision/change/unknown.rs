@@ -6,6 +6,7 @@ use crate::decision::change::{
     Change, Configured, effect, has_left_bootstrap, is_of_bootstrap, place_of, settings, sort,
 };
 use crate::input::source_map::{SourceMap, UnknownValue};
+use crate::model::config::effective::unknown::with_origins;
 use crate::model::config::effective::{Origin, Setting};
 use crate::parse::tree::Value;
 
@@ -32,7 +33,7 @@ pub(super) fn compare_origins(changes: &mut Vec<Change>, before: Side<'_>, after
         let (effect, remark) = effect(path, old.and(Some(&one)), new.and(Some(&other)), place, &unvalidated);
         let [from, to] = [old, new].map(|setting| setting.map(|setting| setting.origin.clone()));
         let [before, after] =
-            [(old, &unknown[0]), (new, &unknown[1])].map(|(it, unknown)| Some(shown(it?, unknown.as_ref())));
+            [(old, before.1), (new, after.1)].map(|(setting, sources)| Some(with_origins(setting?, sources)));
         changes.retain(|change| change.path != *path);
         changes.push(Change { path: path.clone(), before, after, from, to, place, effect, remark });
         changed.insert(path.clone());
@@ -44,17 +45,4 @@ pub(super) fn compare_origins(changes: &mut Vec<Change>, before: Side<'_>, after
 fn unknown_value(setting: &Setting, sources: &SourceMap) -> Option<UnknownValue> {
     let Origin::Written { span, .. } = &setting.origin else { return None };
     sources.unknown_value(span.source, span.start..span.end)
-}
-
-fn shown(setting: &Setting, unknown: Option<&UnknownValue>) -> Value {
-    match (setting.value(), unknown) {
-        (Value::String(_), Some(unknown)) => Value::String(unknown.shown.as_str().into()),
-        (Value::Sequence(mut items), Some(unknown)) if unknown.shown.lines().count() == items.len() => {
-            for (item, line) in items.iter_mut().zip(unknown.shown.lines()).filter(|(it, _)| it.as_str().is_some()) {
-                item.value = Value::String(line.trim().trim_start_matches("- ").trim_matches(['"', '\'']).into());
-            }
-            Value::Sequence(items)
-        }
-        (value, _) => value,
-    }
 }

@@ -6,10 +6,11 @@ use serde::Serialize;
 use serde_json::{Map, Value as Json, json};
 
 use crate::input::source_map::SourceMap;
+use crate::model::config::effective::unknown::is_unknown;
 use crate::model::config::effective::{DynamicUse, Effective, Layer, Origin, Setting, Unused, UnusedByPath};
 use crate::parse::python;
 use crate::parse::tree::Value;
-use crate::report::configuration::{Report, Shown, because, key, origin};
+use crate::report::configuration::{Report, Shown, key, origin};
 
 /// Version of the form; it grows when a field changes its meaning or goes.
 const SCHEMA_VERSION: u32 = 1;
@@ -44,6 +45,8 @@ struct NodeDocument<'a> {
     dynamic_rejected: Option<String>,
     /// Why Patroni does not start.
     refused: Option<String>,
+    /// Whether the deployment may add settings, or unknown values prevent the evaluation.
+    is_partial: bool,
     settings: Vec<SettingDocument>,
     unused: Vec<UnusedDocument>,
 }
@@ -53,6 +56,7 @@ struct SettingDocument {
     key: String,
     path: Vec<String>,
     value: Json,
+    is_unknown: bool,
     origin: OriginDocument,
     overrode: Vec<UnusedDocument>,
 }
@@ -72,6 +76,7 @@ struct UnusedDocument {
     key: String,
     path: Vec<String>,
     value: Json,
+    is_unknown: bool,
     origin: OriginDocument,
     because: String,
 }
@@ -83,7 +88,7 @@ fn node<'a>(shown: &'a Shown<'_>, asked: Option<&str>, sources: &'a SourceMap) -
         Some(DynamicUse::Stored) => (Some("config"), None),
         Some(DynamicUse::Bootstrap) => (Some("bootstrap.dcs"), None),
         Some(DynamicUse::Unknown) => (Some("defaults"), None),
-        Some(DynamicUse::Rejected(_)) if shown.has_unknown_dynamic(sources) => (Some("defaults"), None),
+        Some(DynamicUse::Rejected(_)) if shown.has_unknown_dynamic => (Some("bootstrap.dcs"), None),
         Some(DynamicUse::Rejected(raised)) => (Some("defaults"), Some(raised.to_string())),
     };
     let route: Option<Vec<String>> = asked.map(|asked| {
@@ -109,15 +114,16 @@ fn node<'a>(shown: &'a Shown<'_>, asked: Option<&str>, sources: &'a SourceMap) -
         environment: shown.node.environment.map(|environment| sources.get(environment.source()).name.as_str()),
         dynamic,
         dynamic_rejected: rejected,
-        refused: shown.effective.as_ref().err().map(ToString::to_string),
+        refused: shown.effective.as_ref().err().filter(|_| !shown.is_unevaluated).map(ToString::to_string),
+        is_partial: shown.is_open || shown.is_unevaluated || shown.has_unknown_dynamic,
         settings: found
             .iter()
-            .map(|(path, setting)| setting_document(path, setting, &unused_by_path, sources))
+            .map(|(path, setting)| setting_document(path, setting, &unused_by_path, shown, sources))
             .collect(),
         unused: unused
             .iter()
             .filter(|unused| is_asked(&unused.path))
-            .map(|unused| unused_document(unused, sources))
+            .map(|unused| unused_document(unused, shown, sources))
             .collect(),
     }
 }
@@ -126,24 +132,27 @@ fn setting_document(
     path: &[String],
     setting: &Setting,
     unused: &UnusedByPath<'_>,
+    shown: &Shown<'_>,
     sources: &SourceMap,
 ) -> SettingDocument {
     SettingDocument {
         key: key(path),
         value: value(&setting.value()),
+        is_unknown: shown.is_unknown(path),
         origin: origin_document(&setting.origin, sources),
-        overrode: unused.at(path).iter().map(|unused| unused_document(unused, sources)).collect(),
+        overrode: unused.at(path).iter().map(|unused| unused_document(unused, shown, sources)).collect(),
         path: path.to_vec(),
     }
 }
 
-fn unused_document(unused: &Unused, sources: &SourceMap) -> UnusedDocument {
+fn unused_document(unused: &Unused, shown: &Shown<'_>, sources: &SourceMap) -> UnusedDocument {
     UnusedDocument {
         key: key(&unused.path),
         path: unused.path.clone(),
         value: value(&unused.setting.value()),
+        is_unknown: is_unknown(&unused.setting, sources),
         origin: origin_document(&unused.setting.origin, sources),
-        because: because(&unused.because, sources, ""),
+        because: shown.why_unused(unused, sources, ""),
     }
 }
 

@@ -9,10 +9,11 @@ use std::io::{self, Write};
 use crate::evidence::node_configuration::NodeConfiguration;
 use crate::input::source_map::SourceMap;
 use crate::model::cluster::Raised;
-use crate::model::config::effective::{Because, DynamicUse, Effective, Layer, Origin, Setting};
+use crate::model::config::effective::unknown::UnknownSettings;
+use crate::model::config::effective::{Because, DynamicUse, Effective, Environment, Layer, Origin, Unused};
 use crate::model::config::schema::{self, Document, Key};
 use crate::model::postgresql::parameter::Parameter;
-use crate::parse::tree::{Span, Value};
+use crate::parse::tree::Span;
 use crate::report::terminal::Look;
 use crate::words;
 
@@ -41,38 +42,64 @@ pub struct UnknownKey<'a> {
 pub struct Shown<'a> {
     /// What its configuration is made of.
     pub(crate) node: NodeConfiguration<'a>,
-    /// What its daemon uses, or why it does not start.
+    /// What its daemon uses, or why it does not start. See also [`Shown::is_unknown`].
     pub effective: Result<Effective, Raised>,
+    unknown: UnknownSettings,
+    /// Whether `bootstrap.dcs` may be rejected only for what stands in for its unknown values.
+    has_unknown_dynamic: bool,
+    /// Whether the whole configuration may be refused only for that.
+    is_unevaluated: bool,
+    /// Whether another program may add settings.
+    is_open: bool,
 }
 
 /// Works out what the daemons of these nodes use; `key` is the setting to show alone.
 pub fn shown<'a>(nodes: Vec<NodeConfiguration<'a>>, key: Option<&'a str>, sources: &'a SourceMap) -> Report<'a> {
-    let nodes = nodes.into_iter().map(|node| Shown { effective: node.effective(), node }).collect();
-    Report { nodes, key, sources }
+    Report { nodes: nodes.into_iter().map(|node| Shown::new(node, sources)).collect(), key, sources }
 }
 
-impl Shown<'_> {
-    /// Whether `bootstrap.dcs` may be rejected only for what stands in for its unknown values.
-    fn has_unknown_dynamic(&self, sources: &SourceMap) -> bool {
-        let mut unused = self.effective.iter().flat_map(|effective| &effective.unused);
-        unused.any(|it| it.because == Because::Rejected && unknown_value(&it.setting, sources).is_some())
+impl<'a> Shown<'a> {
+    fn new(node: NodeConfiguration<'a>, sources: &SourceMap) -> Self {
+        let files = node.files.as_deref().unwrap_or_default();
+        let documents = Vec::from_iter(files.iter().filter_map(|file| file.document.as_ref()));
+        let mut texts = files.iter().map(|file| file.source).chain(node.environment.map(Environment::source));
+        let mut effective = node.effective();
+        let is_unevaluated = effective.is_err() && texts.any(|text| sources.get(text).is_filled_in(0, usize::MAX));
+        let has_unknown_dynamic = effective.as_ref().is_ok_and(|it| it.has_unknown_dynamic(sources));
+        let unknown = effective.as_mut().map(|it| it.mark_unknown(&documents, sources)).unwrap_or_default();
+        let is_open = files.iter().any(|file| !sources.get(file.source).is_whole());
+        Self { node, effective, unknown, has_unknown_dynamic, is_unevaluated, is_open }
     }
-}
 
-/// The origin of a text that only the deployment fills in, such as `{{ address }}:8008`.
-fn unknown_value(setting: &Setting, sources: &SourceMap) -> Option<Value> {
-    let (Origin::Written { span, .. }, Value::String(_)) = (&setting.origin, setting.value()) else { return None };
-    Some(Value::String(sources.unknown_value(span.source, span.start..span.end)?.shown.as_str().into()))
+    /// Whether only the deployment decides the setting at this path. Its value is then what is written, such as `{{ address }}:8008`.
+    pub fn is_unknown(&self, path: &[String]) -> bool {
+        self.unknown.contains(path)
+    }
+
+    fn why_unused(&self, unused: &Unused, sources: &SourceMap, folder: &str) -> String {
+        match unused.because {
+            Because::Rejected if self.has_unknown_dynamic => "not evaluated".to_owned(),
+            _ => because(&unused.because, sources, folder),
+        }
+    }
 }
 
 impl<'a> Report<'a> {
     /// Whether Patroni starts on every node, and uses the dynamic configuration.
     pub fn is_sound(&self) -> bool {
-        let is_sound = |shown: &Shown<'_>| {
-            shown.has_unknown_dynamic(self.sources)
-                || shown.effective.as_ref().is_ok_and(|effective| !matches!(effective.dynamic, DynamicUse::Rejected(_)))
-        };
-        self.nodes.iter().all(is_sound)
+        !self.is_refused() && !self.is_unevaluated()
+    }
+
+    /// Whether Patroni is known not to start on a node, or to reject the dynamic configuration.
+    pub(crate) fn is_refused(&self) -> bool {
+        self.nodes.iter().any(|shown| match &shown.effective {
+            Ok(effective) => matches!(effective.dynamic, DynamicUse::Rejected(_)) && !shown.has_unknown_dynamic,
+            Err(_) => !shown.is_unevaluated,
+        })
+    }
+
+    pub(crate) fn is_unevaluated(&self) -> bool {
+        self.nodes.iter().any(|shown| shown.is_unevaluated)
     }
 
     /// The setting to show, if Patroni has none of this name and no node has it written.
@@ -172,7 +199,7 @@ pub(in crate::report) fn because(because: &Because, sources: &SourceMap, folder:
 }
 
 /// Which dynamic configuration counts, in words; `None` where that is plain.
-fn dynamic_remark(shown: &Shown<'_>, sources: &SourceMap) -> Option<String> {
+fn dynamic_remark(shown: &Shown<'_>) -> Option<String> {
     let dynamic = match &shown.effective {
         Ok(effective) => &effective.dynamic,
         Err(_) => return None,
@@ -187,8 +214,8 @@ fn dynamic_remark(shown: &Shown<'_>, sources: &SourceMap) -> Option<String> {
         DynamicUse::Unknown => {
             Some("the input contains no dynamic configuration of the cluster: defaults are used instead".to_owned())
         }
-        DynamicUse::Rejected(_) if shown.has_unknown_dynamic(sources) => Some(
-            "only the deployment fills in some values of bootstrap.dcs, so the defaults are shown for all of it".to_owned(),
+        DynamicUse::Rejected(_) if shown.has_unknown_dynamic => Some(
+            "only the deployment fills in some values of bootstrap.dcs, so it is unknown whether Patroni accepts it".to_owned(),
         ),
         DynamicUse::Rejected(raised) => Some(format!(
             "Patroni rejects the dynamic configuration ({raised}): it goes on with what it used before, after a restart \

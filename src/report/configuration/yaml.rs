@@ -8,7 +8,7 @@ use crate::model::config::effective::{
 };
 use crate::parse::python;
 use crate::parse::tree::Value;
-use crate::report::configuration::{Shown, because, dynamic_remark, key, origin_below, release, unknown_value};
+use crate::report::configuration::{Shown, dynamic_remark, key, origin_below, release};
 use crate::report::terminal::{Look, printable};
 use crate::words::scalar;
 
@@ -89,15 +89,14 @@ struct Page<'a> {
     /// Files are named as seen from there.
     folder: String,
     look: Look,
-    has_unknown_dynamic: bool,
+    shown: &'a Shown<'a>,
     /// Code and comment of each line.
     lines: Vec<(String, String)>,
 }
 
 impl<'a> Page<'a> {
-    fn new(shown: &Shown<'_>, sources: &'a SourceMap, look: Look) -> Self {
-        let has_unknown_dynamic = shown.has_unknown_dynamic(sources);
-        Self { sources, folder: folder(shown, sources), look, has_unknown_dynamic, lines: Vec::new() }
+    fn new(shown: &'a Shown<'a>, sources: &'a SourceMap, look: Look) -> Self {
+        Self { sources, folder: folder(shown, sources), look, shown, lines: Vec::new() }
     }
 
     fn comment(&mut self, text: &str) {
@@ -111,7 +110,11 @@ impl<'a> Page<'a> {
         let texts = files.chain(shown.node.environment.map(Environment::source));
         let from: Vec<&str> = texts.map(|source| self.sources.get(source).name.as_str()).collect();
         self.comment(&format!("{name}, {}, from {}", release(&shown.node), from.join(", ")));
-        if let Some((file, error)) = shown.node.refused() {
+        if shown.is_unevaluated {
+            self.comment(
+                "patrolint cannot evaluate this configuration, because only the deployment fills in parts of it",
+            );
+        } else if let Some((file, error)) = shown.node.refused() {
             let source = self.sources.get(file.source);
             let position = source.position(error.span.start);
             let message = &error.message;
@@ -122,8 +125,11 @@ impl<'a> Page<'a> {
         } else if let Err(raised) = &shown.effective {
             self.comment(&format!("Patroni does not start with this configuration: {raised}"));
         }
-        if let Some(remark) = dynamic_remark(shown, self.sources) {
+        if let Some(remark) = dynamic_remark(shown) {
             self.comment(&remark);
+        }
+        if shown.is_open && shown.effective.is_ok() {
+            self.comment("the deployment may add settings, which would replace the defaults below");
         }
     }
 
@@ -157,10 +163,9 @@ impl<'a> Page<'a> {
             }
             return;
         }
-        let unknown = unknown_value(setting, self.sources);
-        let comment =
-            format!("# {}{}", if unknown.is_some() { "unknown; " } else { "" }, self.origins(setting, path, unused));
-        match unknown.unwrap_or_else(|| setting.value()) {
+        let mark = if self.shown.is_unknown(path) { "unknown; " } else { "" };
+        let comment = format!("# {mark}{}", self.origins(setting, path, unused));
+        match setting.value() {
             Value::Sequence(items) if !items.is_empty() => {
                 self.lines.push((format!("{pad}{name}:"), comment));
                 for item in &items {
@@ -184,7 +189,7 @@ impl<'a> Page<'a> {
         };
         for unused in unused.filter(is_news) {
             let from = origin_below(&unused.setting.origin, self.sources, &self.folder);
-            let value = self.inline(&unused.setting);
+            let value = scalar::inline(&unused.setting.value());
             let word = match unused.because {
                 Because::Overridden(_) | Because::Adjusted(_) => "instead of",
                 Because::Repeated(_) => "as well as",
@@ -227,17 +232,10 @@ impl<'a> Page<'a> {
         }
     }
 
-    fn inline(&self, setting: &Setting) -> String {
-        scalar::inline(&unknown_value(setting, self.sources).unwrap_or_else(|| setting.value()))
-    }
-
     fn unused(&mut self, unused: &Unused) {
-        let value = self.inline(&unused.setting);
+        let value = scalar::inline(&unused.setting.value());
         let from = origin_below(&unused.setting.origin, self.sources, &self.folder);
-        let why = match unused.because {
-            Because::Rejected if self.has_unknown_dynamic => "not evaluated".to_owned(),
-            _ => because(&unused.because, self.sources, &self.folder),
-        };
+        let why = self.shown.why_unused(unused, self.sources, &self.folder);
         self.comment(&format!("  {}: {value} from {from}, {why}", key(&unused.path)));
     }
 

@@ -7,6 +7,7 @@ mod environment;
 pub(in crate::model::config) mod merge;
 mod parameters;
 mod section;
+pub(crate) mod unknown;
 
 use std::borrow::Cow;
 use std::collections::HashMap;
