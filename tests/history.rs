@@ -650,3 +650,35 @@ fn slow_loops_are_not_ongoing_after_three_usual_ones() {
         );
     }
 }
+
+/// The diagnosis of folders with the logs of pg1 and pg2. Each has the seconds of its loops, and whether pg1 then loses the DCS.
+fn of_folders(test: &str, folders: &[(&str, Range<u32>, bool)]) -> Value {
+    let top = folder(test);
+    let mut command = program(&["diagnose", "--json"]);
+    for (name, seconds, fails) in folders {
+        let failure = line(seconds.end, "ERROR: Error communicating with DCS")
+            + &line(seconds.end, "INFO: demoting self because DCS is not accessible and I was a leader");
+        let of_leader = loops("pg1", seconds.clone(), LEADS) + if *fails { &failure } else { "" };
+        command.arg(file(&top, &format!("{name}/pg1.log"), of_leader));
+        command.arg(file(&top, &format!("{name}/pg2.log"), loops("pg2", seconds.clone(), &following("pg1"))));
+    }
+    serde_json::from_str(&finish(&mut command).stdout).expect("JSON")
+}
+
+#[test]
+fn a_healthy_cluster_with_the_same_member_names_ends_no_outage() {
+    let report = of_folders("history-namesakes", &[("orders", 0..100, true), ("billing", 3..400, false)]);
+    let folders = Vec::from_iter(report["clusters"].as_array().expect("a list").iter().map(|it| &it["folder"]));
+    assert!(folders.len() == 2 && folders[1].as_str().is_some_and(|it| it.ends_with("/orders/")), "{report}");
+    assert_eq!(report["incidents"][0]["ongoing"], true, "{report}");
+}
+
+#[test]
+fn folders_of_one_cluster_stay_together_and_a_guess_is_named() {
+    for (second, is_guess) in [(("later", 300..400, false), true), (("copy", 50..100, true), false)] {
+        let report = of_folders(&format!("history-folders-{is_guess}"), &[("first", 0..100, true), second]);
+        assert_eq!(report["incidents"].as_array().map(Vec::len), Some(1), "{report}");
+        assert_eq!(report["incidents"][0]["ongoing"], !is_guess, "{report}");
+        assert_eq!(report["coverage"]["assumptions"].to_string().contains("are of one cluster"), is_guess, "{report}");
+    }
+}

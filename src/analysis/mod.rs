@@ -35,6 +35,7 @@ use crate::input::RawFile;
 use crate::input::bounds::Budget;
 use crate::input::offline::{self, InputError};
 use crate::input::source_map::one_line;
+use crate::logs::material::Material;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::parse::shell::quoted;
 use crate::report::catalogue::CatalogueEntry;
@@ -699,7 +700,13 @@ impl Options {
 
 /// Drops what belongs to another cluster; a configuration that names none stays.
 fn select_scope(snapshot: &mut Snapshot, scope: &str) -> Result<(), AnalysisError> {
+    let scope_of = |logs: &Material| logs.answers.values().find_map(|answer| answer.scope()).map(str::to_owned);
+    let of_logs = Vec::from_iter(snapshot.logs.iter().filter_map(scope_of));
+    let has_unnamed_logs = of_logs.len() < snapshot.logs.len();
+    // Logs that name no cluster may be the wanted ones.
+    snapshot.logs.retain(|logs| scope_of(logs).is_none_or(|own| own == scope));
     let of_clusters = snapshot.clusters.iter().map(|cluster| cluster.scope.clone());
+    let of_clusters = of_clusters.chain(of_logs.into_iter().filter(|it| !has_unnamed_logs || it == scope));
     if of_clusters.clone().all(|known| known.is_empty()) && snapshot.configurations.is_empty() {
         // A dynamic configuration by itself does not name its cluster.
         return Ok(());

@@ -73,6 +73,8 @@ pub(crate) struct ClusterName {
     pub group: Option<u32>,
     /// The last leader that the input shows.
     pub leader: Option<String>,
+    /// The folder that has its logs and those of no other cluster.
+    pub folder: Option<String>,
 }
 
 /// The bounds of an outage.

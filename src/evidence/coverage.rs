@@ -123,6 +123,7 @@ impl Coverage {
     pub(crate) fn cover_predictions(&mut self, snapshot: &Snapshot) {
         if let [cluster] = snapshot.clusters.as_slice() {
             self.assumptions = InputAssumption::of_predictions(cluster);
+            self.assumptions.extend(InputAssumption::of_logs(snapshot));
         }
     }
 
@@ -134,6 +135,7 @@ impl Coverage {
             InputAssumption::DefaultSettings => false,
             InputAssumption::SteadyQuorum(_) => explains_refusal && !has_defaults,
             InputAssumption::Releases(_) => explains_refusal,
+            InputAssumption::OneCluster(_) => true,
         });
     }
 

@@ -12,14 +12,22 @@ pub enum InputAssumption {
     SteadyQuorum(i128),
     /// Members that report no release run one of these.
     Releases(InferredReleases),
+    /// These folders have the logs of one cluster, from different periods.
+    OneCluster(Vec<String>),
 }
 
 impl InputAssumption {
     /// What is part of the snapshot itself, so that rules rest on it too.
     pub fn of_snapshot(snapshot: &Snapshot) -> Vec<Self> {
-        let [cluster] = snapshot.clusters.as_slice() else { return Vec::new() };
+        let [cluster] = snapshot.clusters.as_slice() else { return Vec::from_iter(Self::of_logs(snapshot)) };
         let release = cluster.inferred_releases.clone().filter(|inferred| inferred.possible.len() == 1);
-        cluster.derived_quorum().map(Self::SteadyQuorum).into_iter().chain(release.map(Self::Releases)).collect()
+        let quorum = cluster.derived_quorum().map(Self::SteadyQuorum);
+        quorum.into_iter().chain(release.map(Self::Releases)).chain(Self::of_logs(snapshot)).collect()
+    }
+
+    /// What the history rests on.
+    pub(crate) fn of_logs(snapshot: &Snapshot) -> Option<Self> {
+        (!snapshot.joined_folders.is_empty()).then(|| Self::OneCluster(snapshot.joined_folders.clone()))
     }
 
     /// What a prediction rests on.

@@ -128,6 +128,8 @@ pub struct Snapshot {
     pub live_configuration: Option<String>,
     /// The context of the kubeconfig through which it was read with `-n`.
     pub kubernetes_context: Option<String>,
+    /// Folders of logs that are taken for one cluster only because their members have the same names.
+    pub(crate) joined_folders: Vec<String>,
 }
 
 impl Snapshot {

@@ -5,11 +5,11 @@ use std::io::{self, BufRead, Read};
 
 use crate::input::bounds::MAX_FILE_BYTES;
 use crate::logs::answers::LoggedAnswer;
-use crate::logs::clusters::Source;
 use crate::logs::file::FileLog;
 use crate::logs::merging::{LogContext, Merged, Merger};
 use crate::logs::options::LogOptions;
 use crate::logs::sign::{self, Sign};
+use crate::logs::source::Source;
 use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
 use crate::logs::unexplained::{lasting_refusals, warns_of_member};
 use crate::model::gap::{CoverageGap, GapKind};

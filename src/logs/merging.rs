@@ -7,13 +7,13 @@ use crate::logs::attribution::{self, KnownMembers};
 use crate::logs::clocks::reading::Clock;
 use crate::logs::clocks::zones::{Votes, Zones};
 use crate::logs::clocks::{dates, skew};
-use crate::logs::clusters::{self, Source};
 use crate::logs::file::{FileLog, MAX_RUNS_BYTES, Stream};
 use crate::logs::message;
 use crate::logs::message::catalogue::{EntryOrigin, EventClass};
 use crate::logs::message::masking::{Masker, MessageParts, Redaction};
 use crate::logs::options::LogOptions;
 use crate::logs::run::{Run, cut};
+use crate::logs::source::{self, Source};
 use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
 use crate::logs::{copies, folding};
 use crate::model::dcs_key::RawValue;
@@ -98,7 +98,7 @@ impl Merger {
     }
 
     pub(super) fn sources(&self, files: &[String]) -> Vec<Source> {
-        clusters::sources(&self.runs, &self.streams, files)
+        source::sources(&self.runs, &self.streams, files)
     }
 
     /// The runs of these sources alone.

@@ -505,11 +505,14 @@ pub fn action(action: Action) -> &'static str {
     }
 }
 
-/// The name of one among several clusters. Logs do not state it, so the leader may have to stand for it.
+/// The name of one among several clusters. Logs do not state it, so their folder or the leader may have to stand for it.
 pub(crate) fn cluster(name: &ClusterName) -> Option<String> {
     match (&name.scope, name.group) {
         (Some(scope), Some(group)) => Some(format!("{scope} (group {group})")),
         (Some(scope), None) => Some(scope.clone()),
-        (None, _) => name.leader.as_ref().map(|leader| format!("the one last led by {leader}")),
+        (None, _) => match &name.folder {
+            Some(folder) => Some(format!("the one in {}", crate::input::source_map::one_line(folder))),
+            None => name.leader.as_ref().map(|leader| format!("the one last led by {leader}")),
+        },
     }
 }

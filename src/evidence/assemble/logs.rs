@@ -11,13 +11,15 @@ use crate::evidence::{ClusterSnapshot, ReadFile};
 use crate::input::RawFile;
 use crate::input::bounds::{MAX_LOGGED_CLUSTERS, MAX_TAIL_BYTES};
 use crate::logs::attribution::KnownMembers;
-use crate::logs::clusters::{self, Source};
+use crate::logs::clusters;
 use crate::logs::file::FileLog;
 use crate::logs::material::{Material, Place};
 use crate::logs::merging::LogContext;
 use crate::logs::message::masking::Masker;
 use crate::logs::moment::Sync;
+use crate::logs::namesakes::common_folder;
 use crate::logs::options::LogOptions;
+use crate::logs::source::Source;
 use crate::model::dcs_key::RawValue;
 use crate::model::disclosure::{self, Origin};
 use crate::parse::forms::content::LoggedText;
@@ -169,7 +171,7 @@ impl Assembly {
     }
 
     /// The sources of each cluster, with that cluster if another input shows it.
-    fn by_cluster<'s>(&self, sources: &'s [Source], files: &[String]) -> Vec<(Option<usize>, Vec<&'s Source>)> {
+    fn by_cluster<'s>(&mut self, sources: &'s [Source], files: &[String]) -> Vec<(Option<usize>, Vec<&'s Source>)> {
         let mut by_place: BTreeMap<Vec<usize>, Vec<&Source>> = BTreeMap::new();
         for source in sources {
             let nearest = self.nearest(&files[source.file]);
@@ -177,15 +179,27 @@ impl Assembly {
             let in_path = || files[source.file].rsplit(['/', '.']).find_map(|name| self.with_member(&nearest, name));
             by_place.entry(named.or_else(in_path).map_or(nearest.clone(), |it| vec![it])).or_default().push(source);
         }
-        let mut groups = Vec::new();
+        let (mut groups, mut joined) = (Vec::new(), Vec::new());
         for (nearest, sources) in by_place {
             let mut cluster = nearest.first().copied().filter(|_| nearest.len() == 1);
             let known = cluster.map(|index| self.snapshot.clusters[index].member_names()).unwrap_or_default();
-            let found = clusters::grouped(&sources, &known);
-            let has_member = found[0].iter().flat_map(|it| &it.members).any(|name| known.contains(name.as_str()));
-            cluster.take_if(|_| found.len() > 1 && !has_member);
-            groups.extend(found.into_iter().map(|group| (cluster.take(), group)));
+            let found = clusters::grouped(&sources, &known, &mut joined);
+            let has_member =
+                |group: &[&Source]| group.iter().flat_map(|it| &it.members).any(|name| known.contains(name.as_str()));
+            // If several clusters have these members, the state is that of the one in whose folder it lies.
+            let has_namesakes = 1 < found.iter().filter(|group| has_member(group)).count();
+            let is_one = found.len() == 1;
+            for group in found {
+                let folder = common_folder(group.iter().map(|it| files[it.file].as_str()));
+                let is_beside = |index: usize| {
+                    self.places.iter().any(|(place, it)| *it == index && format!("{place}/").starts_with(folder))
+                };
+                let own =
+                    cluster.take_if(|index| is_one || has_member(&group) && (!has_namesakes || is_beside(*index)));
+                groups.push((own, group));
+            }
         }
+        self.snapshot.joined_folders = joined;
         groups
     }
 

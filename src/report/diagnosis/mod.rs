@@ -19,6 +19,7 @@ use crate::evidence::Snapshot;
 use crate::evidence::assumed::Assumed;
 use crate::evidence::coverage::{Coverage, GapKind};
 use crate::evidence::key_changes::KeyChange;
+use crate::logs::namesakes::common_folder;
 use crate::logs::timeline::LogEvent;
 use crate::logs::unexplained;
 use crate::report::prediction::BugRule;
@@ -109,11 +110,19 @@ impl Report {
     /// One report with the incidents of several clusters, whose places point into `files`.
     pub(crate) fn of_clusters(reports: Vec<Self>, files: Vec<String>) -> Self {
         let mut all = Self::new(Diagnosis::default(), &[]);
+        let folder_of = |report: &Self| {
+            let events = report.diagnosis.material.timeline.events.iter().filter(|it| it.member.is_some());
+            common_folder(events.filter_map(|it| files.get(it.place.file)).map(String::as_str)).to_owned()
+        };
+        let folders = Vec::from_iter(reports.iter().map(folder_of));
+        let is_own =
+            |folder: &&String| !folder.is_empty() && folders.iter().filter(|it| it.starts_with(*folder)).count() == 1;
         all.diagnosis.material.files = files;
         all.coverage = reports.first().map_or(all.coverage, |first| first.coverage.clone());
-        for mut report in reports {
+        for (mut report, folder) in reports.into_iter().zip(&folders) {
             let Diagnosis { scope, leader, .. } = &report.diagnosis;
-            let cluster = ClusterName { scope: scope.clone(), group: report.group, leader: leader.clone() };
+            let folder = Some(folder).filter(is_own).cloned();
+            let cluster = ClusterName { scope: scope.clone(), group: report.group, leader: leader.clone(), folder };
             all.explanations
                 .extend(report.explained().map(|(_, it)| Explanation { cluster: Some(cluster.clone()), ..it.clone() }));
             all.clusters.extend((scope.is_some() || leader.is_some()).then_some(cluster));
