@@ -67,6 +67,21 @@ fn two_captures_differ_in_what_alter_system_has_set() {
     assert_eq!(keys, ["file_settings.shared_preload_libraries", "settings.default_transaction_read_only"]);
 }
 
+#[test]
+fn the_secrets_of_two_captures_are_not_said_to_differ() {
+    let node = "scope: demo\nname: pg1\netcd3: {host: 'kv:2379'}\npostgresql:\n  data_dir: /data\n  \
+                authentication: {replication: {username: copier, password: h7Kq-same}}\n";
+    let folder = folder("changes-captured");
+    let original = file(&folder, "patroni.yml", node);
+    let [old, new] = ["9e1a639cdb381c30", "52bebee383ea9aef"].map(|hash| {
+        file(&folder, &format!("{hash}/patroni.yml"), node.replace("h7Kq-same", &format!("redacted-{hash}")))
+    });
+    let printed = finish(&mut program(&["diff", &old, &new])).exits(0).stdout;
+    assert!(printed.starts_with("NO CHANGES") && printed.contains("masks secrets differently"), "{printed}");
+    let printed = finish(&mut program(&["diff", &old, &original])).stdout;
+    assert!(printed.contains("If its value is new"), "{printed}");
+}
+
 /// Compares two folders of two nodes, of which the second has a text replaced.
 fn edited(name: &str, from: &str, to: &str, code: i32) -> Value {
     let [old, new] = [("old", from), ("new", to)].map(|(side, text)| {

@@ -19,6 +19,7 @@ use crate::model::config::effective::{DynamicUse, Effective, Section, dynamic_al
 use crate::model::config::schema::DCS_SECTIONS;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
+use crate::parse::secrets::without_hashes;
 use crate::parse::tree::Value;
 
 /// Everything that changes.
@@ -72,6 +73,8 @@ pub struct NodeChanges {
     pub(crate) cluster: ClusterName,
     /// The changed settings whose value only the deployment fills in, before or after.
     pub(crate) unknown: BTreeSet<Vec<String>>,
+    /// The settings that differ only in what two captures have masked.
+    pub(crate) masked: BTreeSet<Vec<String>>,
     /// Whether it was not compared because it does not load, which may be due to its unknown values.
     pub(crate) is_unevaluated: bool,
     /// Whether `name` is that of the member, and not of its host or container.
@@ -224,6 +227,7 @@ fn node_changes(
         dcs_sections: [None; 2],
         cluster: ClusterName::default(),
         unknown: BTreeSet::new(),
+        masked: BTreeSet::new(),
         is_unevaluated: false,
         is_name_known: true,
         file: String::new(),
@@ -284,6 +288,7 @@ fn member_changes(
         dcs_sections: [None; 2],
         cluster: ClusterName::default(),
         unknown: BTreeSet::new(),
+        masked: BTreeSet::new(),
         is_unevaluated: false,
         is_name_known: true,
         file: String::new(),
@@ -314,6 +319,11 @@ impl NodeChanges {
         }
         let mut found = changes(&configured(old), &configured(new));
         self.unknown = compare_origins(&mut found, (configured(old), sources[0]), (configured(new), sources[1]));
+        let is_masked = |change: &mut Change| {
+            let [old, new] = [&change.before, &change.after].map(|value| without_hashes(value.as_ref()?));
+            old.is_some() && old == new
+        };
+        self.masked = found.extract_if(.., is_masked).map(|change| change.path).collect();
         if found.iter().any(|change| change.path.first().is_some_and(|first| first == "tags")) {
             let empty = || Section::default().value();
             self.tags = Some(new.settings.get("tags").map_or_else(empty, |tags| tags.value()));

@@ -20,6 +20,7 @@ use crate::model::config::schema::{self, Apply, Document, Kind};
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
 use crate::parse::python;
+use crate::parse::secrets::without_hashes;
 use crate::parse::tree::Value;
 
 /// A node with the configuration that its Patroni uses.
@@ -376,6 +377,11 @@ fn origin_layer(setting: &Setting) -> Option<Layer> {
 }
 
 impl Change {
+    /// Whether a capture has masked one of the values, so that they may be the same.
+    pub(crate) fn is_masked_by_capture(&self) -> bool {
+        [&self.before, &self.after].into_iter().flatten().any(|value| without_hashes(value).is_some())
+    }
+
     /// Whether another change is the same, wherever its values are written.
     pub fn is_alike(&self, other: &Self) -> bool {
         let kind = |change: &Self| (change.is_from_default(), change.is_to_default(), change.place);

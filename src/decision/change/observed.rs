@@ -45,7 +45,7 @@ const PASSING_SECTIONS: [&str; 22] = [
 ];
 
 /// The same for fields, which includes the places in files.
-const PASSING_FIELDS: [&str; 19] = [
+const PASSING_FIELDS: [&str; 20] = [
     "archived",
     "available_bytes",
     "bytes",
@@ -62,6 +62,7 @@ const PASSING_FIELDS: [&str; 19] = [
     "pid",
     "retained_bytes",
     "safe_wal_size",
+    "shared_buffers_bytes",
     "unconfirmed_bytes",
     "wal_bytes",
     "xmin_age",
@@ -81,6 +82,11 @@ pub(crate) fn state_changes(before: &ClusterSnapshot, after: &ClusterSnapshot) -
     // A value that is loaded is in the files, too.
     let loaded = BTreeSet::from_iter(changes.iter().map(|it| (it.place.clone(), format!("file_{}", it.key))));
     changes.retain(|it| !loaded.contains(&(it.place.clone(), it.key.clone())));
+    // So is one that `ALTER SYSTEM` has set.
+    let named = |it: &StateChange| Some((it.place.clone(), it.key.strip_prefix("file_settings.")?.to_owned()));
+    let in_files = BTreeSet::from_iter(changes.iter().filter_map(named));
+    let is_repeated = |it: &StateChange, name: &str| in_files.contains(&(it.place.clone(), name.to_owned()));
+    changes.retain(|it| !it.key.strip_prefix("settings.altered.").is_some_and(|name| is_repeated(it, name)));
     changes
 }
 

@@ -5,7 +5,9 @@ use std::hash::{BuildHasher, RandomState};
 use std::ops::Range;
 
 use crate::input::source_map::Shown;
+use crate::parse::python;
 use crate::parse::secrets::merged;
+use crate::parse::tree::Value;
 use crate::parse::tree::character_start;
 
 /// What is known of the parts of a text. All else is its structure: punctuation, indentation, comments.
@@ -84,6 +86,17 @@ fn mark(secret: &str, key: &RandomState) -> String {
         _ if is_number => format!("{}{blanks}", 1_000_000_000 + sum % 1_000_000_000),
         _ => format!("{quote}redacted-{sum:016x}{quote}{blanks}"),
     }
+}
+
+/// The value as Python prints it, without the hashes of its marks, if a capture has put any in it. Each capture has a key of its own.
+pub fn without_hashes(value: &Value) -> Option<String> {
+    let text = python::exposed(value);
+    if matches!(value, Value::Secret(_)) && text.len() == 10 && text.starts_with('1') && text.parse::<u32>().is_ok() {
+        return Some(String::new());
+    }
+    let (before, marked) = text.split_once("redacted-")?;
+    let after_marks = marked.split("redacted-").map(|rest| rest.get(16..).unwrap_or(rest));
+    Some(Vec::from_iter([before].into_iter().chain(after_marks)).join("*"))
 }
 
 /// Who reads the text.

@@ -14,7 +14,7 @@ mod unparsed;
 
 use std::ops::Range;
 
-pub use masked::{Kept, comments, masked, redacted};
+pub use masked::{Kept, comments, masked, redacted, without_hashes};
 pub use prose::is_secret_key;
 pub use unparsed::unparsed;
 

@@ -145,10 +145,18 @@ impl Report<'_> {
     }
 
     fn remarks_on_servers(&self) -> Vec<String> {
+        let masked =
+            BTreeSet::from_iter(self.cluster.nodes.iter().flat_map(|node| &node.masked).map(|path| path.join(".")));
         let overridden = self.rollout.overridden.iter();
         let mut remarks = Vec::from_iter(overridden.map(|(name, members)| {
             format!("{name} would not change on {}, because ALTER SYSTEM overrides it there.", listed(members))
         }));
+        if !masked.is_empty() {
+            let names = listed(&Vec::from_iter(masked));
+            remarks.push(format!(
+                "Each capture masks secrets differently, so patrolint could not compare those in {names}."
+            ));
+        }
         let Some(index) = self.cluster.state else { return remarks };
         let (names, text) = match self.after.has_state {
             true => (
@@ -156,7 +164,7 @@ impl Report<'_> {
                 "Some facts are in only one input, so they were not compared, for",
             ),
             false => (
-                BTreeSet::from_iter(self.changes().filter_map(untested_setting)),
+                BTreeSet::from_iter(self.changes().filter(|_| !self.is_no_go()).filter_map(untested_setting)),
                 "Stop at the first step that fails, because patrolint could not test the new value of",
             ),
         };

@@ -125,7 +125,8 @@ impl Report<'_> {
             _ => None,
         });
         let is_unknown = |path: &Vec<String>| path.last().is_some_and(|key| key == "password");
-        let is_certain = !self.cluster.nodes.iter().flat_map(|node| &node.unknown).any(is_unknown);
+        let is_certain = !self.cluster.nodes.iter().flat_map(|node| &node.unknown).any(is_unknown)
+            && !self.changes().any(|change| is_unknown(&change.path) && change.is_masked_by_capture());
         let step = |role: String| {
             let lead = if is_certain { "Change" } else { "If its value is new, change" };
             format!(

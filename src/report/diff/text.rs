@@ -116,7 +116,8 @@ impl Text<'_, '_> {
                 (Some(before), Some(after)) => scalar(before) == scalar(after),
                 _ => false,
             };
-            let other = reads_alike.then(|| "the hidden value differs".to_owned());
+            let verb = if row.change.is_masked_by_capture() { "may differ" } else { "differs" };
+            let other = reads_alike.then(|| format!("the hidden value {verb}"));
             let notes: Vec<String> = [other, place, why, row.change.remark.as_ref().map(|it| remark(it, sources))]
                 .into_iter()
                 .flatten()
@@ -298,7 +299,7 @@ impl Text<'_, '_> {
             Some(
                 "Pass the old and the new configuration of the same node. Run patrolint check on each to see whether it loads.",
             )
-        } else if report.is_no_go() || report.after.has_state && report.steps.is_empty() {
+        } else if report.is_no_go() || report.after.has_state {
             None
         } else if report.reaches(Severity::Error) {
             Some("Fix the new errors before you apply this change. Then run diff again.")

@@ -753,12 +753,7 @@ fn compare(scene: &Scene<'_>, files: &[NodeFile<'_>], paths: &[Path], absent: Ab
 
 /// Each capture masks with a key of its own, so such a value is not known to differ from any other.
 fn is_masked_by_capture(node: &Node) -> bool {
-    let text = python::exposed(&node.value);
-    let is_masked_number = matches!(node.value, Value::Secret(_))
-        && text.len() == 10
-        && text.starts_with('1')
-        && text.parse::<u32>().is_ok();
-    text.contains("redacted-") || is_masked_number
+    crate::parse::secrets::without_hashes(&node.value).is_some()
 }
 
 /// Whether all daemons use the very same scalar or list, as most do of most settings; nothing is copied to find out.
