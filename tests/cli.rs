@@ -527,6 +527,10 @@ fn a_message_of_patroni_is_explained() {
     assert!(run.stderr.contains("not a known term, or a known message of Patroni"), "{}", run.stderr);
     let run = patrolint(&["explain", "FATAL:  password authentication failed for user \"alice\""]).exits(0);
     assert!(run.stdout.contains("postgres.password_failed"), "{}", run.stdout);
+    let quoting =
+        "FATAL:  could not connect to the primary server: FATAL:  password authentication failed for user \"alice\"";
+    let run = patrolint(&["explain", quoting]).exits(0);
+    assert!(run.stdout.contains("postgres.password_failed") && !run.stdout.contains("alice"), "{}", run.stdout);
 }
 
 #[test]

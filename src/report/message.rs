@@ -5,7 +5,7 @@ use std::io::{self, BufRead, Read, Write};
 
 use crate::logs::message::catalogue::EntryOrigin;
 use crate::logs::message::masking::Masker;
-use crate::logs::message::matcher::KnownMessage;
+use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::message::{BLANK, Explanation, Match, Message, Speaker};
 use crate::parse::log;
 use crate::parse::secrets::prose;
@@ -58,7 +58,18 @@ pub fn write_known(message: &KnownMessage, look: Look, out: &mut impl Write) -> 
     let origin = format!("{}{}{event}", message.entry.program.name(), source.unwrap_or_default());
     write!(out, "{}", look.wrap("  ", "  ", &look.palette.faint(&origin)))?;
     let meaning = message.definition().and_then(|it| it.meaning).unwrap_or("patrolint has no explanation for it.");
-    write!(out, "{}", look.wrap("  ", "  ", meaning))
+    write!(out, "{}", look.wrap("  ", "  ", meaning))?;
+    let Some(quoted) = quoted_error(message) else { return Ok(()) };
+    writeln!(out, "\n{}", look.palette.faint("The reason that it quotes:"))?;
+    write_known(&quoted, look, out)
+}
+
+/// The innermost error of another server that a message quotes as its reason.
+fn quoted_error(message: &KnownMessage) -> Option<KnownMessage> {
+    let reason = message.field("reason")?;
+    let starts = reason.rmatch_indices(": ").map(|(at, _)| at + 2).chain([0]);
+    let mut known = starts.filter_map(|at| KnownMessage::find(reason[at..].trim_start(), Writer::Quoted));
+    known.find(|it| it.definition().is_some_and(|it| it.meaning.is_some()))
 }
 
 /// Of a line so much is read, in bytes; the rest of it is passed over.
