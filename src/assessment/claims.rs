@@ -161,6 +161,14 @@ impl Switchover<'_> {
             let is_in_force =
                 self.cluster.voided.iter().any(|it| it.code == finding.code && it.guarantee != Guarantee::NoDataLoss);
             let codes = match voided.next() {
+                // That the leader takes no writes does not prove that the candidate will not.
+                Some(it)
+                    if it.guarantee == Guarantee::Writes
+                        && problem.against.is_empty()
+                        && problem.member.as_deref() == Some(self.leader) =>
+                {
+                    &mut doubting
+                }
                 Some(it) if is_in_force && (it.is_error || it.guarantee != Guarantee::Restart) => &mut blocking,
                 Some(_) => &mut doubting,
                 None if is_near && problem.voids.is_empty() && problem.against.contains(&claim) => &mut doubting,

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use crate::assessment::Answer;
-use crate::assessment::fault_tolerance::{Weakness, weakness};
 use crate::decision::quorum::QuorumReport;
 use crate::model::guarantee::Guarantee;
 use crate::report::caveats;
@@ -47,7 +46,7 @@ pub fn document(report: &QuorumReport<'_>, detail: Detail) -> Document<'static> 
             members::add_table(report, &seats, &mut out);
         }
         // The table would say that writes continue.
-        if !matches!(weakness(report), Some(Weakness::Failure(it)) if it.guarantee == Guarantee::Writes) {
+        if !report.warnings().any(|it| it.guarantee == Guarantee::Writes) {
             failures::add_table(report, is_healthy, detail, &mut out);
         }
         out.gap();
