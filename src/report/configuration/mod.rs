@@ -9,7 +9,7 @@ use std::io::{self, Write};
 use crate::evidence::node_configuration::NodeConfiguration;
 use crate::input::source_map::SourceMap;
 use crate::model::cluster::Raised;
-use crate::model::config::effective::unknown::UnknownSettings;
+use crate::model::config::effective::unknown::{UnknownSettings, is_unknown};
 use crate::model::config::effective::{Because, DynamicUse, Effective, Environment, Layer, Origin, Unused};
 use crate::model::config::schema::{self, Document, Key};
 use crate::model::postgresql::parameter::Parameter;
@@ -79,6 +79,9 @@ impl<'a> Shown<'a> {
     fn why_unused(&self, unused: &Unused, sources: &SourceMap, folder: &str) -> String {
         match unused.because {
             Because::Rejected if self.has_unknown_dynamic => "not evaluated".to_owned(),
+            Because::Unparsable | Because::Refused(_) if is_unknown(&unused.setting, sources) => {
+                "not evaluated".to_owned()
+            }
             _ => because(&unused.because, sources, folder),
         }
     }

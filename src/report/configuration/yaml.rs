@@ -64,7 +64,8 @@ pub fn write_key(
                     page.explain(effective, &path);
                 }
                 None => {
-                    page.comment(&format!("{asked} is not set"));
+                    let state = if shown.has_unknown_dynamic { "is not evaluated" } else { "is not set" };
+                    page.comment(&format!("{asked} {state}"));
                     page.explain(effective, &asked.split('.').map(str::to_owned).collect::<Vec<_>>());
                 }
             }

@@ -1,14 +1,32 @@
 //! Values that only the deployment fills in. The merge works with letters in their place, so its result is corrected here before anybody sees it.
 
+use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
 use crate::input::source_map::SourceMap;
-use crate::model::config::effective::{Because, Content, DynamicUse, Effective, Origin, Section, Setting, Unused};
+use crate::model::config::effective::{
+    Because, Content, DynamicUse, Effective, Origin, Section, Setting, Unused, identity,
+};
 use crate::parse::python;
 use crate::parse::tree::{Node, Span, Value};
 
 /// The paths of the settings whose values are unknown.
-pub type UnknownSettings = BTreeSet<Vec<String>>;
+#[derive(Debug, Default)]
+pub struct UnknownSettings(BTreeSet<Vec<String>>);
+
+impl UnknownSettings {
+    pub(crate) fn contains(&self, path: &[String]) -> bool {
+        self.0.contains(&Self::key(path))
+    }
+
+    fn insert(&mut self, path: &[String]) {
+        self.0.insert(Self::key(path));
+    }
+
+    fn key(path: &[String]) -> Vec<String> {
+        identity(path).into_iter().map(Cow::into_owned).collect()
+    }
+}
 
 /// Whether the deployment fills in a part of the value, or decides whether its line is there.
 pub fn is_unknown(setting: &Setting, sources: &SourceMap) -> bool {
@@ -58,7 +76,7 @@ impl Effective {
 
     /// Puts origins in place of the letters, and takes back what was concluded from them. `documents` are the node's files.
     pub(crate) fn mark_unknown(&mut self, documents: &[&Node], sources: &SourceMap) -> UnknownSettings {
-        let mut restorer = Restorer { sources, keys: HashMap::new(), unknown: BTreeSet::new() };
+        let mut restorer = Restorer { sources, keys: HashMap::new(), unknown: UnknownSettings::default() };
         documents.iter().for_each(|document| restorer.collect_keys(document));
         self.take_back_defaults(&mut restorer);
         restorer.section(&mut self.settings, &[]);
@@ -84,7 +102,7 @@ impl Effective {
             let default = at_mut(&mut self.settings, path).filter(|it| is_unjudged && it.origin == Origin::Default);
             let Some(default) = default else { return true };
             *default = setting.clone();
-            restorer.unknown.insert(path.clone());
+            restorer.unknown.insert(path);
             false
         });
         // `postgresql` has a copy of this setting.
@@ -93,7 +111,7 @@ impl Effective {
             timeout.cloned().zip(at_mut(&mut self.settings, &path("postgresql.retry_timeout")))
         {
             *copy = timeout;
-            restorer.unknown.insert(path("postgresql.retry_timeout"));
+            restorer.unknown.insert(&path("postgresql.retry_timeout"));
         }
     }
 
@@ -116,7 +134,7 @@ impl Effective {
             let Some(parameters) = parameters.and_then(Setting::section_mut) else { return };
             let origin = Origin::Computed(format!("set from {from}"));
             parameters.set(name, Setting { content: Content::Value(value), origin });
-            unknown.insert(path(&format!("postgresql.parameters.{name}")));
+            unknown.insert(&path(&format!("postgresql.parameters.{name}")));
         }
     }
 }
@@ -163,7 +181,7 @@ impl Restorer<'_> {
                 self.section(section, &path);
             } else if is_unknown(setting, self.sources) || self.key_of(setting).is_some() {
                 self.value(setting);
-                self.unknown.insert(path);
+                self.unknown.insert(&path);
             }
         }
     }
