@@ -138,7 +138,7 @@ fn place(document: &Node, path: &str) -> (Span, bool) {
 fn covers(finding: &Finding, span: Span, is_there: bool, path: &str) -> bool {
     let touches = finding.labels.iter().any(|label| label.span.start <= span.end && span.start <= label.span.end);
     let name = path.rsplit('.').next().unwrap_or_default();
-    touches && (is_there || finding.message.contains(name))
+    touches && (is_there || [&finding.message].into_iter().chain(&finding.notes).any(|text| text.contains(name)))
 }
 
 /// What the two say differently about some of the cases.
