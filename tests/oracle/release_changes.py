@@ -7,7 +7,7 @@ import json
 from releases import TOP, number
 
 FACTS = TOP / "fixtures" / "schema" / "facts.jsonl"
-MESSAGES = TOP / "src" / "model" / "message" / "recorded.tsv"
+MESSAGES = TOP / "src" / "logs" / "message" / "recorded.tsv"
 
 
 def marked(ranges, old, new):
