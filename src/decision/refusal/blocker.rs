@@ -229,6 +229,10 @@ fn of_leader(world: &World, cluster: &Cluster, leader: &Standpoint, request: &Re
             break;
         }
     }
+    // Some releases refuse a candidate outside `/sync` before they look at its timeline, and the others do not.
+    let is_outside = |it: &&Blocker| it.kind == BlockerKind::NotSync && leader.view().config.quorum_commit_mode;
+    let outside = exclusions.iter().filter(is_outside).filter_map(|it| it.member.as_deref());
+    blockers.extend(outside.filter(|name| has_old_timeline(world, name)).map(|name| BlockerKind::Timeline.of(name)));
     with_timelines(world, [exclusions, blockers].concat())
 }
 
@@ -265,15 +269,18 @@ pub(super) fn of_leader_race(world: &World, evaluation: &Evaluation) -> Vec<Bloc
 
 /// Patroni checks the lag first and stops there. An old timeline blocks the same member whatever its exact lag is.
 fn with_timelines(world: &World, mut blockers: Vec<Blocker>) -> Vec<Blocker> {
-    let reading = world.read_by_leader();
-    let Some(cluster) = reading.cluster().ok().filter(|_| reading.config().check_timeline) else { return blockers };
-    let is_behind =
-        |name: &&str| world.nodes.get(*name).and_then(|it| it.local.timeline).is_some_and(|own| own < cluster.timeline);
     let lagging = blockers.iter().filter(|it| it.kind == BlockerKind::Lag).filter_map(|it| it.member.as_deref());
-    let unsure = lagging.filter(is_behind).filter(|name| !world.is_lagging(name));
+    let unsure = lagging.filter(|name| has_old_timeline(world, name) && !world.is_lagging(name));
     let added: Vec<Blocker> = unsure.map(|name| BlockerKind::Timeline.of(name)).collect();
     blockers.extend(added);
     blockers
+}
+
+/// Whether `check_timeline` keeps a member from being promoted.
+fn has_old_timeline(world: &World, name: &str) -> bool {
+    let reading = world.read_by_leader();
+    let own = world.nodes.get(name).and_then(|it| it.local.timeline).filter(|_| reading.config().check_timeline);
+    own.zip(reading.cluster().ok()).is_some_and(|(own, cluster)| own < cluster.timeline)
 }
 
 /// What is wrong with the names in a request.

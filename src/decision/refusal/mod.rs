@@ -252,8 +252,10 @@ fn common_and_other_blockers(
         }
     }
     // In a race, every member has a reason of its own. While the cause is open, none of those is ruled out.
-    if gate == Gate::Race && !others.is_empty() {
-        for blocker in distinct.iter().copied().flatten() {
+    // Nor is a stopped member, which only some releases consider for a request.
+    if !others.is_empty() {
+        let is_open = |blocker: &&Blocker| gate == Gate::Race || blocker.kind == BlockerKind::NotRunning;
+        for blocker in distinct.iter().copied().flatten().filter(is_open) {
             if !common.contains(blocker) && !others.contains(blocker) {
                 others.push(blocker.clone());
             }
