@@ -671,6 +671,9 @@ fn a_healthy_cluster_with_the_same_member_names_ends_no_outage() {
     let folders = Vec::from_iter(report["clusters"].as_array().expect("a list").iter().map(|it| &it["folder"]));
     assert!(folders.len() == 2 && folders[1].as_str().is_some_and(|it| it.ends_with("/orders/")), "{report}");
     assert_eq!(report["incidents"][0]["ongoing"], true, "{report}");
+    // Only PostgreSQL's log may show a failure, so two clusters are also told apart while their Patronis log the same.
+    let report = of_folders("history-namesakes", &[("orders", 0..100, false), ("billing", 3..400, false)]);
+    assert_eq!(report["clusters"].as_array().map(Vec::len), Some(2), "{report}");
 }
 
 #[test]

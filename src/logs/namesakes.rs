@@ -17,20 +17,18 @@ impl Folder<'_> {
         logs(self).flat_map(move |one| logs(other).filter(|it| it.member == one.member).map(move |it| (one, it)))
     }
 
+    /// One line with the same time can be chance.
     fn is_copy_of(&self, other: &Self) -> bool {
-        self.pairs(other).any(|(one, other)| one.is_copied_in(other) || other.is_copied_in(one))
+        1 < self.pairs(other).map(|(one, other)| one.shared_lines(other)).sum::<usize>()
     }
 
     fn contradicts(&self, other: &Self) -> bool {
-        self.pairs(other).any(|(one, other)| one.departs_from(other) || other.departs_from(one))
-            && !self.is_copy_of(other)
+        self.pairs(other).any(|(one, other)| one.overlaps(other)) && !self.is_copy_of(other)
     }
 
-    /// Whether they can be two periods of one cluster as well as two clusters.
+    /// Whether they can be two clusters, even if they do not contradict each other.
     fn may_differ_from(&self, other: &Self) -> bool {
-        self.pairs(other).next().is_some()
-            && !self.pairs(other).any(|(one, other)| one.overlaps(other))
-            && !self.is_copy_of(other)
+        self.pairs(other).next().is_some() && !self.is_copy_of(other)
     }
 }
 

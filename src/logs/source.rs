@@ -13,11 +13,8 @@ use crate::parse::log::stamp::SECOND;
 /// So many of the latest runs of a log are compared.
 const MAX_RUNS: usize = 200;
 
-/// Copies of a line differ by less than this in time, apart from their zones.
+/// Rotated files can overlap by this much.
 const TOLERANCE_MICROS: i64 = 2 * SECOND;
-
-/// Time zones differ by multiples of this.
-const ZONE_STEP_MICROS: i64 = 900 * SECOND;
 
 /// The lines of one host in one file.
 #[derive(Debug, Default)]
@@ -70,7 +67,6 @@ pub(super) struct OwnLog {
 #[derive(Debug)]
 struct Span {
     id: &'static str,
-    is_healthy: bool,
     first: i64,
     last: i64,
 }
@@ -82,31 +78,22 @@ impl OwnLog {
             if self.runs.len() == MAX_RUNS {
                 self.runs.pop_front();
             }
-            let is_healthy = run.kind.class == EventClass::State;
-            self.runs.push_back(Span { id, is_healthy, first: first.micros(), last: last.micros() });
+            self.runs.push_back(Span { id, first: first.micros(), last: last.micros() });
         }
     }
 
-    /// Whether something began in this log while the other one had only healthy loops of another kind.
-    pub(super) fn departs_from(&self, other: &Self) -> bool {
-        self.runs.iter().any(|own| {
-            let is_around = |it: &Span, margin: i64| it.first + margin <= own.first && own.first + margin <= it.last;
-            other.runs.iter().any(|it| it.is_healthy && is_around(it, TOLERANCE_MICROS))
-                && !other.runs.iter().any(|it| it.id == own.id && is_around(it, -TOLERANCE_MICROS))
-        })
+    /// How many lines are known to be in both logs. Of a run, only the first and the last line are known.
+    pub(super) fn shared_lines(&self, other: &Self) -> usize {
+        let [own, other] = [self, other]
+            .map(|log| BTreeSet::from_iter(log.runs.iter().flat_map(|it| [(it.id, it.first), (it.id, it.last)])));
+        own.intersection(&other).count()
     }
 
-    /// Whether most of its events are in the other log, too, in whichever time zone.
-    pub(super) fn is_copied_in(&self, other: &Self) -> bool {
-        let is_same = |one: &Span, other: &Span| {
-            let shift = (one.first - other.first + TOLERANCE_MICROS).rem_euclid(ZONE_STEP_MICROS);
-            one.id == other.id && shift <= 2 * TOLERANCE_MICROS
-        };
-        let events = || self.runs.iter().filter(|it| !it.is_healthy);
-        events().count() < 2 * events().filter(|own| other.runs.iter().any(|it| is_same(own, it))).count()
-    }
-
+    /// Whether one log has a line from a time at which the other was repeating one.
     pub(super) fn overlaps(&self, other: &Self) -> bool {
-        self.runs.iter().any(|own| other.runs.iter().any(|it| it.first <= own.last && own.first <= it.last))
+        let is_within = |inner: &Span, outer: &Span| {
+            outer.first + TOLERANCE_MICROS < inner.last && inner.first + TOLERANCE_MICROS < outer.last
+        };
+        self.runs.iter().any(|own| other.runs.iter().any(|it| is_within(own, it)))
     }
 }
