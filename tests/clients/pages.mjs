@@ -95,6 +95,7 @@ if (analyser) await visit(analyser, async page => {
     const data = { items: [], files: [path.resolve(file)], dragOperationsMask: 1 };
     for (const type of ['dragEnter', 'dragOver', 'drop']) await input.send('Input.dispatchDragEvent', { type, x: 600, y: 40, data });
     await page.getByText(new RegExp(`^(Read ${path.basename(file)}|No report)`)).waitFor();
+    await page.evaluate(() => document.querySelectorAll('details').forEach(section => { section.open = true; }));
     const text = await page.innerText('body');
     assert(expected.test(text) && !text.includes(SECRET), text);
   }
