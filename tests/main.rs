@@ -12,6 +12,7 @@ mod claims;
 mod cli;
 mod clients_path;
 mod cluster;
+#[cfg(feature = "cli")]
 mod command_line;
 mod compatibility;
 mod configurations;
