@@ -12,7 +12,7 @@ pub enum InputAssumption {
     SteadyQuorum(i128),
     /// Members that report no release run one of these.
     Releases(InferredReleases),
-    /// These folders have the logs of one cluster, from different periods.
+    /// These folders or files have the logs of one cluster.
     OneCluster(Vec<String>),
 }
 

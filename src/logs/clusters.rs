@@ -37,11 +37,19 @@ pub(crate) fn grouped<'s>(
         }
     }
     groups.retain(|group| !group.is_empty());
+    // Logs in which nobody names another member can still contradict each other.
+    let loners = namesakes::separate(others);
+    joined.extend(loners.joined);
+    let (mut others, mut of_loners) = (loners.others, loners.clusters);
+    if of_loners.len() < 2 {
+        others.extend(of_loners.drain(..).flatten());
+    }
     for namesakes in std::mem::take(&mut groups).into_iter().map(namesakes::separate) {
         groups.extend(namesakes.clusters);
         others.extend(namesakes.others);
         joined.extend(namesakes.joined);
     }
+    groups.extend(of_loners);
     if groups.len() < 2 {
         return vec![sources.to_vec()];
     }

@@ -16,6 +16,10 @@ const MAX_RUNS: usize = 200;
 /// Rotated files can overlap by this much.
 const TOLERANCE_MICROS: i64 = 2 * SECOND;
 
+/// Time zones differ by quarters of an hour, and from UTC by at most 14 hours.
+const ZONE_STEP_MICROS: i64 = 900 * SECOND;
+const MAX_ZONE_MICROS: i64 = 14 * 3600 * SECOND;
+
 /// The lines of one host in one file.
 #[derive(Debug, Default)]
 pub(crate) struct Source {
@@ -62,11 +66,13 @@ pub(super) fn sources(runs: &[Run], streams: &[Stream], files: &[String]) -> Vec
 pub(super) struct OwnLog {
     pub member: Option<SmolStr>,
     runs: VecDeque<Span>,
+    has_fractions: bool,
 }
 
 #[derive(Debug)]
 struct Span {
     id: &'static str,
+    class: EventClass,
     first: i64,
     last: i64,
 }
@@ -78,22 +84,50 @@ impl OwnLog {
             if self.runs.len() == MAX_RUNS {
                 self.runs.pop_front();
             }
-            self.runs.push_back(Span { id, first: first.micros(), last: last.micros() });
+            self.runs.push_back(Span { id, class: run.kind.class, first: first.micros(), last: last.micros() });
+            self.has_fractions |= first.has_fraction();
         }
     }
 
-    /// How many lines are known to be in both logs. Of a run, only the first and the last line are known.
+    pub(super) fn start(&self) -> Option<i64> {
+        self.runs.front().map(|it| it.first)
+    }
+
+    /// How many lines are known to be in both logs, which can differ in time zone and precision. Of a run, only the first and the last
+    /// line are known.
     pub(super) fn shared_lines(&self, other: &Self) -> usize {
-        let [own, other] = [self, other]
-            .map(|log| BTreeSet::from_iter(log.runs.iter().flat_map(|it| [(it.id, it.first), (it.id, it.last)])));
-        own.intersection(&other).count()
+        let is_exact = self.has_fractions && other.has_fractions;
+        let unit = if is_exact { SECOND / 1000 } else { SECOND };
+        let [own, other] = [self, other].map(|log| {
+            let lines = log.runs.iter().flat_map(|it| [(it.id, it.first), (it.id, it.last)]);
+            BTreeSet::from_iter(lines.map(|(id, time)| (id, time % ZONE_STEP_MICROS / unit, time / unit * unit)))
+        });
+        let mut by_shift = BTreeMap::<i64, usize>::new();
+        for &(id, rest, time) in &own {
+            for (.., then) in other.range((id, rest, time - MAX_ZONE_MICROS)..=(id, rest, time + MAX_ZONE_MICROS)) {
+                *by_shift.entry(then - time).or_default() += 1;
+            }
+        }
+        let shared = by_shift.into_values().max().unwrap_or_default();
+        // Two busy logs have a few lines in the same second by chance.
+        if is_exact || own.len().min(other.len()) <= 4 * shared { shared } else { 0 }
     }
 
     /// Whether one log has a line from a time at which the other was repeating one.
     pub(super) fn overlaps(&self, other: &Self) -> bool {
-        let is_within = |inner: &Span, outer: &Span| {
-            outer.first + TOLERANCE_MICROS < inner.last && inner.first + TOLERANCE_MICROS < outer.last
-        };
-        self.runs.iter().any(|own| other.runs.iter().any(|it| is_within(own, it)))
+        self.runs.iter().any(|own| other.runs.iter().any(|it| it.meets(own.first, own.last)))
+    }
+
+    /// Whether it shows that something happened at a time at which the other log has only the results of usual loops.
+    pub(super) fn interrupts(&self, other: &Self) -> bool {
+        let mut events = self.runs.iter().filter(|it| !matches!(it.class, EventClass::State | EventClass::Client));
+        // Only its first line is sure to begin a new run of the usual result.
+        events.any(|own| other.runs.iter().any(|it| it.class == EventClass::State && it.meets(own.first, own.first)))
+    }
+}
+
+impl Span {
+    fn meets(&self, first: i64, last: i64) -> bool {
+        self.first + TOLERANCE_MICROS < last && first + TOLERANCE_MICROS < self.last
     }
 }

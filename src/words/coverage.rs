@@ -50,7 +50,7 @@ pub fn assumption(assumption: &InputAssumption) -> String {
             format!("The quorum in /sync is {quorum}, which follows from the roles and synchronous_node_count.")
         }
         InputAssumption::OneCluster(folders) => format!(
-            "The logs in {} are of one cluster, because their members have the same names. If they are not, pass each folder by itself.",
+            "The logs in {} are of one cluster, because their members have the same names. If they are not, pass each by itself.",
             one_line(&crate::words::phrase::listed(folders))
         ),
         InputAssumption::Releases(InferredReleases { possible, source, .. }) => {
