@@ -91,7 +91,33 @@ fn a_leader_without_postgresql_does_not_look_well() {
     assert_eq!(cluster.analysis().quorum().expect("keys").ailment, None);
     cluster.rest["pg1"]["state"] = json!("stopped");
     let down = Ailment::PostgresDown { start_timeout_seconds: Some(300) };
-    assert_eq!(cluster.analysis().quorum().expect("keys").ailment, Some(("pg1", down)));
+    let analysis = cluster.analysis();
+    let quorum = analysis.quorum().expect("keys");
+    assert_eq!(quorum.ailment, Some(("pg1", down)));
+    let said = text(&Report::Quorum(Box::new(quorum)));
+    assert!(!said.contains("writes continue"), "{said}");
+}
+
+#[test]
+fn a_live_response_overrules_a_key_that_waits_for_the_next_loop() {
+    let mut cluster = Cluster::healthy("4.1.5");
+    let capture = json!({"scope": "demo", "dcs": "etcd3", "capture_started": "2026-11-23T02:59:11Z", "nodes": {}});
+    cluster.others.push(File::new("capture.json", capture.to_string()));
+    let row = |name| json!({"application_name": name, "state": "streaming", "sync_state": "async"});
+    cluster.rest["pg1"]["replication"] = json!([row("pg2"), row("pg3")]);
+    let up = ["pg2.state=up".parse().expect("a condition")];
+    assert!(cluster.analysis().unmet(&up).expect("keys").is_empty());
+
+    // The leader has been restarted, and pg2 has not connected again.
+    cluster.keys["members/pg1"]["pending_restart"] = json!(true);
+    cluster.rest["pg1"]["replication"] = json!([row("pg3")]);
+    cluster.rest["pg2"]["xlog"]["replayed_location"] = json!(1000);
+    cluster.rest["pg2"].as_object_mut().expect("a response").remove("replication_state");
+    assert_eq!(cluster.analysis().unmet(&up).expect("keys").len(), 1);
+    let is_pending = |it: &Cluster| it.analysis().check().findings.iter().any(|it| it.slug == "pending-restart");
+    assert!(!is_pending(&cluster));
+    cluster.rest["pg1"]["pending_restart"] = json!(true);
+    assert!(is_pending(&cluster));
 }
 
 #[test]

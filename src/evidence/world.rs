@@ -11,6 +11,7 @@ use crate::evidence::DcsKind;
 use crate::evidence::assumed::{DOWN, OfMember};
 use crate::evidence::dcs_servers::DcsServers;
 use crate::evidence::lag::Lag;
+use crate::evidence::member_states::STREAMING;
 use crate::evidence::node::{self as evidence, Given, Origin, Statement};
 use crate::evidence::world::reading::Change;
 use crate::evidence::{ClusterSnapshot, Dcs, RestAnswer};
@@ -206,6 +207,7 @@ impl World {
         let timing = LazyCell::new(|| GlobalConfig::read(stored.as_deref(), newest));
         let streaming = leading.as_ref().and_then(streaming_from);
         let streams = |name: &str| Some(streaming.as_ref()?.contains(&name.to_ascii_lowercase()));
+        let states = snapshot.member_states();
         let mut nodes: BTreeMap<String, WorldNode> = snapshot
             .member_names()
             .into_iter()
@@ -230,6 +232,14 @@ impl World {
                 let mut node = node(name, member, stated.rest, unreached, release);
                 if is_silent && !is_down {
                     node.local = local_by_key(member.map(|(member, _)| member));
+                }
+                // A key still says "streaming" until the member's next loop.
+                let state = states.get(name).and_then(|it| it.replication_state);
+                if node.streaming == Some(true)
+                    && state.is_some_and(|it| it != STREAMING)
+                    && snapshot.assumed.iter().all(|it| it.of_member(name).is_none())
+                {
+                    node.streaming = Some(false);
                 }
                 if node.streaming.is_none() {
                     // The leader does not list a member that replicates from another one.
