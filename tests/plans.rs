@@ -189,3 +189,35 @@ fn procedures_for_hosts_are_refused_in_kubernetes() {
         assert_eq!((&plan["verdict"], &plan["steps"], &plan["changes"]), (&json!("no-go"), &json!([]), &json!([])));
     }
 }
+
+#[test]
+fn a_recovery_keeps_the_wal_of_a_member_that_may_not_fail_over() {
+    for (lag_mb, is_ahead) in [(0, true), (310, false)] {
+        let table = format!(
+            "+ Cluster: shop (7490113355020714001) ----+----+-----------+------------------+\n\
+             | Member | Host      | Role    | State     | TL | Lag in MB | Tags             |\n\
+             +--------+-----------+---------+-----------+----+-----------+------------------+\n\
+             | pg1    | 10.0.0.11 | Leader  | running   |  7 |           |                  |\n\
+             | pg2    | 10.0.0.12 | Replica | streaming |  7 |       310 |                  |\n\
+             | pg3    | 10.0.0.13 | Replica | streaming |  7 | {lag_mb:9} | nofailover: true |\n\
+             +--------+-----------+---------+-----------+----+-----------+------------------+\n"
+        );
+        let list = file(&folder("plans-recover-barred"), "list.txt", table);
+        let words = [
+            "plan",
+            "recover",
+            "--lost",
+            "pg1",
+            "--assume",
+            "pg1.state=down",
+            "--assume",
+            "config=defaults",
+            "--patroni-version",
+            "4.0.5",
+            &list,
+        ];
+        let answer = finish(&mut program(&words)).stdout;
+        assert_eq!(answer.contains("Fail over to pg2"), !is_ahead, "{answer}");
+        assert_eq!(answer.contains("nofailover: false in the configuration of pg3"), is_ahead, "{answer}");
+    }
+}

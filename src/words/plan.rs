@@ -157,7 +157,7 @@ pub fn risk(step: &Step) -> Option<String> {
         Verb::Flush | Verb::RemoveRequest => "Someone else may be relying on this request.".to_owned(),
         Verb::Pause => "While paused, Patroni does not fail over or start PostgreSQL, so someone must watch the cluster.".to_owned(),
         Verb::Resume => "If PostgreSQL was promoted or stopped manually, Patroni demotes or starts it immediately.".to_owned(),
-        Verb::Set if matches!(step.action.value.as_str(), "off" | "false") => "Commits may then exist only on the primary, so data loss is possible if it fails.".to_owned(),
+        Verb::Set if matches!(step.action.value.as_str(), "off" | "false") => "Commits may then exist only on the primary, so data loss is possible if it fails. This lasts until you undo the change.".to_owned(),
         Verb::Set => "This can change commit latency and the number of standbys that have each commit.".to_owned(),
         Verb::RestartDcs => "The DCS can become unavailable if another server is down, or if this one loses its data.".to_owned(),
         Verb::PromoteCluster => "If the source cluster still accepts writes, this causes split-brain.".to_owned(),

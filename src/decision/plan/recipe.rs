@@ -309,6 +309,9 @@ impl Rehearsal {
         }
         let down = self.by_position(|node| node.patroni == Daemon::Down && !lost.contains(&node.name));
         self.take_all(down.iter().map(|name| Verb::Start.on(name)))?;
+        if let Some(name) = self.barred_with_most_wal().filter(|_| !has_leader(self)) {
+            self.take(Verb::NoFailover.with(&name, false))?;
+        }
         for name in self.by_position(Node::runs) {
             if !has_leader(self) {
                 // What is refused leaves the next member.
@@ -328,6 +331,13 @@ impl Rehearsal {
             }
         }
         if has_leader(self) && self.always(Simulation::serves) { Ok(()) } else { Err(Obstacle::NoWayOut) }
+    }
+
+    /// The member with the tag `nofailover` whose WAL would be lost in a failover to any of the others.
+    fn barred_with_most_wal(&self) -> Option<String> {
+        let running = self.usual().nodes().iter().filter(|node| node.runs());
+        let allowed = running.clone().filter(|node| !node.tags.nofailover()).map(Node::lsn).max()?;
+        running.filter(|node| allowed < node.lsn()).max_by_key(|node| node.lsn()).map(|node| node.name.clone())
     }
 
     /// Those with the most WAL first.
