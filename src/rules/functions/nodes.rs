@@ -246,8 +246,8 @@ struct ClusterOfFiles<'a> {
 /// A cluster is compared with so many others of nearly the same scope.
 const MAX_NAMESAKES: usize = 100;
 
-/// Clusters that are probably meant to be one: the same DCS, and a scope that differs in case and separators alone, or
-/// another namespace.
+/// Clusters that are probably meant to be one: the same DCS, and a scope that differs in case and separators alone or by
+/// a typo, or another namespace.
 pub fn almost_one_cluster(subject: &Subject<'_>) -> Found {
     let clusters = clusters(subject.scene);
     let (mut hits, mut left_out) = (Vec::new(), 0);
@@ -264,25 +264,46 @@ pub fn almost_one_cluster(subject: &Subject<'_>) -> Found {
             if one.endpoints.is_disjoint(&other.endpoints) {
                 continue;
             }
-            let value = |cluster: &ClusterOfFiles<'_>| match what {
-                "scope" => cluster.scope.to_owned(),
-                _ => cluster.namespace.clone(),
-            };
-            let spans = [one, other].map(|cluster| place::within(subject.scene, cluster.first.document, &[what]));
-            let hit = Hit { labels: labels(spans.to_vec()), ..Hit::default() }.with("what", what);
-            let hit = hit.with("has_lone_node", one.names.len() == 1 || other.names.len() == 1);
-            let names = owned([one.first.name, other.first.name]);
-            hits.push(hit.with("one", value(one)).with("other", value(other)).with("names", names));
+            hits.push(two_clusters(subject.scene, [one, other], what).with("is_typo", false));
         }
         left_out += usize::from(alike.next().is_some());
     }
+    let several = Vec::from_iter(clusters.iter().filter(|it| 1 < it.names.len()).take(MAX_NAMESAKES));
+    for lone in clusters.iter().filter(|it| it.names.len() == 1) {
+        let meant = several.iter().find(|it| lone.may_be_typo_of(it));
+        hits.extend(meant.map(|it| two_clusters(subject.scene, [it, lone], "scope").with("is_typo", true)));
+    }
     Ok(bounded(hits, left_out, "clusters"))
+}
+
+fn two_clusters(scene: &Scene<'_>, both: [&ClusterOfFiles<'_>; 2], what: &'static str) -> Hit {
+    let [one, other] = both.map(|it| if what == "scope" { it.scope.to_owned() } else { it.namespace.clone() });
+    let spans = both.map(|cluster| place::within(scene, cluster.first.document, &[what]));
+    let hit = Hit { labels: labels(spans.to_vec()), ..Hit::default() }.with("what", what);
+    let hit = hit.with("has_lone_node", both.iter().any(|it| it.names.len() == 1));
+    hit.with("one", one).with("other", other).with("names", owned(both.map(|it| it.first.name)))
 }
 
 impl ClusterOfFiles<'_> {
     /// What two have in common that may be one. Names such as `etcd1` lead elsewhere in the network of another file's containers.
     fn likeness(&self) -> (&str, Option<SourceId>) {
         (&self.bare_scope, self.first.configuration.cluster)
+    }
+
+    /// Whether its node would belong to the other cluster but for one letter of the scope. Numbers and single letters, as in `shop-a`,
+    /// tell clusters apart on purpose.
+    fn may_be_typo_of(&self, other: &Self) -> bool {
+        let marks = |scope: &str| {
+            let letters = scope.split(|it: char| !it.is_alphabetic()).filter(|word| (1..=3).contains(&word.len()));
+            String::from_iter(letters) + &scope.replace(|it: char| !it.is_numeric(), "")
+        };
+        self.namespace == other.namespace
+            && self.first.configuration.cluster == other.first.configuration.cluster
+            && self.bare_scope.len().abs_diff(other.bare_scope.len()) <= 1
+            && self.names.is_disjoint(&other.names)
+            && !self.endpoints.is_disjoint(&other.endpoints)
+            && marks(self.scope) == marks(other.scope)
+            && strsim::osa_distance(&self.bare_scope, &other.bare_scope) == 1
     }
 }
 
