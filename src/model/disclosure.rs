@@ -488,8 +488,10 @@ fn is_measure(name: &str, node: &Node) -> bool {
     ];
     let is_misspelt_number = || {
         let mut numbers = schema::keys().filter(|key| matches!(key.kind, schema::Kind::Integer(_)));
-        numbers
-            .any(|key| key.path.rsplit('.').next().is_some_and(|known| strsim::damerau_levenshtein(name, known) <= 1))
+        let is_alike = |known: &str| {
+            name.chars().count().abs_diff(known.len()) <= 1 && strsim::damerau_levenshtein(name, known) <= 1
+        };
+        numbers.any(|key| key.path.rsplit('.').next().is_some_and(is_alike))
             || Parameter::nearest(name, None).is_some_and(|known| content_of_parameter(known) == Content::Word)
     };
     match &node.value {

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use crate::logs::message::wording::{Wording, positions};
+use crate::logs::message::wording::{Wording, contains};
 use crate::parse::log::Program;
 use crate::parse::pasted;
 
@@ -243,7 +243,7 @@ impl Catalogue {
         let entries = self.without_start.iter().map(|(index, part)| (&self.entries[*index], part));
         entries
             .take_while(move |(entry, _)| least_bytes < entry.wording.literal_bytes)
-            .filter(move |(entry, part)| is_wanted(entry) && positions(text, part).next().is_some())
+            .filter(move |(entry, part)| is_wanted(entry) && contains(text, part))
             .map(|(entry, _)| entry)
     }
 }

@@ -254,6 +254,15 @@ impl Wording {
     }
 }
 
+/// Whether a short text stands in another one, which can be long enough for a prepared search to pay.
+pub(super) fn contains(text: &str, part: &str) -> bool {
+    const LONG_BYTES: usize = 1_000;
+    match text.len() {
+        ..LONG_BYTES => positions(text, part).next().is_some(),
+        _ => memchr::memmem::find(text.as_bytes(), part.as_bytes()).is_some(),
+    }
+}
+
 /// Where a short text stands in another one. The searchers of the standard library take longer to prepare than a line takes to search.
 pub(super) fn positions(text: &str, part: &str) -> impl Iterator<Item = usize> {
     let (text, part) = (text.as_bytes(), part.as_bytes());
