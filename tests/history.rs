@@ -615,9 +615,7 @@ fn a_failure_of_a_backup_tool_ends_only_with_a_success_of_the_same_command() {
              2026-12-26 20:02:00.101 P00   INFO: {command} command end: aborted with exception [039]\n"
         )
     };
-    let completed = |command: &str| {
-        format!("2026-12-26 20:15:00.000 P00   INFO: {command} command end: completed successfully (900ms)\n")
-    };
+    let completed = |command: &str| pgbackrest_run(15, command, "--stanza=demo", COMPLETED);
     let checkpoint = |time: &str| format!("2026-12-26 {time}.000 +01 [40] LOG:  checkpoint starting: time\n");
     let (before, long_after) = (checkpoint("20:01:50"), checkpoint("20:21:50"));
     for (postgresql, pgbackrest, is_ongoing) in [
@@ -631,6 +629,94 @@ fn a_failure_of_a_backup_tool_ends_only_with_a_success_of_the_same_command() {
     ] {
         let logs = [("postgresql.log", postgresql), ("pgbackrest.log", &pgbackrest)];
         assert_eq!(is_ongoing_after_archiving(&logs, "pg1", FAILED_AT + 9), is_ongoing, "{postgresql}{pgbackrest}");
+    }
+}
+
+const COMPLETED: &[&str] = &["INFO: @ command end: completed successfully (900ms)"];
+const FORBIDDEN: &str = "ERROR: [039]: HTTP request failed with 403 (Forbidden):";
+const ABORTED: &[&str] = &[FORBIDDEN, "INFO: @ command end: aborted with exception [039]"];
+
+/// The lines of one command of pgBackRest, whose name replaces `@`.
+fn pgbackrest_run(minute: u32, command: &str, options: &str, ending: &[&str]) -> String {
+    let begin = format!("INFO: @ command begin 2.50: --exec-id={minute}-ab {options}");
+    let lines = [begin.as_str()].into_iter().chain(ending.iter().copied()).zip(0..);
+    lines
+        .map(|(text, at)| format!("2026-12-26 20:{minute:02}:00.00{at} P00   {}\n", text.replace('@', command)))
+        .collect()
+}
+
+/// The first word of the answer for this log of pgBackRest, beside a log of PostgreSQL that goes on.
+fn verdict_on_pgbackrest(test: &str, runs: &[String]) -> String {
+    let checkpoint = |time: &str| format!("2026-12-26 {time}.000 UTC [40] LOG:  checkpoint starting: time\n");
+    let logs = [
+        ("pg1/postgresql.log", &[checkpoint("19:59:00"), checkpoint("20:59:00")][..]),
+        ("pg1/patroni.log", &[format!("2026-12-26 19:59:00,000 INFO: no action. I am (pg1), {LEADS}\n")]),
+        ("pg1/pgbackrest.log", runs),
+    ];
+    diagnosed(test, &logs, &[]).split(' ').next().unwrap_or_default().to_owned()
+}
+
+#[test]
+fn a_failed_backup_ends_only_with_a_backup_of_the_same_stanza_and_repository() {
+    let (first, second) = ("--repo=1 --stanza=demo", "--repo=2 --stanza=demo");
+    let backup = |minute, options| pgbackrest_run(minute, "backup", options, COMPLETED);
+    let failed = |minute, options| pgbackrest_run(minute, "backup", options, ABORTED);
+    for (later, verdict) in [
+        (backup(15, second), "RECOVERED"),
+        (backup(15, first), "ONGOING"),
+        (backup(15, "--repo=2 --stanza=other"), "ONGOING"),
+        (backup(15, first) + &backup(16, second) + &backup(17, first), "RECOVERED"),
+        (pgbackrest_run(15, "expire", second, COMPLETED), "ONGOING"),
+        (failed(5, first) + &backup(15, first), "ONGOING"),
+        (backup(15, "***"), "UNDETERMINED"),
+        (pgbackrest_run(14, "backup", first, &[]) + &backup(15, second), "UNDETERMINED"),
+    ] {
+        let runs = [backup(0, second), failed(2, second), later];
+        assert_eq!(verdict_on_pgbackrest("history-backup-targets", &runs), verdict, "{}", runs[2]);
+    }
+}
+
+#[test]
+fn silence_ends_a_failure_of_a_backup_tool_only_if_its_command_is_retried() {
+    for (command, ending, verdict) in [
+        ("archive-push", ABORTED, "RECOVERED"),
+        ("archive-get", ABORTED, "RECOVERED"),
+        ("backup", &[FORBIDDEN], "ONGOING"),
+        ("expire", &[FORBIDDEN], "UNDETERMINED"),
+        ("check", ABORTED, "UNDETERMINED"),
+    ] {
+        let runs = [pgbackrest_run(2, command, "--stanza=demo", ending)];
+        assert_eq!(verdict_on_pgbackrest("history-backup-silence", &runs), verdict, "{command}");
+    }
+}
+
+#[test]
+fn a_standby_whose_slot_has_timed_out_is_out_of_service_until_it_streams_again() {
+    let timeout = |slot: &str| {
+        of_postgres(100, "LOG:  terminating walsender process due to replication timeout")
+            + &of_postgres(100, &format!("STATEMENT:  START_REPLICATION SLOT \"{slot}\" 0/3000000 TIMELINE 1"))
+    };
+    let streams = |second, timeline| {
+        of_postgres(second, &format!("LOG:  started streaming WAL from primary at 0/3000000 on timeline {timeline}"))
+    };
+    for (slot, of_standby, verdict) in [
+        ("pg_2", streams(5, 1), "ONGOING"),
+        ("pg_2", of_postgres(5, "LOG:  restartpoint starting: time"), "ONGOING"),
+        ("pg_2", streams(5, 1) + &streams(130, 1), "RECOVERED"),
+        // It has gone over to another primary.
+        ("pg_2", streams(5, 1) + &streams(80, 2), "UNDETERMINED"),
+        ("pg_2", String::new(), "UNDETERMINED"),
+        ("barman", streams(5, 1) + &streams(130, 1), "UNDETERMINED"),
+    ] {
+        let logs = [
+            ("pg-1/patroni.log", &[loops("pg-1", 0..600, LEADS)][..]),
+            ("pg-1/postgresql.log", &[timeout(slot)]),
+            ("pg-2/patroni.log", &[loops("pg-2", 0..600, &following("pg-1"))]),
+            ("pg-2/postgresql.log", std::slice::from_ref(&of_standby)),
+        ];
+        let answer = diagnosed("history-stalled-standby", &logs, &[]);
+        assert!(answer.starts_with(verdict), "{of_standby}{answer}");
+        assert_eq!(answer.contains("pg-2"), verdict != "UNDETERMINED", "{answer}");
     }
 }
 
@@ -683,5 +769,90 @@ fn folders_of_one_cluster_stay_together_and_a_guess_is_named() {
         assert_eq!(report["incidents"].as_array().map(Vec::len), Some(1), "{report}");
         assert_eq!(report["incidents"][0]["ongoing"], !is_guess, "{report}");
         assert_eq!(report["coverage"]["assumptions"].to_string().contains("are of one cluster"), is_guess, "{report}");
+    }
+}
+
+#[test]
+fn a_healthy_namesake_ends_no_outage_wherever_its_logs_lie() {
+    let failure = line(100, "ERROR: Error communicating with DCS")
+        + &line(100, "INFO: demoting self because DCS is not accessible and I was a leader");
+    let logs = [
+        [loops("pg1", 0..100, LEADS) + &failure],
+        [loops("pg2", 0..100, &following("pg1"))],
+        [loops("pg1", 3..400, LEADS)],
+        [loops("pg2", 3..400, &following("pg1"))],
+    ];
+    for names in [
+        ["orders/pg1.log", "", "billing/pg1.log", "billing/pg2.log"],
+        ["orders/pg1.log", "orders/pg2.log", "billing/pg1.log", ""],
+        ["orders/pg1.log", "", "billing/pg1.log", ""],
+        ["pg1.log", "pg2.log", "billing/pg1.log", "billing/pg2.log"],
+        ["orders/pg1/a.log", "orders/pg2/a.log", "pg1/a.log", "pg2/a.log"],
+        ["orders-pg1.log", "orders-pg2.log", "billing-pg1.log", "billing-pg2.log"],
+        ["pg1/orders.log", "pg2/orders.log", "pg1/billing.log", "pg2/billing.log"],
+    ] {
+        let given = names.into_iter().zip(logs.iter().map(|it| &it[..])).filter(|(name, _)| !name.is_empty());
+        let report = as_json("history-namesake-layouts", &Vec::from_iter(given));
+        assert_eq!(report["clusters"].as_array().map(Vec::len), Some(2), "{names:?} {report}");
+        assert_eq!(report["incidents"][0]["ongoing"], true, "{names:?} {report}");
+    }
+}
+
+#[test]
+fn a_copy_of_a_log_in_another_zone_or_precision_is_no_second_cluster() {
+    let of_leader = loops("pg1", 0..100, LEADS)
+        + &line(100, "ERROR: Error communicating with DCS")
+        + &loops("pg1", 110..3000, LEADS);
+    let of_standby = loops("pg2", 0..3000, &following("pg1"));
+    let copies: [fn(&str) -> String; 2] = [|log| log.replace(",000 ", " "), |log| log.replace(" 10:", " 11:")];
+    for copy in copies {
+        let logs = [
+            ("files/pg1.log", &[of_leader.clone()][..]),
+            ("files/pg2.log", std::slice::from_ref(&of_standby)),
+            ("journal/pg1.log", &[copy(&of_leader)]),
+        ];
+        let report = as_json("history-copied-log", &logs);
+        assert!(report["clusters"].as_array().is_none_or(Vec::is_empty), "{report}");
+        assert!(!report["coverage"]["assumptions"].to_string().contains("are of one cluster"), "{report}");
+    }
+}
+
+#[test]
+fn a_slow_flush_during_an_outage_that_is_over_is_not_called_ongoing() {
+    let of_former = [
+        loops("pg1", 0..50, LEADS),
+        line(60, "ERROR: Error communicating with DCS"),
+        line(61, "INFO: demoted self because DCS is not accessible and I was a leader"),
+        loops("pg1", 95..96, &following("pg2")),
+    ];
+    let of_successor = [
+        loops("pg2", 0..50, &following("pg1")),
+        line(82, "INFO: promoted self to leader by acquiring session lock"),
+        loops("pg2", 84..85, LEADS),
+    ];
+    for (second, is_ongoing) in [(9, false), (30, true)] {
+        let flush =
+            [format!("2026-05-19 10:01:{second:02}.300000 W | wal: sync duration of 19.2s, expected less than 1s\n")];
+        let logs = [("pg1/patroni.log", &of_former[..]), ("pg2/patroni.log", &of_successor), ("pg2/etcd.log", &flush)];
+        let answer = diagnosed("history-slow-flush", &logs, &[]);
+        assert_eq!(answer.starts_with("ONGOING"), is_ongoing, "{answer}");
+    }
+}
+
+#[test]
+fn a_pending_restart_hides_no_failure_in_a_table() {
+    for flag in [" ", "*"] {
+        let table = format!(
+            "+ Cluster: shop (7490113355020714001) ----+----+-----------+-----------------+\n\
+             | Member | Host      | Role    | State     | TL | Lag in MB | Pending restart |\n\
+             +--------+-----------+---------+-----------+----+-----------+-----------------+\n\
+             | pg1    | 10.0.0.11 | Replica | running   |  7 |      5120 | {flag}               |\n\
+             | pg2    | 10.0.0.12 | Leader  | running   |  8 |           | *               |\n\
+             | pg3    | 10.0.0.13 | Replica | streaming |  8 |         0 | *               |\n\
+             +--------+-----------+---------+-----------+----+-----------+-----------------+\n"
+        );
+        let list = file(&folder("history-pending-restart"), "list.txt", table);
+        let answer = finish(&mut program(&["diagnose", &list])).stdout;
+        assert!(answer.starts_with("ONGOING  pg1 could not rejoin"), "{answer}");
     }
 }

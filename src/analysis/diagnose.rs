@@ -271,6 +271,7 @@ fn lasting_symptoms(diagnosis: &Diagnosis, snapshot: &Snapshot, mut symptoms: Ve
     // patronictl prints a table at the end of a switchover, while the former leader still starts.
     let is_table =
         matches!(&snapshot.clusters[..], [cluster] if cluster.dcs.as_ref().is_some_and(Dcs::is_list_of_members));
-    symptoms.retain(|symptom| !has_incidents || !is_table || symptom.action != Action::Join || symptom.is_broken_now);
+    let may_be_starting = is_table && diagnosis.incidents.iter().any(|it| it.action != Action::Join);
+    symptoms.retain(|symptom| !may_be_starting || symptom.action != Action::Join || symptom.is_broken_now);
     Some(symptoms)
 }

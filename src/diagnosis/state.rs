@@ -60,8 +60,11 @@ impl Diagnosis {
                     && (action != Action::Join || concerns_node);
                 is_same || has_pages(known) && node.as_ref().is_some_and(|node| known.nodes.contains(node))
             };
-            let is_over =
-                |index: usize| explanations.get(index).is_some_and(|it| !it.is_ongoing && !it.chain.is_empty());
+            // Neither what is over nor mere advice, such as a pending restart, explains a failure.
+            let is_over = |index: usize| {
+                let has_no_failure = |it: &Explanation| !it.is_ongoing || it.chain.iter().all(|link| link.is_advisory);
+                explanations.get(index).is_some_and(|it| !it.chain.is_empty() && has_no_failure(it))
+            };
             let lasting = self.incidents[..first].iter().enumerate().filter(|(index, _)| !is_over(*index));
             let lasting: Vec<&Incident> = lasting.map(|(_, known)| known).collect();
             if lasting.iter().any(|known| is_explained(known)) || leave_nobody(&lasting, action, &members) {

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::KnownMessage;
 use crate::logs::options::Side;
-use crate::logs::run::{Kind, Run, SLOW_STATEMENT, milliseconds};
+use crate::logs::run::{BACKUP_KEYS, Kind, Run, SLOW_STATEMENT, milliseconds};
 use crate::logs::timeline::is_flood;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Line, Stamp};
@@ -48,6 +48,9 @@ impl OpenRuns {
         let Occurrence { kind, time, side, .. } = occurrence;
         if kind.class == EventClass::Milestone {
             self.by_key.clear();
+            return false;
+        }
+        if BACKUP_KEYS.contains(&kind.key) {
             return false;
         }
         // A reload is what releases waiting commits.

@@ -10,7 +10,7 @@ use crate::logs::message::matcher::KnownMessage;
 use crate::logs::message::wording::FieldType;
 use crate::logs::timeline::Place;
 use crate::logs::unknown_lines::{has_failure_mark, has_failure_word};
-use crate::parse::log::{Line, LogLevel, Program, Stamp};
+use crate::parse::log::{Line, LogLevel, Program, Stamp, StreamStart};
 
 /// Of a message, a detail or an exception so much is kept, in bytes.
 const MAX_TEXT_BYTES: usize = 2_000;
@@ -18,6 +18,10 @@ const MAX_TEXT_BYTES: usize = 2_000;
 /// The key of statements that took long. They are folded apart from the others, because they show for how long commits waited.
 pub(super) const SLOW_STATEMENT: u64 = 1;
 const SLOW_MILLISECONDS: f64 = 10_000.0;
+
+/// The keys of the start and the successful end of a backup. They are never folded, because only their order shows which backup worked.
+pub(super) const BACKUP_KEYS: [u64; 2] = [2, 3];
+const BACKUP_IDS: [&str; 2] = ["pgbackrest.command_started", "pgbackrest.command_completed"];
 
 /// A message with its repetitions.
 #[derive(Clone)]
@@ -91,7 +95,14 @@ impl Kind {
         {
             return Some(Self { id: Some("postgres.duration"), class, key: SLOW_STATEMENT });
         }
+        if let Some(step) = BACKUP_IDS.iter().position(|id| definition.is_some_and(|it| it.id == *id))
+            && message.and_then(|it| it.field("action")) == Some("backup")
+        {
+            return Some(Self { id: Some(BACKUP_IDS[step]), class, key: BACKUP_KEYS[step] });
+        }
         let mut hasher = DefaultHasher::new();
+        // The names of two standbys often differ only in a digit.
+        line.details.first().and_then(|it| StreamStart::read(it)).inspect(|it| it.hash(&mut hasher));
         (line.program, class, message.map(|it| (it.entry.wording.source, it.is_paused))).hash(&mut hasher);
         // An application and a busy server write these with ever new names.
         if !matches!(class, EventClass::Routine | EventClass::Client) {

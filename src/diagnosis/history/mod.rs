@@ -1,6 +1,7 @@
 //! What happened to one cluster over time. It is read off the timeline without any cause page, and silence counts as unknown.
 //!
 //! `loops` has the healthy times, `outages` the times without writes, and `service` the times in which a member was out of service.
+//! `standbys` and `stalls` find the standbys that timed out.
 //! `restarts` has the settings that wait for a restart. `background` tells new messages from the usual ones, and `endings` finds what the last lines leave in doubt.
 //! All times are microseconds since 1970.
 
@@ -12,11 +13,13 @@ pub(crate) mod partitions;
 pub(crate) mod restarts;
 pub(crate) mod roles;
 pub(crate) mod service;
+pub(crate) mod stalls;
 pub(crate) mod standbys;
 
 use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::outages::Outages;
 use crate::diagnosis::history::service::Service;
+use crate::diagnosis::history::stalls::Stall;
 use crate::diagnosis::history::standbys::DroppedStandbys;
 use crate::logs::timeline::Timeline;
 
@@ -26,6 +29,7 @@ pub(crate) struct History {
     pub outages: Outages,
     pub service: Service,
     pub dropped_standbys: Vec<DroppedStandbys>,
+    pub stalls: Vec<Stall>,
     /// The time of the last line.
     pub end: i64,
 }
@@ -34,12 +38,15 @@ impl History {
     pub(crate) fn of(timeline: &Timeline) -> Self {
         let events = &timeline.events;
         let (loops, dropped_standbys) = (HealthyLoops::of(events), standbys::dropped(events));
+        let stalls = stalls::stalls(events);
+        let timeouts = stalls.iter().map(|it| (it.member.as_str(), it.time, it.event));
         Self {
             outages: Outages::of(events, &loops),
-            service: Service::of(timeline, &dropped_standbys),
+            service: Service::of(timeline, &dropped_standbys, timeouts),
             end: events.iter().filter_map(|event| Some(event.span()?.1)).max().unwrap_or_default(),
             loops,
             dropped_standbys,
+            stalls,
         }
     }
 }

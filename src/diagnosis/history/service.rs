@@ -36,7 +36,12 @@ pub(crate) struct Service(pub BTreeMap<(String, Lack), Vec<Interruption>>);
 type Point = (i64, usize, bool);
 
 impl Service {
-    pub(super) fn of(timeline: &Timeline, dropped: &[DroppedStandbys]) -> Self {
+    /// `stalls` are the standbys whose stream has timed out, each with the time and the event.
+    pub(super) fn of<'m>(
+        timeline: &'m Timeline,
+        dropped: &'m [DroppedStandbys],
+        stalls: impl Iterator<Item = (&'m str, i64, usize)>,
+    ) -> Self {
         let mut points: BTreeMap<(&str, Lack), Vec<Point>> = BTreeMap::new();
         for (index, event) in timeline.events.iter().enumerate() {
             let (Some(member), Some((first, last))) = (event.writer(), event.span()) else { continue };
@@ -44,6 +49,11 @@ impl Service {
                 let Some(works) = works else { continue };
                 points.entry((member, lack)).or_default().extend([(first, index, works), (last, index, works)]);
             }
+        }
+        for (member, time, event) in stalls {
+            let own = points.entry((member, Lack::NotStreaming)).or_default();
+            // The timeout shows that it had streamed, even if its log begins later.
+            own.extend([(time - 1, event, true), (time, event, false)]);
         }
         for standbys in dropped {
             for member in &standbys.members {

@@ -9,7 +9,7 @@ use crate::parse::log::stamp::SECOND;
 const NOTICE_MICROS: i64 = 12 * SECOND;
 
 /// A little more than the default of `wal_sender_timeout`.
-const SENDER_TIMEOUT_MICROS: i64 = 65 * SECOND;
+pub(super) const SENDER_TIMEOUT_MICROS: i64 = 65 * SECOND;
 
 /// Waiting commits end this soon after Patroni has chosen other standbys.
 const RELEASE_MICROS: i64 = 3 * SECOND;

@@ -77,7 +77,9 @@ impl Rows {
         line.level = LogLevel::named(&take(11));
         line.text = take(13);
         line.details = [14, 15, 18].map(&mut take).into_iter().filter(|detail| !detail.is_empty()).collect();
-        line.has_statement = !take(19).is_empty();
+        if let Some(statement) = Some(take(19)).filter(|text| !text.is_empty()) {
+            line.set_statement(&statement);
+        }
     }
 
     fn fields(&mut self, row: &str) -> Vec<String> {

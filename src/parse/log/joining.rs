@@ -186,7 +186,9 @@ impl OpenMessage {
         {
             return false;
         }
-        self.line.has_statement |= supplement == Supplement::Statement;
+        if supplement == Supplement::Statement {
+            self.line.set_statement(&next.text);
+        }
         if supplement == Supplement::Detail {
             add(&mut self.line.details, &next.text);
         }

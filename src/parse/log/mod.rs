@@ -15,6 +15,7 @@ mod prefix;
 mod program;
 mod record;
 pub mod stamp;
+mod stream_start;
 mod style;
 #[cfg(test)]
 mod tests;
@@ -31,6 +32,7 @@ use crate::parse::log::joining::Joiner;
 pub use crate::parse::log::level::{LogLevel, Supplement};
 pub use crate::parse::log::program::{Program, names_cluster_program};
 pub use crate::parse::log::stamp::Stamp;
+pub(crate) use crate::parse::log::stream_start::StreamStart;
 
 /// A line is read up to this length, in bytes; the rest of it is passed over.
 const MAX_LINE_BYTES: usize = 1 << 20;
@@ -108,6 +110,15 @@ impl Line {
             || self.supplement.is_some()
             || self.program.is_some()
             || self.pid.is_some()
+    }
+
+    /// Notes that PostgreSQL logged this statement with it. The text is dropped, because it can hold anything. Only the start of a stream
+    /// is kept as a detail of a `LOG` message, because nothing else names the standby that a WAL sender has lost.
+    fn set_statement(&mut self, statement: &str) {
+        self.has_statement = true;
+        if self.level == Some(LogLevel::Info) && self.details.is_empty() && StreamStart::read(statement).is_some() {
+            self.details.push(statement.trim_end().to_owned());
+        }
     }
 
     /// Sets a time from further inside the line. Of those outside it, one with a zone is kept.

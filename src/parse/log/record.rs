@@ -136,7 +136,9 @@ fn set_program(record: &Record, line: &mut Line) {
     if record.contains_key("error_severity") {
         add_details(&["detail", "hint", "context"]);
         line.program = Some(Program::Postgres);
-        line.has_statement = text(record, &["statement", "query"]).is_some();
+        if let Some(statement) = text(record, &["statement", "query"]) {
+            line.set_statement(&statement);
+        }
         line.pid = text(record, &["pid", "process_id"]).and_then(|pid| pid.parse().ok());
     } else if record.contains_key("@module") {
         add_details(&["error"]);

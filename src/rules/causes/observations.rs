@@ -374,6 +374,11 @@ impl Observations {
                 self.all[index].event.fields.extend(fields);
             }
         }
+        for stall in &self.history.stalls {
+            let event = &mut self.all[stall.event].event;
+            event.fields.retain(|(name, _)| !matches!(*name, "standby" | "standbys"));
+            event.fields.extend(["standby", "standbys"].map(|name| (name, stall.member.clone())));
+        }
         let has_rows = cluster.is_some_and(|cluster| rows(cluster).next().is_some());
         for Interval { id, member, from, until, has_ended, events: own } in intervals::of(&self.history, events) {
             // A table or a dump shows the present state of a member better than a log that has not mentioned it again.

@@ -4,10 +4,12 @@ use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::Action;
 use crate::diagnosis::history::service::{Interruption, Lack};
+use crate::diagnosis::history::stalls::stream_start;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::LogEvent;
+use crate::model::cluster::slot_name_from_member_name;
 use crate::parse::log::stamp::SECOND;
-use crate::parse::log::{Program, Stamp};
+use crate::parse::log::{Program, Stamp, StreamStart};
 use crate::rules::causes::context::{Context, Subject};
 use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::page::{CausePage, ENDINGS};
@@ -206,16 +208,22 @@ impl Occurrence<'_> {
         };
         let interval = &observations.all[self.subject.observation].interval;
         let is_out_of_service = self.interruptions(observations).any(|it| it.until.is_none());
-        let quiet = self.page.front.quiet.filter(|_| !is_out_of_service && !self.has_failed_backup(observations));
+        let silence = self.page.front.quiet.filter(|_| !is_out_of_service).and_then(went_on);
+        let has_failed_backup = self.has_failed_backup(observations);
+        // A standby that stays stalled makes the primary log nothing more.
+        let may_be_stalled =
+            self.observations.last().is_some_and(|it| stream_start(&observations.all[*it].event).is_some());
+        let is_retried = self.is_retried(observations) && !may_be_stalled;
+        let is_untried = silence.is_some() && !is_retried && !has_failed_backup;
         let end = match interval {
             Some((has_ended, _)) => has_ended.then_some(period.last),
+            None if has_failed_backup => self.end(observations).or_else(|| self.next_backup(observations).map(Some)),
             None => self.end(observations).or_else(|| {
                 let recovery = self.recovery(observations).or_else(|| self.return_to_service(observations));
                 let recovery = recovery.or_else(|| self.return_of_leader(observations));
-                let silence = quiet.and_then(went_on);
+                let silence = silence.filter(|_| is_retried);
                 let recovery = recovery.filter(|_| silence.is_some() || !self.outlasts_restart(observations));
-                let success = || self.last_before_archiving(observations).or_else(|| self.next_backup(observations));
-                recovery.or(silence).or_else(success).map(Some)
+                recovery.or(silence).or_else(|| self.last_before_archiving(observations)).map(Some)
             }),
         };
         let is_masked = end.is_some() && self.is_masked_by_healthy_loops(observations);
@@ -225,6 +233,9 @@ impl Occurrence<'_> {
             && interval.is_none()
             && !is_out_of_service
             && (is_masked
+                || is_untried
+                || self.ends_with_its_outage(observations)
+                || self.may_have_next_backup(observations)
                 || self.lacks_witness(observations)
                 || self.has_fallen_silent(observations)
                 || self.has_just_returned(observations)
@@ -343,6 +354,16 @@ impl Occurrence<'_> {
             self.page.front.incident == Some(Action::Failover) && !history.loops.has_log(member, last.micros());
         let led = history.outages.led_after(last.micros())?;
         (is_seen_by_others && history.loops.is_calm_between(led, i64::MAX)).then(|| last.moved_to(led))
+    }
+
+    /// Whether a failure of the DCS was last seen during an outage, and the cluster has had a leader again for a loop.
+    fn ends_with_its_outage(&self, observations: &Observations) -> bool {
+        let (front, history) = (&self.page.front, &observations.history);
+        let Some((_, last)) = self.subject.period.micros() else { return false };
+        let resumed = history.outages.all.last().filter(|it| it.onset() <= last).and_then(|it| it.resumed);
+        front.incident == Some(Action::Outage)
+            && front.quiet.is_some()
+            && resumed.is_some_and(|it| last < it && it + history.loops.loop_micros < history.end)
     }
 
     /// Whether the member has come back since, and no log of its Patroni shows if that lasts.
@@ -472,8 +493,12 @@ impl Occurrence<'_> {
         // What all members suffer is over when the one that failed last works again.
         let is_of_another = last.program == Some(Program::Patroni)
             && last.member.as_ref().zip(event.member.as_ref()).is_some_and(|(one, other)| one != other);
-        // The primary does not name the standby that timed out, so the next one that streams is taken for it.
-        let is_of_standby = is_about_unnamed_standby(last) && event.has("postgres.streaming_started");
+        // Unless the primary names the slot that timed out, the next standby that streams is taken for its user.
+        let uses_slot =
+            |start: StreamStart<'_>| event.writer().is_none_or(|it| slot_name_from_member_name(it) == start.slot);
+        let is_of_standby = is_about_unnamed_standby(last)
+            && event.has("postgres.streaming_started")
+            && stream_start(last).is_none_or(uses_slot);
         let is_of_member = is_of_standby
             || self.page.front.shared && !is_of_another
             || self.subject.member.as_deref().zip(event.writer()).map_or(is_same_file, |(one, other)| one == other);

@@ -76,7 +76,10 @@ impl<'p> Maker<'_, 'p> {
                 && (!subject.is_ended && (is_ongoing || !occurrence.is_unconfirmed || explanation.is_unconfirmed)
                     || is_ongoing && !occurrence.is_failure());
             add_new(&mut explanation.fixes, self.advice(occurrence, if needs_fix { &front.fix } else { &[] }));
-            add_new(&mut explanation.prevention, self.advice(occurrence, &front.prevent));
+            let is_new =
+                |it: &Advice| it.run.is_none() || explanation.prevention.iter().all(|known| known.run != it.run);
+            let prevention = Vec::from_iter(self.advice(occurrence, &front.prevent).into_iter().filter(is_new));
+            add_new(&mut explanation.prevention, prevention);
         }
         if !has_root_cause {
             chain
