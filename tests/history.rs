@@ -706,6 +706,7 @@ fn a_standby_whose_slot_has_timed_out_is_out_of_service_until_it_streams_again()
         // It has gone over to another primary.
         ("pg_2", streams(5, 1) + &streams(80, 2), "UNDETERMINED"),
         ("pg_2", String::new(), "UNDETERMINED"),
+        ("pg_2", of_postgres(5, "LOG:  redirecting log output to logging collector process"), "UNDETERMINED"),
         ("barman", streams(5, 1) + &streams(130, 1), "UNDETERMINED"),
     ] {
         let logs = [

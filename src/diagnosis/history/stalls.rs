@@ -1,6 +1,6 @@
 //! The standbys that a WAL sender has given up. Its timeout names their slot, and a stalled standby logs nothing itself.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnosis::history::service::streams;
 use crate::diagnosis::history::standbys::SENDER_TIMEOUT_MICROS;
@@ -53,6 +53,7 @@ pub(super) fn stalls(events: &[LogEvent]) -> Vec<Stall> {
     }
     let by_slot = BTreeMap::from_iter(ends.keys().map(|member| (slot_name_from_member_name(member), *member)));
     let (mut found, mut standbys) = (Vec::new(), BTreeMap::<&str, Standby<'_>>::new());
+    let mut server_logs = BTreeSet::new();
     for (index, event) in events.iter().enumerate() {
         let Some((writer, (time, until))) = event.writer().zip(event.span()) else { continue };
         if let Some(start) = stream_start(event)
@@ -61,7 +62,11 @@ pub(super) fn stalls(events: &[LogEvent]) -> Vec<Stall> {
         {
             found.push(Stall { member: member.to_owned(), event: index, time });
         }
-        if event.program == Some(Program::Postgres) {
+        // Patroni's log can have the first lines of a server that then logs elsewhere.
+        if streams(event).is_some() || event.text.starts_with("restartpoint ") {
+            server_logs.insert((writer, event.place.file));
+        }
+        if event.program == Some(Program::Postgres) && server_logs.contains(&(writer, event.place.file)) {
             let own = standbys.entry(writer).or_default();
             own.logged = Some(own.logged.map_or((time, until), |(first, last)| (first, last.max(until))));
             own.stream = streams(event).map_or(own.stream, |_| Some(event));
