@@ -857,3 +857,26 @@ fn a_pending_restart_hides_no_failure_in_a_table() {
         assert!(answer.starts_with("ONGOING  pg1 could not rejoin"), "{answer}");
     }
 }
+
+#[test]
+fn no_guess_says_that_there_is_no_failure_beside_a_failover_that_has_a_cause() {
+    let ticket = "The WAL keeps growing since we added old_backup.\n\n$ patronictl show-config\n\
+        loop_wait: 10\nretry_timeout: 10\nslots:\n  old_backup:\n    type: physical\nttl: 30\n";
+    let failure = line(60, "ERROR: Error communicating with DCS")
+        + &line(61, "INFO: demoted self because DCS is not accessible and I was a leader");
+    let promotion = line(82, "INFO: promoted self to leader by acquiring session lock");
+    for has_failed in [false, true] {
+        let root = folder("history-guess-beside-failover");
+        let logs = match has_failed {
+            false => [loops("pg1", 0..200, LEADS), loops("pg2", 0..200, &following("pg1"))],
+            true => [
+                loops("pg1", 0..50, LEADS) + &failure + &loops("pg1", 95..200, &following("pg2")),
+                loops("pg2", 0..50, &following("pg1")) + &promotion + &loops("pg2", 84..200, LEADS),
+            ],
+        };
+        let [first, second] = logs;
+        let files = [file(&root, "pg1.log", first), file(&root, "pg2.log", second), file(&root, "ticket.txt", ticket)];
+        let answer = finish(program(&["diagnose", "-v"]).args(files)).stdout;
+        assert_eq!(answer.contains("PTD610"), !has_failed, "{answer}");
+    }
+}

@@ -64,7 +64,10 @@ pub(super) fn make(
     add_downtimes(&mut found, of_episodes.len(), observations);
     leads::add(&mut found, &mut diagnosis.material, observations);
     keep_other_errors(&mut diagnosis.material, graph, observations, in_incidents, &found);
-    if found.iter().all(is_accepted) && diagnosis.material.unexplained.is_empty() && !ticket.shows_failure {
+    let is_planned = |it: &(Incident, Explanation)| {
+        is_accepted(it) && !it.1.is_ongoing && (it.0.is_requested() || it.1.is_routine || it.1.chain.is_empty())
+    };
+    if found.iter().all(is_planned) && diagnosis.material.unexplained.is_empty() && !ticket.shows_failure {
         guessed.truncate(MAX_CANDIDATES);
         found.extend(guessed.into_iter().filter_map(|nodes| maker.of_group(nodes)));
     }
