@@ -668,6 +668,8 @@ fn a_failed_backup_ends_only_with_a_backup_of_the_same_stanza_and_repository() {
         (backup(15, first) + &backup(16, second) + &backup(17, first), "RECOVERED"),
         (pgbackrest_run(15, "expire", second, COMPLETED), "ONGOING"),
         (failed(5, first) + &backup(15, first), "ONGOING"),
+        (failed(2, first).replace(":00.00", ":05.00") + &backup(15, second) + &backup(16, second), "ONGOING"),
+        (failed(2, first).replace(":00.00", ":05.00") + &backup(15, second) + &backup(16, first), "RECOVERED"),
         (backup(15, "***"), "UNDETERMINED"),
         (pgbackrest_run(14, "backup", first, &[]) + &backup(15, second), "UNDETERMINED"),
     ] {

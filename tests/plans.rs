@@ -192,14 +192,14 @@ fn procedures_for_hosts_are_refused_in_kubernetes() {
 
 #[test]
 fn a_recovery_keeps_the_wal_of_a_member_that_may_not_fail_over() {
-    for (lag_mb, is_ahead) in [(0, true), (310, false)] {
+    for (timeline, lag_mb, is_ahead) in [(7, 0, true), (7, 310, false), (6, 0, false)] {
         let table = format!(
             "+ Cluster: shop (7490113355020714001) ----+----+-----------+------------------+\n\
              | Member | Host      | Role    | State     | TL | Lag in MB | Tags             |\n\
              +--------+-----------+---------+-----------+----+-----------+------------------+\n\
              | pg1    | 10.0.0.11 | Leader  | running   |  7 |           |                  |\n\
              | pg2    | 10.0.0.12 | Replica | streaming |  7 |       310 |                  |\n\
-             | pg3    | 10.0.0.13 | Replica | streaming |  7 | {lag_mb:9} | nofailover: true |\n\
+             | pg3    | 10.0.0.13 | Replica | streaming |  {timeline} | {lag_mb:9} | nofailover: true |\n\
              +--------+-----------+---------+-----------+----+-----------+------------------+\n"
         );
         let list = file(&folder("plans-recover-barred"), "list.txt", table);

@@ -19,9 +19,10 @@ const MAX_TEXT_BYTES: usize = 2_000;
 pub(super) const SLOW_STATEMENT: u64 = 1;
 const SLOW_MILLISECONDS: f64 = 10_000.0;
 
-/// The keys of the start and the successful end of a backup. They are never folded, because only their order shows which backup worked.
-pub(super) const BACKUP_KEYS: [u64; 2] = [2, 3];
-const BACKUP_IDS: [&str; 2] = ["pgbackrest.command_started", "pgbackrest.command_completed"];
+/// The keys of the start and the end of a backup. They are never folded, because only their order shows which backup worked.
+pub(super) const BACKUP_KEYS: [u64; 3] = [2, 3, 4];
+const BACKUP_IDS: [&str; 3] =
+    ["pgbackrest.command_started", "pgbackrest.command_completed", "pgbackrest.command_failed"];
 
 /// A message with its repetitions.
 #[derive(Clone)]

@@ -333,11 +333,13 @@ impl Rehearsal {
         if has_leader(self) && self.always(Simulation::serves) { Ok(()) } else { Err(Obstacle::NoWayOut) }
     }
 
-    /// The member with the tag `nofailover` whose WAL would be lost in a failover to any of the others.
+    /// The member with the tag `nofailover` whose WAL would be lost in a failover to any of the others. What goes beyond the end of an
+    /// older timeline has been given up already.
     fn barred_with_most_wal(&self) -> Option<String> {
         let running = self.usual().nodes().iter().filter(|node| node.runs());
-        let allowed = running.clone().filter(|node| !node.tags.nofailover()).map(Node::lsn).max()?;
-        running.filter(|node| allowed < node.lsn()).max_by_key(|node| node.lsn()).map(|node| node.name.clone())
+        let position = |node: &&Node| (self.usual().timeline_of(node), node.lsn());
+        let allowed = running.clone().filter(|node| !node.tags.nofailover()).map(|node| position(&node)).max()?;
+        running.filter(|node| allowed < position(node)).max_by_key(position).map(|node| node.name.clone())
     }
 
     /// Those with the most WAL first.

@@ -339,6 +339,11 @@ impl Simulation {
         }
     }
 
+    /// The timeline on which the WAL of a node ends.
+    pub(crate) fn timeline_of(&self, node: &Node) -> i128 {
+        self.wal.timeline(node.position)
+    }
+
     /// Whether Patroni runs on a node, its key is up to date, and it leads in its role or streams without lag.
     pub fn is_up(&self, me: usize) -> bool {
         let node = &self.nodes[me];

@@ -77,7 +77,16 @@ impl Occurrence<'_> {
     /// When each backup that it made fail had been made up for.
     pub(super) fn next_backup(&self, observations: &Observations) -> Option<Stamp> {
         let failures = self.runs_of_tool(observations)?.filter(|run| is_of_backup(run, observations));
-        let successes = failures.map(|failure| {
+        // The same error of several backups is one run.
+        let with_repetitions = failures.flat_map(|run| {
+            let aborted = backup_steps(ABORTED, run.time, observations).into_iter();
+            let is_within = move |it: &&LogEvent| {
+                it.place.file == run.place.file
+                    && Period::of(run).distance(Period::of(it)).is_some_and(|it| it <= SAME_COMMAND_MICROS)
+            };
+            aborted.filter(is_within).chain([run])
+        });
+        let successes = with_repetitions.map(|failure| {
             let target = Target::of(failure, observations)?;
             later_backups(failure, observations).find(|it| Target::of(it, observations) == Some(target))?.time
         });
