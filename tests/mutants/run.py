@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Mutates the files directly in src/decision and asks the tests whether they notice: every change has to make one of them fail, or be explained.
+"""Mutates src/decision and asks the tests whether they notice: every change has to make one of them fail, or be explained.
 
 All mutants are in one build of a copy of the repository, and the environment of a test says which of them it is. One run of
 every test finds out which places it reaches; a mutant is then judged by the tests that reach it, the quickest first, until
