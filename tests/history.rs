@@ -724,6 +724,39 @@ fn a_standby_whose_slot_has_timed_out_is_out_of_service_until_it_streams_again()
 }
 
 #[test]
+fn the_timeout_of_a_standby_without_a_slot_ends_only_when_that_standby_streams_again() {
+    let streams = |second| of_postgres(second, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1");
+    let lost =
+        of_postgres(129, "FATAL:  could not receive data from WAL stream: server closed the connection unexpectedly");
+    let stopped = of_postgres(129, "FATAL:  terminating walreceiver process due to administrator command");
+    let timeout = |second| of_postgres(second, "LOG:  terminating walsender process due to replication timeout");
+    let physical = of_postgres(100, "STATEMENT:  START_REPLICATION 0/3000000 TIMELINE 1");
+    let logical = of_postgres(100, "STATEMENT:  START_REPLICATION SLOT \"cdc\" LOGICAL 0/0 (proto_version '3')");
+    for (after_timeout, of_standby, is_open) in [
+        (String::new(), streams(5), true),
+        (physical.clone(), streams(5), true),
+        (physical.clone(), streams(5) + &lost + &streams(130), false),
+        // This may be another standby, which was only restarted.
+        (physical.clone(), streams(5) + &stopped + &streams(130), true),
+        (physical.clone(), streams(5) + &lost.replace("10:02:", "10:22:") + &streams(1330), true),
+        (timeout(101), streams(5) + &lost + &streams(130), true),
+        (physical + &streams(1500), streams(5), true),
+        (logical, streams(5), false),
+    ] {
+        let of_primary = timeout(100) + &after_timeout;
+        let logs = [
+            ("pg-1/patroni.log", &[loops("pg-1", 0..1800, LEADS)][..]),
+            ("pg-1/postgresql.log", std::slice::from_ref(&of_primary)),
+            ("pg-2/patroni.log", &[loops("pg-2", 0..1800, &following("pg-1"))]),
+            ("pg-2/postgresql.log", std::slice::from_ref(&of_standby)),
+        ];
+        let answer = diagnosed("history-stalled-without-slot", &logs, &[]);
+        assert_eq!(answer.starts_with("UNDETERMINED"), is_open, "{of_primary}{of_standby}{answer}");
+        assert!(!answer.starts_with("ONGOING"), "{answer}");
+    }
+}
+
+#[test]
 fn slow_loops_are_not_ongoing_after_three_usual_ones() {
     let slow = |second| {
         loops("pg1", second..second + 1, LEADS)
@@ -881,4 +914,19 @@ fn no_guess_says_that_there_is_no_failure_beside_a_failover_that_has_a_cause() {
         let answer = finish(program(&["diagnose", "-v"]).args(files)).stdout;
         assert_eq!(answer.contains("PTD610"), !has_failed, "{answer}");
     }
+}
+
+#[test]
+fn two_causes_with_the_same_prevention_give_its_command_once() {
+    let refused =
+        "ERROR: Request to server http://10.0.0.3:2379 failed: MaxRetryError('[Errno 111] Connection refused')";
+    let lines = [
+        loops("pg1", 0..40, LEADS),
+        line(41, refused),
+        line(44, "ERROR: Error communicating with DCS"),
+        line(45, "INFO: demoted self because DCS is not accessible and I was a leader"),
+    ];
+    let answer = diagnosed("history-prevention", &[("pg1.log", &lines)], &["-v"]);
+    assert!(answer.contains("PTD310") && answer.contains("PTD400"), "{answer}");
+    assert_eq!(answer.matches("failsafe_mode=true").count(), 1, "{answer}");
 }

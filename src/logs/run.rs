@@ -10,7 +10,7 @@ use crate::logs::message::matcher::KnownMessage;
 use crate::logs::message::wording::FieldType;
 use crate::logs::timeline::Place;
 use crate::logs::unknown_lines::{has_failure_mark, has_failure_word};
-use crate::parse::log::{Line, LogLevel, Program, Stamp, StreamStart};
+use crate::parse::log::{Line, LogLevel, Program, Stamp, StreamStart, logical_start};
 
 /// Of a message, a detail or an exception so much is kept, in bytes.
 const MAX_TEXT_BYTES: usize = 2_000;
@@ -104,6 +104,7 @@ impl Kind {
         let mut hasher = DefaultHasher::new();
         // The names of two standbys often differ only in a digit.
         line.details.first().and_then(|it| StreamStart::read(it)).inspect(|it| it.hash(&mut hasher));
+        line.details.first().and_then(|it| logical_start(it)).inspect(|_| true.hash(&mut hasher));
         (line.program, class, message.map(|it| (it.entry.wording.source, it.is_paused))).hash(&mut hasher);
         // An application and a busy server write these with ever new names.
         if !matches!(class, EventClass::Routine | EventClass::Client) {

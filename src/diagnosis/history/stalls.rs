@@ -8,7 +8,7 @@ use crate::logs::timeline::LogEvent;
 use crate::model::cluster::slot_name_from_member_name;
 use crate::model::dcs_key::RawValue;
 use crate::parse::log::stamp::SECOND;
-use crate::parse::log::{Program, StreamStart};
+use crate::parse::log::{Program, StreamStart, logical_start};
 
 /// A standby that works logs a restartpoint every five minutes. A log that has been quiet for longer may be an old file.
 const QUIET_MICROS: i64 = 660 * SECOND;
@@ -77,6 +77,15 @@ pub(super) fn stalls(events: &[LogEvent]) -> Vec<Stall> {
 
 /// The stream that has timed out, if the event is such a timeout and names it.
 pub(crate) fn stream_start(event: &LogEvent) -> Option<StreamStart<'_>> {
+    StreamStart::read(timed_out_command(event)?)
+}
+
+/// Whether the event is the timeout of a stream that a standby may have used. Only a logical one is known to be none.
+pub(crate) fn may_be_stall(event: &LogEvent) -> bool {
+    event.id == Some("postgres.sender_timeout") && timed_out_command(event).and_then(logical_start).is_none()
+}
+
+fn timed_out_command(event: &LogEvent) -> Option<&str> {
     let detail = event.details.first().filter(|_| event.id == Some("postgres.sender_timeout"))?;
-    StreamStart::read(event.unmasked.as_deref().map_or(detail, |[_, RawValue(detail), _]| detail))
+    Some(event.unmasked.as_deref().map_or(detail, |[_, RawValue(detail), _]| detail))
 }

@@ -32,7 +32,7 @@ use crate::parse::log::joining::Joiner;
 pub use crate::parse::log::level::{LogLevel, Supplement};
 pub use crate::parse::log::program::{Program, names_cluster_program};
 pub use crate::parse::log::stamp::Stamp;
-pub(crate) use crate::parse::log::stream_start::StreamStart;
+pub(crate) use crate::parse::log::stream_start::{StreamStart, logical_start};
 
 /// A line is read up to this length, in bytes; the rest of it is passed over.
 const MAX_LINE_BYTES: usize = 1 << 20;
@@ -116,8 +116,9 @@ impl Line {
     /// is kept as a detail of a `LOG` message, because nothing else names the standby that a WAL sender has lost.
     fn set_statement(&mut self, statement: &str) {
         self.has_statement = true;
-        if self.level == Some(LogLevel::Info) && self.details.is_empty() && StreamStart::read(statement).is_some() {
-            self.details.push(statement.trim_end().to_owned());
+        if self.level == Some(LogLevel::Info) && self.details.is_empty() {
+            let start = StreamStart::read(statement).map(|_| statement.trim_end()).or_else(|| logical_start(statement));
+            self.details.extend(start.map(str::to_owned));
         }
     }
 

@@ -4,12 +4,12 @@ use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::Action;
 use crate::diagnosis::history::service::{Interruption, Lack};
-use crate::diagnosis::history::stalls::stream_start;
+use crate::diagnosis::history::stalls::{may_be_stall, stream_start};
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::LogEvent;
 use crate::model::cluster::slot_name_from_member_name;
 use crate::parse::log::stamp::SECOND;
-use crate::parse::log::{Program, Stamp, StreamStart};
+use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::context::{Context, Subject};
 use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::page::{CausePage, ENDINGS};
@@ -185,6 +185,26 @@ fn is_about_unnamed_standby(event: &LogEvent) -> bool {
     event.has("postgres.sender_timeout") && event.field("standby").is_none()
 }
 
+/// Whether a new stream or a new role is about the standby that a WAL sender has given up.
+fn ends_timeout(event: &LogEvent, timeout: &LogEvent, observations: &Observations) -> bool {
+    if event.writer() == timeout.writer() {
+        let span = timeout.span().zip(event.span());
+        // The primary itself was cut off or stalled. A much later change of its role shows nothing about the standby.
+        return !may_be_stall(timeout) || span.is_none_or(|((_, last), (time, _))| time - last <= PAUSE_MICROS);
+    }
+    if let Some(start) = stream_start(timeout) {
+        return event.writer().is_none_or(|it| slot_name_from_member_name(it) == start.slot);
+    }
+    // Without a slot, it is a standby that lost its connection at that time. Each timeout needs a loss of its own.
+    let losses = ["postgres.receiver_timeout", "postgres.streaming_interrupted"];
+    let losses = losses.into_iter().flat_map(|id| observations.around(id, timeout.until)).map(|(_, loss)| loss);
+    let is_near =
+        |loss: &&LogEvent| Period::of(loss).distance(Period::of(timeout)).is_none_or(|it| it <= OTHER_SIDE_MICROS);
+    let losses = Vec::from_iter(losses.filter(is_near));
+    timeout.count <= losses.iter().map(|loss| loss.count).sum()
+        && losses.iter().any(|loss| loss.writer() == event.writer())
+}
+
 impl Occurrence<'_> {
     /// Whether it makes an incident by itself.
     pub(super) fn is_failure(&self) -> bool {
@@ -211,8 +231,7 @@ impl Occurrence<'_> {
         let silence = self.page.front.quiet.filter(|_| !is_out_of_service).and_then(went_on);
         let has_failed_backup = self.has_failed_backup(observations);
         // A standby that stays stalled makes the primary log nothing more.
-        let may_be_stalled =
-            self.observations.last().is_some_and(|it| stream_start(&observations.all[*it].event).is_some());
+        let may_be_stalled = self.observations.iter().any(|it| may_be_stall(&observations.all[*it].event));
         let is_retried = self.is_retried(observations) && !may_be_stalled;
         let is_untried = silence.is_some() && !is_retried && !has_failed_backup;
         let end = match interval {
@@ -464,7 +483,10 @@ impl Occurrence<'_> {
                 let found = observations
                     .around(id, self.subject.period.last)
                     .filter(|(index, _)| observations.all[*index].has_line);
-                let found = found.filter(|(_, event)| self.is_ended_by(event, &last.event, name == "starts"));
+                let found = found.filter(|(_, event)| {
+                    self.is_ended_by(event, &last.event, name == "starts")
+                        && (!is_about_unnamed_standby(&last.event) || ends_timeout(event, &last.event, observations))
+                });
                 ends.extend(found.map(|(_, event)| {
                     // That the former primary streams itself does not show when its standby came back.
                     let is_undated = is_about_unnamed_standby(&last.event) && event.writer() == last.event.writer();
@@ -493,12 +515,7 @@ impl Occurrence<'_> {
         // What all members suffer is over when the one that failed last works again.
         let is_of_another = last.program == Some(Program::Patroni)
             && last.member.as_ref().zip(event.member.as_ref()).is_some_and(|(one, other)| one != other);
-        // Unless the primary names the slot that timed out, the next standby that streams is taken for its user.
-        let uses_slot =
-            |start: StreamStart<'_>| event.writer().is_none_or(|it| slot_name_from_member_name(it) == start.slot);
-        let is_of_standby = is_about_unnamed_standby(last)
-            && event.has("postgres.streaming_started")
-            && stream_start(last).is_none_or(uses_slot);
+        let is_of_standby = is_about_unnamed_standby(last) && event.has("postgres.streaming_started");
         let is_of_member = is_of_standby
             || self.page.front.shared && !is_of_another
             || self.subject.member.as_deref().zip(event.writer()).map_or(is_same_file, |(one, other)| one == other);
