@@ -221,3 +221,27 @@ fn a_recovery_keeps_the_wal_of_a_member_that_may_not_fail_over() {
         assert_eq!(answer.contains("nofailover: false in the configuration of pg3"), is_ahead, "{answer}");
     }
 }
+
+#[test]
+fn no_advice_promotes_a_member_on_an_old_timeline_while_another_has_the_new_one() {
+    // Timeline 8 is not in the history of the cluster.
+    for (timeline, lag_mb) in [(6, 100), (7, 100), (8, 500)] {
+        let table = format!(
+            "+ Cluster: shop (7490113355020714001) ----+----+-----------+\n\
+             | Member | Host      | Role    | State     | TL | Lag in MB |\n\
+             +--------+-----------+---------+-----------+----+-----------+\n\
+             | pg1    | 10.0.0.11 | Leader  | running   |  7 |           |\n\
+             | pg2    | 10.0.0.12 | Replica | streaming |  7 |       310 |\n\
+             | pg3    | 10.0.0.13 | Replica | running   |  {timeline} | {lag_mb:9} |\n\
+             +--------+-----------+---------+-----------+----+-----------+\n"
+        );
+        let list = file(&folder("plans-recover-timeline"), "list.txt", table);
+        let facts = ["--assume", "pg1.state=down", "--assume", "config=defaults", "--patroni-version", "4.0.5", &list];
+        for question in [&["plan", "recover", "--lost", "pg1"][..], &["predict", "crash"]] {
+            let answer = finish(&mut program(&[question, &facts].concat())).stdout;
+            let first = answer.split("Fail over to ").nth(1).unwrap_or_default();
+            assert!(first.starts_with(if timeline == 7 { "pg3" } else { "pg2" }), "{answer}");
+            assert!(timeline != 6 || !answer.contains("Result: pg3"), "{answer}");
+        }
+    }
+}

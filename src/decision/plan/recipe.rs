@@ -333,20 +333,27 @@ impl Rehearsal {
         if has_leader(self) && self.always(Simulation::serves) { Ok(()) } else { Err(Obstacle::NoWayOut) }
     }
 
-    /// The member with the tag `nofailover` whose WAL would be lost in a failover to any of the others. What goes beyond the end of an
-    /// older timeline has been given up already.
+    /// The member with the tag `nofailover` whose WAL would be lost in a failover to any of the others.
     fn barred_with_most_wal(&self) -> Option<String> {
         let running = self.usual().nodes().iter().filter(|node| node.runs());
-        let position = |node: &&Node| (self.usual().timeline_of(node), node.lsn());
+        let position = |node: &&Node| self.position(node);
         let allowed = running.clone().filter(|node| !node.tags.nofailover()).map(|node| position(&node)).max()?;
         running.filter(|node| allowed < position(node)).max_by_key(position).map(|node| node.name.clone())
+    }
+
+    /// The timeline comes first, because WAL beyond the end of an older one has been given up.
+    fn position(&self, node: &Node) -> (i128, i128) {
+        (self.usual().cluster().shared_timeline(self.usual().timeline_of(node)), node.lsn())
     }
 
     /// Those with the most WAL first.
     fn by_position(&self, is_meant: impl Fn(&Node) -> bool) -> Vec<String> {
         let sync = &self.usual().cluster().sync;
         let mut nodes: Vec<&Node> = self.usual().nodes().iter().filter(|node| is_meant(node)).collect();
-        nodes.sort_by_key(|node| Reverse((node.lsn(), sync.leader_matches(&node.name), sync.is_standby(&node.name))));
+        nodes.sort_by_key(|node| {
+            let role = (sync.leader_matches(&node.name), sync.is_standby(&node.name));
+            Reverse((self.position(node), role))
+        });
         nodes.into_iter().map(|node| node.name.clone()).collect()
     }
 

@@ -102,7 +102,8 @@ pub(crate) fn find(world: &World, question: &Question, evaluation: &Evaluation, 
     }
     let search = Search { world, question, evaluation };
     let open = |measure: Measure| {
-        Way::open(world, question, measure).filter(|way| !evaluation.accepted || !way.stops_writes())
+        let way = Way::open(world, question, measure).filter(|way| !search.abandons_timeline(way));
+        way.filter(|way| !evaluation.accepted || !way.stops_writes())
     };
     let open_all = |kinds: Vec<Vec<Measure>>| {
         let ways = kinds.into_iter().flat_map(|kind| kind.into_iter().filter_map(open).take(MAXIMUM_ALIKE));
@@ -148,6 +149,18 @@ impl Search<'_> {
             self.restricted(Restriction::NoFailover),
             self.restricted(Restriction::NoSync),
         ]
+    }
+
+    /// Whether a way can promote a member on an old timeline, while another one still has the commits of a newer timeline.
+    fn abandons_timeline(&self, way: &Way) -> bool {
+        let (nodes, lost) = (&self.world.nodes, lost(self.world, self.question));
+        let is_left = |name: &String| !lost.contains(name) && self.world.dead_leader() != Some(name);
+        let left = nodes.iter().filter(|(name, node)| node.local.running && is_left(name));
+        let Ok(cluster) = self.world.read_by_leader().cluster() else { return false };
+        let newest = left.filter_map(|(_, node)| node.local.timeline).map(|it| cluster.shared_timeline(it)).max();
+        let mut timelines = way.winners.iter().filter_map(|name| nodes.get(name)?.local.timeline);
+        let is_repair = way.measure.is_wait() || matches!(way.measure, Measure::BringBack(_));
+        !is_repair && timelines.any(|timeline| Some(timeline) < newest)
     }
 
     fn is_outage(&self) -> bool {

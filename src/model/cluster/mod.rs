@@ -144,6 +144,12 @@ impl Cluster {
     pub fn member(&self, name: &str) -> Option<&Member> {
         self.members.named(name)
     }
+
+    /// How much of the cluster's history a member on this timeline can have. One beyond `/history` may have been promoted without
+    /// Patroni, so it counts for no more than the last one there.
+    pub(crate) fn shared_timeline(&self, timeline: i128) -> i128 {
+        if self.timeline == 0 { timeline } else { timeline.min(self.timeline) }
+    }
 }
 
 /// The position of the leader: `Status.from_node(…).last_lsn` since 3.2.0; before, the loaders read it themselves, and
