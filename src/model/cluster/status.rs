@@ -106,10 +106,7 @@ impl MemberStatus {
         let role_is_primary = matches!(role, Some("master" | "primary"));
         let no_position = || {
             let state = data.get("state").and_then(Node::as_str);
-            // Each prediction copies the status, and no state of Patroni is nearly this long.
-            const MAX_STATE_BYTES: usize = 100;
-            let state = state.map(|it| it[..it.floor_char_boundary(MAX_STATE_BYTES)].to_owned());
-            Self::Unreachable(Silence::NotRunning(state))
+            Self::Unreachable(Silence::NotRunning(state.map(str::to_owned)))
         };
         let wal = match data.get("wal") {
             _ if by_role => data.get("xlog"),
