@@ -77,6 +77,8 @@ class Case(NamedTuple):
     standby_cluster: bool = False
     # The timeline that /history leads to.
     timeline: int = TIMELINE
+    # No WAL receiver has a connection, and /sync has not changed yet. Every release then lists the replicas as "running".
+    is_cut_off: bool = False
 
     def member(self, name):
         return next((member for member in self.members if member.name == name), None)
@@ -245,7 +247,7 @@ def scenario(case):
             if case.standby_cluster:
                 both['role'] = 'standby_leader'
                 answer['xlog'] = {'received_location': case.position, 'replayed_location': case.position}
-                if release >= (3, 0, 4):
+                if release >= (3, 0, 4) and not case.is_cut_off:
                     both['replication_state'] = 'streaming'
         else:
             both = {'state': member.state, 'role': 'replica'}
@@ -261,7 +263,7 @@ def scenario(case):
                 both['timeline'] = member.timeline
                 now = position - member.later_lag
                 answer |= {'server_version': 150006, 'xlog': {'received_location': now, 'replayed_location': now}}
-                if is_streaming(member) and release >= (3, 0, 4):
+                if is_streaming(member) and release >= (3, 0, 4) and not case.is_cut_off:
                     both['replication_state'] = 'streaming'
                 if release >= (4, 1):
                     key |= {'receive_lsn': position, 'replay_lsn': position}

@@ -267,8 +267,12 @@ class Paste:
 
     def other_releases(self):
         if self.style.version_command or self.style.sentence:
-            return [self.case.release]
-        return [release for release in self.oracle.releases if self.has_same_table(self.case._replace(release=release))]
+            return [{}]
+        found = []
+        for release in self.oracle.releases:
+            both = ({'release': release, 'is_cut_off': is_cut_off} for is_cut_off in (False, True))
+            found += itertools.islice((facts for facts in both if self.has_same_table(self.case._replace(**facts))), 1)
+        return found
 
     def other_settings(self):
         case = self.case
@@ -301,7 +305,7 @@ class Paste:
     def backgrounds(self):
         """The combinations of release, settings and exact lags that the paste may allow, with no hidden fault in any member."""
         names = [member.name for member in self.case.members]
-        cases = (case._replace(release=release, **settings).with_steady_quorum().with_members(names, **NO_HIDDEN_FAULT)
+        cases = (case._replace(**release, **settings).with_steady_quorum().with_members(names, **NO_HIDDEN_FAULT)
                  for case, settings, release in itertools.product(self.other_lags(), self.other_settings(), self.other_releases()))
         return [case for case in dict.fromkeys(cases) if case.mode != 'quorum' or gen_refusals.has_quorum_mode(case.release)]
 
