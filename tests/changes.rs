@@ -32,6 +32,29 @@ fn a_change_after_which_a_member_would_not_work_gets_no_commands() {
 }
 
 #[test]
+fn a_value_that_only_the_members_can_test_is_no_go_ahead() {
+    for change in [
+        "-p ssl=on",
+        "-p TimeZone=Europe/Atlantis",
+        "-p lc_messages=xx_XX.UTF-8",
+        "-p max_stack_depth=900MB",
+        "-p unix_socket_group=nobody_has_it",
+        "-s postgresql.bin_dir=/missing",
+    ] {
+        let arguments = Vec::from_iter([HEALTHY].into_iter().chain(change.split(' ')));
+        let steps = diff(&arguments, 3)["steps"].to_string();
+        assert!(steps.contains("on a test server") && steps.contains("undo the change"), "{steps}");
+        let brief = finish(program(&["diff", "-q"]).args(&arguments)).exits(3).stdout;
+        assert!(brief.starts_with("UNDETERMINED") && !brief.contains("GO"), "{brief}");
+    }
+    for parameter in ["ssl=off", "wal_compression=pglz", "syslog_ident=orders", "auto_explain.log_analyze=on"] {
+        diff(&[HEALTHY, "-p", parameter], 0);
+    }
+    // Without the result of the queries, nothing shows which libraries are installed.
+    diff(&[&format!("{HEALTHY}/dcs"), "-p", "shared_preload_libraries=pg_cron"], 3);
+}
+
+#[test]
 fn a_parameter_of_one_transaction_has_no_effect() {
     assert_eq!(diff(&[HEALTHY, "-p", "transaction_deferrable=on"], 0)["changes"][0]["takes"], "nothing");
 }
@@ -39,7 +62,7 @@ fn a_parameter_of_one_transaction_has_no_effect() {
 #[test]
 fn a_harmless_change_adds_no_finding() {
     for parameter in
-        ["work_mem=8MB", "shared_buffers=64MB", "log_checkpoints=false", "max_wal_size=2GB", "timezone=UTC"]
+        ["work_mem=8MB", "shared_buffers=64MB", "log_checkpoints=false", "max_wal_size=2GB", "timezone=Etc/UTC"]
     {
         assert_eq!(diff(&[HEALTHY, "-p", parameter], 0)["findings"]["appear"], Value::Array(Vec::new()), "{parameter}");
     }

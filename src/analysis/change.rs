@@ -3,6 +3,7 @@
 use crate::analysis::Analysis;
 use crate::decision::change::cluster::{ClusterChanges, cluster_changes};
 use crate::decision::change::steps::steps;
+use crate::decision::change::untested::untested_setting;
 use crate::decision::change::{Effect, observed, servers};
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::goal::Goal;
@@ -30,6 +31,8 @@ impl Analysis {
             }
             Some(index) => {
                 for node in &cluster.nodes {
+                    let server = before.clusters[index].probes.sql.get(&node.name);
+                    rollout.untested.extend(node.changes.iter().filter_map(|change| untested_setting(change, server)));
                     for parameter in servers::apply(&mut after.snapshot.clusters[index], node) {
                         rollout.overridden.entry(parameter).or_default().push(node.name.clone());
                     }

@@ -301,7 +301,7 @@ fn own_coverage(report: &Report<'_>) -> Option<Coverage> {
         Report::Diagnosis(report) => Some(report.coverage.clone()),
         Report::Change(report) => {
             let mut coverage = Coverage::of(&report.after.snapshot);
-            coverage.add_gaps(Coverage::of(report.before).gaps.into_iter().chain(report.rollout.gaps.iter().cloned()));
+            coverage.add_gaps(Coverage::of(report.before).gaps.into_iter().chain(report.gaps()));
             coverage.gaps.retain(|_| !report.has_same_files());
             Some(coverage)
         }

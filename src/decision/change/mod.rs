@@ -9,6 +9,7 @@ pub(crate) mod servers;
 pub mod steps;
 pub mod transition;
 mod unknown;
+pub(crate) mod untested;
 
 use std::collections::{BTreeMap, BTreeSet};
 

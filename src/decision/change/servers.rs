@@ -14,13 +14,14 @@ use crate::parse::python;
 use crate::parse::tree::Value;
 
 const PATRONIS_FILE: &str = "postgresql.conf";
-const LIBRARY_SETTINGS: [&str; 3] = ["archive_library", "session_preload_libraries", "shared_preload_libraries"];
+pub(super) const LIBRARY_SETTINGS: [&str; 3] =
+    ["archive_library", "session_preload_libraries", "shared_preload_libraries"];
 
 /// The new value of a parameter in Patroni's file.
-struct Assignment<'a> {
-    name: &'a str,
-    kind: Kind,
-    value: Option<&'a Value>,
+pub(super) struct Assignment<'a> {
+    pub name: &'a str,
+    pub kind: Kind,
+    pub value: Option<&'a Value>,
     needs_restart: bool,
 }
 
@@ -55,19 +56,8 @@ pub(crate) fn apply(cluster: &mut ClusterSnapshot, node: &NodeChanges) -> Vec<St
     overridden
 }
 
-/// The setting of a change, if only a server can tell whether the new value works. It can name a file, an address, a locale or a time zone.
-pub(crate) fn untested_setting(change: &Change) -> Option<String> {
-    if Assignment::of(change).is_none() {
-        let is_read_at_start = matches!(change.effect, Effect::RestartPatroni | Effect::RestartPostgresql(_));
-        return is_read_at_start.then(|| change.path.join("."));
-    }
-    let Assignment { name, kind, value, .. } = Assignment::of(change).filter(|_| change.effect < Effect::Bootstrap)?;
-    let is_tested = LIBRARY_SETTINGS.contains(&name) && libraries(value).iter().all(|it| listed_name(it).is_some());
-    (value.is_some() && (kind == Kind::Text && !is_tested || name == "ssl")).then(|| name.to_owned())
-}
-
 impl<'a> Assignment<'a> {
-    fn of(change: &'a Change) -> Option<Self> {
+    pub(super) fn of(change: &'a Change) -> Option<Self> {
         let [section, parameters, name] = change.path.as_slice() else { return None };
         let definition = Parameter::definitions(name).last();
         (section == "postgresql" && parameters == "parameters").then(|| Self {
@@ -94,7 +84,7 @@ impl<'a> Assignment<'a> {
     }
 
     /// As `pg_settings` has it, which is without a unit.
-    fn running_value(&self) -> Option<String> {
+    pub(super) fn running_value(&self) -> Option<String> {
         match self.kind {
             Kind::Integer(_, _, unit) => {
                 Some(python::parse_int(self.value?, Some(unit).filter(|it| !it.is_empty()))?.to_string())
@@ -158,13 +148,13 @@ impl<'a> Assignment<'a> {
     }
 }
 
-fn libraries(value: Option<&Value>) -> Vec<String> {
+pub(super) fn libraries(value: Option<&Value>) -> Vec<String> {
     let text = value.map(python::str).unwrap_or_default();
     text.split(',').map(|name| name.trim().trim_matches('"').to_owned()).filter(|name| !name.is_empty()).collect()
 }
 
 /// The name under which the section `installed` would list a library. It leaves some out.
-fn listed_name(library: &str) -> Option<&str> {
+pub(super) fn listed_name(library: &str) -> Option<&str> {
     let name = library.trim_start_matches("$libdir/").trim_end_matches(".so");
     (!name.contains(['/', '*']) && !name.contains("_and_") && !name.starts_with("lib")).then_some(name)
 }

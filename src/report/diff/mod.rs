@@ -14,7 +14,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::assessment::Answer;
 use crate::decision::change::cluster::{ClusterChanges, NotFollowed, Standing};
 use crate::decision::change::observed::{StateChange, uncompared};
-use crate::decision::change::servers::untested_setting;
 use crate::decision::change::steps::Step;
 use crate::decision::change::transition::Transition;
 use crate::decision::change::{Change, Effect, Place};
@@ -157,18 +156,10 @@ impl Report<'_> {
                 "Each capture masks secrets differently, so patrolint could not compare those in {names}."
             ));
         }
-        let Some(index) = self.cluster.state else { return remarks };
-        let (names, text) = match self.after.has_state {
-            true => (
-                uncompared(&self.before.clusters[index], &self.after.snapshot.clusters[index]),
-                "Some facts are in only one input, so they were not compared, for",
-            ),
-            false => (
-                BTreeSet::from_iter(self.changes().filter(|_| !self.is_no_go()).filter_map(untested_setting)),
-                "Stop at the first step that fails, because patrolint could not test the new value of",
-            ),
-        };
-        remarks.extend((!names.is_empty()).then(|| format!("{text} {}.", listed(&Vec::from_iter(names)))));
+        let Some(index) = self.cluster.state.filter(|_| self.after.has_state) else { return remarks };
+        let names = Vec::from_iter(uncompared(&self.before.clusters[index], &self.after.snapshot.clusters[index]));
+        let text = "Some facts are in only one input, so they were not compared, for";
+        remarks.extend((!names.is_empty()).then(|| format!("{text} {}.", listed(&names))));
         remarks
     }
 

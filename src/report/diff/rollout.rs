@@ -7,7 +7,7 @@ use crate::decision::change::{Change, Effect};
 use crate::decision::plan::condition::Aspect;
 use crate::decision::prediction::Verdict;
 use crate::evidence::UNNAMED;
-use crate::evidence::coverage::CoverageGap;
+use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::model::command::CommandTarget;
 use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::shell::quoted;
@@ -28,6 +28,8 @@ pub(crate) struct Rollout {
     pub blockers: Vec<VoidedGuarantee>,
     /// The parameters that `ALTER SYSTEM` overrides, each with those members.
     pub overridden: BTreeMap<String, Vec<String>>,
+    /// The settings whose new values only the members can test.
+    pub untested: BTreeSet<String>,
     /// The members on which a restart of PostgreSQL becomes pending.
     pub pending: Vec<String>,
     pub plan: Option<plan::Report>,
@@ -54,12 +56,27 @@ impl Report<'_> {
             || !identity::hazards(&self.cluster).is_empty()
     }
 
+    /// What keeps the answer from being a GO, apart from gaps in the input.
+    pub(crate) fn gaps(&self) -> Vec<CoverageGap> {
+        let why = "only the members can test that, and a wrong value can keep them from starting or working";
+        let untested = self.untested().map(|what| CoverageGap::new(what, GapKind::NotChecked, why.to_owned()));
+        self.rollout.gaps.iter().cloned().chain(untested).collect()
+    }
+
+    /// The values that could not be tested, in words. They do not matter if the change must not be made anyway.
+    pub(super) fn untested(&self) -> Option<String> {
+        let names = Vec::from_iter(self.rollout.untested.iter().cloned());
+        let values = if names.len() == 1 { "value" } else { "values" };
+        (!names.is_empty() && !self.is_no_go()).then(|| format!("the new {values} of {}", listed(&names)))
+    }
+
     /// The steps in words, each with its command if there is one. For a change that must not be made, they say what to do instead.
     pub fn worded_steps(&self) -> Vec<(String, Option<String>)> {
         if self.is_no_go() {
             return self.advice().into_iter().map(|text| (text, None)).collect();
         }
-        let mut steps = self.passwords();
+        let test = self.untested().map(|what| format!("Try {what} on a test server that is set up like the members."));
+        let mut steps = [Vec::from_iter(test.map(|text| (text, None))), self.passwords()].concat();
         if self.after.is_checkout {
             return [steps, self.deployment_steps()].concat();
         }
@@ -73,10 +90,11 @@ impl Report<'_> {
         }
         let is_of_postgresql =
             self.changes().any(|change| change.path.first().is_some_and(|first| first == "postgresql"));
-        let verify = self.rollout.deployment.as_ref().filter(|_| is_of_postgresql);
+        let verify = self.rollout.deployment.as_ref().filter(|_| is_of_postgresql || self.untested().is_some());
+        let undo = self.untested().map_or("", |_| " If this or an earlier step fails, undo the change at once.");
         steps.extend(verify.map(|it| {
             (
-                "Check the result after the next HA loop.".to_owned(),
+                format!("Check the result after the next HA loop.{undo}"),
                 Some(format!("patrolint status {}", self.commands(it).live())),
             )
         }));

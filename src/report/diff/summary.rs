@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use crate::decision::change::cluster::Standing;
 use crate::decision::change::consequences::{Consequence, Turned};
-use crate::decision::change::servers::untested_setting;
 use crate::decision::change::{Effect, Remark};
 use crate::decision::quorum::margins::Property;
 use crate::report::diff::words::{consequence, tolerance};
@@ -123,13 +122,9 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
     let rows_with = |is_meant: fn(&Effect) -> bool| rows.iter().filter(|row| is_meant(&row.change.effect)).count();
     let mut sentences = Vec::from_iter((!needs.is_empty()).then(|| format!("This needs {}.", listed(&needs))));
     if let Some(deployment) =
-        report.rollout.deployment.as_ref().filter(|_| report.rollout.plan.is_some() && report.rollout.gaps.is_empty())
+        report.rollout.deployment.as_ref().filter(|_| report.rollout.plan.is_some() && report.gaps().is_empty())
     {
-        let reach = match report.changes().find_map(untested_setting) {
-            _ if !deployment.has_sql => ", but PostgreSQL was not checked",
-            Some(_) => ", but not every new value could be tested",
-            None => "",
-        };
+        let reach = if deployment.has_sql { "" } else { ", but PostgreSQL was not checked" };
         sentences.push(format!("The plan for that is a GO{reach}."));
     }
     if rows_with(|it| matches!(it, Effect::Standbys(_))) > 0 {

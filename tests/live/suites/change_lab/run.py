@@ -2,7 +2,7 @@
 """Asks `patrolint diff` about random changes of parameters, follows its steps on a real cluster, and compares with what happens.
 
 A GO must leave every member running, and "reload" or "restart" must be what PostgreSQL needs. A NO-GO is tried on one replica,
-to count those that were needless. Needs root and Linux.
+to count those that were needless. Only after UNDETERMINED may a check find that a member would not start again. Needs root and Linux.
 """
 
 import collections
@@ -25,6 +25,7 @@ from harness.servers import binary
 from harness.stage import MIDDLE, Stage
 from harness.values import alternatives
 
+UNDETERMINED = 3
 SETTINGS = "SELECT json_agg(s ORDER BY name) FROM pg_settings s WHERE context <> 'internal'"
 # Values near the present ones are seldom bad, so a quarter of the changes come from here.
 DOUBTFUL = {
@@ -32,6 +33,7 @@ DOUBTFUL = {
     "lc_messages": "xx_XX.UTF-8",
     "max_connections": "25",
     "max_locks_per_transaction": "900000000",
+    "max_stack_depth": "900MB",
     "min_wal_size": "1MB",
     "session_preload_libraries": "not_installed",
     "shared_buffers": "9000GB",
@@ -77,17 +79,21 @@ def apply(stage, name, text, report):
     return took, None
 
 
+def replica_starts(stage):
+    """Restarts a replica, and returns whether it comes back while the leader takes writes."""
+    stage.replica.restart_postgresql()
+    return stage.replica.sql("SELECT 1") and not stage.write_error(f"host={stage.primary.address} user=postgres")
+
+
 def judge(stage, name, value):
     """Returns the kind of result, and its details."""
     text = value if re.fullmatch(r"[\w.,/-]+", value) else json.dumps(value)
     outcome = stage.online("diff", "--online", "-p", f"{name}={text}", "--format", "json")
     if outcome.code == 1:
         stage.parameters(**{name: value})
-        stage.replica.restart_postgresql()
-        works = stage.replica.sql("SELECT 1") and not stage.write_error(f"host={stage.primary.address} user=postgres")
         codes = sorted({finding["code"] for finding in outcome.json["findings"]["appear"]})
-        return "refused, but the replica starts" if works else "rightly refused", " ".join(codes)
-    if outcome.code:
+        return "refused, but the replica starts" if replica_starts(stage) else "rightly refused", " ".join(codes)
+    if outcome.code not in (0, UNDETERMINED):
         return "FAILED", outcome.text
     said = {change["takes"] for change in outcome.json["changes"]} or {"nothing"}
     took, failed = apply(stage, name, text, outcome.json)
@@ -95,6 +101,9 @@ def judge(stage, name, value):
         return "FAILED", f"the steps stopped {', '.join(down)}"
     if failed and not failed.startswith("patrolint "):
         return "FAILED", failed
+    if not replica_starts(stage):
+        is_caught = failed and outcome.code == UNDETERMINED
+        return "undetermined, and found wrong by a check" if is_caught else "FAILED", "the replica does not start again"
     if failed and took == "nothing":
         return "stopped by a check", took
     if said not in ({took}, {"standbys"}):
