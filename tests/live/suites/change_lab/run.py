@@ -66,8 +66,9 @@ def follow(stage, command):
 def apply(stage, name, text, report):
     """Follows the steps up to the first that fails. Returns what the change took, and the command that failed."""
     before, took = [member.sql(f"SHOW {name}") for member in stage.members], "nothing"
-    # A step asks the user to fill in a value that is masked.
-    for command in (re.sub(r"=[^ ']*\*\*\*[^']*", f"={text}", step["command"]) for step in report["steps"]):
+    # The trial on a test server has no command, and is left out. A step asks the user to fill in a value that is masked.
+    commands = filter(None, (step["command"] for step in report["steps"]))
+    for command in (re.sub(r"=[^ ']*\*\*\*[^']*", f"={text}", command) for command in commands):
         if not follow(stage, command):
             return took, command
         if "edit-config" in command:
