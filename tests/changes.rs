@@ -38,6 +38,8 @@ fn a_value_that_only_the_members_can_test_is_no_go_ahead() {
         "-p TimeZone=Europe/Atlantis",
         "-p lc_messages=xx_XX.UTF-8",
         "-p max_stack_depth=900MB",
+        "-p max_connections=262143",
+        "-p max_pred_locks_per_transaction=10000000",
         "-p unix_socket_group=nobody_has_it",
         "-s postgresql.bin_dir=/missing",
     ] {

@@ -43,6 +43,21 @@ const CONDITIONAL: [(&str, &[&str]); 25] = [
     ("wal_sync_method", &["fsync"]),
 ];
 
+/// The parameters whose share of the shared memory no rule estimates. Up to these values, in their own units, that share is small.
+const SIZES: [(&str, i64); 11] = [
+    ("autovacuum_max_workers", 1_000),
+    ("autovacuum_worker_slots", 1_000),
+    ("max_connections", 10_000),
+    ("max_pred_locks_per_transaction", 1_024),
+    ("max_prepared_transactions", 10_000),
+    ("max_replication_slots", 1_000),
+    ("max_wal_senders", 1_000),
+    ("max_worker_processes", 1_000),
+    ("min_dynamic_shared_memory", 256),
+    ("track_activity_query_size", 65_536),
+    ("wal_buffers", 32_768),
+];
+
 /// Any of their keys can keep Patroni from reaching the DCS.
 const DCS_SECTIONS: [&str; 7] = ["consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeeper"];
 
@@ -69,6 +84,9 @@ fn is_untested_parameter(assignment: &Assignment<'_>, server: Option<&Probe>) ->
     if LIBRARY_SETTINGS.contains(&name) {
         let has_list = server.is_some_and(|it| it.field("installed", "libraries").is_array());
         return libraries(value).iter().any(|it| !has_list || listed_name(it).is_none());
+    }
+    if let Some((_, most)) = SIZES.iter().find(|(known, _)| *known == name) {
+        return new.parse().is_ok_and(|size: i64| *most < size);
     }
     let was_boolean = Parameter::definitions(name).iter().any(|it| it.kind == Kind::Bool);
     match kind {
