@@ -245,3 +245,29 @@ fn no_advice_promotes_a_member_on_an_old_timeline_while_another_has_the_new_one(
         }
     }
 }
+
+#[test]
+fn a_recovery_fails_over_before_patroni_can_promote_a_member_on_an_old_timeline() {
+    for (timeline, footer) in [(6, ""), (6, " Maintenance mode: on\n"), (7, "")] {
+        let table = format!(
+            "+ Cluster: shop (7490113355020714001) ----+----+-----------+\n\
+             | Member | Host      | Role    | State     | TL | Lag in MB |\n\
+             +--------+-----------+---------+-----------+----+-----------+\n\
+             | pg1    | 10.0.0.11 | Leader  | running   |  7 |           |\n\
+             | pg2    | 10.0.0.12 | Replica | streaming |  7 |       310 |\n\
+             | pg3    | 10.0.0.13 | Replica | running   |  {timeline} |         0 |\n\
+             +--------+-----------+---------+-----------+----+-----------+\n{footer}"
+        );
+        let list = file(&folder("plans-recover-race"), "list.txt", &table);
+        let facts = ["--assume", "pg1.state=down", "--assume", "config=defaults", "--patroni-version", "4.0.5", &list];
+        let answer = finish(program(&["plan", "recover", "--lost", "pg1"]).args(facts)).stdout;
+        assert_eq!(answer.contains("Fail over to pg2"), timeline == 6, "{answer}");
+        assert_eq!(answer.contains("Resume the cluster"), !footer.is_empty(), "{answer}");
+        if !footer.is_empty() {
+            let rows = Vec::from_iter(table.lines().filter(|row| !row.contains("pg1")));
+            let list = file(&folder("plans-recover-race"), "list.txt", rows.join("\n"));
+            let answer = finish(&mut program(&["diagnose", "--patroni-version", "4.0.5", &list])).stdout;
+            assert!(answer.contains("Fail over to pg2") && !answer.contains("patronictl resume"), "{answer}");
+        }
+    }
+}

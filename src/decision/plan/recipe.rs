@@ -20,6 +20,10 @@ pub(super) type Planned = Result<(), Obstacle>;
 /// A replica with at most one WAL segment left to replay is promoted without a delay.
 const SMALL_BACKLOG_BYTES: i128 = 16 << 20;
 
+fn has_leader(rehearsal: &Rehearsal) -> bool {
+    rehearsal.always(|course| course.leader().is_some_and(|leader| course.nodes()[leader].runs()))
+}
+
 impl Rehearsal {
     /// Adds the steps to a goal.
     pub fn pursue(&mut self, goal: &Goal) -> Planned {
@@ -291,14 +295,55 @@ impl Rehearsal {
         }
     }
 
-    /// From what loses nothing to what gives something up, each only if it is still needed.
+    /// Patroni's leader race ignores timelines. If a member on an old one could win it, a manual failover has to come first.
     fn recover(&mut self, lost: &[String]) -> Planned {
-        let has_leader =
-            |it: &Self| it.always(|course| course.leader().is_some_and(|leader| course.nodes()[leader].runs()));
+        let mut guided = self.clone();
+        let unguided = self.recover_step_by_step(lost);
+        let outdated = guided.on_old_timelines();
+        let is_outdated =
+            |course: &Simulation| course.leader().is_some_and(|it| outdated.contains(&course.nodes()[it].name));
+        if has_leader(&guided) || self.always(|course| !is_outdated(course)) {
+            return unguided;
+        }
+        if guided.fail_over_to_newest_timeline().and_then(|()| guided.recover_step_by_step(lost)).is_err() {
+            return unguided;
+        }
+        *self = guided;
+        Ok(())
+    }
+
+    /// A pause keeps the others from being promoted, so it ends last. Only then can Patroni rewind them.
+    fn fail_over_to_newest_timeline(&mut self) -> Planned {
+        let freed = self.barred_with_most_wal().map(|name| Verb::NoFailover.with(&name, false));
+        if freed.is_some() {
+            // The leader key can expire while the tag is removed.
+            self.unless_done(Verb::Pause.on(""))?;
+        }
+        if self.usual().config().paused {
+            self.wait_if_that_helps();
+        }
+        let failover = self.by_position(Node::runs).first().map(|name| Verb::Failover.on(name));
+        self.take_all(freed.into_iter().chain(failover))?;
+        self.unless_done(Verb::Resume.on(""))
+    }
+
+    fn wait_if_that_helps(&mut self) {
         let mut waited = self.clone();
         if waited.take(Verb::Wait.on("")).is_ok() && waited.state != self.state {
             *self = waited;
         }
+    }
+
+    /// The running members that lack the newest timeline of another one.
+    fn on_old_timelines(&self) -> Vec<String> {
+        let running = self.usual().nodes().iter().filter(|node| node.runs());
+        let newest = running.map(|node| self.position(node).0).max();
+        self.by_position(|node| node.runs() && Some(self.position(node).0) < newest)
+    }
+
+    /// From what loses nothing to what gives something up, each only if it is still needed.
+    fn recover_step_by_step(&mut self, lost: &[String]) -> Planned {
+        self.wait_if_that_helps();
         if self.usual().request().is_some() && self.usual().scheduled_at().is_none_or(|at| at < self.usual().now()) {
             self.take(Verb::RemoveRequest.on(""))?;
         }

@@ -102,8 +102,7 @@ pub(crate) fn find(world: &World, question: &Question, evaluation: &Evaluation, 
     }
     let search = Search { world, question, evaluation };
     let open = |measure: Measure| {
-        let way = Way::open(world, question, measure).filter(|way| !search.abandons_timeline(way));
-        way.filter(|way| !evaluation.accepted || !way.stops_writes())
+        advisable(world, question, measure).filter(|way| !evaluation.accepted || !way.stops_writes())
     };
     let open_all = |kinds: Vec<Vec<Measure>>| {
         let ways = kinds.into_iter().flat_map(|kind| kind.into_iter().filter_map(open).take(MAXIMUM_ALIKE));
@@ -119,6 +118,20 @@ pub(crate) fn find(world: &World, question: &Question, evaluation: &Evaluation, 
     ways.sort_by_key(|way| (way.risk(), way.stops_writes()));
     ways.truncate(MAXIMUM_WAYS);
     ways
+}
+
+/// The way that a measure opens, unless it can promote a member on an old timeline while another one has the commits of a newer one.
+pub(crate) fn advisable(world: &World, question: &Question, measure: Measure) -> Option<Way> {
+    let is_repair = measure.is_wait() || matches!(measure, Measure::BringBack(_));
+    let way = Way::open(world, question, measure)?;
+    let Ok(cluster) = world.read_by_leader().cluster() else { return Some(way) };
+    let lost = lost(world, question);
+    let is_left = |name: &String| !lost.contains(name) && world.dead_leader() != Some(name);
+    let left = world.nodes.iter().filter(|(name, node)| node.local.running && is_left(name));
+    let newest = left.filter_map(|(_, node)| node.local.timeline).map(|it| cluster.shared_timeline(it)).max();
+    let is_outdated =
+        |name: &String| world.nodes.get(name).and_then(|it| it.local.timeline).is_some_and(|it| Some(it) < newest);
+    (is_repair || !way.winners.iter().any(is_outdated)).then_some(way)
 }
 
 struct Search<'a> {
@@ -149,18 +162,6 @@ impl Search<'_> {
             self.restricted(Restriction::NoFailover),
             self.restricted(Restriction::NoSync),
         ]
-    }
-
-    /// Whether a way can promote a member on an old timeline, while another one still has the commits of a newer timeline.
-    fn abandons_timeline(&self, way: &Way) -> bool {
-        let (nodes, lost) = (&self.world.nodes, lost(self.world, self.question));
-        let is_left = |name: &String| !lost.contains(name) && self.world.dead_leader() != Some(name);
-        let left = nodes.iter().filter(|(name, node)| node.local.running && is_left(name));
-        let Ok(cluster) = self.world.read_by_leader().cluster() else { return false };
-        let newest = left.filter_map(|(_, node)| node.local.timeline).map(|it| cluster.shared_timeline(it)).max();
-        let mut timelines = way.winners.iter().filter_map(|name| nodes.get(name)?.local.timeline);
-        let is_repair = way.measure.is_wait() || matches!(way.measure, Measure::BringBack(_));
-        !is_repair && timelines.any(|timeline| Some(timeline) < newest)
     }
 
     fn is_outage(&self) -> bool {

@@ -209,7 +209,8 @@ impl Refusal {
         if members == MemberEvidence::Sketched || likeliest.has_hidden_fault || !likely.iter().all(is_shown) {
             likely.clear();
         }
-        let may_resume = Measure::Set(SupposedSetting::Pause(false)).succeeds(world, &questions[likeliest.question]);
+        let resume = Measure::Set(SupposedSetting::Pause(false));
+        let may_resume = ways::advisable(world, &questions[likeliest.question], resume).is_some();
         Some(Self {
             may_resume,
             gate,
