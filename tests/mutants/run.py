@@ -30,7 +30,10 @@ FOLDER = "src/decision"
 
 # The modules of tests/main.rs that judge, besides the unit tests. Of those that are none the first asks about the table of behaviours, and the others about
 # the form of the output; all take long.
-TARGETS = ["verdicts", "quorum", "resolver", "predict", "lab", "edges", "diff"]
+TARGETS = [
+    "verdicts", "quorum", "resolver", "predict", "lab", "edges", "diff", "changes", "events", "losses", "motion", "plans",
+    "prediction_text", "recorded_requests", "refusals", "simulation", "ways",
+]
 NO_JUDGES = {
     "every_row_of_the_table_is_needed",
     "every_capture_has_an_answer_in_every_form",
@@ -161,6 +164,8 @@ def broken_mutants(work, source, mutants):
             around = [mutant for mutant in here if mutant["around"][0] <= at < mutant["around"][1]]
             innermost = max((mutant["around"][0] for mutant in around), default=None)
             found = inside[-1:] or [mutant for mutant in around if mutant["around"][0] == innermost]
+            # A borrowed array is static only while it has no mutant in it.
+            found = found or [mutant for mutant in here if at <= mutant["around"][0] < span["byte_end"]]
             if not found:
                 raise SystemExit(f"the copy does not compile: {message['rendered']}")
             broken.update(mutant["key"] for mutant in found)
