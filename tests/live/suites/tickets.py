@@ -114,7 +114,8 @@ def healthy_cluster(tickets):
         assert f"I am ({member})" in files[f"logs/{member}/patroni.out.log"]
         assert {f"demo/config/{member}/patroni.yml", f"demo/host/{member}.jsonl"} <= set(files), sorted(files)
     assert "logs/pg1/etcd.log" in files and "dmesg (permission denied)" in outcome.stderr, outcome.text
-    assert tickets.diagnose(*tickets.ssh).code == 0
+    live = tickets.diagnose(*tickets.ssh)
+    assert live.code == 0, live.text
 
 
 def several_captures(tickets):
