@@ -14,7 +14,7 @@ const FREE_TEXTS: [&str; 6] =
 
 /// The parameters of other types that depend on the build, the host or another parameter, each with the values that always work.
 ///
-/// Source: the check hooks and conditional options in src/backend/utils/misc/guc_tables.c, 10 to 18.
+/// Source: the check hooks and conditional options in src/backend/utils/misc/guc_tables.c, which was guc.c before 16.
 const CONDITIONAL: [(&str, &[&str]); 25] = [
     ("bonjour", &["off"]),
     ("commit_timestamp_buffers", &["0"]),
