@@ -756,6 +756,158 @@ fn the_timeout_of_a_standby_without_a_slot_ends_only_when_that_standby_streams_a
     }
 }
 
+/// pg-1 logs a timeout, and switches over to pg-3 at second 400.
+fn after_switchover(timeout_second: u32, statement: &str, of_standby: &str) -> String {
+    let streams = |second| of_postgres(second, "LOG:  started streaming WAL from primary at 0/4000000 on timeline 2");
+    let of_former = [
+        loops("pg-1", 0..400, LEADS),
+        line(400, "INFO: received switchover request with leader=pg-1 candidate=pg-3 scheduled_at=None"),
+        line(401, "INFO: switchover: demoting myself"),
+        line(402, "INFO: Leader key released"),
+        loops("pg-1", 440..900, &following("pg-3")),
+    ];
+    let of_successor = [
+        loops("pg-3", 0..400, &following("pg-1")),
+        line(403, "INFO: promoted self to leader by acquiring session lock"),
+        loops("pg-3", 404..900, LEADS),
+    ];
+    let timeout = of_postgres(timeout_second, "LOG:  terminating walsender process due to replication timeout")
+        + &of_postgres(timeout_second, &format!("STATEMENT:  START_REPLICATION {statement}0/3000000 TIMELINE 1"));
+    let logs = [
+        ("pg-1/patroni.log", &of_former[..]),
+        ("pg-1/postgresql.log", &[of_postgres(401, "LOG:  received fast shutdown request"), timeout, streams(436)]),
+        ("pg-2/patroni.log", &[loops("pg-2", 0..400, &following("pg-1")), loops("pg-2", 410..900, &following("pg-3"))]),
+        ("pg-2/postgresql.log", &[of_standby.to_owned()]),
+        ("pg-3/patroni.log", &of_successor),
+    ];
+    diagnosed("history-stall-and-switchover", &logs, &[])
+}
+
+#[test]
+fn a_switchover_hides_no_stalled_standby() {
+    let streamed = of_postgres(5, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1");
+    for second in [100, 350, 395, 430] {
+        let lost = "FATAL:  could not receive data from WAL stream: server closed the connection unexpectedly";
+        let returns = of_postgres(second + 20, lost)
+            + &of_postgres(second + 21, "LOG:  started streaming WAL from primary at 0/3800000 on timeline 1");
+        for statement in ["", "SLOT \"pg_2\" "] {
+            for (of_standby, is_over) in
+                [(String::new(), false), (streamed.clone(), false), (streamed.clone() + &returns, true)]
+            {
+                let answer = after_switchover(second, statement, &of_standby);
+                let is_open = answer.starts_with("UNDETERMINED") || answer.starts_with("ONGOING");
+                // Without a slot, it can also have been pg-3, whose promotion came earlier.
+                let is_ambiguous = statement.is_empty() && second == 430;
+                assert_eq!(is_open, !is_over || is_ambiguous, "{second} {statement}{of_standby}{answer}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_return_of_one_standby_hides_no_other_that_is_stalled() {
+    let timeout = |second, slot: &str| {
+        of_postgres(second, "LOG:  terminating walsender process due to replication timeout")
+            + &of_postgres(second, &format!("STATEMENT:  START_REPLICATION {slot}0/3000000 TIMELINE 1"))
+    };
+    let returns = [
+        of_postgres(129, "FATAL:  could not receive data from WAL stream: server closed the connection unexpectedly"),
+        of_postgres(130, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1"),
+    ];
+    let by_slot = |second, slot| timeout(second, &format!("SLOT \"{slot}\" "));
+    for (of_primary, is_open) in [
+        (timeout(100, ""), true),
+        (by_slot(100, "pg_2") + &by_slot(101, "pg_3"), true),
+        (by_slot(100, "pg_3") + &by_slot(101, "pg_2"), true),
+        (by_slot(100, "pg_3"), false),
+    ] {
+        let logs = [
+            ("pg-1/patroni.log", &[loops("pg-1", 0..900, LEADS)][..]),
+            ("pg-1/postgresql.log", std::slice::from_ref(&of_primary)),
+            ("pg-2/patroni.log", &[loops("pg-2", 0..900, &following("pg-1"))]),
+            ("pg-3/patroni.log", &[loops("pg-3", 0..900, &following("pg-1"))]),
+            ("pg-3/postgresql.log", &returns),
+        ];
+        let answer = diagnosed("history-two-standbys", &logs, &[]);
+        assert_eq!(answer.starts_with("UNDETERMINED"), is_open, "{of_primary}{answer}");
+    }
+}
+
+#[test]
+fn a_restart_of_the_primary_hides_no_stalled_standby() {
+    let restart = [
+        of_postgres(121, "LOG:  received fast shutdown request"),
+        of_postgres(122, "LOG:  database system is shut down"),
+        of_postgres(124, "LOG:  database system is ready to accept connections"),
+    ];
+    let returns = [
+        of_postgres(122, "FATAL:  could not receive data from WAL stream: server closed the connection unexpectedly"),
+        of_postgres(127, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1"),
+    ];
+    for second in [100, 200] {
+        let timeout = of_postgres(second, "LOG:  terminating walsender process due to replication timeout");
+        let logs = [
+            ("pg1/patroni.log", &[loops("pg1", 0..900, LEADS)][..]),
+            ("pg1/postgresql.log", &[restart.concat(), timeout]),
+            ("pg3/patroni.log", &[loops("pg3", 0..900, &following("pg1"))]),
+            ("pg3/postgresql.log", &returns),
+        ];
+        let answer = diagnosed("history-stall-and-restart", &logs, &[]);
+        assert!(answer.starts_with("UNDETERMINED"), "{second} {answer}");
+    }
+}
+
+#[test]
+fn a_stop_ends_with_the_next_healthy_loop_although_the_log_of_the_start_is_missing() {
+    let stop = [
+        of_postgres(121, "LOG:  received fast shutdown request"),
+        of_postgres(122, "LOG:  database system is shut down"),
+    ];
+    for stopped in ["pg1/postgresql.log", "pg2/postgresql.log"] {
+        let logs = [
+            ("pg1/patroni.log", &[loops("pg1", 0..900, LEADS)][..]),
+            ("pg2/patroni.log", &[loops("pg2", 0..900, &following("pg1"))]),
+            (stopped, &stop),
+        ];
+        let answer = diagnosed("history-unlogged-start", &logs, &[]);
+        assert!(!answer.contains("10:14:50") && !answer.starts_with("ONGOING"), "{answer}");
+        assert_eq!(answer.contains("Writes were down for 11 s"), stopped.starts_with("pg1"), "{answer}");
+    }
+}
+
+#[test]
+fn healthy_loops_do_not_end_a_smart_shutdown() {
+    let request = of_postgres(121, "LOG:  received smart shutdown request");
+    let restart = of_postgres(300, "LOG:  database system is shut down")
+        + &of_postgres(302, "LOG:  database system is ready to accept connections");
+    for (stopped, later, verdict) in [("pg1", "", "ONGOING"), ("pg2", "", "ONGOING"), ("pg1", &restart, "RECOVERED")] {
+        let logs = [
+            ("pg1/patroni.log", &[loops("pg1", 0..900, LEADS)][..]),
+            ("pg2/patroni.log", &[loops("pg2", 0..900, &following("pg1"))]),
+            (&format!("{stopped}/postgresql.log"), &[request.clone() + later]),
+        ];
+        let answer = diagnosed("history-smart-shutdown", &logs, &[]);
+        assert!(answer.starts_with(verdict) && !answer.contains("to 10:14:50"), "{stopped} {answer}");
+    }
+}
+
+#[test]
+fn the_timeouts_of_a_frozen_primary_blame_no_standby() {
+    let of_patroni = [
+        loops("pg1", 0..100, LEADS),
+        line(201, "INFO: Lock owner: pg2; I am pg1"),
+        line(201, "INFO: demoting self because I do not have the lock and I was a leader"),
+        loops("pg1", 220..900, &following("pg2")),
+    ];
+    let of_server = [
+        of_postgres(200, "LOG:  terminating walsender process due to replication timeout"),
+        of_postgres(210, "LOG:  started streaming WAL from primary at 0/4000000 on timeline 2"),
+    ];
+    let logs = [("pg1/patroni.log", &of_patroni[..]), ("pg1/postgresql.log", &of_server)];
+    let answer = diagnosed("history-frozen-primary", &logs, &["-v"]);
+    assert!(answer.starts_with("RECOVERED") && !answer.contains("UNDETERMINED"), "{answer}");
+}
+
 #[test]
 fn slow_loops_are_not_ongoing_after_three_usual_ones() {
     let slow = |second| {

@@ -145,7 +145,7 @@ fn interval(event: &LogEvent) -> Option<Interval> {
     Some(Interval { from, until: event.until.map_or(from, |time| time.micros().max(from)) })
 }
 
-fn is_healthy_loop(event: &LogEvent) -> bool {
+pub(super) fn is_healthy_loop(event: &LogEvent) -> bool {
     matches!(event.id, Some("patroni.leads" | "patroni.leads_standby_cluster" | "patroni.follows"))
 }
 

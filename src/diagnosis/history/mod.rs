@@ -1,7 +1,7 @@
 //! What happened to one cluster over time. It is read off the timeline without any cause page, and silence counts as unknown.
 //!
 //! `loops` has the healthy times, `outages` the times without writes, and `service` the times in which a member was out of service.
-//! `standbys` and `stalls` find the standbys that timed out.
+//! `standbys` and `stalls` find the standbys that timed out, and `returns` the starts that only Patroni's loops show.
 //! `restarts` has the settings that wait for a restart. `background` tells new messages from the usual ones, and `endings` finds what the last lines leave in doubt.
 //! All times are microseconds since 1970.
 
@@ -11,6 +11,7 @@ pub(crate) mod loops;
 pub(crate) mod outages;
 pub(crate) mod partitions;
 pub(crate) mod restarts;
+mod returns;
 pub(crate) mod roles;
 pub(crate) mod service;
 pub(crate) mod stalls;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::history::loops::HealthyLoops;
+use crate::diagnosis::history::returns::{SmartShutdowns, unlogged_returns};
 use crate::diagnosis::history::roles::role;
 use crate::diagnosis::history::service::streams;
 use crate::logs::timeline::LogEvent;
@@ -212,6 +213,13 @@ fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
             points.push(point(first));
         }
     }
+    for (event, time) in unlogged_returns(events) {
+        let (member, sign) = (events[event].writer().unwrap_or_default(), sign(&events[event]));
+        let leads = sign.filter(|it| matches!(it, Sign::Leads(_)));
+        points.extend(leads.map(|sign| Point { time, event, member, sign, has_lost_dcs: false }));
+    }
+    let shutdowns = SmartShutdowns::of(events);
+    points.retain(|point| !matches!(point.sign, Sign::Leads(_)) || !shutdowns.hide(&events[point.event], point.time));
     points.sort_by_key(|point| (point.time, point.event));
     points
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::diagnosis::history::returns::{SmartShutdowns, unlogged_returns};
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::{LogEvent, Timeline};
 use crate::parse::log::stamp::SECOND;
@@ -42,15 +43,22 @@ struct Sighting {
 pub fn role_changes(timeline: &Timeline) -> BTreeMap<&str, RoleChanges> {
     let mut own: BTreeMap<&str, Vec<Sighting>> = BTreeMap::new();
     let mut all: BTreeMap<&str, Vec<Sighting>> = BTreeMap::new();
+    let shutdowns = SmartShutdowns::of(&timeline.events);
     for event in &timeline.events {
         if let Some(member) = &event.member {
-            own.entry(member).or_default().extend(sightings(event, role(event)));
+            let shown = sightings(event, role(event)).into_iter().filter(|it| !shutdowns.hide(event, it.from));
+            own.entry(member).or_default().extend(shown);
         }
         if matches!(event.id, Some("patroni.follows" | "patroni.lock_owner"))
             && let Some(leader) = event.field("leader").filter(|name| !["", "None"].contains(name))
         {
             all.entry(leader).or_default().extend(sightings(event, Some(LoggedRole::KeyHolder)));
         }
+    }
+    for (run, from) in unlogged_returns(&timeline.events) {
+        let run = &timeline.events[run];
+        let own = run.member.as_deref().and_then(|member| own.get_mut(member));
+        own.into_iter().for_each(|own| own.push(Sighting { from, until: from, role: role(run), is_heartbeat: true }));
     }
     // A member's own log replaces what others say about it.
     all.extend(own);

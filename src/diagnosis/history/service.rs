@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::diagnosis::history::returns::{SmartShutdowns, unlogged_returns};
 use crate::diagnosis::history::roles::{LoggedRole, role};
 use crate::diagnosis::history::standbys::DroppedStandbys;
 use crate::logs::message::catalogue::EventClass;
@@ -50,6 +51,14 @@ impl Service {
                 points.entry((member, lack)).or_default().extend([(first, index, works), (last, index, works)]);
             }
         }
+        for (event, time) in unlogged_returns(&timeline.events) {
+            let member = timeline.events[event].writer().unwrap_or_default();
+            points.entry((member, Lack::Down)).or_default().push((time, event, true));
+        }
+        let shutdowns = SmartShutdowns::of(&timeline.events);
+        for own in points.values_mut() {
+            own.retain(|&(time, event, _)| !shutdowns.hide(&timeline.events[event], time));
+        }
         for (member, time, event) in stalls {
             let own = points.entry((member, Lack::NotStreaming)).or_default();
             // The timeout shows that it had streamed, even if its log begins later.
@@ -67,6 +76,11 @@ impl Service {
                 .map(|((member, lack), own)| ((member.to_owned(), lack), interruptions(own, &timeline.events)))
                 .collect(),
         )
+    }
+
+    /// The members whose logs show a role or a stream. A name can come twice.
+    pub(crate) fn members(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(|(member, _)| member.as_str())
     }
 
     /// The first interruption of this kind that has not ended before a time.

@@ -19,6 +19,7 @@ pub mod page;
 pub mod pages;
 mod platform;
 mod reported;
+mod timeouts;
 
 use std::sync::Arc;
 

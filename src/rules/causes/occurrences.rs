@@ -4,16 +4,16 @@ use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::Action;
 use crate::diagnosis::history::service::{Interruption, Lack};
-use crate::diagnosis::history::stalls::{may_be_stall, stream_start};
+use crate::diagnosis::history::stalls::may_be_stall;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::LogEvent;
-use crate::model::cluster::slot_name_from_member_name;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::context::{Context, Subject};
 use crate::rules::causes::observations::{Observations, Period};
-use crate::rules::causes::page::{CausePage, ENDINGS};
+use crate::rules::causes::page::{CausePage, events_of_ending};
 use crate::rules::causes::pages::CausePages;
+use crate::rules::causes::timeouts::{self, end_of_timeout, is_about_unnamed_standby};
 
 /// What comes back after this long is a new occurrence.
 const PAUSE_MICROS: i64 = 600 * SECOND;
@@ -181,30 +181,6 @@ fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations
         && (pause <= longest || earlier.page.front.has_logged_end() && earlier.page.front.quiet.is_none())
 }
 
-fn is_about_unnamed_standby(event: &LogEvent) -> bool {
-    event.has("postgres.sender_timeout") && event.field("standby").is_none()
-}
-
-/// Whether a new stream or a new role is about the standby that a WAL sender has given up.
-fn ends_timeout(event: &LogEvent, timeout: &LogEvent, observations: &Observations) -> bool {
-    if event.writer() == timeout.writer() {
-        let span = timeout.span().zip(event.span());
-        // The primary itself was cut off or stalled. A much later change of its role shows nothing about the standby.
-        return !may_be_stall(timeout) || span.is_none_or(|((_, last), (time, _))| time - last <= PAUSE_MICROS);
-    }
-    if let Some(start) = stream_start(timeout) {
-        return event.writer().is_none_or(|it| slot_name_from_member_name(it) == start.slot);
-    }
-    // Without a slot, it is a standby that lost its connection at that time. Each timeout needs a loss of its own.
-    let losses = ["postgres.receiver_timeout", "postgres.streaming_interrupted"];
-    let losses = losses.into_iter().flat_map(|id| observations.around(id, timeout.until)).map(|(_, loss)| loss);
-    let is_near =
-        |loss: &&LogEvent| Period::of(loss).distance(Period::of(timeout)).is_none_or(|it| it <= OTHER_SIDE_MICROS);
-    let losses = Vec::from_iter(losses.filter(is_near));
-    timeout.count <= losses.iter().map(|loss| loss.count).sum()
-        && losses.iter().any(|loss| loss.writer() == event.writer())
-}
-
 impl Occurrence<'_> {
     /// Whether it makes an incident by itself.
     pub(super) fn is_failure(&self) -> bool {
@@ -245,7 +221,12 @@ impl Occurrence<'_> {
                 recovery.or(silence).or_else(|| self.last_before_archiving(observations)).map(Some)
             }),
         };
-        let is_masked = end.is_some() && self.is_masked_by_healthy_loops(observations);
+        let has_open_timeout = self.is_about_streaming()
+            && self
+                .observations
+                .iter()
+                .any(|it| timeouts::is_open(&observations.all[*it].event, self.page, end.is_some(), observations));
+        let is_masked = end.is_some() && (has_open_timeout || self.is_masked_by_healthy_loops(observations));
         let end = end.filter(|_| !is_masked).map(|time| time.map(|time| self.end_by(time, observations)));
         (self.subject.is_ended, self.ended_at) = (end.is_some(), end.flatten());
         self.is_unconfirmed = end.is_none()
@@ -262,8 +243,13 @@ impl Occurrence<'_> {
         let length =
             period.first.zip(self.ended_at.or(period.last)).map_or(0, |(first, last)| last.micros() - first.micros());
         self.subject.seconds = (length + SECOND / 2) / SECOND;
-        self.is_harmless =
-            self.page.front.harmless.as_ref().is_some_and(|harmless| context.holds(self.page, harmless, &self.subject));
+        self.is_harmless = !has_open_timeout
+            && self
+                .page
+                .front
+                .harmless
+                .as_ref()
+                .is_some_and(|harmless| context.holds(self.page, harmless, &self.subject));
         self.has_just_begun = end.is_none() && !is_out_of_service && self.may_still_end_in_time(observations, context);
         self.is_unconfirmed |= self.has_just_begun;
     }
@@ -476,22 +462,18 @@ impl Occurrence<'_> {
         if self.goes_on_in_healthy_loops(observations) {
             return None;
         }
+        if is_about_unnamed_standby(&last.event) && self.is_about_streaming() {
+            return end_of_timeout(&last.event, self.page, observations).map(Some);
+        }
         let mut ends = Vec::new();
         for name in &self.page.front.ends {
-            let preset = ENDINGS.iter().find(|(preset, _)| preset == name).map(|(_, ids)| *ids);
-            for id in preset.unwrap_or(&[name.as_str()]) {
+            for id in events_of_ending(name) {
                 let found = observations
                     .around(id, self.subject.period.last)
                     .filter(|(index, _)| observations.all[*index].has_line);
-                let found = found.filter(|(_, event)| {
-                    self.is_ended_by(event, &last.event, name == "starts")
-                        && (!is_about_unnamed_standby(&last.event) || ends_timeout(event, &last.event, observations))
-                });
+                let found = found.filter(|(_, event)| self.is_ended_by(event, &last.event, name == "starts"));
                 ends.extend(found.map(|(_, event)| {
-                    // That the former primary streams itself does not show when its standby came back.
-                    let is_undated = is_about_unnamed_standby(&last.event) && event.writer() == last.event.writer();
-                    let time = event.time.filter(|_| !is_undated || !event.has("postgres.streaming_started"));
-                    time.into_iter().chain(self.subject.period.last).max_by_key(|time| time.micros())
+                    event.time.into_iter().chain(self.subject.period.last).max_by_key(|time| time.micros())
                 }));
             }
         }
@@ -515,9 +497,7 @@ impl Occurrence<'_> {
         // What all members suffer is over when the one that failed last works again.
         let is_of_another = last.program == Some(Program::Patroni)
             && last.member.as_ref().zip(event.member.as_ref()).is_some_and(|(one, other)| one != other);
-        let is_of_standby = is_about_unnamed_standby(last) && event.has("postgres.streaming_started");
-        let is_of_member = is_of_standby
-            || self.page.front.shared && !is_of_another
+        let is_of_member = self.page.front.shared && !is_of_another
             || self.subject.member.as_deref().zip(event.writer()).map_or(is_same_file, |(one, other)| one == other);
         let (Period { first: Some(first), last: Some(now) }, Some(until)) = (self.subject.period, event.until) else {
             return is_of_member && is_same_file && last.place < event.place && (last.count == 1 || event.count == 1);

@@ -166,6 +166,11 @@ pub(super) const ENDINGS: [(&str, &[&str]); 3] = [
     ),
 ];
 
+/// The ids of the events that an entry of `ends` stands for.
+pub(super) fn events_of_ending(name: &str) -> Vec<&str> {
+    ENDINGS.iter().find(|(preset, _)| *preset == name).map_or_else(|| vec![name], |(_, ids)| ids.to_vec())
+}
+
 impl CausePage {
     /// Whether a text is a cause page, and not a rule page.
     pub fn is_page(text: &str) -> bool {
