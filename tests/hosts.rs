@@ -88,6 +88,18 @@ fn missing_paths_and_wrong_modes_are_found() {
 }
 
 #[test]
+fn a_log_file_is_needed_if_the_next_start_opens_it_again() {
+    // Unlike a mode, a directory in the place of the file also stops root.
+    let member =
+        Member::new("log-file", &[("data/log/Mon.log/x", ""), ("data/current_logfiles", "stderr log/Mon.log\n")]);
+    for (name, is_needed) in [("Mon.log", true), ("%a.log", true), ("%H%M%S.log", false)] {
+        let probe = member.probe(&format!("parameters: {{logging_collector: 'on', log_filename: '{name}'}}"));
+        let expected = Vec::from_iter(is_needed.then_some("the log file: wrong_kind"));
+        assert_eq!(problems(probe.field("files", "postgresql")), expected, "{name}");
+    }
+}
+
+#[test]
 fn programs_and_libraries_are_read_and_not_run() {
     let files = [("bin/postgres", ""), ("bin/pg_ctl", "\0pg_ctl (PostgreSQL) 17.2\0"), ("lib/plpgsql.so", "")];
     let member = Member::new("programs", &files);

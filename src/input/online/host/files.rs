@@ -1,5 +1,6 @@
 //! The files and directories that Patroni and PostgreSQL need to start, and files that are in their way.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -8,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::input::online::host::accounts::Account;
 use crate::input::online::host::disks;
-use crate::input::online::host::node::{HostError, Node, SectionResult, list};
+use crate::input::online::host::node::{HostError, Node, SectionResult, list, read_text};
 use crate::input::online::host::permissions::{Need, Problem, Usability, allows, examine, examine_or_parent};
 use crate::input::online::host::postgresql_conf::{Parameters, main_file};
 
@@ -108,9 +109,27 @@ fn of_parameters(node: &Node, parameters: &Parameters) -> Vec<NeededPath> {
     let needed = if is_created { NeededPath::created } else { NeededPath::new };
     let sockets = socket_directories(node, parameters).into_iter();
     paths.extend(sockets.map(|directory| needed(account, "the socket directory", directory, Need::Create)));
-    let log = disks::log_directory(node, parameters);
-    paths.extend(log.map(|path| NeededPath::created(account, "the log_directory", path, Need::Create)));
+    if let Some(directory) = disks::log_directory(node, parameters) {
+        let files = log_files(node, parameters, &directory).into_iter().filter(|file| file.exists());
+        let files = Vec::from_iter(files.map(|file| NeededPath::new(account, "the log file", file, Need::Write)));
+        paths.push(NeededPath::created(account, "the log_directory", directory, Need::Create));
+        paths.extend(files);
+    }
     paths
+}
+
+/// The log files that the next start would open again, or else fail.
+///
+/// Source: PostgreSQL, `SysLogger_Start` and `logfile_getname`.
+fn log_files(node: &Node, parameters: &Parameters, directory: &Path) -> BTreeSet<PathBuf> {
+    let pattern = parameters.get("log_filename").unwrap_or("postgresql-%Y-%m-%d_%H%M%S.log");
+    if ["%S", "%T", "%s"].into_iter().any(|seconds| pattern.contains(seconds)) {
+        return BTreeSet::new();
+    }
+    let current = read_text(&node.data_dir.join("current_logfiles")).unwrap_or_default();
+    let current = current.lines().filter_map(|line| Some(node.data_dir.join(line.split_once(' ')?.1)));
+    let fixed = (!pattern.contains('%')).then(|| directory.join(pattern));
+    current.filter(|file| file.starts_with(directory)).chain(fixed).collect()
 }
 
 /// Patroni writes the file before it starts a replica.
