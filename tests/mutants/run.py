@@ -8,6 +8,7 @@ one fails. Exits with 1 if a mutant survives that survivors.json does not explai
     tests/mutants/run.py                        comparisons and logic
     tests/mutants/run.py --all                  conditions, numbers and the like, too; their survivors are not explained
     tests/mutants/run.py --only decision/race   mutants whose key holds this text
+    tests/mutants/run.py --sample 200           so many mutants at random; --seed repeats a choice
     tests/mutants/run.py --resume               what the last run had not come to, and what had survived
 """
 
@@ -17,6 +18,7 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import random
 import re
 import shutil
 import signal
@@ -71,6 +73,9 @@ def main():
     mutants, excluded = build(work)
     kinds = KINDS if arguments.all else KINDS[:2]
     mutants = [mutant for mutant in mutants if arguments.only in mutant["key"] and mutant["kind"] in kinds]
+    if arguments.sample:
+        print(f"{arguments.sample} of {len(mutants)} mutants, seed {arguments.seed}", flush=True)
+        mutants = random.Random(arguments.seed).sample(mutants, min(arguments.sample, len(mutants)))
     if arguments.list:
         print("\n".join(mutant["key"] for mutant in mutants))
         return 0
@@ -90,6 +95,8 @@ def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
     parser.add_argument("--only", default="", metavar="TEXT", help="only mutants whose key holds this text")
     parser.add_argument("--all", action="store_true", help="mutate conditions, numbers and the like, too")
+    parser.add_argument("--sample", type=int, metavar="N", help="only so many mutants, chosen at random")
+    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="the seed of that choice")
     parser.add_argument("--resume", action="store_true", help="keep what an earlier run has seen killed")
     parser.add_argument("--list", action="store_true", help="print the keys of the mutants")
     parser.add_argument("--jobs", type=int, default=2, help="mutants at a time")
@@ -344,6 +351,8 @@ def report(mutants, known, excluded, arguments):
     alive = {mutant["key"] for mutant in mutants if known[mutant["key"]]["outcome"] in ALIVE}
     entries = json.loads((HERE / "survivors.json").read_text())
     explained = [key for entry in entries for key in entry["mutants"] if arguments.only in key]
+    if arguments.sample:
+        explained = [key for key in explained if any(mutant["key"] == key for mutant in mutants)]
     print(f"\n{len(mutants)} mutants of {FOLDER}, and {len(excluded)} of any kind that do not compile")
     print(f"  {counts['killed']:5} make a test fail")
     print(f"  {counts['timeout']:5} hang, or exhaust the memory")
