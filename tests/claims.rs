@@ -141,6 +141,27 @@ fn a_subscriber_that_does_not_advance_blocks_a_shutdown_but_no_failover() {
     }
 }
 
+#[test]
+fn a_member_that_receives_no_wal_blocks_the_shutdown_of_the_leader() {
+    let senders = |silent_seconds| {
+        let sender = |pid, name, sync_state| json!({"pid": pid, "name": name, "address": null, "state": "streaming", "sync_state": sync_state, "is_logical": false, "lag_bytes": 8, "silent_seconds": silent_seconds});
+        probe("pg1", "senders", "value", json!([sender(7, "pg2", "async"), sender(8, "pg3", "sync")]))
+    };
+    let progress = |stalled| probe("pg1", "progress", "value", json!({"seconds": 21, "stalled": stalled}));
+    let suspended = |name| probe("pg2", "suspended", "value", json!([{"pid": 9, "name": name}]));
+    for (sections, code, expected) in [
+        (vec![senders(1), progress(json!([]))], 0, "shown"),
+        (vec![senders(20)], 0, "not_shown"),
+        (vec![senders(1), progress(json!([7]))], 1, "refuted"),
+        (vec![suspended("walreceiver")], 1, "refuted"),
+        (vec![suspended("checkpointer")], 0, "shown"),
+    ] {
+        let mut input = input("claims-stalled-member", &sections);
+        input.push(configuration("claims-stalled-member-node", "pg1", "use_slots: true"));
+        assert_eq!(standing("plan switchover --candidate pg3", &input, code, "shutdown"), expected, "{sections:?}");
+    }
+}
+
 #[cfg(feature = "online")]
 #[test]
 fn a_mistake_in_the_options_of_a_site_is_named_without_their_values() {

@@ -145,7 +145,7 @@ fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
             MissingTest::ReplicationLogin => "needs a run on the leader with --sql-trust".to_owned(),
             MissingTest::InPod => "needs a capture from inside each pod".to_owned(),
             MissingTest::Comparison => "only a live run with --ssh compares the hosts".to_owned(),
-            MissingTest::Progress => "add --sql-sample 1 to watch its subscribers".to_owned(),
+            MissingTest::Progress => "add --sql-sample 1 to watch its WAL receivers".to_owned(),
             MissingTest::Host(member) => format!("add --ssh to read the host of {member}"),
             MissingTest::Queries(member) => format!("not all queries ran on {member}"),
             MissingTest::Postgresql(member) => format!("PostgreSQL on {member} was not read"),
@@ -156,7 +156,7 @@ fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
 fn proof(claim: Claim) -> Option<&'static str> {
     Some(match claim {
         Claim::Request => return None,
-        Claim::Shutdown => "no archiver or subscriber is stuck",
+        Claim::Shutdown => "no archiver or WAL receiver is stuck",
         Claim::Writes => "no setting that matters differs",
         Claim::Clients => "pg_hba admits them; a login works",
         Claim::Replicas => "the replication login works",

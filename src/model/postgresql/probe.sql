@@ -349,7 +349,7 @@ SELECT coalesce(jsonb_agg(s), '[]') FROM (
     a.datname IS NOT NULL AS is_logical, slot.slot_name AS slot,
     CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END
       - CASE WHEN a.datname IS NULL THEN r.write_lsn ELSE coalesce(r.flush_lsn, r.write_lsn) END AS lag_bytes,
-    coalesce(r.flush_lsn, r.write_lsn) - '0/0' AS confirmed,
+    coalesce(r.flush_lsn, r.write_lsn) - '0/0' AS confirmed, r.write_lsn - '0/0' AS written,
     round(extract(epoch FROM clock_timestamp() - (to_jsonb(r) ->> 'reply_time')::timestamptz)) AS silent_seconds
   FROM pg_stat_replication r
     LEFT JOIN pg_stat_activity a ON a.pid = r.pid

@@ -1,4 +1,5 @@
 """After a switchover, the former leader or a subscriber cannot follow the new leader."""
+import os
 import re
 import signal
 
@@ -130,6 +131,18 @@ def logical_slot_only_on_leader(stage):
         stage.set({f'slots.{slot}': {'type': 'logical', 'database': 'postgres', 'plugin': 'test_decoding'}})
         stage.wait(stage.replica.says(f'Logical slot {slot} is safe to be used after a failover'))
     return Planted(lambda: stage.replica.leads() and 'does not exist' in answer().stderr, declare, lambda: not answer().returncode)
+
+
+@hazard('PTL475', maintenance='restart')
+def stalled_member(stage):
+    """The WAL receiver of a member is frozen, and the leader's shutdown waits for it."""
+    pid = int(stage.wait(lambda: stage.replica.sql('SELECT pid FROM pg_stat_wal_receiver')))
+    os.kill(pid, signal.SIGSTOP)
+    stage.execute(stage.primary, WRITE)
+
+    def thaw():
+        os.kill(pid, signal.SIGCONT)
+    return Planted(hangs_in_shutdown(stage.primary), thaw, then=thaw)
 
 
 @hazard('PTL659', maintenance='restart')
