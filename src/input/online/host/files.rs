@@ -126,7 +126,7 @@ fn log_files(node: &Node, parameters: &Parameters, directory: &Path) -> BTreeSet
     if ["%S", "%T", "%s"].into_iter().any(|seconds| pattern.contains(seconds)) {
         return BTreeSet::new();
     }
-    let current = read_text(&node.data_dir.join("current_logfiles")).unwrap_or_default();
+    let current = read_text(node.data_dir.join("current_logfiles")).unwrap_or_default();
     let current = current.lines().filter_map(|line| Some(node.data_dir.join(line.split_once(' ')?.1)));
     let fixed = (!pattern.contains('%')).then(|| directory.join(pattern));
     current.filter(|file| file.starts_with(directory)).chain(fixed).collect()
