@@ -100,6 +100,15 @@ fn a_log_file_is_needed_if_the_next_start_opens_it_again() {
 }
 
 #[test]
+fn the_archive_status_directory_is_needed_for_archiving() {
+    let member = Member::new("archive-status", &[("data/pg_wal/archive_status", "")]);
+    for (mode, expected) in [("on", &["the archive status directory: wrong_kind"][..]), ("off", &[])] {
+        let probe = member.probe(&format!("parameters: {{archive_mode: '{mode}'}}"));
+        assert_eq!(problems(probe.field("files", "postgresql")), expected);
+    }
+}
+
+#[test]
 fn programs_and_libraries_are_read_and_not_run() {
     let files = [("bin/postgres", ""), ("bin/pg_ctl", "\0pg_ctl (PostgreSQL) 17.2\0"), ("lib/plpgsql.so", "")];
     let member = Member::new("programs", &files);

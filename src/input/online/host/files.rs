@@ -109,6 +109,11 @@ fn of_parameters(node: &Node, parameters: &Parameters) -> Vec<NeededPath> {
     let needed = if is_created { NeededPath::created } else { NeededPath::new };
     let sockets = socket_directories(node, parameters).into_iter();
     paths.extend(sockets.map(|directory| needed(account, "the socket directory", directory, Need::Create)));
+    if parameters.is_archiving() {
+        // PostgreSQL creates it again at the start.
+        let status = disks::wal_directory(node).join("archive_status");
+        paths.push(NeededPath::created(account, "the archive status directory", status, Need::Create));
+    }
     if let Some(directory) = disks::log_directory(node, parameters) {
         let files = log_files(node, parameters, &directory).into_iter().filter(|file| file.exists());
         let files = Vec::from_iter(files.map(|file| NeededPath::new(account, "the log file", file, Need::Write)));

@@ -104,10 +104,14 @@ impl Parameters {
         ["on", "1"].contains(&value.as_str()) || "true".starts_with(&value) || "yes".starts_with(&value)
     }
 
+    /// Whether this member archives WAL when it is the primary.
+    pub fn is_archiving(&self) -> bool {
+        self.is_on("archive_mode") || self.get("archive_mode") == Some("always")
+    }
+
     /// The command that archives WAL when this member is the primary.
     pub fn archive_command(&self) -> Option<&str> {
-        let is_archiving = self.is_on("archive_mode") || self.get("archive_mode") == Some("always");
-        self.get("archive_command").filter(|_| is_archiving && self.get("archive_library").is_none())
+        self.get("archive_command").filter(|_| self.is_archiving() && self.get("archive_library").is_none())
     }
 
     /// One of the [`SIZES`] in bytes; `None` if its value is invalid.

@@ -133,7 +133,7 @@ def logical_slot_only_on_leader(stage):
     return Planted(lambda: stage.replica.leads() and 'does not exist' in answer().stderr, declare, lambda: not answer().returncode)
 
 
-@hazard('PTL475', maintenance='restart')
+@hazard('PTL475', maintenance='restart', by_hand='check the WAL receiver process')
 def stalled_member(stage):
     """The WAL receiver of a member is frozen, and the leader's shutdown waits for it."""
     pid = int(stage.wait(lambda: stage.replica.sql('SELECT pid FROM pg_stat_wal_receiver')))
@@ -142,7 +142,7 @@ def stalled_member(stage):
 
     def thaw():
         os.kill(pid, signal.SIGCONT)
-    return Planted(hangs_in_shutdown(stage.primary), thaw, then=thaw)
+    return Planted(hangs_in_shutdown(stage.primary), thaw)
 
 
 @hazard('PTL659', maintenance='restart')
