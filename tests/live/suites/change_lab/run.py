@@ -65,7 +65,9 @@ def follow(stage, command):
 
 def apply(stage, name, text, report):
     """Follows the steps up to the first that fails. Returns what the change took, and the command that failed."""
-    before, took = [member.sql(f"SHOW {name}") for member in stage.members], "nothing"
+    # In a session on a Unix socket, the TCP parameters always show 0. Only reset_val has their configured value.
+    show = f"SHOW {name}", f"SELECT reset_val FROM pg_settings WHERE name = '{name}'"
+    before, took = [member.sql(*show) for member in stage.members], "nothing"
     # The trial on a test server has no command, and is left out. A step asks the user to fill in a value that is masked.
     commands = filter(None, (step["command"] for step in report["steps"]))
     for command in (re.sub(r"=[^ ']*\*\*\*[^']*", f"={text}", command) for command in commands):
@@ -75,7 +77,7 @@ def apply(stage, name, text, report):
             stage.loop(3)
             if stage.primary.status().get("pending_restart"):
                 took = "restart-postgresql"
-            elif before != [member.sql(f"SHOW {name}") for member in stage.members]:
+            elif before != [member.sql(*show) for member in stage.members]:
                 took = "live"
     return took, None
 
