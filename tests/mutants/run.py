@@ -8,7 +8,7 @@ one fails. Exits with 1 if a mutant survives that survivors.json does not explai
     tests/mutants/run.py                        comparisons and logic
     tests/mutants/run.py --all                  conditions, numbers and the like, too; their survivors are not explained
     tests/mutants/run.py --only decision/race   mutants whose key holds this text
-    tests/mutants/run.py --sample 200           so many mutants at random; --seed repeats a choice
+    tests/mutants/run.py --sample 200           a random sample; --seed repeats it
     tests/mutants/run.py --resume               what the last run had not come to, and what had survived
 """
 
@@ -95,8 +95,8 @@ def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
     parser.add_argument("--only", default="", metavar="TEXT", help="only mutants whose key holds this text")
     parser.add_argument("--all", action="store_true", help="mutate conditions, numbers and the like, too")
-    parser.add_argument("--sample", type=int, metavar="N", help="only so many mutants, chosen at random")
-    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="the seed of that choice")
+    parser.add_argument("--sample", type=int, metavar="N", help="judge a random sample of this size")
+    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="the seed of the sample")
     parser.add_argument("--resume", action="store_true", help="keep what an earlier run has seen killed")
     parser.add_argument("--list", action="store_true", help="print the keys of the mutants")
     parser.add_argument("--jobs", type=int, default=2, help="mutants at a time")
