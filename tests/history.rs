@@ -892,6 +892,46 @@ fn healthy_loops_do_not_end_a_smart_shutdown() {
 }
 
 #[test]
+fn a_lasting_shutdown_is_never_ok_whichever_lines_are_missing() {
+    let refusals = |seconds: Range<u32>, step| -> String {
+        seconds.step_by(step).map(|it| of_postgres(it, "FATAL:  the database system is shutting down")).collect()
+    };
+    let request = |mode| of_postgres(121, &format!("LOG:  received {mode} shutdown request"));
+    let restart = of_postgres(300, "LOG:  database system is shut down")
+        + &of_postgres(302, "LOG:  database system is ready to accept connections");
+    let cases = [
+        (0, refusals(122..900, 7), "ONGOING"),
+        (0, refusals(122..900, 100), "ONGOING"),
+        (0, refusals(122..200, 7), "ONGOING"),
+        (0, request("fast") + &refusals(122..900, 7), "ONGOING"),
+        (130, request("smart"), "ONGOING"),
+        (400, refusals(122..900, 7), "ONGOING"),
+        (0, refusals(122..123, 1), "UNDETERMINED"),
+        (0, refusals(122..299, 7) + &restart, "RECOVERED"),
+    ];
+    for ((first_loop, of_server, verdict), stopped) in cases.iter().flat_map(|it| [(it, "pg1"), (it, "pg2")]) {
+        let logs = [
+            ("pg1/patroni.log", &[loops("pg1", *first_loop..900, LEADS)][..]),
+            ("pg2/patroni.log", &[loops("pg2", *first_loop..900, &following("pg1"))]),
+            (&format!("{stopped}/postgresql.log"), std::slice::from_ref(of_server)),
+        ];
+        let answer = diagnosed("history-lasting-shutdown", &logs, &[]);
+        assert!(answer.starts_with(verdict) && answer.contains(stopped), "{stopped} {of_server} {answer}");
+    }
+}
+
+#[test]
+fn a_standby_that_is_refused_is_not_shutting_down() {
+    let refused = "FATAL:  could not connect to the primary server: FATAL:  the database system is shutting down";
+    let of_server = (120..145).step_by(5).map(|second| of_postgres(second, refused)).collect::<String>()
+        + &of_postgres(146, "LOG:  started streaming WAL from primary at 0/4000000 on timeline 1");
+    let logs =
+        [("pg2/patroni.log", &[loops("pg2", 0..900, &following("pg1"))][..]), ("pg2/postgresql.log", &[of_server])];
+    let answer = diagnosed("history-refused-standby", &logs, &[]);
+    assert!(!answer.contains("ONGOING") && !answer.contains("UNDETERMINED"), "{answer}");
+}
+
+#[test]
 fn the_timeouts_of_a_frozen_primary_blame_no_standby() {
     let of_patroni = [
         loops("pg1", 0..100, LEADS),

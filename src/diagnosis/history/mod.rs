@@ -1,7 +1,8 @@
 //! What happened to one cluster over time. It is read off the timeline without any cause page, and silence counts as unknown.
 //!
 //! `loops` has the healthy times, `outages` the times without writes, and `service` the times in which a member was out of service.
-//! `standbys` and `stalls` find the standbys that timed out, and `returns` the starts that only Patroni's loops show.
+//! `standbys` and `stalls` find the standbys that timed out, `returns` the starts that only Patroni's loops show,
+//! and `shutdowns` the stops that those loops hide.
 //! `restarts` has the settings that wait for a restart. `background` tells new messages from the usual ones, and `endings` finds what the last lines leave in doubt.
 //! All times are microseconds since 1970.
 
@@ -14,6 +15,7 @@ pub(crate) mod restarts;
 mod returns;
 pub(crate) mod roles;
 pub(crate) mod service;
+mod shutdowns;
 pub(crate) mod stalls;
 pub(crate) mod standbys;
 

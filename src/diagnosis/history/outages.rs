@@ -3,9 +3,10 @@
 use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::history::loops::HealthyLoops;
-use crate::diagnosis::history::returns::{SmartShutdowns, unlogged_returns};
+use crate::diagnosis::history::returns::unlogged_returns;
 use crate::diagnosis::history::roles::role;
 use crate::diagnosis::history::service::streams;
+use crate::diagnosis::history::shutdowns::Shutdowns;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
@@ -64,6 +65,8 @@ enum Sign<'e> {
     Promoting,
     /// A run of healthy loops of the leader, with its end.
     Leads(i64),
+    /// A healthy loop of the leader while its PostgreSQL refuses clients.
+    LeadsInShutdown,
     AcceptsWrites,
     HasStandby,
     Demotes,
@@ -218,8 +221,16 @@ fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
         let leads = sign.filter(|it| matches!(it, Sign::Leads(_)));
         points.extend(leads.map(|sign| Point { time, event, member, sign, has_lost_dcs: false }));
     }
-    let shutdowns = SmartShutdowns::of(events);
-    points.retain(|point| !matches!(point.sign, Sign::Leads(_)) || !shutdowns.hide(&events[point.event], point.time));
+    let shutdowns = Shutdowns::of(events);
+    for point in points.iter_mut().filter(|point| matches!(point.sign, Sign::Leads(_))) {
+        if let Some(shutdown) = shutdowns.hiding(&events[point.event], point.time) {
+            (point.event, point.sign) = (shutdown.event, Sign::LeadsInShutdown);
+        }
+    }
+    for (member, shutdown) in shutdowns.lasting() {
+        let (time, event) = (shutdown.from, shutdown.event);
+        points.push(Point { time, event, member, sign: Sign::FoundDown, has_lost_dcs: false });
+    }
     points.sort_by_key(|point| (point.time, point.event));
     points
 }
@@ -257,6 +268,10 @@ impl<'e> Tracker<'e> {
             Sign::Demotes if self.primary.is_none() => {
                 self.primary = Some(member);
                 self.stop(point);
+            }
+            Sign::LeadsInShutdown if is_primary || self.primary.is_none() => {
+                self.primary = Some(member);
+                self.stop(Point { sign: Sign::FoundDown, ..point });
             }
             Sign::Demotes | Sign::ShutsDown | Sign::Crashes | Sign::FoundDown if is_primary => self.stop(point),
             Sign::Demotes | Sign::ShutsDown | Sign::Crashes | Sign::FoundDown => self.stop_former(point),

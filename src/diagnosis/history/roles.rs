@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::diagnosis::history::returns::{SmartShutdowns, unlogged_returns};
+use crate::diagnosis::history::returns::unlogged_returns;
+use crate::diagnosis::history::shutdowns::Shutdowns;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::{LogEvent, Timeline};
 use crate::parse::log::stamp::SECOND;
@@ -43,10 +44,11 @@ struct Sighting {
 pub fn role_changes(timeline: &Timeline) -> BTreeMap<&str, RoleChanges> {
     let mut own: BTreeMap<&str, Vec<Sighting>> = BTreeMap::new();
     let mut all: BTreeMap<&str, Vec<Sighting>> = BTreeMap::new();
-    let shutdowns = SmartShutdowns::of(&timeline.events);
+    let shutdowns = Shutdowns::of(&timeline.events);
     for event in &timeline.events {
         if let Some(member) = &event.member {
-            let shown = sightings(event, role(event)).into_iter().filter(|it| !shutdowns.hide(event, it.from));
+            let shown =
+                sightings(event, role(event)).into_iter().filter(|it| shutdowns.hiding(event, it.from).is_none());
             own.entry(member).or_default().extend(shown);
         }
         if matches!(event.id, Some("patroni.follows" | "patroni.lock_owner"))
@@ -57,8 +59,13 @@ pub fn role_changes(timeline: &Timeline) -> BTreeMap<&str, RoleChanges> {
     }
     for (run, from) in unlogged_returns(&timeline.events) {
         let run = &timeline.events[run];
-        let own = run.member.as_deref().and_then(|member| own.get_mut(member));
+        let member = run.member.as_deref().filter(|_| shutdowns.hiding(run, from).is_none());
+        let own = member.and_then(|member| own.get_mut(member));
         own.into_iter().for_each(|own| own.push(Sighting { from, until: from, role: role(run), is_heartbeat: true }));
+    }
+    for (member, shutdown) in shutdowns.lasting() {
+        let (Some(own), from) = (own.get_mut(member), shutdown.from) else { continue };
+        own.push(Sighting { from, until: from, role: Some(LoggedRole::Down), is_heartbeat: false });
     }
     // A member's own log replaces what others say about it.
     all.extend(own);

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::diagnosis::history::returns::{SmartShutdowns, unlogged_returns};
+use crate::diagnosis::history::returns::unlogged_returns;
 use crate::diagnosis::history::roles::{LoggedRole, role};
+use crate::diagnosis::history::shutdowns::Shutdowns;
 use crate::diagnosis::history::standbys::DroppedStandbys;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::{LogEvent, Timeline};
@@ -55,9 +56,16 @@ impl Service {
             let member = timeline.events[event].writer().unwrap_or_default();
             points.entry((member, Lack::Down)).or_default().push((time, event, true));
         }
-        let shutdowns = SmartShutdowns::of(&timeline.events);
+        let shutdowns = Shutdowns::of(&timeline.events);
         for own in points.values_mut() {
-            own.retain(|&(time, event, _)| !shutdowns.hide(&timeline.events[event], time));
+            own.retain(|&(time, event, _)| shutdowns.hiding(&timeline.events[event], time).is_none());
+        }
+        for (member, shutdown) in shutdowns.lasting().filter(|(member, _)| !member.is_empty()) {
+            let own = points.entry((member, Lack::Down)).or_default();
+            // The shutdown shows that it had run, even if its log begins later.
+            let has_run = own.iter().any(|&(time, _, works)| works && time < shutdown.from);
+            own.extend((!has_run).then_some((shutdown.from - 1, shutdown.event, true)));
+            own.push((shutdown.from, shutdown.event, false));
         }
         for (member, time, event) in stalls {
             let own = points.entry((member, Lack::NotStreaming)).or_default();

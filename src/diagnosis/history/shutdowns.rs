@@ -1,0 +1,126 @@
+//! Shutdowns that last. In a smart shutdown Patroni keeps its session and logs healthy loops, while PostgreSQL refuses new clients.
+//!
+//! The request shows such a shutdown. If the log begins after it, the refusals do.
+
+use std::collections::BTreeMap;
+
+use crate::diagnosis::history::loops::is_healthy_loop;
+use crate::logs::timeline::LogEvent;
+use crate::parse::log::stamp::SECOND;
+use crate::parse::log::{LogLevel, Program};
+
+/// An ordinary restart can refuse clients for this long.
+const MIN_LASTING_MICROS: i64 = 15 * SECOND;
+
+/// Refusals that are further apart can belong to two restarts, if the input has only the errors of a log.
+const MAX_PAUSE_MICROS: i64 = 120 * SECOND;
+
+pub(super) const STOPS: [&str; 4] = [
+    "postgres.shutdown_requested",
+    "postgres.shut_down",
+    "postgres.terminating_after_crash",
+    "postgres.postmaster_died",
+];
+
+/// Other events that show that a shutdown no longer waits.
+const AFTER_STOP: [&str; 7] = [
+    "postgres.starting",
+    "postgres.ready",
+    "postgres.ready_read_only",
+    "patroni.demotes",
+    "patroni.postgres_not_running",
+    "patroni.postmaster_started",
+    "kernel.boot",
+];
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Shutdown {
+    /// The event that shows it first, and its time.
+    pub event: usize,
+    pub from: i64,
+    /// The time of the last refusal.
+    seen: i64,
+    until: Option<i64>,
+    is_lasting: bool,
+}
+
+/// The shutdowns of each member, in order of time.
+pub(super) struct Shutdowns<'e>(BTreeMap<&'e str, Vec<Shutdown>>);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sign {
+    SmartRequest,
+    FirstRefusal,
+    LastRefusal,
+    End,
+}
+
+impl<'e> Shutdowns<'e> {
+    pub(super) fn of(events: &'e [LogEvent]) -> Self {
+        let mut found = BTreeMap::<&str, Vec<Shutdown>>::new();
+        for (time, event, sign) in signs(events) {
+            let own = found.entry(events[event].writer().unwrap_or_default()).or_default();
+            let is_smart = sign == Sign::SmartRequest;
+            let is_continued =
+                |open: &Shutdown| open.is_lasting || sign == Sign::LastRefusal || time - open.seen <= MAX_PAUSE_MICROS;
+            match own.last_mut().filter(|last| last.until.is_none()) {
+                Some(open) if sign != Sign::End && is_continued(open) => {
+                    open.seen = time;
+                    open.is_lasting |= is_smart || MIN_LASTING_MICROS <= time - open.from;
+                }
+                open => {
+                    open.into_iter().for_each(|open| open.until = Some(time));
+                    let next = Shutdown { event, from: time, seen: time, until: None, is_lasting: is_smart };
+                    own.extend((sign != Sign::End).then_some(next));
+                }
+            }
+        }
+        Self(found)
+    }
+
+    pub(super) fn lasting(&self) -> impl Iterator<Item = (&'e str, Shutdown)> {
+        self.0.iter().flat_map(|(member, own)| own.iter().filter(|it| it.is_lasting).map(|it| (*member, *it)))
+    }
+
+    /// The lasting shutdown of the member at this time, if the event is a healthy loop. Such a loop proves nothing.
+    pub(super) fn hiding(&self, event: &LogEvent, time: i64) -> Option<Shutdown> {
+        let own = self.0.get(event.writer().unwrap_or_default()).filter(|_| is_healthy_loop(event))?;
+        let next = own.get(own.partition_point(|it| it.until.is_some_and(|until| until <= time)))?;
+        (next.is_lasting && next.from <= time).then_some(*next)
+    }
+
+    /// A member whose last shutdown has no end in the logs, and too few refusals to tell whether it lasted.
+    pub(super) fn undecided(&self) -> Option<&'e str> {
+        let is_undecided = |it: &Shutdown| it.until.is_none() && !it.is_lasting;
+        self.0.iter().find(|(_, own)| own.last().is_some_and(is_undecided)).map(|(member, _)| *member)
+    }
+}
+
+/// Each sign with its time and its event, in order.
+fn signs(events: &[LogEvent]) -> Vec<(i64, usize, Sign)> {
+    let mut found = Vec::new();
+    for (index, event) in events.iter().enumerate() {
+        let Some((first, last)) = event.span() else { continue };
+        if is_refusal(event) {
+            found.extend([(first, index, Sign::FirstRefusal), (last, index, Sign::LastRefusal)]);
+        } else if is_smart_request(event) {
+            found.push((first, index, Sign::SmartRequest));
+        } else if STOPS.iter().chain(&AFTER_STOP).any(|id| event.has(id)) {
+            found.push((first, index, Sign::End));
+        }
+    }
+    found.sort_by_key(|(time, event, _)| (*time, *event));
+    found
+}
+
+pub(super) fn is_smart_request(event: &LogEvent) -> bool {
+    event.has("postgres.shutdown_requested") && event.field("mode") == Some("smart")
+}
+
+/// A quoted refusal is that of another server. So can be a line without a time of its own, as the rest of a client's error.
+fn is_refusal(event: &LogEvent) -> bool {
+    event.id == Some("postgres.shutting_down")
+        && event.level == Some(LogLevel::Fatal)
+        && event.program == Some(Program::Postgres)
+        && !event.is_time_borrowed
+}
