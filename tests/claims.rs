@@ -143,16 +143,23 @@ fn a_subscriber_that_does_not_advance_blocks_a_shutdown_but_no_failover() {
 
 #[test]
 fn a_member_that_receives_no_wal_blocks_the_shutdown_of_the_leader() {
-    let senders = |silent_seconds| {
-        let sender = |pid, name, sync_state| json!({"pid": pid, "name": name, "address": null, "state": "streaming", "sync_state": sync_state, "is_logical": false, "lag_bytes": 8, "silent_seconds": silent_seconds});
+    let senders = |has_written: bool| {
+        let sender = |pid, name, sync_state| {
+            let mut row = json!({"pid": pid, "name": name, "address": null, "state": "streaming", "sync_state": sync_state, "is_logical": false, "lag_bytes": 8, "silent_seconds": 8});
+            if has_written {
+                row["written"] = json!(4096);
+            }
+            row
+        };
         probe("pg1", "senders", "value", json!([sender(7, "pg2", "async"), sender(8, "pg3", "sync")]))
     };
     let progress = |stalled| probe("pg1", "progress", "value", json!({"seconds": 21, "stalled": stalled}));
     let suspended = |name| probe("pg2", "suspended", "value", json!([{"pid": 9, "name": name}]));
     for (sections, code, expected) in [
-        (vec![senders(1), progress(json!([]))], 0, "shown"),
-        (vec![senders(20)], 0, "not_shown"),
-        (vec![senders(1), progress(json!([7]))], 1, "refuted"),
+        (vec![senders(true), progress(json!([]))], 0, "shown"),
+        (vec![senders(false), progress(json!([]))], 0, "not_shown"),
+        (vec![senders(true)], 0, "not_shown"),
+        (vec![senders(true), progress(json!([7]))], 1, "refuted"),
         (vec![suspended("walreceiver")], 1, "refuted"),
         (vec![suspended("checkpointer")], 0, "shown"),
     ] {

@@ -203,12 +203,13 @@ impl Switchover<'_> {
             },
             Claim::Shutdown => {
                 let leader = self.sql(self.leader, &["senders", "archive_backlog"])?;
-                // A recent reply shows that a physical receiver writes, but not that a logical one confirms anything.
-                let is_in_doubt =
-                    |sender: &Value| sender["is_logical"] == true || sender["silent_seconds"].as_f64() > Some(10.0);
-                let is_behind = |sender: &Value| is_in_doubt(sender) && sender["lag_bytes"] != 0;
+                // A probe that does not ask for `written` has watched only the logical senders.
+                let is_watched = |sender: &Value| {
+                    leader.sections.contains_key("progress")
+                        && (sender["is_logical"] == true || sender.get("written").is_some())
+                };
                 let mut senders = leader.sections["senders"].as_array().into_iter().flatten();
-                need(leader.sections.contains_key("progress") || !senders.any(is_behind), MissingTest::Progress)?;
+                need(senders.all(|sender| sender["lag_bytes"] == 0 || is_watched(sender)), MissingTest::Progress)?;
                 self.has_no(Hook::BeforeStop, self.leader)
             }
             Claim::Writes => {
