@@ -229,10 +229,15 @@ fn of_leader(world: &World, cluster: &Cluster, leader: &Standpoint, request: &Re
             break;
         }
     }
-    // Some releases refuse a candidate outside `/sync` before they look at its timeline, and the others do not.
+    // Some releases refuse a candidate outside `/sync` before they look at its lag and its timeline, and the others do not.
     let is_outside = |it: &&Blocker| it.kind == BlockerKind::NotSync && leader.view().config.quorum_commit_mode;
-    let outside = exclusions.iter().filter(is_outside).filter_map(|it| it.member.as_deref());
-    blockers.extend(outside.filter(|name| has_old_timeline(world, name)).map(|name| BlockerKind::Timeline.of(name)));
+    for name in exclusions.iter().filter(is_outside).filter_map(|it| it.member.as_deref()) {
+        if world.is_lagging(name) {
+            blockers.push(BlockerKind::Lag.of(name));
+        } else if has_old_timeline(world, name) {
+            blockers.push(BlockerKind::Timeline.of(name));
+        }
+    }
     with_timelines(world, [exclusions, blockers].concat())
 }
 
