@@ -921,6 +921,19 @@ fn a_lasting_shutdown_is_never_ok_whichever_lines_are_missing() {
 }
 
 #[test]
+fn refusals_up_to_the_end_are_not_ok_without_a_name_or_beside_healthy_loops() {
+    let refusals = |state| -> String {
+        (122..900).step_by(7).map(|it| of_postgres(it, &format!("FATAL:  the database system is {state}"))).collect()
+    };
+    let answer = diagnosed("history-unnamed-shutdown", &[("postgresql.log", &[refusals("shutting down")])], &[]);
+    assert!(answer.starts_with("ONGOING"), "{answer}");
+    let logs =
+        [("pg1/patroni.log", &[loops("pg1", 0..900, LEADS)][..]), ("pg1/postgresql.log", &[refusals("starting up")])];
+    let answer = diagnosed("history-contradicted-start", &logs, &[]);
+    assert!(answer.starts_with("UNDETERMINED"), "{answer}");
+}
+
+#[test]
 fn a_standby_that_is_refused_is_not_shutting_down() {
     let refused = "FATAL:  could not connect to the primary server: FATAL:  the database system is shutting down";
     let of_server = (120..145).step_by(5).map(|second| of_postgres(second, refused)).collect::<String>()

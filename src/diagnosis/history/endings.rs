@@ -8,10 +8,12 @@ use crate::logs::timeline::LogEvent;
 use crate::model::gap::{CoverageGap, GapKind};
 use crate::parse::log::Program;
 
-/// The gap if the logs end without a primary or in a shutdown, or if a member's PostgreSQL has outlived the log of its Patroni.
+/// The gap if the logs end without a primary, in a shutdown or in a start, or if a member's PostgreSQL has outlived the log of its Patroni.
 pub(crate) fn doubt(history: &History, events: &[LogEvent]) -> Option<CoverageGap> {
-    let reason =
-        stopped_leader(history).or_else(|| silent_patroni(history, events)).or_else(|| open_shutdown(events))?;
+    let reason = stopped_leader(history)
+        .or_else(|| silent_patroni(history, events))
+        .or_else(|| open_shutdown(events))
+        .or_else(|| open_start(history, events))?;
     Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
 }
 
@@ -22,9 +24,25 @@ fn stopped_leader(history: &History) -> Option<String> {
 }
 
 fn open_shutdown(events: &[LogEvent]) -> Option<String> {
-    let member = Shutdowns::of(events).undecided()?;
+    let member = Shutdowns::of(events).unfinished()?;
     let server = if member.is_empty() { "PostgreSQL".to_owned() } else { format!("PostgreSQL on {member}") };
     Some(format!("{server} was shutting down, and no line shows that it stopped or started again; add its later log"))
+}
+
+/// Patroni has no session while PostgreSQL starts, so the two logs contradict each other.
+fn open_start(history: &History, events: &[LogEvent]) -> Option<String> {
+    let mut latest: BTreeMap<&str, &LogEvent> = BTreeMap::new();
+    let ids = ["postgres.still_starting", "postgres.ready", "postgres.ready_read_only"];
+    for event in events.iter().filter(|event| event.id.is_some_and(|id| ids.contains(&id)) && !event.is_time_borrowed) {
+        latest.extend(event.writer().map(|member| (member, event)));
+    }
+    let (member, _) = latest.into_iter().find(|(member, event)| {
+        event.id == Some(ids[0])
+            && event.span().is_some_and(|(first, last)| history.loops.is_healthy_between(member, first, last))
+    })?;
+    Some(format!(
+        "PostgreSQL on {member} is starting up while its Patroni logs healthy loops; check that both logs are of one member"
+    ))
 }
 
 fn silent_patroni(history: &History, events: &[LogEvent]) -> Option<String> {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::diagnosis::history::returns::unlogged_returns;
 use crate::diagnosis::history::roles::{LoggedRole, role};
-use crate::diagnosis::history::shutdowns::Shutdowns;
+use crate::diagnosis::history::shutdowns::{Shutdown, Shutdowns};
 use crate::diagnosis::history::standbys::DroppedStandbys;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::{LogEvent, Timeline};
@@ -30,7 +30,7 @@ pub(crate) struct Interruption {
     pub event: usize,
 }
 
-/// The interruptions of each member, in order of time.
+/// The interruptions of each member, in order of time. A member without a known name is `""`.
 #[derive(Debug, Default)]
 pub(crate) struct Service(pub BTreeMap<(String, Lack), Vec<Interruption>>);
 
@@ -78,6 +78,10 @@ impl Service {
                 own.into_iter().for_each(|own| own.extend(standbys.timeout.map(|(event, time)| (time, event, false))));
             }
         }
+        let end = timeline.events.iter().filter_map(|event| Some(event.span()?.1)).max().unwrap_or_default();
+        if let Some(Shutdown { from, event, .. }) = shutdowns.of_unnamed(end) {
+            points.insert(("", Lack::Down), vec![(from - 1, event, true), (from, event, false)]);
+        }
         Self(
             points
                 .into_iter()
@@ -88,7 +92,7 @@ impl Service {
 
     /// The members whose logs show a role or a stream. A name can come twice.
     pub(crate) fn members(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(|(member, _)| member.as_str())
+        self.0.keys().map(|(member, _)| member.as_str()).filter(|member| !member.is_empty())
     }
 
     /// The first interruption of this kind that has not ended before a time.

@@ -89,10 +89,15 @@ impl<'e> Shutdowns<'e> {
         (next.is_lasting && next.from <= time).then_some(*next)
     }
 
-    /// A member whose last shutdown has no end in the logs, and too few refusals to tell whether it lasted.
-    pub(super) fn undecided(&self) -> Option<&'e str> {
-        let is_undecided = |it: &Shutdown| it.until.is_none() && !it.is_lasting;
-        self.0.iter().find(|(_, own)| own.last().is_some_and(is_undecided)).map(|(member, _)| *member)
+    /// A member whose last shutdown has no end in the logs.
+    pub(super) fn unfinished(&self) -> Option<&'e str> {
+        self.0.iter().find(|(_, own)| own.last().is_some_and(|it| it.until.is_none())).map(|(member, _)| *member)
+    }
+
+    /// The shutdown of a server without a known name, if it refuses clients up to this time. No other log can show its end.
+    pub(super) fn of_unnamed(&self, end: i64) -> Option<Shutdown> {
+        let last = self.0.get("")?.last().copied();
+        last.filter(|it| it.is_lasting && it.until.is_none() && end - it.seen <= MIN_LASTING_MICROS)
     }
 }
 
