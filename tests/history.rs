@@ -921,6 +921,37 @@ fn a_lasting_shutdown_is_never_ok_whichever_lines_are_missing() {
 }
 
 #[test]
+fn a_table_does_not_end_a_smart_shutdown() {
+    let table = "+ Cluster: demo (7450011223344556677) ----+----+-----------+\n\
+                 | Member | Host     | Role    | State     | TL | Lag in MB |\n\
+                 +--------+----------+---------+-----------+----+-----------+\n\
+                 | pg1    | 10.0.0.1 | Leader  | running   |  4 |           |\n\
+                 | pg2    | 10.0.0.2 | Replica | streaming |  4 |         0 |\n\
+                 +--------+----------+---------+-----------+----+-----------+\n";
+    let list = file(&folder("history-table-of-shutdown"), "list.txt", table);
+    let request = [of_postgres(121, "LOG:  received smart shutdown request")];
+    for (last_loop, verdict) in [(900, "ONGOING"), (125, "UNDETERMINED")] {
+        let logs = [("pg1/patroni.log", &[loops("pg1", 0..last_loop, LEADS)][..]), ("pg1/postgresql.log", &request)];
+        let answer = diagnosed("history-shutdown-beside-table", &logs, &[&list]);
+        assert!(answer.starts_with(verdict), "{answer}");
+    }
+}
+
+#[test]
+fn the_downtime_begins_with_the_refusals_before_a_fast_request() {
+    let refusals = (122..302).step_by(3).map(|it| of_postgres(it, "FATAL:  the database system is shutting down"));
+    let of_server = [
+        refusals.collect(),
+        of_postgres(297, "LOG:  received fast shutdown request"),
+        of_postgres(303, "LOG:  database system is shut down"),
+        of_postgres(305, "LOG:  database system is ready to accept connections"),
+    ];
+    let logs = [("pg1/patroni.log", &[loops("pg1", 0..900, LEADS)][..]), ("pg1/postgresql.log", &of_server)];
+    let report = as_json("history-refusals-then-fast", &logs);
+    assert!(report["incidents"][0]["writes_down"]["min_seconds"].as_i64() >= Some(180), "{report}");
+}
+
+#[test]
 fn refusals_up_to_the_end_are_not_ok_without_a_name_or_beside_healthy_loops() {
     let refusals = |state| -> String {
         (122..900).step_by(7).map(|it| of_postgres(it, &format!("FATAL:  the database system is {state}"))).collect()

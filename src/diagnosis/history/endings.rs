@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use crate::diagnosis::history::History;
-use crate::diagnosis::history::shutdowns::Shutdowns;
 use crate::logs::timeline::LogEvent;
 use crate::model::gap::{CoverageGap, GapKind};
 use crate::parse::log::Program;
@@ -12,9 +11,19 @@ use crate::parse::log::Program;
 pub(crate) fn doubt(history: &History, events: &[LogEvent]) -> Option<CoverageGap> {
     let reason = stopped_leader(history)
         .or_else(|| silent_patroni(history, events))
-        .or_else(|| open_shutdown(events))
+        .or_else(|| history.open_shutdowns.first().map(|(member, _)| open_shutdown(member)))
         .or_else(|| open_start(history, events))?;
     Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
+}
+
+/// The gap that a table or a dump does not close. Patroni lists a member in a smart shutdown as running, so only a new session proves its end.
+pub(crate) fn doubt_despite_rows(
+    history: &History,
+    has_session_after: impl Fn(&str, i64) -> bool,
+) -> Option<CoverageGap> {
+    let (member, _) =
+        history.open_shutdowns.iter().find(|(member, it)| it.is_lasting && !has_session_after(member, it.from))?;
+    Some(CoverageGap::new("the logs", GapKind::Unexplained, open_shutdown(member)))
 }
 
 fn stopped_leader(history: &History) -> Option<String> {
@@ -23,10 +32,9 @@ fn stopped_leader(history: &History) -> Option<String> {
     Some(format!("they end after {leader} stopped, and show no new leader; add the logs of the other members"))
 }
 
-fn open_shutdown(events: &[LogEvent]) -> Option<String> {
-    let member = Shutdowns::of(events).unfinished()?;
+fn open_shutdown(member: &str) -> String {
     let server = if member.is_empty() { "PostgreSQL".to_owned() } else { format!("PostgreSQL on {member}") };
-    Some(format!("{server} was shutting down, and no line shows that it stopped or started again; add its later log"))
+    format!("{server} was shutting down, and no line shows that it stopped or started again; add its later log")
 }
 
 /// Patroni has no session while PostgreSQL starts, so the two logs contradict each other.

@@ -22,6 +22,7 @@ pub(crate) mod standbys;
 use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::outages::Outages;
 use crate::diagnosis::history::service::Service;
+use crate::diagnosis::history::shutdowns::{Shutdown, Shutdowns};
 use crate::diagnosis::history::stalls::Stall;
 use crate::diagnosis::history::standbys::DroppedStandbys;
 use crate::logs::timeline::Timeline;
@@ -33,6 +34,8 @@ pub(crate) struct History {
     pub service: Service,
     pub dropped_standbys: Vec<DroppedStandbys>,
     pub stalls: Vec<Stall>,
+    /// The shutdowns without an end, by member.
+    open_shutdowns: Vec<(String, Shutdown)>,
     /// The time of the last line.
     pub end: i64,
 }
@@ -47,9 +50,16 @@ impl History {
             outages: Outages::of(events, &loops),
             service: Service::of(timeline, &dropped_standbys, timeouts),
             end: events.iter().filter_map(|event| Some(event.span()?.1)).max().unwrap_or_default(),
+            open_shutdowns: Shutdowns::of(events).unfinished().map(|(member, it)| (member.to_owned(), it)).collect(),
             loops,
             dropped_standbys,
             stalls,
         }
+    }
+
+    /// The start of the member's shutdown without an end, if its Patroni reports it as healthy meanwhile.
+    pub(crate) fn hidden_shutdown(&self, member: &str) -> Option<i64> {
+        let (_, shutdown) = self.open_shutdowns.iter().find(|(name, it)| name == member && it.is_lasting)?;
+        Some(shutdown.from).filter(|from| self.loops.is_healthy_between(member, *from, self.end))
     }
 }

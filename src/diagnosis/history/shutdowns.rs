@@ -41,7 +41,7 @@ pub(super) struct Shutdown {
     /// The time of the last refusal.
     seen: i64,
     until: Option<i64>,
-    is_lasting: bool,
+    pub is_lasting: bool,
 }
 
 /// The shutdowns of each member, in order of time.
@@ -50,7 +50,8 @@ pub(super) struct Shutdowns<'e>(BTreeMap<&'e str, Vec<Shutdown>>);
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Sign {
     SmartRequest,
-    FirstRefusal,
+    /// The first refusal of a run, with the time of its last.
+    FirstRefusal(i64),
     LastRefusal,
     End,
 }
@@ -60,17 +61,22 @@ impl<'e> Shutdowns<'e> {
         let mut found = BTreeMap::<&str, Vec<Shutdown>>::new();
         for (time, event, sign) in signs(events) {
             let own = found.entry(events[event].writer().unwrap_or_default()).or_default();
-            let is_smart = sign == Sign::SmartRequest;
+            // A run can go on after the request that ends the wait.
+            let proves_lasting = |from| match sign {
+                Sign::FirstRefusal(last) => MIN_LASTING_MICROS <= last - from,
+                _ => sign == Sign::SmartRequest,
+            };
             let is_continued =
                 |open: &Shutdown| open.is_lasting || sign == Sign::LastRefusal || time - open.seen <= MAX_PAUSE_MICROS;
             match own.last_mut().filter(|last| last.until.is_none()) {
                 Some(open) if sign != Sign::End && is_continued(open) => {
                     open.seen = time;
-                    open.is_lasting |= is_smart || MIN_LASTING_MICROS <= time - open.from;
+                    open.is_lasting |= proves_lasting(open.from);
                 }
                 open => {
                     open.into_iter().for_each(|open| open.until = Some(time));
-                    let next = Shutdown { event, from: time, seen: time, until: None, is_lasting: is_smart };
+                    let next =
+                        Shutdown { event, from: time, seen: time, until: None, is_lasting: proves_lasting(time) };
                     own.extend((sign != Sign::End).then_some(next));
                 }
             }
@@ -89,9 +95,9 @@ impl<'e> Shutdowns<'e> {
         (next.is_lasting && next.from <= time).then_some(*next)
     }
 
-    /// A member whose last shutdown has no end in the logs.
-    pub(super) fn unfinished(&self) -> Option<&'e str> {
-        self.0.iter().find(|(_, own)| own.last().is_some_and(|it| it.until.is_none())).map(|(member, _)| *member)
+    /// Those that have no end in the logs.
+    pub(super) fn unfinished(&self) -> impl Iterator<Item = (&'e str, Shutdown)> {
+        self.0.iter().filter_map(|(member, own)| Some((*member, *own.last().filter(|it| it.until.is_none())?)))
     }
 
     /// The shutdown of a server without a known name, if it refuses clients up to this time. No other log can show its end.
@@ -107,7 +113,7 @@ fn signs(events: &[LogEvent]) -> Vec<(i64, usize, Sign)> {
     for (index, event) in events.iter().enumerate() {
         let Some((first, last)) = event.span() else { continue };
         if is_refusal(event) {
-            found.extend([(first, index, Sign::FirstRefusal), (last, index, Sign::LastRefusal)]);
+            found.extend([(first, index, Sign::FirstRefusal(last)), (last, index, Sign::LastRefusal)]);
         } else if is_smart_request(event) {
             found.push((first, index, Sign::SmartRequest));
         } else if STOPS.iter().chain(&AFTER_STOP).any(|id| event.has(id)) {

@@ -383,7 +383,17 @@ impl Observations {
         for Interval { id, member, from, until, has_ended, events: own } in intervals::of(&self.history, events) {
             // A table or a dump shows the present state of a member better than a log that has not mentioned it again.
             let is_listed = || cluster.into_iter().flat_map(rows).any(|(name, _)| Some(name) == member.as_deref());
-            if has_rows && !has_ended && !intervals::is_series(id) && (id != intervals::TWO_PRIMARIES || is_listed()) {
+            // But Patroni also lists a member as running while its healthy loops hide a shutdown.
+            let is_hidden = |name| {
+                let shutdown = self.history.hidden_shutdown(name);
+                shutdown.is_some_and(|from| !cluster.is_some_and(|it| has_session_after(it, name, from)))
+            };
+            if has_rows
+                && !has_ended
+                && !intervals::is_series(id)
+                && (id != intervals::TWO_PRIMARIES || is_listed())
+                && !member.as_deref().is_some_and(is_hidden)
+            {
                 continue;
             }
             let (first, count) = (&self.all[own[0]].event, own.iter().map(|index| events[*index].count).sum());
@@ -479,6 +489,12 @@ pub(super) fn rows(cluster: &ClusterSnapshot) -> impl Iterator<Item = (&str, &No
     });
     dcs.flat_map(|dcs| &dcs.keys)
         .filter_map(|(key, value)| Some((key.strip_prefix("members/")?, value.json.as_deref()?)))
+}
+
+/// Whether the member has answered an SQL probe after this time.
+pub(super) fn has_session_after(cluster: &ClusterSnapshot, member: &str, time: i64) -> bool {
+    let now = cluster.probes.sql.get(member).and_then(|probe| probe.field("server", "now").as_f64());
+    now.is_some_and(|seconds| time < (seconds as i64).saturating_mul(SECOND))
 }
 
 /// The state of a member as `patronictl list` shows it.
