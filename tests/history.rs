@@ -921,6 +921,31 @@ fn a_lasting_shutdown_is_never_ok_whichever_lines_are_missing() {
 }
 
 #[test]
+fn a_health_check_of_etcd_proves_a_failure_only_if_it_repeats() {
+    let check = |second: u32| {
+        format!(
+            "2026-05-19 10:00:{second:02}.275086 W | rafthttp: health check for peer ca7d19346b4f7095 could not connect: \
+             dial tcp 10.0.0.3:2380: connect: connection refused\n"
+        )
+    };
+    for (end, last_check, verdict) in [(15, 0, "UNDETERMINED"), (55, 50, "ONGOING")] {
+        let checks = (0..=last_check).step_by(5).map(|second| check(second).repeat(2)).collect();
+        let logs = [("pg1/patroni.log", &[loops("pg1", 0..end, LEADS)][..]), ("pg1/etcd.log", &[checks])];
+        let answer = diagnosed("history-etcd-health-check", &logs, &[]);
+        assert!(answer.starts_with(verdict) && answer.contains("PTD435"), "{answer}");
+    }
+}
+
+#[test]
+fn a_missing_library_is_not_ongoing_while_the_server_logs_other_things() {
+    let missing = |second| of_postgres(second, "FATAL:  could not access file \"absent\": No such file or directory");
+    let of_server = [missing(0), missing(5), of_postgres(12, "LOG:  restartpoint starting: time")];
+    let logs = [("pg1/patroni.log", &[loops("pg1", 0..60, LEADS)][..]), ("pg2/postgresql.log", &of_server)];
+    let answer = diagnosed("history-library-of-sessions", &logs, &[]);
+    assert!(answer.starts_with("UNDETERMINED") && answer.contains("PTD111"), "{answer}");
+}
+
+#[test]
 fn a_table_does_not_end_a_smart_shutdown() {
     let table = "+ Cluster: demo (7450011223344556677) ----+----+-----------+\n\
                  | Member | Host     | Role    | State     | TL | Lag in MB |\n\

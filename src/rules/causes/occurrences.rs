@@ -251,7 +251,9 @@ impl Occurrence<'_> {
                 .as_ref()
                 .is_some_and(|harmless| context.holds(self.page, harmless, &self.subject));
         self.has_just_begun = end.is_none() && !is_out_of_service && self.may_still_end_in_time(observations, context);
-        self.is_unconfirmed |= self.has_just_begun;
+        let unconfirmed = self.page.front.unconfirmed.as_ref().filter(|_| end.is_none());
+        self.is_unconfirmed |=
+            self.has_just_begun || unconfirmed.is_some_and(|it| context.holds(self.page, it, &self.subject));
     }
 
     /// Whether it is normal for a moment, such as a promotion, and the logs end before the loop that would show its end.
@@ -388,8 +390,10 @@ impl Occurrence<'_> {
         let interval = (last - first) / (self.subject.count as i64 - 1).max(1);
         let is_steady = STEADY_COUNT <= self.subject.count && RETRY_MICROS <= last - first;
         let is_of_host = observations.all[self.subject.observation].event.system_reason().is_some();
-        // Patroni tries again in every loop to start a PostgreSQL that is down.
-        let is_retried_start = self.is_about_start() && self.subject.count > 2;
+        // Patroni tries again in every loop to start a PostgreSQL that is down. One that logs other things since has got further.
+        let has_logged_since = observations.all[self.subject.observation].event.program == Some(Program::Postgres)
+            && observations.end_of_log(self.subject.observation) > Some(last + SAME_LOOP_MICROS);
+        let is_retried_start = self.is_about_start() && (self.subject.count > 2 || has_logged_since);
         let pause = match self.page.front.incident {
             // Failing loops are longer than usual ones. What came in nearly every loop is overdue after the three healthy ones below.
             Some(Action::Loop) if self.page.front.symptom && self.subject.count > 2 => {

@@ -64,6 +64,8 @@ pub struct FrontMatter {
     pub quiet: Option<i64>,
     #[serde(default, deserialize_with = "expression")]
     pub harmless: Option<String>,
+    #[serde(default, deserialize_with = "expression")]
+    pub unconfirmed: Option<String>,
     #[serde(default, deserialize_with = "effects")]
     pub explains: Vec<Effect>,
     pub message: String,
@@ -274,7 +276,7 @@ impl FrontMatter {
     }
 
     fn expressions(&self) -> impl Iterator<Item = &String> {
-        [&self.when, &self.member, &self.harmless, &self.likelihood]
+        [&self.when, &self.member, &self.harmless, &self.unconfirmed, &self.likelihood]
             .into_iter()
             .flatten()
             .chain(self.advice().flat_map(|advice| &advice.when))
