@@ -987,6 +987,11 @@ fn refusals_up_to_the_end_are_not_ok_without_a_name_or_beside_healthy_loops() {
         [("pg1/patroni.log", &[loops("pg1", 0..900, LEADS)][..]), ("pg1/postgresql.log", &[refusals("starting up")])];
     let answer = diagnosed("history-contradicted-start", &logs, &[]);
     assert!(answer.starts_with("UNDETERMINED"), "{answer}");
+    let without_times = "FATAL:  the database system is shutting down\n".repeat(20);
+    for (later, verdict) in [("", "UNDETERMINED"), ("LOG:  database system is ready to accept connections\n", "OK")] {
+        let answer = diagnosed("history-bare-refusals", &[("postgresql.log", &[without_times.clone() + later])], &[]);
+        assert!(answer.starts_with(verdict), "{answer}");
+    }
 }
 
 #[test]

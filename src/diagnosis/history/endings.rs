@@ -21,8 +21,7 @@ pub(crate) fn doubt_despite_rows(
     history: &History,
     has_session_after: impl Fn(&str, i64) -> bool,
 ) -> Option<CoverageGap> {
-    let (member, _) =
-        history.open_shutdowns.iter().find(|(member, it)| it.is_lasting && !has_session_after(member, it.from))?;
+    let (member, _) = history.open_shutdowns.iter().find(|(member, it)| !has_session_after(member, it.from))?;
     Some(CoverageGap::new("the logs", GapKind::Unexplained, open_shutdown(member)))
 }
 

@@ -22,7 +22,7 @@ pub(crate) mod standbys;
 use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::outages::Outages;
 use crate::diagnosis::history::service::Service;
-use crate::diagnosis::history::shutdowns::{Shutdown, Shutdowns};
+use crate::diagnosis::history::shutdowns::{Shutdown, Shutdowns, unfinished_without_times};
 use crate::diagnosis::history::stalls::Stall;
 use crate::diagnosis::history::standbys::DroppedStandbys;
 use crate::logs::timeline::Timeline;
@@ -46,11 +46,13 @@ impl History {
         let (loops, dropped_standbys) = (HealthyLoops::of(events), standbys::dropped(events));
         let stalls = stalls::stalls(events);
         let timeouts = stalls.iter().map(|it| (it.member.as_str(), it.time, it.event));
+        let shutdowns = Shutdowns::of(events);
+        let unfinished = shutdowns.unfinished().chain(unfinished_without_times(events));
         Self {
             outages: Outages::of(events, &loops),
             service: Service::of(timeline, &dropped_standbys, timeouts),
             end: events.iter().filter_map(|event| Some(event.span()?.1)).max().unwrap_or_default(),
-            open_shutdowns: Shutdowns::of(events).unfinished().map(|(member, it)| (member.to_owned(), it)).collect(),
+            open_shutdowns: unfinished.map(|(member, it)| (member.to_owned(), it)).collect(),
             loops,
             dropped_standbys,
             stalls,

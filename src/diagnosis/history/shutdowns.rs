@@ -107,6 +107,22 @@ impl<'e> Shutdowns<'e> {
     }
 }
 
+/// The shutdowns in which logs without times end. Only the order of their lines is known, so they count as brief and as old.
+pub(super) fn unfinished_without_times(events: &[LogEvent]) -> impl Iterator<Item = (&str, Shutdown)> {
+    let mut latest = BTreeMap::new();
+    for (index, event) in events.iter().enumerate().filter(|(_, it)| it.time.is_none()) {
+        let is_open = is_refusal(event) || is_smart_request(event);
+        if is_open || is_end(event) {
+            let own = latest.entry(event.writer().unwrap_or_default()).or_default();
+            *own = Some((event.place, index, is_open)).max(*own);
+        }
+    }
+    latest.into_iter().filter_map(|(member, last)| {
+        let (_, event, is_open) = last?;
+        is_open.then_some((member, Shutdown { event, from: 0, seen: 0, until: None, is_lasting: false }))
+    })
+}
+
 /// Each sign with its time and its event, in order.
 fn signs(events: &[LogEvent]) -> Vec<(i64, usize, Sign)> {
     let mut found = Vec::new();
@@ -116,12 +132,16 @@ fn signs(events: &[LogEvent]) -> Vec<(i64, usize, Sign)> {
             found.extend([(first, index, Sign::FirstRefusal(last)), (last, index, Sign::LastRefusal)]);
         } else if is_smart_request(event) {
             found.push((first, index, Sign::SmartRequest));
-        } else if STOPS.iter().chain(&AFTER_STOP).any(|id| event.has(id)) {
+        } else if is_end(event) {
             found.push((first, index, Sign::End));
         }
     }
     found.sort_by_key(|(time, event, _)| (*time, *event));
     found
+}
+
+fn is_end(event: &LogEvent) -> bool {
+    STOPS.iter().chain(&AFTER_STOP).any(|id| event.has(id))
 }
 
 pub(super) fn is_smart_request(event: &LogEvent) -> bool {
