@@ -27,6 +27,24 @@ fn report(arguments: &[&str]) -> String {
 }
 
 #[test]
+fn a_count_beyond_64_bits_is_written_as_json() {
+    let root = crate::cli::folder("diff-huge-count");
+    let [before, after] = [("before.txt", "1".to_owned()), ("after.txt", "1".repeat(30))].map(|(name, count)| {
+        let config = format!(r#"{{"synchronous_mode": "quorum", "synchronous_node_count": {count}}}"#);
+        let member = |name, role| {
+            format!(
+                "/service/demo/members/{name}\n{{\"conn_url\": \"postgres://{name}:5432/postgres\", \
+                 \"api_url\": \"http://{name}:8008/patroni\", \"state\": \"running\", \"role\": \"{role}\", \"version\": \"4.1.5\"}}\n"
+            )
+        };
+        let members = member("pg1", "primary") + &member("pg2", "replica");
+        crate::cli::file(&root, name, format!("/service/demo/config\n{config}\n/service/demo/leader\npg1\n{members}"))
+    });
+    let (code, stdout, stderr) = diff(&[&before, &after, "--format", "json"]);
+    assert!(code != 101 && stdout.contains("\"synchronous_node_count\": 1111"), "{stdout}{stderr}");
+}
+
+#[test]
 fn an_input_does_not_differ_from_itself() {
     let mut count = 0;
     for fixtures in ["fixtures/captured", "fixtures/config", "fixtures/status"] {

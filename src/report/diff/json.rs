@@ -29,7 +29,7 @@ const SCHEMA_VERSION: u32 = 2;
 ///
 /// The writer fails.
 pub fn write(report: &Report<'_>, out: &mut impl Write) -> io::Result<()> {
-    serde_json::to_writer_pretty(&mut *out, &document(report))?;
+    write_document(report, &mut *out)?;
     out.write_all(b"\n")
 }
 
@@ -166,7 +166,7 @@ struct StepDocument {
     command: Option<String>,
 }
 
-fn document(report: &Report<'_>) -> Json {
+fn write_document(report: &Report<'_>, out: impl Write) -> serde_json::Result<()> {
     let rows = report.rows_by_cluster();
     let sources = &report.after.snapshot.sources;
     let document = Document {
@@ -199,7 +199,7 @@ fn document(report: &Report<'_>) -> Json {
         steps: report.worded_steps().into_iter().map(|(what, command)| StepDocument { what, command }).collect(),
         remarks: report.remarks(),
     };
-    serde_json::to_value(document).expect("plain data")
+    serde_json::to_writer_pretty(out, &document)
 }
 
 fn node(node: &NodeChanges) -> NodeDocument<'_> {
