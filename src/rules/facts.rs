@@ -80,6 +80,8 @@ pub struct Scene<'a> {
     pub namesakes: OnceLock<HashMap<Cow<'a, str>, usize>>,
     /// Whether it is a trial on one machine; filled in by the rule that reads it.
     pub lives_on_one_host: OnceLock<bool>,
+    /// The names and addresses of the members that can send `POST /failsafe`; filled in by the rule that reads it.
+    pub failsafe_senders: OnceLock<Vec<(String, String)>>,
     /// The dynamic configuration in the DCS, as expressions see it, and as Patroni reads it.
     dynamic: Option<(DynamicValues, GlobalConfig)>,
     /// The names of the member keys in order, each with its release.
@@ -310,6 +312,7 @@ impl<'a> Scene<'a> {
             namesakes: OnceLock::new(),
             postgres: OnceLock::new(),
             lives_on_one_host: OnceLock::new(),
+            failsafe_senders: OnceLock::new(),
             dynamic: None,
             releases,
             world: OnceLock::new(),

@@ -193,11 +193,17 @@ fn drop_winners_without_watchdog(world: &World, evaluation: &mut Evaluation) {
 
 /// Answers `question` about a cluster.
 pub fn predict(snapshot: &ClusterSnapshot, question: &Question, given: Given) -> Prediction {
-    predict_in(snapshot, World::collect(snapshot, given), question)
+    let (mut prediction, world) = predict_without_ways(snapshot, World::collect(snapshot, given), question);
+    prediction.ways = ways::find(&world, question, &prediction.evaluation, prediction.losses.as_ref());
+    prediction
 }
 
-/// The same for a world that has been collected from the snapshot.
-pub(crate) fn predict_in(snapshot: &ClusterSnapshot, world: World, question: &Question) -> Prediction {
+/// The prediction and the world that it is about. The search for ways out is left out, because it takes most of the time.
+pub(crate) fn predict_without_ways(
+    snapshot: &ClusterSnapshot,
+    world: World,
+    question: &Question,
+) -> (Prediction, World) {
     let evaluation = evaluate(&world, question);
     let (mut depends_on, mut assumptions) = open::examine(snapshot, &world, question, &evaluation);
     let other_winners = open::settle_winners(&mut depends_on, &evaluation);
@@ -219,7 +225,6 @@ pub(crate) fn predict_in(snapshot: &ClusterSnapshot, world: World, question: &Qu
     }
     let is_known = verdict == Verdict::Accepted || verdict == Verdict::Refused && !question.is_request();
     let losses = if is_known { cost(&world, question, &evaluation) } else { None };
-    let ways = ways::find(&world, question, &evaluation, losses.as_ref());
     let mut prediction = Prediction {
         question: question.clone(),
         scope: world.scope.clone(),
@@ -232,7 +237,7 @@ pub(crate) fn predict_in(snapshot: &ClusterSnapshot, world: World, question: &Qu
         verdict,
         depends_on,
         assumptions,
-        ways,
+        ways: Vec::new(),
         losses,
         known_bug: KnownBug::find(&world, question, &evaluation),
         remarks: remarks::remarks(&world, question, &evaluation).into_iter().chain(starting).collect(),
@@ -243,7 +248,7 @@ pub(crate) fn predict_in(snapshot: &ClusterSnapshot, world: World, question: &Qu
     if prediction.known_bug.is_none() {
         prediction.known_bug = KnownBug::in_possible_release(&prediction);
     }
-    prediction
+    (prediction, world)
 }
 
 /// The replicas that only their present lag keeps from winning the leader race.

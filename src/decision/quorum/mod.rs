@@ -23,7 +23,7 @@ use crate::decision::prediction::evaluation::evaluate;
 use crate::decision::prediction::open::{Assumption, Dependency, examine, settle_winners};
 use crate::decision::prediction::seen::Seen;
 use crate::decision::prediction::ways::{self, Way};
-use crate::decision::prediction::{Prediction, Question, Via, predict_in};
+use crate::decision::prediction::{Prediction, Question, Via, predict_without_ways};
 use crate::decision::quorum::choices::{Choice, choices};
 use crate::decision::quorum::commits::CommitQuorum;
 use crate::decision::quorum::contest::{Contest, Nodes};
@@ -184,7 +184,8 @@ impl QuorumReport<'_> {
         let Some(leader) = world.leader() else { return Vec::new() };
         let any = Question::Change { kind: Kind::Switchover, request: Request::default(), via: Via::Ctl };
         let named = world.nodes.keys().filter(|name| *name != leader).take(limit).map(|it| Question::switchover_to(it));
-        [any].into_iter().chain(named).map(|question| predict_in(self.snapshot, world.clone(), &question)).collect()
+        let predict = |question| predict_without_ways(self.snapshot, world.clone(), &question).0;
+        [any].into_iter().chain(named).map(predict).collect()
     }
 
     /// The findings that bear on this report, the gravest first.

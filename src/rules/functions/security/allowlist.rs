@@ -37,9 +37,12 @@ fn refused(subject: &Subject<'_>) -> Option<Hit> {
     let networks: Vec<(&str, &str)> = list.as_sequence()?.iter().map(network_of).collect::<Option<_>>()?;
     let is_refused = |address: &String| !networks.iter().any(|(base, mask)| network::contains(base, mask, address));
     let own = file.node.as_deref()?;
-    let others = senders(subject.scene).into_iter().filter(|(name, sender)| name != own && sender.can_lead);
-    let addresses = others.filter_map(|(name, sender)| Some((name, sender.address?.to_string())));
-    let (names, addresses): (Vec<String>, Vec<String>) = addresses.filter(|(_, address)| is_refused(address)).unzip();
+    let all = subject.scene.failsafe_senders.get_or_init(|| {
+        let can_lead = senders(subject.scene).into_iter().filter(|(_, sender)| sender.can_lead);
+        can_lead.filter_map(|(name, sender)| Some((name, sender.address?.to_string()))).collect()
+    });
+    let refused = all.iter().filter(|(name, address)| name != own && is_refused(address));
+    let (names, addresses): (Vec<String>, Vec<String>) = refused.cloned().unzip();
     let hit = (!networks.is_empty() && !names.is_empty()).then(|| Hit::at(list.span, ""))?;
     Some(hit.with("names", names).with("addresses", addresses))
 }
