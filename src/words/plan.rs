@@ -151,7 +151,7 @@ pub fn risk(step: &Step) -> Option<String> {
         Verb::Restart | Verb::RestartFirst | Verb::RestartAgain => "PostgreSQL may fail to start with the new parameters.".to_owned(),
         Verb::Reinit => format!("This deletes the data directory of {subject}, including any commits that exist only there."),
         Verb::Switchover => "Heavy load, replay lag or stuck archiving adds downtime.".to_owned(),
-        Verb::Failover => format!("If the old primary is still running, this causes split-brain. Power off its host first. If patronictl list shows no timeline for {subject}, check that no standby has a higher one. Run psql replication=1 -c IDENTIFY_SYSTEM on each."),
+        Verb::Failover => format!("If the old primary is still running, this causes split-brain. Power off its host first. If patronictl list shows no timeline for {subject}, check that no standby has a higher one. Ask each from another member, as the replication user: psql -h HOST -U USER replication=1 -c IDENTIFY_SYSTEM"),
         Verb::NoSync | Verb::NoFailover if step.action.value == "true" => format!("While {subject} has this tag, the cluster may tolerate fewer failures."),
         Verb::NoSync | Verb::NoFailover => "If the tag predates this plan, it may have been set on purpose, for example for a remote site or a delayed replica.".to_owned(),
         Verb::Flush | Verb::RemoveRequest => "Someone else may be relying on this request.".to_owned(),
