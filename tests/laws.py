@@ -151,11 +151,15 @@ def lost_input(trial):
     used = [Path(entry['file']) for entry in inputs['read'] if entry['file'].endswith(('.json', '.jsonl'))]
     for path in trial.rng.sample(used, min(3, len(used))):
         whole = path.read_bytes()
-        path.write_bytes(whole[:len(whole) // 2].rstrip(b'}\n'))
-        for command in ['status', 'report', 'diagnose']:
-            result = trial.run(command, '--verbose')
-            if result.returncode == 0 or path.name not in result.stdout + result.stderr:
-                yield f'{command} passes over the truncated {path.name}'
+        half = whole[:len(whole) // 2]
+        # A probe that is cut between two lines is still valid JSON, but it lacks sections.
+        cuts = [half.rstrip(b'}\n'), half[:half.rfind(b'\n') + 1] if b'patrolint_probe' in half else b'']
+        for cut in filter(None, cuts):
+            path.write_bytes(cut)
+            for command in ['status', 'report', 'diagnose']:
+                result = trial.run(command, '--verbose')
+                if result.returncode == 0 or path.name not in result.stdout + result.stderr:
+                    yield f'{command} passes over the truncated {path.name}'
         path.write_bytes(whole)
 
 

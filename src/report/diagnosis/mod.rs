@@ -156,7 +156,11 @@ impl Report {
         coverage.inputs_used = coverage.inputs_used.max(material.files.len());
         // A ticket has prose, and files in forms that only the reader of logs knows.
         let is_log = |input: &String| material.files.contains(input);
-        let is_damaged = |input: &String| snapshot.problems.iter().any(|it| it.name == *input && it.is_known_form);
+        let probes = || snapshot.clusters.iter().flat_map(|cluster| &cluster.probes.incomplete);
+        let is_damaged = |input: &String| {
+            snapshot.problems.iter().any(|it| it.name == *input && it.is_known_form)
+                || probes().any(|it| it.file == *input)
+        };
         coverage.gaps.retain(|gap| gap.kind != GapKind::Broken || is_damaged(&gap.input) || !is_log(&gap.input));
         // The diagnosis has its own account of the errors in logs.
         let has_events: HashSet<&String> =
