@@ -204,7 +204,7 @@ fn failing_statements_count_only_if_they_are_new() {
         diagnosed(test, &[("pg1.log", &[loops("pg1", 0..101, LEADS), errors])], &[])
     };
     let new = answer("history-new-statements", 70);
-    assert!(new.contains("PTD630") && new.contains("Not understood"), "{new}");
+    assert!(new.contains("PTD630") && new.contains("Left open by the logs"), "{new}");
     assert!(answer("history-usual-statements", 0).starts_with("OK"));
 }
 
@@ -905,6 +905,7 @@ fn a_lasting_shutdown_is_never_ok_whichever_lines_are_missing() {
         (0, refusals(122..200, 7), "ONGOING"),
         (0, request("fast") + &refusals(122..900, 7), "ONGOING"),
         (130, request("smart"), "ONGOING"),
+        (0, request("sm?rt"), "ONGOING"),
         (400, refusals(122..900, 7), "ONGOING"),
         (0, refusals(122..123, 1), "UNDETERMINED"),
         (0, refusals(122..299, 7) + &restart, "RECOVERED"),
@@ -917,6 +918,98 @@ fn a_lasting_shutdown_is_never_ok_whichever_lines_are_missing() {
         ];
         let answer = diagnosed("history-lasting-shutdown", &logs, &[]);
         assert!(answer.starts_with(verdict) && answer.contains(stopped), "{stopped} {of_server} {answer}");
+    }
+}
+
+#[test]
+fn a_member_that_does_not_run_at_the_end_of_the_logs_is_never_ok() {
+    let stop = [
+        "received fast shutdown request",
+        "aborting any active transactions",
+        "shutting down",
+        "database system is shut down",
+        "starting PostgreSQL 15.1 on x86_64-pc-linux-gnu",
+        "database system was shut down in recovery at 2026-05-19 10:01:52 UTC",
+        "entering standby mode",
+    ];
+    let whole = (111..).zip(stop).map(|(second, text)| of_postgres(second, &format!("LOG:  {text}")));
+    let whole: Vec<String> = whole.collect();
+    let verdict = |member: &str, of_server: &[String]| {
+        let logs = [
+            ("pg1/patroni.log", &[loops("pg1", 0..111, LEADS)][..]),
+            ("pg2/patroni.log", &[loops("pg2", 0..111, &following("pg1"))]),
+            (&format!("{member}/postgresql.log"), of_server),
+        ];
+        diagnosed("history-stopped-at-the-end", &logs, &[])
+    };
+    for (member, last) in ["pg1", "pg2"].into_iter().flat_map(|member| (0..stop.len()).map(move |last| (member, last)))
+    {
+        for first in [0, last] {
+            let answer = verdict(member, &whole[first..=last]);
+            assert!(!answer.starts_with("OK") && answer.contains(member), "{:?} {answer}", &whole[first..=last]);
+        }
+    }
+    let without_times = stop.map(|text| format!("LOG:  {text}\n"));
+    assert!(verdict("pg2", &without_times[..1]).starts_with("UNDETERMINED"));
+    let ready = of_postgres(119, "LOG:  database system is ready to accept read-only connections");
+    let answer = verdict("pg2", &[whole.concat(), ready]);
+    assert!(answer.starts_with("OK"), "{answer}");
+}
+
+#[test]
+fn loops_that_are_not_healthy_at_the_end_of_the_logs_are_never_ok() {
+    // The last two prove nothing by themselves, so they need the line that begins a loop.
+    let results = [
+        ("pg1", "updated leader lock during restart", false),
+        ("pg2", "reinitialize in progress", false),
+        ("pg2", "running pg_rewind from pg1 in progress", false),
+        ("pg2", "not healthy enough for leader race", true),
+        ("pg2", "a result of a later release", true),
+    ];
+    for (member, result, needs_owner) in results {
+        let role = if member == "pg1" { LEADS.to_owned() } else { following("pg1") };
+        let owner = format!("INFO: Lock owner: pg1; I am {member}");
+        let unhealthy = (100..300).step_by(10).map(|second| {
+            let start = if needs_owner { line(second, &owner) } else { String::new() };
+            start + &line(second + 1, &format!("INFO: {result}"))
+        });
+        let log = [loops(member, 0..100, &role), unhealthy.collect(), loops(member, 300..400, &role)];
+        let answer = |lines| diagnosed("history-unhealthy-loops", &[("patroni.log", lines)], &["--json"]);
+        let doubt = "no later line shows it in service";
+        assert!(answer(&log[..2]).contains(doubt) && !answer(&log).contains(doubt), "{}", answer(&log[..2]));
+    }
+}
+
+#[test]
+fn a_good_switchover_does_not_hide_a_member_that_is_not_in_service() {
+    let former = [
+        loops("pg1", 0..100, LEADS),
+        line(100, "INFO: received switchover request with leader=pg1 candidate=pg2 scheduled_at=None"),
+        line(101, "INFO: switchover: demoting myself"),
+        line(103, "INFO: Leader key released"),
+        loops("pg1", 110..300, &following("pg2")),
+    ];
+    let successor =
+        [line(104, "INFO: promoted self to leader by acquiring session lock"), loops("pg2", 106..300, LEADS)];
+    let copying = (110..300).step_by(10).map(|second| line(second, "INFO: reinitialize in progress")).collect();
+    for (later, verdict) in [(copying, "UNDETERMINED"), (loops("pg3", 110..300, &following("pg2")), "OK")] {
+        let third = [loops("pg3", 0..100, &following("pg1")), later];
+        let logs = [("pg1.log", &former[..]), ("pg2.log", &successor), ("pg3.log", &third)];
+        let answer = diagnosed("history-switchover-beside-copy", &logs, &[]);
+        assert!(answer.starts_with(verdict) && answer.contains("was completed"), "{answer}");
+    }
+}
+
+#[test]
+fn a_stream_that_breaks_just_before_the_end_of_the_logs_is_no_all_clear() {
+    let streams = |second| of_postgres(second, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 5");
+    let stops = of_postgres(105, "FATAL:  terminating walreceiver process due to administrator command");
+    let of_server = [streams(0), stops, streams(108)];
+    for (count, verdict) in [(2, "UNDETERMINED"), (3, "OK")] {
+        let patroni = [loops("pg2", 0..111, &following("pg1"))];
+        let logs = [("pg2/patroni.log", &patroni[..]), ("pg2/postgresql.log", &of_server[..count])];
+        let answer = diagnosed("history-broken-stream", &logs, &[]);
+        assert!(answer.starts_with(verdict), "{answer}");
     }
 }
 
@@ -945,20 +1038,49 @@ fn a_missing_library_is_not_ongoing_while_the_server_logs_other_things() {
     assert!(answer.starts_with("UNDETERMINED") && answer.contains("PTD111"), "{answer}");
 }
 
+const RUNNING_MEMBERS: &str = "\
+    + Cluster: demo (7450011223344556677) ----+----+-----------+\n\
+    | Member | Host     | Role    | State     | TL | Lag in MB |\n\
+    +--------+----------+---------+-----------+----+-----------+\n\
+    | pg1    | 10.0.0.1 | Leader  | running   |  4 |           |\n\
+    | pg2    | 10.0.0.2 | Replica | streaming |  4 |         0 |\n\
+    +--------+----------+---------+-----------+----+-----------+\n";
+
 #[test]
 fn a_table_does_not_end_a_smart_shutdown() {
-    let table = "+ Cluster: demo (7450011223344556677) ----+----+-----------+\n\
-                 | Member | Host     | Role    | State     | TL | Lag in MB |\n\
-                 +--------+----------+---------+-----------+----+-----------+\n\
-                 | pg1    | 10.0.0.1 | Leader  | running   |  4 |           |\n\
-                 | pg2    | 10.0.0.2 | Replica | streaming |  4 |         0 |\n\
-                 +--------+----------+---------+-----------+----+-----------+\n";
-    let list = file(&folder("history-table-of-shutdown"), "list.txt", table);
+    let list = file(&folder("history-table-of-shutdown"), "list.txt", RUNNING_MEMBERS);
     let request = [of_postgres(121, "LOG:  received smart shutdown request")];
     for (last_loop, verdict) in [(900, "ONGOING"), (125, "UNDETERMINED")] {
         let logs = [("pg1/patroni.log", &[loops("pg1", 0..last_loop, LEADS)][..]), ("pg1/postgresql.log", &request)];
         let answer = diagnosed("history-shutdown-beside-table", &logs, &[&list]);
         assert!(answer.starts_with(verdict), "{answer}");
+    }
+}
+
+const PROBE_OF_PG1: &str = include_str!("../fixtures/healthy/consul/sql/pg1.jsonl");
+
+#[test]
+fn a_probe_that_is_cut_short_is_no_all_clear() {
+    let logs = [("pg1/patroni.log", &[loops("pg1", 0..200, LEADS)][..])];
+    let half: String = PROBE_OF_PG1.split_inclusive('\n').take(5).collect();
+    for (text, verdict) in [(PROBE_OF_PG1, "OK"), (&half, "UNDETERMINED")] {
+        let probe = file(&folder("history-cut-probe"), "pg1.jsonl", text);
+        let answer = diagnosed("history-beside-cut-probe", &logs, &[&probe]);
+        assert!(answer.starts_with(verdict) && answer.contains("pg1.jsonl") == (verdict != "OK"), "{answer}");
+    }
+}
+
+#[test]
+fn only_a_session_after_a_shutdown_ends_it() {
+    const LOGS_BEGIN: u32 = 1_779_184_800;
+    let refusal = [of_postgres(121, "FATAL:  the database system is shutting down")];
+    let logs = [("pg1/patroni.log", &[loops("pg1", 0..200, LEADS)][..]), ("pg1/postgresql.log", &refusal)];
+    for (second, is_in_doubt) in [(100, true), (190, false)] {
+        let probe = PROBE_OF_PG1.replacen(r#""now":"#, &format!(r#""now":{},"recorded":"#, LOGS_BEGIN + second), 1);
+        let root = folder("history-probe-of-shutdown");
+        let files = [file(&root, "pg1.jsonl", probe), file(&root, "list.txt", RUNNING_MEMBERS)];
+        let answer = diagnosed("history-shutdown-beside-probe", &logs, &["--json", &files[0], &files[1]]);
+        assert_eq!(answer.contains("no line shows that it stopped"), is_in_doubt, "{second} {answer}");
     }
 }
 

@@ -42,6 +42,11 @@ impl CoverageGap {
     pub(crate) fn new(input: impl Into<String>, kind: GapKind, reason: impl Into<String>) -> Self {
         Self { input: input.into(), kind, reason: reason.into() }
     }
+
+    /// Whether the logs were read, and what they show leaves a question open.
+    pub(crate) fn is_inconclusive(&self) -> bool {
+        self.kind == GapKind::Unexplained && self.input == "the logs"
+    }
 }
 
 impl GapKind {

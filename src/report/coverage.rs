@@ -38,6 +38,7 @@ fn title(gap: &CoverageGap) -> &'static str {
         GapKind::NoAnswer => "Not reached: ",
         GapKind::OngoingIncident => "Ongoing incident in ",
         GapKind::Conflict => "Conflict: ",
+        _ if gap.is_inconclusive() => "Left open by ",
         _ => "Not understood: ",
     }
 }

@@ -143,6 +143,7 @@ impl<'a> CoveredReport<'a> {
             false if self.coverage.gaps.iter().all(|gap| gap.kind == GapKind::NoAnswer) => {
                 "part of the cluster did not respond"
             }
+            false if self.coverage.gaps.iter().all(|gap| gap.is_inconclusive()) => "the logs are inconclusive",
             false => "part of the input was not understood",
         }
     }

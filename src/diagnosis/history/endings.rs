@@ -3,16 +3,23 @@
 use std::collections::BTreeMap;
 
 use crate::diagnosis::history::History;
+use crate::diagnosis::history::absences::first_absent;
+use crate::diagnosis::history::service::Lack;
 use crate::logs::timeline::LogEvent;
 use crate::model::gap::{CoverageGap, GapKind};
 use crate::parse::log::Program;
 
-/// The gap if the logs end without a primary, in a shutdown or in a start, or if a member's PostgreSQL has outlived the log of its Patroni.
-pub(crate) fn doubt(history: &History, events: &[LogEvent]) -> Option<CoverageGap> {
+/// The gap if the logs end without a primary or while a member is not in service, or if a member's PostgreSQL has outlived the log of its Patroni.
+///
+/// If they end in an incident, that incident tells what became of the leader.
+pub(crate) fn doubt(history: &History, events: &[LogEvent], ends_in_incident: bool) -> Option<CoverageGap> {
     let reason = stopped_leader(history)
         .or_else(|| silent_patroni(history, events))
+        .filter(|_| !ends_in_incident)
         .or_else(|| history.open_shutdowns.first().map(|(member, _)| open_shutdown(member)))
-        .or_else(|| open_start(history, events))?;
+        .or_else(|| open_start(history, events))
+        .or_else(|| absent_member(history, events))
+        .or_else(|| broken_stream(history))?;
     Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
 }
 
@@ -34,6 +41,18 @@ fn stopped_leader(history: &History) -> Option<String> {
 fn open_shutdown(member: &str) -> String {
     let server = if member.is_empty() { "PostgreSQL".to_owned() } else { format!("PostgreSQL on {member}") };
     format!("{server} was shutting down, and no line shows that it stopped or started again; add its later log")
+}
+
+fn absent_member(history: &History, events: &[LogEvent]) -> Option<String> {
+    let (member, last) = first_absent(events, history.loops.loop_micros)?;
+    let member = if member.is_empty() { "a member" } else { member };
+    Some(format!("{member} logged \"{}\", and no later line shows it in service; add its later log", last.text))
+}
+
+fn broken_stream(history: &History) -> Option<String> {
+    let mut streams = history.service.0.iter().filter(|((_, lack), _)| *lack == Lack::NotStreaming);
+    let ((member, _), _) = streams.find(|(_, own)| own.last().is_some_and(|it| it.until.is_none()))?;
+    Some(format!("{member} stopped streaming, and no later line shows that it streams again; add its later log"))
 }
 
 /// Patroni has no session while PostgreSQL starts, so the two logs contradict each other.

@@ -2,10 +2,11 @@
 //!
 //! `loops` has the healthy times, `outages` the times without writes, and `service` the times in which a member was out of service.
 //! `standbys` and `stalls` find the standbys that timed out, `returns` the starts that only Patroni's loops show,
-//! and `shutdowns` the stops that those loops hide.
+//! `shutdowns` the stops that those loops hide, and `absences` the members that are not in service at the end.
 //! `restarts` has the settings that wait for a restart. `background` tells new messages from the usual ones, and `endings` finds what the last lines leave in doubt.
 //! All times are microseconds since 1970.
 
+mod absences;
 pub(crate) mod background;
 pub(crate) mod endings;
 pub(crate) mod loops;

@@ -144,8 +144,10 @@ fn is_end(event: &LogEvent) -> bool {
     STOPS.iter().chain(&AFTER_STOP).any(|id| event.has(id))
 }
 
+/// Only the other two modes end Patroni's session, so a mode that cannot be read counts as smart.
 pub(super) fn is_smart_request(event: &LogEvent) -> bool {
-    event.has("postgres.shutdown_requested") && event.field("mode") == Some("smart")
+    event.has("postgres.shutdown_requested")
+        && event.field("mode").is_some_and(|mode| !matches!(mode, "fast" | "immediate"))
 }
 
 /// A quoted refusal is that of another server. So can be a line without a time of its own, as the rest of a client's error.

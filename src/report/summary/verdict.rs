@@ -55,8 +55,12 @@ fn of_state(summary: &Summary<'_>) -> Sentences {
 }
 
 fn of_gaps(summary: &Summary<'_>) -> Option<Sentences> {
+    let first = summary.coverage.gaps.first()?;
+    if summary.coverage.gaps.iter().all(|gap| gap.is_inconclusive()) {
+        return Some(("The logs are inconclusive.".to_owned(), format!("Left open by {}.", coverage::gap(first))));
+    }
     let sentence = "Part of the input was not understood, so a problem may be hidden.";
-    Some((sentence.to_owned(), coverage::gap(summary.coverage.gaps.first()?)))
+    Some((sentence.to_owned(), coverage::gap(first)))
 }
 
 fn of_incidents(summary: &Summary<'_>) -> Option<Sentences> {

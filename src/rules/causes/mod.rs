@@ -63,12 +63,13 @@ pub fn explain(
     let graph = Graph::of(pages, occurrences, &diagnosis.incidents, &observations);
     let explanations = incidents::make(diagnosis, &graph, pages, &observations, &context, ticket);
     let has_rows = snapshot.clusters.iter().any(|cluster| observations::rows(cluster).next().is_some());
-    let is_told = |it: &Explanation| it.is_ongoing || it.is_unconfirmed || it.is_latest;
+    let is_told = |it: &Explanation| it.is_ongoing || it.is_unconfirmed;
+    let ends_in_incident = explanations.iter().any(|it| it.is_latest);
     let has_session_after =
         |member: &str, time| snapshot.clusters.iter().any(|it| observations::has_session_after(it, member, time));
     let doubt = (!explanations.iter().any(is_told)).then(|| match has_rows {
         true => endings::doubt_despite_rows(&observations.history, has_session_after),
-        false => endings::doubt(&observations.history, &diagnosis.material.timeline.events),
+        false => endings::doubt(&observations.history, &diagnosis.material.timeline.events, ends_in_incident),
     });
     Explained { explanations, faults: context.into_faults(), doubt: doubt.flatten() }
 }

@@ -1,0 +1,103 @@
+//! Members whose logs end in the middle of something: a stop, a start, a copy of the data, or HA loops that are not healthy.
+//!
+//! That can be too brief or too vague for an incident. It still rules out an all-clear.
+
+use std::collections::BTreeMap;
+
+use crate::diagnosis::history::roles::{LoggedRole, role};
+use crate::diagnosis::history::service::streams;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::timeline::{LogEvent, Place};
+use crate::parse::log::stamp::SECOND;
+use crate::parse::log::{LogLevel, Program};
+
+/// The steps of a stop, a start or a copy that show no role.
+const STEPS: [&str; 22] = [
+    "postgres.shutting_down",
+    "postgres.reinitializing",
+    "postgres.starting",
+    "postgres.was_shut_down",
+    "postgres.was_interrupted",
+    "postgres.crash_recovery",
+    "postgres.start_progress",
+    "postgres.standby_mode",
+    "postgres.timeline_ended",
+    "patroni.action_in_progress",
+    "patroni.key_renewed_during_action",
+    "patroni.requested_restart_in_progress",
+    "patroni.starts_as_replica",
+    "patroni.starts_read_only",
+    "patroni.starts_as_standby_leader",
+    "patroni.primary_start_in_progress",
+    "patroni.bootstrap_in_progress",
+    "patroni.clone_in_progress",
+    "patroni.reinitialize_in_progress",
+    "patroni.rewind_started",
+    "patroni.rewind_in_progress",
+    "patroni.paused_data_directory_empty",
+];
+
+/// When an event was last logged: its time, or else its place in the file, and its index.
+type Moment = (Option<i64>, Option<Place>, usize);
+
+/// The latest event of each kind that a member has logged.
+#[derive(Default)]
+struct Latest {
+    service: Option<Moment>,
+    step: Option<Moment>,
+    loop_start: Option<Moment>,
+    /// Any other line of Patroni that is not routine.
+    news: Option<Moment>,
+}
+
+/// The first such member, with the line in which its log ends. A member without a known name is `""`.
+pub(super) fn first_absent(events: &[LogEvent], loop_micros: i64) -> Option<(&str, &LogEvent)> {
+    let mut members = BTreeMap::<(&str, bool), Latest>::new();
+    for (index, event) in events.iter().enumerate() {
+        // Lines with a time cannot end what lines without one show, because their order is not known.
+        let key = (event.writer().unwrap_or_default(), event.time.is_none());
+        if let Some(latest) = members.entry(key).or_default().of(event) {
+            *latest = Some(moment(index, event)).max(*latest);
+        }
+    }
+    members
+        .into_iter()
+        .find_map(|((member, _), latest)| Some((member, &events[latest.unfinished(events, loop_micros)?.2])))
+}
+
+impl Latest {
+    fn of(&mut self, event: &LogEvent) -> Option<&mut Option<Moment>> {
+        let is_patroni = event.program == Some(Program::Patroni);
+        (is_patroni || event.program == Some(Program::Postgres)).then_some(())?;
+        // A refusal can be that of another server. `shutdowns` judges those.
+        let is_step = event.id.is_some_and(|id| STEPS.contains(&id)) && event.level != Some(LogLevel::Fatal);
+        Some(match role(event) {
+            Some(LoggedRole::Primary | LoggedRole::StandbyLeader | LoggedRole::Replica) => &mut self.service,
+            Some(LoggedRole::Down | LoggedRole::Starting) => &mut self.step,
+            _ if is_step => &mut self.step,
+            _ if event.id == Some("patroni.lock_owner") => &mut self.loop_start,
+            _ if event.class == EventClass::State || streams(event) == Some(true) => &mut self.service,
+            _ if is_patroni && event.class != EventClass::Routine => &mut self.news,
+            _ => return None,
+        })
+    }
+
+    /// Each loop begins with the owner of the lock. A healthy one ends with the member's role.
+    fn unfinished(&self, events: &[LogEvent], loop_micros: i64) -> Option<Moment> {
+        let is_open = |it: &Moment| self.service < Some(*it);
+        let start = self.loop_start.filter(is_open);
+        // The timeline lacks results that are unknown. One start alone can be that of a healthy loop at the end of the file.
+        let repeats = |it: &Moment| {
+            let served = self.service.and_then(|(time, ..)| time).unwrap_or(i64::MIN);
+            events[it.2].span().is_some_and(|(first, last)| 2 * loop_micros <= last - first.max(served))
+        };
+        self.step.filter(is_open).or(start.and(self.news).filter(is_open)).or(start.filter(repeats))
+    }
+}
+
+/// Patroni reports a state a little after it saw it, so PostgreSQL's lines of that second count as later.
+fn moment(index: usize, event: &LogEvent) -> Moment {
+    let delay = if event.program == Some(Program::Patroni) { SECOND } else { 0 };
+    let time = event.span().map(|(_, last)| last - delay);
+    (time, time.is_none().then_some(event.place), index)
+}
