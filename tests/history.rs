@@ -952,7 +952,8 @@ fn a_member_that_does_not_run_at_the_end_of_the_logs_is_never_ok() {
     let without_times = stop.map(|text| format!("LOG:  {text}\n"));
     assert!(verdict("pg2", &without_times[..1]).starts_with("UNDETERMINED"));
     let ready = of_postgres(119, "LOG:  database system is ready to accept read-only connections");
-    let answer = verdict("pg2", &[whole.concat(), ready]);
+    let streams = of_postgres(119, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1");
+    let answer = verdict("pg2", &[whole.concat(), ready, streams]);
     assert!(answer.starts_with("OK"), "{answer}");
 }
 
@@ -1005,11 +1006,24 @@ fn a_stream_that_breaks_just_before_the_end_of_the_logs_is_no_all_clear() {
     let streams = |second| of_postgres(second, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 5");
     let stops = of_postgres(105, "FATAL:  terminating walreceiver process due to administrator command");
     let of_server = [streams(0), stops, streams(108)];
-    for (count, verdict) in [(2, "UNDETERMINED"), (3, "OK")] {
+    for (part, verdict) in [(0..2, "UNDETERMINED"), (1..2, "UNDETERMINED"), (0..3, "OK")] {
         let patroni = [loops("pg2", 0..111, &following("pg1"))];
-        let logs = [("pg2/patroni.log", &patroni[..]), ("pg2/postgresql.log", &of_server[..count])];
+        let logs = [("pg2/patroni.log", &patroni[..]), ("pg2/postgresql.log", &of_server[part])];
         let answer = diagnosed("history-broken-stream", &logs, &[]);
         assert!(answer.starts_with(verdict), "{answer}");
+    }
+}
+
+#[test]
+fn a_log_that_ends_long_before_two_others_is_no_all_clear() {
+    for (ends, verdict) in [([200, 200, 100], "UNDETERMINED"), ([200, 200, 190], "OK"), ([200, 150, 100], "OK")] {
+        let logs = [
+            ("pg1.log", &[loops("pg1", 0..ends[0], LEADS)][..]),
+            ("pg2.log", &[loops("pg2", 0..ends[1], &following("pg1"))]),
+            ("pg3.log", &[loops("pg3", 0..ends[2], &following("pg1"))]),
+        ];
+        let answer = diagnosed("history-log-ends-early", &logs, &[]);
+        assert!(answer.starts_with(verdict), "{ends:?} {answer}");
     }
 }
 
@@ -1054,6 +1068,27 @@ fn a_table_does_not_end_a_smart_shutdown() {
         let logs = [("pg1/patroni.log", &[loops("pg1", 0..last_loop, LEADS)][..]), ("pg1/postgresql.log", &request)];
         let answer = diagnosed("history-shutdown-beside-table", &logs, &[&list]);
         assert!(answer.starts_with(verdict), "{answer}");
+    }
+}
+
+#[test]
+fn only_a_state_that_is_known_to_be_newer_ends_a_stop() {
+    let list = file(&folder("history-table-of-stop"), "list.txt", RUNNING_MEMBERS);
+    let stop = [
+        of_postgres(95, "LOG:  received fast shutdown request"),
+        of_postgres(96, "LOG:  database system is shut down"),
+    ];
+    for stopped in ["pg1", "pg2"] {
+        let logs = [
+            ("pg1/patroni.log", &[loops("pg1", 0..95, LEADS)][..]),
+            ("pg2/patroni.log", &[loops("pg2", 0..95, &following("pg1"))]),
+            (&format!("{stopped}/postgresql.log"), &stop),
+        ];
+        // The capture was taken months after these logs.
+        for (state, verdict) in [(list.as_str(), "UNDETERMINED"), ("fixtures/healthy/consul", "OK")] {
+            let answer = diagnosed("history-stop-beside-state", &logs, &[state]);
+            assert!(answer.starts_with(verdict), "{stopped} {answer}");
+        }
     }
 }
 

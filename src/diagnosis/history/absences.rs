@@ -1,4 +1,4 @@
-//! Members whose logs end in the middle of something: a stop, a start, a copy of the data, or HA loops that are not healthy.
+//! Members whose logs end in the middle of something: a stop, a start, a copy of the data, a broken stream, or HA loops that are not healthy.
 //!
 //! That can be too brief or too vague for an incident. It still rules out an all-clear.
 
@@ -12,7 +12,7 @@ use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program};
 
 /// The steps of a stop, a start or a copy that show no role.
-const STEPS: [&str; 22] = [
+const STEPS: [&str; 21] = [
     "postgres.shutting_down",
     "postgres.reinitializing",
     "postgres.starting",
@@ -21,7 +21,6 @@ const STEPS: [&str; 22] = [
     "postgres.crash_recovery",
     "postgres.start_progress",
     "postgres.standby_mode",
-    "postgres.timeline_ended",
     "patroni.action_in_progress",
     "patroni.key_renewed_during_action",
     "patroni.requested_restart_in_progress",
@@ -48,25 +47,29 @@ struct Latest {
     loop_start: Option<Moment>,
     /// Any other line of Patroni that is not routine.
     news: Option<Moment>,
+    /// A standby's loops stay healthy while it receives no WAL, so its stream has signs of its own.
+    stream: Option<Moment>,
+    broken_stream: Option<Moment>,
 }
 
-/// The first such member, with the line in which its log ends. A member without a known name is `""`.
-pub(super) fn first_absent(events: &[LogEvent], loop_micros: i64) -> Option<(&str, &LogEvent)> {
+/// Each such member, with the line that shows it. A member without a known name is `""`.
+pub(super) fn absent(events: &[LogEvent], loop_micros: i64) -> impl Iterator<Item = (&str, &LogEvent)> {
     let mut members = BTreeMap::<(&str, bool), Latest>::new();
     for (index, event) in events.iter().enumerate() {
         // Lines with a time cannot end what lines without one show, because their order is not known.
-        let key = (event.writer().unwrap_or_default(), event.time.is_none());
-        if let Some(latest) = members.entry(key).or_default().of(event) {
-            *latest = Some(moment(index, event)).max(*latest);
+        let own = members.entry((event.writer().unwrap_or_default(), event.time.is_none())).or_default();
+        for kind in [Latest::of_state, Latest::of_stream] {
+            if let Some(latest) = kind(own, event) {
+                *latest = Some(moment(index, event)).max(*latest);
+            }
         }
     }
-    members
-        .into_iter()
-        .find_map(|((member, _), latest)| Some((member, &events[latest.unfinished(events, loop_micros)?.2])))
+    let unfinished = move |latest: &Latest| latest.unfinished(events, loop_micros).or_else(|| latest.without_stream());
+    members.into_iter().filter_map(move |((member, _), latest)| Some((member, &events[unfinished(&latest)?.2])))
 }
 
 impl Latest {
-    fn of(&mut self, event: &LogEvent) -> Option<&mut Option<Moment>> {
+    fn of_state<'s>(&'s mut self, event: &LogEvent) -> Option<&'s mut Option<Moment>> {
         let is_patroni = event.program == Some(Program::Patroni);
         (is_patroni || event.program == Some(Program::Postgres)).then_some(())?;
         // A refusal can be that of another server. `shutdowns` judges those.
@@ -80,6 +83,20 @@ impl Latest {
             _ if is_patroni && event.class != EventClass::Routine => &mut self.news,
             _ => return None,
         })
+    }
+
+    fn of_stream<'s>(&'s mut self, event: &LogEvent) -> Option<&'s mut Option<Moment>> {
+        let works = match event.id? {
+            // A healthy standby that reads from an archive waits most of the time.
+            "postgres.waiting_for_wal" => return None,
+            "postgres.timeline_ended" => false,
+            _ => role(event) == Some(LoggedRole::Primary) || streams(event)?,
+        };
+        Some(if works { &mut self.stream } else { &mut self.broken_stream })
+    }
+
+    fn without_stream(&self) -> Option<Moment> {
+        self.broken_stream.filter(|it| self.stream < Some(*it))
     }
 
     /// Each loop begins with the owner of the lock. A healthy one ends with the member's role.

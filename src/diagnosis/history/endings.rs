@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::diagnosis::history::History;
-use crate::diagnosis::history::absences::first_absent;
-use crate::diagnosis::history::service::Lack;
+use crate::diagnosis::history::absences::absent;
 use crate::logs::timeline::LogEvent;
 use crate::model::gap::{CoverageGap, GapKind};
 use crate::parse::log::Program;
@@ -18,8 +17,8 @@ pub(crate) fn doubt(history: &History, events: &[LogEvent], ends_in_incident: bo
         .filter(|_| !ends_in_incident)
         .or_else(|| history.open_shutdowns.first().map(|(member, _)| open_shutdown(member)))
         .or_else(|| open_start(history, events))
-        .or_else(|| absent_member(history, events))
-        .or_else(|| broken_stream(history))?;
+        .or_else(|| absent(events, history.loops.loop_micros).next().map(absent_member))
+        .or_else(|| silent_member(history))?;
     Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
 }
 
@@ -30,6 +29,14 @@ pub(crate) fn doubt_despite_rows(
 ) -> Option<CoverageGap> {
     let (member, _) = history.open_shutdowns.iter().find(|(member, it)| !has_session_after(member, it.from))?;
     Some(CoverageGap::new("the logs", GapKind::Unexplained, open_shutdown(member)))
+}
+
+/// The gap if a member is not in service at the end of its log, and a table or a dump is not known to be newer.
+pub(crate) fn doubt_about_order(history: &History, events: &[LogEvent], taken_at: Option<i64>) -> Option<CoverageGap> {
+    let is_older = |event: &LogEvent| event.span().zip(taken_at).is_some_and(|((_, last), at)| last <= at);
+    let found = absent(events, history.loops.loop_micros).find(|(_, last)| !is_older(last))?;
+    let reason = format!("{}, because the list of members can be older", absent_member(found));
+    Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
 }
 
 fn stopped_leader(history: &History) -> Option<String> {
@@ -43,16 +50,15 @@ fn open_shutdown(member: &str) -> String {
     format!("{server} was shutting down, and no line shows that it stopped or started again; add its later log")
 }
 
-fn absent_member(history: &History, events: &[LogEvent]) -> Option<String> {
-    let (member, last) = first_absent(events, history.loops.loop_micros)?;
+fn absent_member((member, last): (&str, &LogEvent)) -> String {
     let member = if member.is_empty() { "a member" } else { member };
-    Some(format!("{member} logged \"{}\", and no later line shows it in service; add its later log", last.text))
+    format!("{member} logged \"{}\", and no later line shows it in service; add its later log", last.text)
 }
 
-fn broken_stream(history: &History) -> Option<String> {
-    let mut streams = history.service.0.iter().filter(|((_, lack), _)| *lack == Lack::NotStreaming);
-    let ((member, _), _) = streams.find(|(_, own)| own.last().is_some_and(|it| it.until.is_none()))?;
-    Some(format!("{member} stopped streaming, and no later line shows that it streams again; add its later log"))
+/// Logs that end in the same loop were collected at once, so one that ends long before them stands out.
+fn silent_member(history: &History) -> Option<String> {
+    let member = history.loops.silent_since.keys().next().filter(|_| history.loops.end_together())?;
+    Some(format!("the log of Patroni on {member} ends long before those of the others; check that Patroni runs there"))
 }
 
 /// Patroni has no session while PostgreSQL starts, so the two logs contradict each other.

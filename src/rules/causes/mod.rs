@@ -30,6 +30,7 @@ use crate::diagnosis::ticket::Ticket;
 use crate::evidence::Snapshot;
 use crate::evidence::coverage::CoverageGap;
 use crate::evidence::node::Given;
+use crate::parse::log::stamp::SECOND;
 use crate::rules::causes::context::Context;
 use crate::rules::causes::linking::Graph;
 use crate::rules::causes::observations::Observations;
@@ -67,9 +68,13 @@ pub fn explain(
     let ends_in_incident = explanations.iter().any(|it| it.is_latest);
     let has_session_after =
         |member: &str, time| snapshot.clusters.iter().any(|it| observations::has_session_after(it, member, time));
+    let (history, events) = (&observations.history, &diagnosis.material.timeline.events);
+    let taken_at = snapshot.clusters.iter().filter_map(|it| it.taken_at).reduce(f64::min);
+    let taken_at = taken_at.map(|seconds| (seconds * SECOND as f64) as i64);
     let doubt = (!explanations.iter().any(is_told)).then(|| match has_rows {
-        true => endings::doubt_despite_rows(&observations.history, has_session_after),
-        false => endings::doubt(&observations.history, &diagnosis.material.timeline.events, ends_in_incident),
+        true => endings::doubt_despite_rows(history, has_session_after)
+            .or_else(|| endings::doubt_about_order(history, events, taken_at)),
+        false => endings::doubt(history, events, ends_in_incident),
     });
     Explained { explanations, faults: context.into_faults(), doubt: doubt.flatten() }
 }

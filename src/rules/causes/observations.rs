@@ -339,7 +339,7 @@ impl Observations {
     }
 
     fn add_silent_members(&mut self, events: &[LogEvent]) {
-        let mut silent = std::mem::take(&mut self.history.loops.silent_since);
+        let mut silent = self.history.loops.silent_since.clone();
         for event in events.iter().filter(|event| event.program == Some(Program::Patroni)) {
             let Some((member, last)) = event.writer().zip(event.until) else { continue };
             if silent.get(member) != Some(&last.micros()) {
