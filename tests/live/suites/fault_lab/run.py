@@ -138,6 +138,8 @@ def attempt(name, options):
             incidents = patrolint('diagnose', '--format', 'json', cluster.folder / 'ticket').json['incidents']
             misses = {'root': '; '.join(differences(fault.roots, roles_of(cluster), incidents)) or None,
                       'fix': failed_fix(fault, cluster, incidents, repair)}
+        if misses.get('root') and options.keep:
+            write(options.keep / name, files)
         if misses.get('fix') or not options.diagnose:
             repair()
             cluster.wait_until_healthy()
@@ -178,7 +180,7 @@ def main():
     arguments.add_argument('--no-diagnose', dest='diagnose', action='store_false', help='only inject and repair')
     arguments.add_choice('the faults', 'name or class')
     arguments.add_jobs()
-    arguments.add_argument('--keep', type=pathlib.Path, metavar='DIR', help='save the logs here if an injection or a repair fails')
+    arguments.add_argument('--keep', type=pathlib.Path, metavar='DIR', help='save the logs of each fault that goes wrong here')
     options = arguments.parse_args()
     for module in MODULES:
         importlib.import_module(f'suites.fault_lab.{module}')
