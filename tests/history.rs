@@ -1028,6 +1028,17 @@ fn a_log_that_ends_long_before_two_others_is_no_all_clear() {
 }
 
 #[test]
+fn a_refused_standby_that_does_not_try_again_is_not_known_to_fail() {
+    for (last_attempt, verdict) in [(5, "UNDETERMINED"), (30, "ONGOING")] {
+        let refused = |second| of_postgres(second, "ERROR:  replication slot \"pg3\" does not exist");
+        let of_server =
+            [(5..=last_attempt).step_by(5).map(refused).collect(), of_postgres(30, "LOG:  checkpoint starting: time")];
+        let answer = diagnosed("history-refused-standby", &[("pg1/postgresql.log", &of_server)], &[]);
+        assert!(answer.starts_with(verdict) && answer.contains("PTD208"), "{answer}");
+    }
+}
+
+#[test]
 fn a_health_check_of_etcd_proves_a_failure_only_if_it_repeats() {
     let check = |second: u32| {
         format!(

@@ -457,7 +457,19 @@ impl Occurrence<'_> {
             && front.incident == Some(Action::Join);
         (self.is_about_streaming() || is_of_unnamed_standby)
             && !self.observations.iter().any(is_of_standby)
-            && quiet_from.is_some_and(|from| loops.is_calm_at(from) || loops.is_calm_between(from, i64::MAX))
+            && (quiet_from.is_some_and(|from| loops.is_calm_at(from) || loops.is_calm_between(from, i64::MAX))
+                || self.has_missed_retries(observations))
+    }
+
+    /// Whether the primary has refused a standby, and its log goes on without the next attempts. A timeout is logged only once.
+    fn has_missed_retries(&self, observations: &Observations) -> bool {
+        let is_refusal = |index: &usize| {
+            let event = &observations.all[*index].event;
+            event.program == Some(Program::Postgres) && !event.has("postgres.sender_timeout")
+        };
+        let overdue = self.subject.period.last.map(|last| last.micros() + RETRY_MICROS);
+        self.observations.iter().all(is_refusal)
+            && overdue.is_some_and(|time| Some(time) < observations.end_of_log(self.subject.observation))
     }
 
     /// Whether an event shows that it is over, and when.
