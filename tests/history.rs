@@ -959,19 +959,20 @@ fn a_member_that_does_not_run_at_the_end_of_the_logs_is_never_ok() {
 
 #[test]
 fn loops_that_are_not_healthy_at_the_end_of_the_logs_are_never_ok() {
-    // The last two prove nothing by themselves, so they need the line that begins a loop.
+    // Each result is tried with or without the line that begins a loop.
     let results = [
         ("pg1", "updated leader lock during restart", false),
         ("pg2", "reinitialize in progress", false),
         ("pg2", "running pg_rewind from pg1 in progress", false),
         ("pg2", "not healthy enough for leader race", true),
         ("pg2", "a result of a later release", true),
+        ("pg2", "a result of a later release", false),
     ];
-    for (member, result, needs_owner) in results {
+    for (member, result, has_owner) in results {
         let role = if member == "pg1" { LEADS.to_owned() } else { following("pg1") };
         let owner = format!("INFO: Lock owner: pg1; I am {member}");
         let unhealthy = (100..300).step_by(10).map(|second| {
-            let start = if needs_owner { line(second, &owner) } else { String::new() };
+            let start = if has_owner { line(second, &owner) } else { String::new() };
             start + &line(second + 1, &format!("INFO: {result}"))
         });
         let log = [loops(member, 0..100, &role), unhealthy.collect(), loops(member, 300..400, &role)];
@@ -1015,8 +1016,13 @@ fn a_stream_that_breaks_just_before_the_end_of_the_logs_is_no_all_clear() {
 }
 
 #[test]
-fn a_log_that_ends_long_before_two_others_is_no_all_clear() {
-    for (ends, verdict) in [([200, 200, 100], "UNDETERMINED"), ([200, 200, 190], "OK"), ([200, 150, 100], "OK")] {
+fn a_log_that_ends_long_before_another_is_no_all_clear() {
+    for (ends, verdict) in [
+        ([200, 200, 100], "UNDETERMINED"),
+        ([200, 150, 100], "UNDETERMINED"),
+        ([100, 200, 200], "UNDETERMINED"),
+        ([200, 190, 180], "OK"),
+    ] {
         let logs = [
             ("pg1.log", &[loops("pg1", 0..ends[0], LEADS)][..]),
             ("pg2.log", &[loops("pg2", 0..ends[1], &following("pg1"))]),
@@ -1100,6 +1106,60 @@ fn only_a_state_that_is_known_to_be_newer_ends_a_stop() {
             let answer = diagnosed("history-stop-beside-state", &logs, &[state]);
             assert!(answer.starts_with(verdict), "{stopped} {answer}");
         }
+    }
+}
+
+#[test]
+fn a_table_ends_no_doubt_and_a_later_capture_does() {
+    let list = file(&folder("history-table-of-doubts"), "list.txt", RUNNING_MEMBERS);
+    let of_server = |text: &'static str| repeated(100..300, 7, |second| of_postgres(second, text));
+    let streams = of_postgres(1, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 5");
+    let pending = line(50, "INFO: Changed max_connections from '100' to '300' (restart might be required)");
+    for (last_loop, name, more) in [
+        (100, "pg2/postgresql.log", String::new()),
+        (100, "pg2/postgresql.log", of_server("LOG:  restartpoint starting: time")),
+        (300, "pg1/postgresql.log", of_server("FATAL:  the database system is starting up")),
+        (300, "pg2/postgresql.log", streams + &of_server("LOG:  waiting for WAL to become available at 0/4000000")),
+        (300, "pg2/patroni.log.1", pending),
+    ] {
+        let logs = [
+            ("pg1/patroni.log", &[loops("pg1", 0..300, LEADS)][..]),
+            ("pg2/patroni.log", &[loops("pg2", 0..last_loop, &following("pg1"))]),
+            (name, std::slice::from_ref(&more)),
+        ];
+        let logs = &logs[..if more.is_empty() { 2 } else { 3 }];
+        for (state, verdict) in [(list.as_str(), "UNDETERMINED"), ("fixtures/healthy/consul", "OK")] {
+            let answer = diagnosed("history-doubt-beside-state", logs, &[state]);
+            assert!(answer.starts_with(verdict), "{more} {answer}");
+        }
+    }
+}
+
+#[test]
+fn a_later_capture_ends_no_doubt_about_a_member_that_it_lacks() {
+    let logs = [
+        ("pg1/patroni.log", &[loops("pg1", 0..300, LEADS)][..]),
+        ("pg7/patroni.log", &[loops("pg7", 0..100, &following("pg1"))]),
+    ];
+    let answer = diagnosed("history-unlisted-member", &logs, &["--json", "fixtures/healthy/consul"]);
+    assert!(answer.contains("Patroni on pg7 ends") && answer.contains("it is not in the list of members"), "{answer}");
+    let log = file(&folder("history-unlisted-in-status"), "pg7.log", loops("pg7", 0..100, &following("pg1")));
+    let leader = file(&folder("history-leader-in-status"), "pg1.log", loops("pg1", 0..300, LEADS));
+    finish(&mut program(&["status", "fixtures/healthy/consul", &log, &leader])).exits(3);
+    // A finding tells that pg1 has left this cluster, and the state is all that a prediction needs.
+    finish(&mut program(&["predict", "switchover", "fixtures/captured/quorum-415-after-leader-crash"])).exits(0);
+}
+
+#[test]
+fn a_pending_restart_hides_no_doubt() {
+    let pending = line(51, "INFO: Changed max_connections from '100' to '300' (restart might be required)");
+    for (last_loop, is_in_doubt) in [(100, true), (300, false)] {
+        let logs = [
+            ("pg1/patroni.log", &[loops("pg1", 0..300, LEADS), pending.clone()][..]),
+            ("pg2/patroni.log", &[loops("pg2", 0..last_loop, &following("pg1"))]),
+        ];
+        let answer = diagnosed("history-doubt-beside-pending-restart", &logs, &["--json"]);
+        assert!(answer.contains("PTD156") && answer.contains("Patroni on pg2 ends") == is_in_doubt, "{answer}");
     }
 }
 

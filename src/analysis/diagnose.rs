@@ -175,7 +175,7 @@ impl Analysis {
         });
         let symptoms = symptoms(registry, problems.clone());
         ticket.shows_failure = symptoms.iter().any(|symptom| symptom.action != Action::Join);
-        let Explained { mut explanations, faults, doubt } =
+        let Explained { mut explanations, faults, doubts } =
             causes::explain(&mut diagnosis, pages, snapshot, &problems, &mistakes, &ticket, given);
         left_out.extend(diagnosis.keep_last_incidents(&mut explanations));
         mistakes.retain(|finding| {
@@ -202,7 +202,8 @@ impl Analysis {
         report.is_state_broken = checked.voided.iter().any(|it| it.is_broken_now());
         report.cover(snapshot);
         report.coverage.add_gaps(additions.gaps());
-        report.coverage.add_gaps(doubt);
+        let is_harmed = report.explained().any(|(_, it)| it.is_harming());
+        report.coverage.add_gaps(doubts.open.or(doubts.departure.filter(|_| !is_harmed)));
         report.key_changes = std::mem::take(&mut ticket.key_changes);
         report.coverage.add_gaps(unanswered(&report, &ticket, is_described, snapshot));
         let faults = faults.into_iter().chain(more_faults).chain(pages.unknown_effects());

@@ -12,10 +12,12 @@ use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
 use crate::logs::unexplained;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
+use crate::report::check;
 use crate::rules;
 use crate::rules::causes::{self, pages::CausePages};
 use crate::rules::registry::Registry;
 use crate::rules::settings::Settings;
+use crate::rules::traits::Trait;
 use crate::words::diagnosis::subject;
 
 /// Replaces the logs of each cluster with the ongoing incidents in them.
@@ -38,16 +40,24 @@ pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePa
                 ),
                 _ => Vec::new(),
             });
+        let doubt =
+            found.doubts.open.or_else(|| found.doubts.departure.filter(|_| !reports_missing_member(snapshot, given)));
         let (logs, cluster) = (&diagnosis.material, &mut snapshot.clusters[index]);
         // A failure brings errors with it, and a gap would only block the plan that repairs it.
         if !found.explanations.iter().any(Explanation::is_harming) {
-            cluster.gaps.extend(found.explanations.iter().rev().find_map(Explanation::doubt).or(found.doubt));
+            cluster.gaps.extend(found.explanations.iter().rev().find_map(Explanation::doubt).or(doubt));
             cluster
                 .gaps
                 .extend(unexplained::gaps(logs.unexplained.iter().map(|it| &logs.timeline.events[*it]), &logs.files));
         }
         cluster.ongoing_incidents = ongoing;
     }
+}
+
+fn reports_missing_member(snapshot: &Snapshot, given: Given) -> bool {
+    let (registry, settings) = (Registry::builtin(), Settings::default());
+    let report = check::judged(snapshot, &registry, given, &settings);
+    report.problems().any(|(problem, _)| problem.has(Trait::MissingMember))
 }
 
 /// The incidents that still do harm, and that the guarantees which the rules void do not show.

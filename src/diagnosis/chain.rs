@@ -168,7 +168,12 @@ impl Explanation {
 
     /// Whether something is broken now.
     pub(crate) fn is_harming(&self) -> bool {
-        self.is_ongoing && (self.chain.is_empty() || self.chain.iter().any(|link| !link.is_advisory))
+        self.is_ongoing && !self.is_advisory()
+    }
+
+    /// Whether it needs attention, but takes nothing out of service.
+    pub(crate) fn is_advisory(&self) -> bool {
+        !self.chain.is_empty() && self.chain.iter().all(|link| link.is_advisory)
     }
 
     /// Puts the sentence on an outage before the rest of the impact.

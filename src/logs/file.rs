@@ -18,7 +18,7 @@ use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::options::{LogOptions, Side};
 use crate::logs::run::{Kind, Run, SLOW_STATEMENT, cut};
 use crate::logs::unknown_lines;
-use crate::parse::log::{self, Host, Line, Obstacles, Program};
+use crate::parse::log::{self, Host, Line, Obstacles, Program, Stamp};
 use crate::parse::wrapping::prints_file;
 use crate::parse::{columns, encoding};
 
@@ -79,6 +79,8 @@ pub(super) struct Stream {
     open: OpenRuns,
     /// The hash of the last line with its time, to tell a copy from a repetition.
     last_line: Option<(u64, i64)>,
+    /// When Patroni last logged a known message.
+    last_known: Option<Stamp>,
 }
 
 /// What the text of a line is, whenever it was written.
@@ -225,7 +227,11 @@ impl Reader {
             self.log.clocks.read(&line, stream);
         }
         stream = self.name_writer(stream, &recognised);
-        let Some(kind) = recognised.kind else { return };
+        let last_known = &mut self.log.streams[stream].last_known;
+        if recognised.program == Some(Program::Patroni) {
+            *last_known = reading.time;
+        }
+        let Some(kind) = recognised.kind.or_else(|| Kind::of_unknown(&line, *last_known, reading.time)) else { return };
         let side = reading.time.map_or(Side::Inside, |time| self.options.side(time));
         let exact = line
             .time

@@ -10,6 +10,7 @@ use crate::logs::message::matcher::KnownMessage;
 use crate::logs::message::wording::FieldType;
 use crate::logs::timeline::Place;
 use crate::logs::unknown_lines::{has_failure_mark, has_failure_word};
+use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Line, LogLevel, Program, Stamp, StreamStart, logical_start};
 
 /// Of a message, a detail or an exception so much is kept, in bytes.
@@ -23,6 +24,10 @@ const SLOW_MILLISECONDS: f64 = 10_000.0;
 pub(super) const BACKUP_KEYS: [u64; 3] = [2, 3, 4];
 const BACKUP_IDS: [&str; 3] =
     ["pgbackrest.command_started", "pgbackrest.command_completed", "pgbackrest.command_failed"];
+
+/// The key of Patroni's unknown lines at the level INFO. They are kept if no known line has come for as long as the lowest `ttl`.
+const UNKNOWN_INFO: u64 = 5;
+const UNKNOWN_MICROS: i64 = 20 * SECOND;
 
 /// A message with its repetitions.
 #[derive(Clone)]
@@ -125,6 +130,13 @@ impl Kind {
             masked_message(line, None).hash(&mut hasher);
         }
         Some(Self { id: definition.map(|it| it.id), class, key: hasher.finish() })
+    }
+
+    /// The kind of a line that only shows that Patroni goes on without a known result of its loops.
+    pub(super) fn of_unknown(line: &Line, last_known: Option<Stamp>, now: Option<Stamp>) -> Option<Self> {
+        let is_overdue = UNKNOWN_MICROS <= now?.micros() - last_known?.micros();
+        let kind = Self { id: None, class: EventClass::Routine, key: UNKNOWN_INFO };
+        (is_overdue && line.has_patroni_format && line.level == Some(LogLevel::Info)).then_some(kind)
     }
 }
 

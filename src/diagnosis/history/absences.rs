@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::roles::{LoggedRole, role};
 use crate::diagnosis::history::service::streams;
 use crate::logs::message::catalogue::EventClass;
@@ -47,24 +48,34 @@ struct Latest {
     loop_start: Option<Moment>,
     /// Any other line of Patroni that is not routine.
     news: Option<Moment>,
+    /// Any line of Patroni.
+    line: Option<Moment>,
     /// A standby's loops stay healthy while it receives no WAL, so its stream has signs of its own.
     stream: Option<Moment>,
     broken_stream: Option<Moment>,
 }
 
 /// Each such member, with the line that shows it. A member without a known name is `""`.
-pub(super) fn absent(events: &[LogEvent], loop_micros: i64) -> impl Iterator<Item = (&str, &LogEvent)> {
+pub(super) fn absent<'e>(
+    events: &'e [LogEvent],
+    loops: &'e HealthyLoops,
+) -> impl Iterator<Item = (&'e str, &'e LogEvent)> {
     let mut members = BTreeMap::<(&str, bool), Latest>::new();
     for (index, event) in events.iter().enumerate() {
         // Lines with a time cannot end what lines without one show, because their order is not known.
         let own = members.entry((event.writer().unwrap_or_default(), event.time.is_none())).or_default();
-        for kind in [Latest::of_state, Latest::of_stream] {
+        for kind in [Latest::of_state, Latest::of_stream, Latest::of_patroni] {
             if let Some(latest) = kind(own, event) {
                 *latest = Some(moment(index, event)).max(*latest);
             }
         }
     }
-    let unfinished = move |latest: &Latest| latest.unfinished(events, loop_micros).or_else(|| latest.without_stream());
+    let unfinished = move |latest: &Latest| {
+        latest
+            .unfinished(events, loops.loop_micros)
+            .or_else(|| latest.without_stream())
+            .or_else(|| latest.without_loops(loops.ttl()))
+    };
     members.into_iter().filter_map(move |((member, _), latest)| Some((member, &events[unfinished(&latest)?.2])))
 }
 
@@ -93,6 +104,16 @@ impl Latest {
             _ => role(event) == Some(LoggedRole::Primary) || streams(event)?,
         };
         Some(if works { &mut self.stream } else { &mut self.broken_stream })
+    }
+
+    fn of_patroni<'s>(&'s mut self, event: &LogEvent) -> Option<&'s mut Option<Moment>> {
+        (event.program == Some(Program::Patroni)).then_some(&mut self.line)
+    }
+
+    /// Whatever Patroni logs for as long as `ttl`, a healthy member would have reported its role in between.
+    fn without_loops(&self, ttl: i64) -> Option<Moment> {
+        let served = self.service?.0?;
+        self.line.filter(|(time, ..)| Some(served + ttl) <= *time)
     }
 
     fn without_stream(&self) -> Option<Moment> {

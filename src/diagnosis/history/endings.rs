@@ -1,6 +1,6 @@
 //! What the end of the logs leaves in doubt, although no line reports a failure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnosis::history::History;
 use crate::diagnosis::history::absences::absent;
@@ -8,83 +8,165 @@ use crate::logs::timeline::LogEvent;
 use crate::model::gap::{CoverageGap, GapKind};
 use crate::parse::log::Program;
 
-/// The gap if the logs end without a primary or while a member is not in service, or if a member's PostgreSQL has outlived the log of its Patroni.
+const UNLISTED: &str = ", because it is not in the list of members";
+
+/// The first doubt of each kind.
+#[derive(Debug, Default)]
+pub(crate) struct Doubts {
+    /// No later state shows what became of it.
+    pub open: Option<CoverageGap>,
+    /// A later state lacks the member. A finding can tell of that already.
+    pub departure: Option<CoverageGap>,
+}
+
+/// What the input shows of the cluster beside its logs.
+#[derive(Debug, Default)]
+pub(crate) struct ListedState {
+    /// The members in a table or a dump.
+    pub members: BTreeSet<String>,
+    /// When they were listed. A pasted table has no time.
+    pub taken_at: Option<i64>,
+    /// When each member answered an SQL probe.
+    pub sessions: BTreeMap<String, i64>,
+}
+
+/// Something that may be wrong with a member. A member without a known name is `""`.
+struct Doubt<'h> {
+    member: &'h str,
+    /// When the logs last show it.
+    time: Option<i64>,
+    /// Patroni lists a member in a smart shutdown as running, so only a new session proves the end of that.
+    needs_session: bool,
+    reason: String,
+}
+
+impl ListedState {
+    /// Whether the members are known to have been listed after this time.
+    pub(crate) fn is_newer_than(&self, time: Option<i64>) -> bool {
+        !self.members.is_empty() && time.is_some() && time <= self.taken_at
+    }
+
+    pub(crate) fn has_session_after(&self, member: &str, time: i64) -> bool {
+        self.sessions.get(member).is_some_and(|at| time < *at)
+    }
+}
+
+/// Finds the doubts that the state does not end.
 ///
-/// If they end in an incident, that incident tells what became of the leader.
-pub(crate) fn doubt(history: &History, events: &[LogEvent], ends_in_incident: bool) -> Option<CoverageGap> {
-    let reason = stopped_leader(history)
-        .or_else(|| silent_patroni(history, events))
-        .filter(|_| !ends_in_incident)
-        .or_else(|| history.open_shutdowns.first().map(|(member, _)| open_shutdown(member)))
-        .or_else(|| open_start(history, events))
-        .or_else(|| absent(events, history.loops.loop_micros).next().map(absent_member))
-        .or_else(|| silent_member(history))?;
-    Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
+/// `unended` are the members and events of the failures without an end that no incident tells of.
+/// If the logs end in an incident, that incident tells what became of the leader.
+pub(crate) fn doubts<'h>(
+    history: &'h History,
+    events: &'h [LogEvent],
+    state: &ListedState,
+    unended: &'h [(String, usize)],
+    ends_in_incident: bool,
+) -> Doubts {
+    let all = (stopped_leader(history).filter(|_| !ends_in_incident).into_iter())
+        .chain(outlived_patronis(history, events))
+        .chain(open_shutdowns(history))
+        .chain(open_starts(history, events))
+        .chain(absent(events, &history.loops).map(absent_member))
+        .chain(unended.iter().map(|(member, event)| unended_failure(member, &events[*event])))
+        .chain(silent_members(history));
+    let mut found = Doubts::default();
+    for Doubt { member, time, needs_session, reason } in all {
+        // A name without healthy loops can be that of a host.
+        let is_unlisted =
+            !state.members.is_empty() && !state.members.contains(member) && history.loops.was_healthy(member);
+        let is_ended = match needs_session && !is_unlisted {
+            true => time.is_some_and(|time| state.has_session_after(member, time)),
+            false => state.is_newer_than(time),
+        };
+        let (first, suffix) = match (is_ended, is_unlisted) {
+            (true, false) => continue,
+            (true, true) => (&mut found.departure, UNLISTED),
+            (false, true) => (&mut found.open, UNLISTED),
+            (false, false) if needs_session || state.members.is_empty() => (&mut found.open, ""),
+            (false, false) => (&mut found.open, ", because the list of members can be older"),
+        };
+        first.get_or_insert_with(|| CoverageGap::new("the logs", GapKind::Unexplained, reason + suffix));
+    }
+    found
 }
 
-/// The gap that a table or a dump does not close. Patroni lists a member in a smart shutdown as running, so only a new session proves its end.
-pub(crate) fn doubt_despite_rows(
-    history: &History,
-    has_session_after: impl Fn(&str, i64) -> bool,
-) -> Option<CoverageGap> {
-    let (member, _) = history.open_shutdowns.iter().find(|(member, it)| !has_session_after(member, it.from))?;
-    Some(CoverageGap::new("the logs", GapKind::Unexplained, open_shutdown(member)))
+impl<'h> Doubt<'h> {
+    fn new(member: &'h str, time: Option<i64>, reason: String) -> Self {
+        Self { member, time, needs_session: false, reason }
+    }
 }
 
-/// The gap if a member is not in service at the end of its log, and a table or a dump is not known to be newer.
-pub(crate) fn doubt_about_order(history: &History, events: &[LogEvent], taken_at: Option<i64>) -> Option<CoverageGap> {
-    let is_older = |event: &LogEvent| event.span().zip(taken_at).is_some_and(|((_, last), at)| last <= at);
-    let found = absent(events, history.loops.loop_micros).find(|(_, last)| !is_older(last))?;
-    let reason = format!("{}, because the list of members can be older", absent_member(found));
-    Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
+fn last_time(event: &LogEvent) -> Option<i64> {
+    event.span().map(|(_, last)| last)
 }
 
-fn stopped_leader(history: &History) -> Option<String> {
+fn named(member: &str) -> &str {
+    if member.is_empty() { "a member" } else { member }
+}
+
+fn stopped_leader(history: &History) -> Option<Doubt<'_>> {
     let last = history.outages.all.last().filter(|it| it.resumed.is_none() && it.stopped.is_some())?;
     let leader = if last.former.is_empty() { "the leader" } else { &last.former };
-    Some(format!("they end after {leader} stopped, and show no new leader; add the logs of the other members"))
+    let reason = format!("they end after {leader} stopped, and show no new leader; add the logs of the other members");
+    Some(Doubt::new("", last.stopped, reason))
 }
 
-fn open_shutdown(member: &str) -> String {
-    let server = if member.is_empty() { "PostgreSQL".to_owned() } else { format!("PostgreSQL on {member}") };
-    format!("{server} was shutting down, and no line shows that it stopped or started again; add its later log")
+fn outlived_patronis<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iterator<Item = Doubt<'h>> {
+    let mut ends: BTreeMap<&str, i64> = BTreeMap::new();
+    for event in events.iter().filter(|event| event.program == Some(Program::Postgres)) {
+        let Some((member, last)) = event.writer().zip(last_time(event)) else { continue };
+        ends.entry(member).and_modify(|end| *end = last.max(*end)).or_insert(last);
+    }
+    let expiries = history.loops.expiries();
+    let outlived = expiries.filter(move |(member, expiry)| ends.get(member).is_some_and(|end| expiry <= end));
+    outlived.map(|(member, expiry)| silence(member, expiry, "that of its PostgreSQL"))
 }
 
-fn absent_member((member, last): (&str, &LogEvent)) -> String {
-    let member = if member.is_empty() { "a member" } else { member };
-    format!("{member} logged \"{}\", and no later line shows it in service; add its later log", last.text)
+/// Such a log can have been copied earlier, but that of a dead Patroni looks the same.
+fn silent_members(history: &History) -> impl Iterator<Item = Doubt<'_>> {
+    let end = history.loops.end();
+    let silent = history.loops.expiries().filter(move |(_, expiry)| *expiry <= end);
+    silent.map(|(member, expiry)| silence(member, expiry, "that of another member"))
 }
 
-/// Logs that end in the same loop were collected at once, so one that ends long before them stands out.
-fn silent_member(history: &History) -> Option<String> {
-    let member = history.loops.silent_since.keys().next().filter(|_| history.loops.end_together())?;
-    Some(format!("the log of Patroni on {member} ends long before those of the others; check that Patroni runs there"))
+fn silence<'h>(member: &'h str, expiry: i64, later_log: &str) -> Doubt<'h> {
+    let reason = format!("the log of Patroni on {member} ends long before {later_log}; check that Patroni runs there");
+    Doubt::new(member, Some(expiry), reason)
+}
+
+fn open_shutdowns(history: &History) -> impl Iterator<Item = Doubt<'_>> {
+    history.open_shutdowns.iter().map(|(member, shutdown)| {
+        let server = if member.is_empty() { "PostgreSQL".to_owned() } else { format!("PostgreSQL on {member}") };
+        let reason = format!(
+            "{server} was shutting down, and no line shows that it stopped or started again; add its later log"
+        );
+        Doubt { member, time: Some(shutdown.from), needs_session: true, reason }
+    })
 }
 
 /// Patroni has no session while PostgreSQL starts, so the two logs contradict each other.
-fn open_start(history: &History, events: &[LogEvent]) -> Option<String> {
+fn open_starts<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iterator<Item = Doubt<'h>> {
+    const IDS: [&str; 3] = ["postgres.still_starting", "postgres.ready", "postgres.ready_read_only"];
     let mut latest: BTreeMap<&str, &LogEvent> = BTreeMap::new();
-    let ids = ["postgres.still_starting", "postgres.ready", "postgres.ready_read_only"];
-    for event in events.iter().filter(|event| event.id.is_some_and(|id| ids.contains(&id)) && !event.is_time_borrowed) {
+    for event in events.iter().filter(|event| event.id.is_some_and(|id| IDS.contains(&id)) && !event.is_time_borrowed) {
         latest.extend(event.writer().map(|member| (member, event)));
     }
-    let (member, _) = latest.into_iter().find(|(member, event)| {
-        event.id == Some(ids[0])
-            && event.span().is_some_and(|(first, last)| history.loops.is_healthy_between(member, first, last))
-    })?;
-    Some(format!(
-        "PostgreSQL on {member} is starting up while its Patroni logs healthy loops; check that both logs are of one member"
-    ))
+    latest.into_iter().filter_map(|(member, event)| {
+        let (first, last) = event.span().filter(|_| event.id == Some(IDS[0]))?;
+        let reason = format!(
+            "PostgreSQL on {member} is starting up while its Patroni logs healthy loops; check that both logs are of one member"
+        );
+        history.loops.is_healthy_between(member, first, last).then(|| Doubt::new(member, Some(last), reason))
+    })
 }
 
-fn silent_patroni(history: &History, events: &[LogEvent]) -> Option<String> {
-    let mut ends: BTreeMap<&str, i64> = BTreeMap::new();
-    for event in events.iter().filter(|event| event.program == Some(Program::Postgres)) {
-        let Some((member, (_, last))) = event.writer().zip(event.span()) else { continue };
-        ends.entry(member).and_modify(|end| *end = last.max(*end)).or_insert(last);
-    }
-    let (member, _) = ends.into_iter().find(|(member, end)| history.loops.breaks_off_before(member, *end))?;
-    Some(format!(
-        "the log of Patroni on {member} ends long before that of its PostgreSQL; check that Patroni runs there"
-    ))
+fn absent_member<'h>((member, last): (&'h str, &LogEvent)) -> Doubt<'h> {
+    let (name, text) = (named(member), &last.text);
+    let reason = format!("{name} logged \"{text}\", and no later line shows it in service; add its later log");
+    Doubt::new(member, last_time(last), reason)
+}
+
+fn unended_failure<'h>(member: &'h str, first: &LogEvent) -> Doubt<'h> {
+    let reason = format!("they show a failure of {}, but not its end; add its later log", named(member));
+    Doubt::new(member, last_time(first), reason)
 }

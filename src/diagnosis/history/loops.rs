@@ -81,9 +81,18 @@ impl HealthyLoops {
         self.extents.get(member).is_some_and(|log| log.from - self.loop_micros <= time && time <= log.until)
     }
 
-    /// Whether a member's Patroni log ends at least `ttl` before this time.
-    pub(crate) fn breaks_off_before(&self, member: &str, time: i64) -> bool {
-        self.extents.get(member).is_some_and(|log| ttl(self.loop_micros) <= time - log.until)
+    /// When the key of each member would expire if its Patroni had ended with its log.
+    pub(crate) fn expiries(&self) -> impl Iterator<Item = (&str, i64)> {
+        self.extents.iter().map(|(member, log)| (member.as_str(), log.until + self.ttl()))
+    }
+
+    pub(crate) fn ttl(&self) -> i64 {
+        ttl(self.loop_micros)
+    }
+
+    /// Whether its log has a healthy loop at any time.
+    pub(crate) fn was_healthy(&self, member: &str) -> bool {
+        self.healthy.get(member).is_some_and(|runs| !runs.is_empty())
     }
 
     /// The times in which a replica's Patroni logged nothing for `ttl` or longer, while that of the leader went on.

@@ -25,12 +25,10 @@ use std::sync::Arc;
 
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::chain::Explanation;
-use crate::diagnosis::history::endings;
+use crate::diagnosis::history::endings::{self, Doubts};
 use crate::diagnosis::ticket::Ticket;
 use crate::evidence::Snapshot;
-use crate::evidence::coverage::CoverageGap;
 use crate::evidence::node::Given;
-use crate::parse::log::stamp::SECOND;
 use crate::rules::causes::context::Context;
 use crate::rules::causes::linking::Graph;
 use crate::rules::causes::observations::Observations;
@@ -44,8 +42,8 @@ pub struct Explained {
     pub explanations: Vec<Explanation>,
     /// The pages that could not be evaluated, each with the reason.
     pub faults: Vec<(String, String)>,
-    /// What the end of the logs leaves open, if no incident and no list of members accounts for it.
-    pub doubt: Option<CoverageGap>,
+    /// What the end of the logs leaves open, if no incident and no later list of members accounts for it.
+    pub(crate) doubts: Doubts,
 }
 
 /// Adds the incidents that the pages find to the episodes of a diagnosis, and leaves only the unexplained errors in its material.
@@ -63,18 +61,10 @@ pub fn explain(
     let occurrences = occurrences::find(pages, &observations, &context);
     let graph = Graph::of(pages, occurrences, &diagnosis.incidents, &observations);
     let explanations = incidents::make(diagnosis, &graph, pages, &observations, &context, ticket);
-    let has_rows = snapshot.clusters.iter().any(|cluster| observations::rows(cluster).next().is_some());
-    let is_told = |it: &Explanation| it.is_ongoing || it.is_unconfirmed;
+    let is_told = |it: &Explanation| (it.is_ongoing || it.is_unconfirmed) && !it.is_advisory();
     let ends_in_incident = explanations.iter().any(|it| it.is_latest);
-    let has_session_after =
-        |member: &str, time| snapshot.clusters.iter().any(|it| observations::has_session_after(it, member, time));
-    let (history, events) = (&observations.history, &diagnosis.material.timeline.events);
-    let taken_at = snapshot.clusters.iter().filter_map(|it| it.taken_at).reduce(f64::min);
-    let taken_at = taken_at.map(|seconds| (seconds * SECOND as f64) as i64);
-    let doubt = (!explanations.iter().any(is_told)).then(|| match has_rows {
-        true => endings::doubt_despite_rows(history, has_session_after)
-            .or_else(|| endings::doubt_about_order(history, events, taken_at)),
-        false => endings::doubt(history, events, ends_in_incident),
-    });
-    Explained { explanations, faults: context.into_faults(), doubt: doubt.flatten() }
+    let Observations { history, state, unended, .. } = &*observations;
+    let doubts = (!explanations.iter().any(is_told))
+        .then(|| endings::doubts(history, &diagnosis.material.timeline.events, state, unended, ends_in_incident));
+    Explained { explanations, faults: context.into_faults(), doubts: doubts.unwrap_or_default() }
 }

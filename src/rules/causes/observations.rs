@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use smol_str::{SmolStr, format_smolstr};
 
+use crate::diagnosis::history::endings::ListedState;
 use crate::diagnosis::history::{History, partitions, restarts};
 use crate::diagnosis::ticket::{Ticket, setting_names};
 use crate::diagnosis::{Action, Diagnosis, Evidence, Incident, Outcome};
@@ -46,6 +47,9 @@ pub(super) struct Observation {
 #[derive(Debug, Default)]
 pub(super) struct Observations {
     pub history: History,
+    pub state: ListedState,
+    /// The member and the first event of each interval without an end that is left out because there is a list of members.
+    pub unended: Vec<(String, usize)>,
     pub all: Vec<Observation>,
     by_id: HashMap<SmolStr, Vec<usize>>,
     /// When each writer, and anybody, last logged.
@@ -122,6 +126,7 @@ impl Observations {
             observations.add_logged(event, marked.iter().find(|(_, own)| own.contains(&index)).map(|(id, _)| *id));
         }
         observations.history = History::of(&diagnosis.material.timeline);
+        observations.state = listed_state(snapshot);
         observations.add_gaps(events);
         diagnosis.incidents.iter().for_each(|incident| observations.add_episode(incident));
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
@@ -386,7 +391,7 @@ impl Observations {
             // But Patroni also lists a member as running while its healthy loops hide a shutdown.
             let is_hidden = |name| {
                 let shutdown = self.history.hidden_shutdown(name);
-                shutdown.is_some_and(|from| !cluster.is_some_and(|it| has_session_after(it, name, from)))
+                shutdown.is_some_and(|from| !self.state.has_session_after(name, from))
             };
             if has_rows
                 && !has_ended
@@ -394,6 +399,7 @@ impl Observations {
                 && (id != intervals::TWO_PRIMARIES || is_listed())
                 && !member.as_deref().is_some_and(is_hidden)
             {
+                self.unended.push((member.unwrap_or_default(), own[0]));
                 continue;
             }
             let (first, count) = (&self.all[own[0]].event, own.iter().map(|index| events[*index].count).sum());
@@ -491,10 +497,16 @@ pub(super) fn rows(cluster: &ClusterSnapshot) -> impl Iterator<Item = (&str, &No
         .filter_map(|(key, value)| Some((key.strip_prefix("members/")?, value.json.as_deref()?)))
 }
 
-/// Whether the member has answered an SQL probe after this time.
-pub(super) fn has_session_after(cluster: &ClusterSnapshot, member: &str, time: i64) -> bool {
-    let now = cluster.probes.sql.get(member).and_then(|probe| probe.field("server", "now").as_f64());
-    now.is_some_and(|seconds| time < (seconds as i64).saturating_mul(SECOND))
+fn listed_state(snapshot: &Snapshot) -> ListedState {
+    let clusters = || snapshot.clusters.iter();
+    let sessions = clusters().flat_map(|it| &it.probes.sql).filter_map(|(member, probe)| {
+        Some((member.clone(), (probe.field("server", "now").as_f64()? as i64).saturating_mul(SECOND)))
+    });
+    ListedState {
+        members: clusters().flat_map(rows).map(|(member, _)| member.to_owned()).collect(),
+        taken_at: clusters().filter_map(|it| it.taken_at).reduce(f64::min).map(|it| (it * SECOND as f64) as i64),
+        sessions: sessions.collect(),
+    }
 }
 
 /// The state of a member as `patronictl list` shows it.

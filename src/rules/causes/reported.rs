@@ -97,8 +97,7 @@ impl Entry {
             members: if is_of_cluster { Vec::new() } else { incident.nodes.clone() },
             has_other_outage: explanation.writes_down.is_some(),
             is_ongoing: explanation.is_ongoing,
-            disturbs: incident.outcome != Outcome::Refused
-                && (explanation.chain.is_empty() || explanation.chain.iter().any(|link| !link.is_advisory)),
+            disturbs: incident.outcome != Outcome::Refused && !explanation.is_advisory(),
         }
     }
 }
