@@ -79,7 +79,8 @@ fn only_three_actions_are_listed() {
 
 #[test]
 fn an_incident_shows_the_roles_and_the_chain() {
-    let html = page(&fault("primary-host-dies"), 0);
+    // The log of pg1 breaks off, and the list of members lacks it, so its state is not known.
+    let html = page(&fault("primary-host-dies"), 3);
     assert!(roles("pg1", &html).ends_with(&["primary", "unknown"]), "a silent member is not drawn as a primary");
     assert!(roles("pg2", &html).ends_with(&["replica", "primary"]));
     assert_eq!(texts("fact", &html).last(), Some(&"pg2 became the leader."));
