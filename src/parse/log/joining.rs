@@ -44,7 +44,7 @@ enum Part {
 }
 
 impl Joiner {
-    pub(super) fn push(&mut self, line: Line, out: &mut dyn FnMut(Line)) {
+    pub(super) fn push(&mut self, mut line: Line, out: &mut dyn FnMut(Line)) {
         // Copied from Grafana, each line has its time on a line before it.
         if line.time.is_some() && line.text.is_empty() && line.level.is_none() && line.host.is_none() {
             return;
@@ -64,6 +64,7 @@ impl Joiner {
             if self.open[index].take(&line) {
                 return;
             }
+            inherit_interleaved_head(&self.open[index].line, &mut line);
             if has_no_prefix {
                 self.finish(out);
             } else {
@@ -222,6 +223,14 @@ impl OpenMessage {
             return stray_lines < MAX_STRAY_LINES && !text.starts_with(['`', '$']);
         }
         true
+    }
+}
+
+/// The two processes of pg_basebackup write a head and its message separately. If one line has both heads, the next one lacks its own.
+fn inherit_interleaved_head(before: &Line, line: &mut Line) {
+    let has_both = before.process.as_deref() == Some("pg_basebackup") && before.text.contains("pg_basebackup:");
+    if has_both && line.program.is_none() && !line.has_patroni_format {
+        (line.program, line.process, line.level) = (before.program, before.process.clone(), before.level);
     }
 }
 

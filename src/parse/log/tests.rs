@@ -146,3 +146,17 @@ fn the_end_of_a_log_begins_with_a_line() {
         assert_eq!(end_of("a\né\n", bytes), expect, "{bytes}");
     }
 }
+
+#[test]
+fn interleaved_errors_of_pg_basebackup_are_both_its_own() {
+    let (wal, data) = ("could not open write-ahead log file \"5\"", "could not write to file \"base/5/2658\"");
+    for (text, is_of_tool) in [
+        (format!("pg_basebackup: error: pg_basebackup: error: {wal}\n{data}\n"), true),
+        (format!("pg_basebackup: error: pg_basebackup:{wal}\n error: {data}\n"), true),
+        (format!("pg_basebackup: error: {wal}\n{data}\n"), false),
+        (format!("pg_basebackup: error: pg_basebackup: error: {wal}\n{LINE}\n"), false),
+    ] {
+        let last = lines(&text).pop().expect("a line");
+        assert_eq!(last.process.as_deref() == Some("pg_basebackup"), is_of_tool, "{text}");
+    }
+}
