@@ -806,7 +806,12 @@ impl<'a> Subject<'a> {
             Need::AllMembers => {
                 missing(scene.settles("members/"), format_args!("no complete list of the members of {scope}"))
             }
-            Need::Members => missing(!scene.releases.is_empty(), format_args!("no member keys of {scope}")),
+            Need::Members => {
+                // A table without rows shows that there are none.
+                let dcs = scene.cluster.and_then(|cluster| cluster.dcs.as_ref());
+                let is_listed = dcs.is_some_and(|dcs| dcs.is_list_of_members() && dcs.settles("members/"));
+                missing(is_listed || !scene.releases.is_empty(), format_args!("no member keys of {scope}"))
+            }
             Need::Rest => {
                 let refuses = |name: &str| matches!(scene.rest(name), Some(RestAnswer::Unreachable { reason }) if is_certificate_refusal(reason));
                 let why = "because patrolint withheld its client certificate; use https with cacert for the DCS";

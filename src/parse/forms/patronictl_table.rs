@@ -86,11 +86,17 @@ const COLUMNS: [&str; 21] = [
 ];
 
 /// Finds the first table behind a byte of the text.
-pub(super) fn find(text: &str, from: usize) -> Option<Table> {
+pub(super) fn find(text: &str, mut from: usize) -> Option<Table> {
     let mut at = from;
     for line in text.get(from..)?.split_inclusive('\n') {
         if let Some((header, kind)) = header(text, at, line) {
-            return Some(table(text, from, &header, kind));
+            let found = table(text, from, &header, kind);
+            // Only its frame shows that a table is empty. A header can also stand in a JSON string, with the rows on its line.
+            let is_framed = text[at + line.len()..].lines().next().is_some_and(|next| is_rule(next.trim()));
+            if 0 < found.rows || found.damage.is_some() || is_framed || kind == ViewKind::History {
+                return Some(found);
+            }
+            from = at + line.len();
         }
         at += line.len();
     }
