@@ -34,11 +34,12 @@ pub(super) fn hidden_failure(used: &Keys, listed: &Keys) -> Option<String> {
     })
 }
 
-/// Whether a REST answer shows the rules a stopped PostgreSQL or a paused replay, which is what metrics can show, too.
+/// Whether a REST answer shows the rules a stopped PostgreSQL, a paused replay or a missing leader, which is what metrics can show, too.
 pub(super) fn has_troubled_answer(cluster: &ClusterSnapshot) -> bool {
     let is_sound = |answer: &Node| {
         answer.get("state").and_then(Node::as_str) == Some("running")
             && !answer.at(&["xlog", "paused"]).is_some_and(|paused| python::truthy(&paused.value))
+            && !answer.get("cluster_unlocked").is_some_and(|unlocked| python::truthy(&unlocked.value))
     };
     cluster.rest.values().map(RestAnswer::body).any(|answer| !answer.is_some_and(is_sound))
 }

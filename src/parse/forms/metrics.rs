@@ -19,7 +19,8 @@ pub(super) const FORM: Form = Form {
 };
 
 /// The values that no answer may pass over, although only the releases are used.
-const TROUBLE: [(&str, &str); 2] = [("patroni_xlog_paused", "1"), ("patroni_postgres_running", "0")];
+const TROUBLE: [(&str, &str); 3] =
+    [("patroni_cluster_unlocked", "1"), ("patroni_xlog_paused", "1"), ("patroni_postgres_running", "0")];
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let (whole, text) = (text.text, text.text.trim_start());
