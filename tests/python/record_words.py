@@ -25,7 +25,7 @@ OTHERS = '''asctime levelname msg exc_info MainThread Traceback most recent call
     pgbackrest barman wal-g wal-e wal_e pg_probackup haproxy pgbouncer softdog requests dns kubernetes pysyncobj asyncio threading
     rpc decoder psutil NoSuchProcess AccessDenied RemoteDisconnected IncompleteRead KeyboardInterrupt SystemExit StopIteration site-packages python3
     SSLV3_ALERT_BAD_CERTIFICATE TLSV1_ALERT_UNKNOWN_CA WRONG_VERSION_NUMBER statuscode Back-off Multi-Attach cgroup Marking
-    builtins dateutil _parser psycopg psycopg2 ssl _ssl gaierror JSONDecodeError CERTIFICATE_VERIFY_FAILED self-signed issuer Hostname mismatch'''
+    builtins dateutil _parser psycopg psycopg2 ssl _ssl gaierror JSONDecodeError CERTIFICATE_VERIFY_FAILED self-signed issuer Hostname mismatch fault'''
 # What Python raises on values of the wrong kind.
 MISTAKES = ['int("a")', 'int(None)', 'float("a")', 'None.a', 'None[0]', 'None()', 'iter(None)', 'len(None)', 'None < 1', 'None + 1', '"" + 1', '""[""]',
             '[][0]', '{[]}', '1 / 0', 'max([])', '1 in None', 'int(1e999)', 'len()', 'int(a=1)', '(lambda a: 0)()', '(lambda: 0)(a=1)', 'dict(**None)',

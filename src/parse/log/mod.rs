@@ -119,6 +119,9 @@ impl Line {
         if self.level == Some(LogLevel::Info) && self.details.is_empty() {
             let start = StreamStart::read(statement).map(|_| statement.trim_end()).or_else(|| logical_start(statement));
             self.details.extend(start.map(str::to_owned));
+        } else if self.details.is_empty() {
+            // Nothing else tells the error of a subscriber from that of a replica.
+            self.details.extend(logical_start(statement).map(str::to_owned));
         }
     }
 
