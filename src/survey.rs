@@ -5,7 +5,6 @@ use crate::decision::api::{Kind, Request};
 use crate::decision::prediction::{Question, Via};
 use crate::evidence::Dcs;
 use crate::evidence::WholeLogs;
-use crate::evidence::coverage::GapKind;
 use crate::report::covered::CoveredReport;
 use crate::report::format::{Chapter, Report};
 use crate::report::summary::Summary;
@@ -44,8 +43,7 @@ impl Survey {
     pub(crate) fn new(analysis: Analysis, mut diagnosis: diagnosis::Report) -> Self {
         diagnosis.has_timeline = true;
         let has_incidents = !diagnosis.diagnosis.incidents.is_empty();
-        let has_own_gaps =
-            diagnosis.coverage.has(GapKind::Unexplained) || !diagnosis.diagnosis.material.gaps().is_empty();
+        let has_own_gaps = diagnosis.has_unexplained_input() || !diagnosis.diagnosis.material.gaps().is_empty();
         Self {
             analysis: (!has_incidents || !analysis.snapshot().has_no_facts()).then_some(analysis),
             diagnosis: (has_incidents || has_own_gaps).then_some(diagnosis),

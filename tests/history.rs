@@ -6,17 +6,17 @@ use serde_json::{Value, json};
 
 use crate::cli::{file, finish, folder, program};
 
-const LEADS: &str = "the leader with the lock";
+pub const LEADS: &str = "the leader with the lock";
 
-fn line(second: u32, message: &str) -> String {
+pub fn line(second: u32, message: &str) -> String {
     format!("2026-05-19 10:{:02}:{:02},000 {message}\n", second / 60, second % 60)
 }
 
-fn loops(member: &str, seconds: Range<u32>, role: &str) -> String {
+pub fn loops(member: &str, seconds: Range<u32>, role: &str) -> String {
     seconds.step_by(10).map(|second| line(second, &format!("INFO: no action. I am ({member}), {role}"))).collect()
 }
 
-fn following(leader: &str) -> String {
+pub fn following(leader: &str) -> String {
     format!("a secondary, and following a leader ({leader})")
 }
 
@@ -63,7 +63,7 @@ fn an_error_before_a_healthy_stretch_is_not_the_cause_of_a_later_fault() {
     assert!(root["code"] == "PTD310" && root["time"].to_string().contains("10:01:40"), "{root}");
 }
 
-fn of_postgres(second: u32, message: &str) -> String {
+pub fn of_postgres(second: u32, message: &str) -> String {
     format!("2026-05-19 10:{:02}:{:02}.500 UTC [411] {message}\n", second / 60, second % 60)
 }
 
@@ -163,7 +163,7 @@ fn a_past_incident_takes_one_line_until_it_is_opened() {
     run(&["--incident", "99"]).exits(2);
 }
 
-fn repeated(seconds: Range<u32>, step: usize, write: impl Fn(u32) -> String) -> String {
+pub fn repeated(seconds: Range<u32>, step: usize, write: impl Fn(u32) -> String) -> String {
     seconds.step_by(step).map(write).collect()
 }
 
@@ -1069,7 +1069,7 @@ fn a_missing_library_is_not_ongoing_while_the_server_logs_other_things() {
     assert!(answer.starts_with("UNDETERMINED") && answer.contains("PTD111"), "{answer}");
 }
 
-const RUNNING_MEMBERS: &str = "\
+pub const RUNNING_MEMBERS: &str = "\
     + Cluster: demo (7450011223344556677) ----+----+-----------+\n\
     | Member | Host     | Role    | State     | TL | Lag in MB |\n\
     +--------+----------+---------+-----------+----+-----------+\n\
@@ -1142,7 +1142,10 @@ fn a_later_capture_ends_no_doubt_about_a_member_that_it_lacks() {
         ("pg7/patroni.log", &[loops("pg7", 0..100, &following("pg1"))]),
     ];
     let answer = diagnosed("history-unlisted-member", &logs, &["--json", "fixtures/healthy/consul"]);
-    assert!(answer.contains("Patroni on pg7 ends") && answer.contains("it is not in the list of members"), "{answer}");
+    assert!(
+        answer.contains("Patroni on pg7 has no healthy HA loop") && answer.contains("it is not in the list of members"),
+        "{answer}"
+    );
     let log = file(&folder("history-unlisted-in-status"), "pg7.log", loops("pg7", 0..100, &following("pg1")));
     let leader = file(&folder("history-leader-in-status"), "pg1.log", loops("pg1", 0..300, LEADS));
     finish(&mut program(&["status", "fixtures/healthy/consul", &log, &leader])).exits(3);
@@ -1159,7 +1162,10 @@ fn a_pending_restart_hides_no_doubt() {
             ("pg2/patroni.log", &[loops("pg2", 0..last_loop, &following("pg1"))]),
         ];
         let answer = diagnosed("history-doubt-beside-pending-restart", &logs, &["--json"]);
-        assert!(answer.contains("PTD156") && answer.contains("Patroni on pg2 ends") == is_in_doubt, "{answer}");
+        assert!(
+            answer.contains("PTD156") && answer.contains("Patroni on pg2 has no healthy HA loop") == is_in_doubt,
+            "{answer}"
+        );
     }
 }
 
@@ -1383,7 +1389,7 @@ fn a_pending_restart_hides_no_failure_in_a_table() {
         );
         let list = file(&folder("history-pending-restart"), "list.txt", table);
         let answer = finish(&mut program(&["diagnose", &list])).stdout;
-        assert!(answer.starts_with("ONGOING  pg1 could not rejoin"), "{answer}");
+        assert!(answer.starts_with("ONGOING  pg1 is not a healthy replica"), "{answer}");
     }
 }
 

@@ -79,5 +79,6 @@ mod readings;
 #[path = "../examples/access.rs"]
 #[allow(dead_code, reason = "the example's own main is not called")]
 mod access_lines;
+mod all_clear;
 mod history;
 mod whole_input;

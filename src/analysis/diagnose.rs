@@ -2,21 +2,19 @@
 
 use std::collections::HashSet;
 
-use crate::analysis::ongoing_incidents;
 use crate::analysis::{Analysis, AnalysisError, File, Options};
+use crate::analysis::{ongoing_incidents, state_failures};
 use crate::diagnosis::Action;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::refusal;
 use crate::diagnosis::session::Session;
-use crate::diagnosis::state::Symptom;
 use crate::diagnosis::ticket::{Ticket, has_description, has_prose_outside_readme};
 use crate::evidence::LoadOptions;
 use crate::evidence::WholeLogs;
 use crate::evidence::assumed::Assumed;
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::node::Given;
-use crate::evidence::{Dcs, ReadFrom};
 use crate::evidence::{Snapshot, SnapshotError};
 use crate::input::RawFile;
 use crate::input::bounds::Budget;
@@ -25,7 +23,6 @@ use crate::logs::message::catalogue::EventClass;
 use crate::logs::options::LogOptions;
 use crate::logs::timeline::LogEvent;
 use crate::parse::format_version::NewerFormat;
-use crate::parse::forms::content::ViewKind;
 use crate::parse::forms::problem::Problem;
 use crate::parse::log::{LogLevel, Program};
 use crate::report::diagnosis;
@@ -182,7 +179,8 @@ impl Analysis {
             let mut told = explanations.iter().flat_map(|it| &it.chain).flat_map(|link| &link.finding);
             !told.any(|(code, subject)| *code == finding.code && *subject == finding.problem.subject)
         });
-        let symptoms = lasting_symptoms(&diagnosis, snapshot, symptoms);
+        state_failures::confirm(&diagnosis.incidents, &mut explanations, snapshot, &symptoms);
+        let (symptoms, passing) = state_failures::split(&diagnosis, &explanations, snapshot, symptoms);
         left_out
             .extend(symptoms.and_then(|symptoms| diagnosis.add_states(symptoms, &explanations, snapshot, self.given)));
         refusal::explain(&mut diagnosis, &mut explanations, &refused, snapshot, self.given);
@@ -204,6 +202,9 @@ impl Analysis {
         report.coverage.add_gaps(additions.gaps());
         let is_harmed = report.explained().any(|(_, it)| it.is_harming());
         report.coverage.add_gaps(doubts.open.or(doubts.departure.filter(|_| !is_harmed)));
+        if !is_harmed {
+            report.coverage.add_gaps(state_failures::doubt(&report.diagnosis, snapshot, &passing, &problems));
+        }
         report.key_changes = std::mem::take(&mut ticket.key_changes);
         report.coverage.add_gaps(unanswered(&report, &ticket, is_described, snapshot));
         let faults = faults.into_iter().chain(more_faults).chain(pages.unknown_effects());
@@ -258,21 +259,4 @@ fn unanswered(
         (false, _) => "it shows neither a failure nor a cluster that runs",
     };
     Some(CoverageGap::new("the input", GapKind::Unexplained, reason))
-}
-
-/// The failures that the state of the cluster shows; `None`: the incidents of the logs say all that it does.
-fn lasting_symptoms(diagnosis: &Diagnosis, snapshot: &Snapshot, mut symptoms: Vec<Symptom>) -> Option<Vec<Symptom>> {
-    let has_incidents = !diagnosis.incidents.is_empty();
-    let is_of_logs = |dcs: &Dcs| dcs.read_from.contains(&ReadFrom::View(ViewKind::Log));
-    snapshot
-        .clusters
-        .iter()
-        .any(|cluster| !has_incidents || !cluster.dcs.as_ref().is_some_and(is_of_logs))
-        .then_some(())?;
-    // patronictl prints a table at the end of a switchover, while the former leader still starts.
-    let is_table =
-        matches!(&snapshot.clusters[..], [cluster] if cluster.dcs.as_ref().is_some_and(Dcs::is_list_of_members));
-    let may_be_starting = is_table && diagnosis.incidents.iter().any(|it| it.action != Action::Join);
-    symptoms.retain(|symptom| !may_be_starting || symptom.action != Action::Join || symptom.is_broken_now);
-    Some(symptoms)
 }

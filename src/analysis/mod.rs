@@ -4,6 +4,7 @@ mod change;
 mod claims;
 mod diagnose;
 mod ongoing_incidents;
+mod state_failures;
 mod status;
 
 use std::collections::{BTreeMap, BTreeSet};

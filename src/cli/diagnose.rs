@@ -43,7 +43,7 @@ pub struct Arguments {
 
     /// Start at this time: '2026-11-23 02:59', or 2h.
     ///
-    /// A duration counts back from the last log line. With --online, it counts back from now, and the default is 2h.
+    /// An earlier failure is still shown if it had not ended by then. A duration counts back from the last log line. With --online, it counts back from now, and the default is 2h.
     #[arg(long, value_name = "TIME")]
     since: Option<TimeBound>,
 

@@ -60,13 +60,7 @@ impl Diagnosis {
                     && (action != Action::Join || concerns_node);
                 is_same || has_pages(known) && node.as_ref().is_some_and(|node| known.nodes.contains(node))
             };
-            // Neither what is over nor mere advice, such as a pending restart, explains a failure.
-            let is_over = |index: usize| {
-                let has_no_failure = |it: &Explanation| !it.is_ongoing || it.chain.iter().all(|link| link.is_advisory);
-                explanations.get(index).is_some_and(|it| !it.chain.is_empty() && has_no_failure(it))
-            };
-            let lasting = self.incidents[..first].iter().enumerate().filter(|(index, _)| !is_over(*index));
-            let lasting: Vec<&Incident> = lasting.map(|(_, known)| known).collect();
+            let lasting = self.lasting(first, explanations);
             if lasting.iter().any(|known| is_explained(known)) || leave_nobody(&lasting, action, &members) {
                 continue;
             }
@@ -92,17 +86,26 @@ impl Diagnosis {
             incident.evidence.extend(evidence.filter(|line| !incident.evidence.contains(line)));
         }
         if let Some(cluster) = cluster {
-            self.add_decisions(cluster, given, first);
+            self.add_decisions(cluster, given, first, explanations);
         }
         (MAX_SYMPTOMS < count).then(|| {
             format!("the findings exceed a bound: only {MAX_SYMPTOMS} of {count} are explained; `patrolint check` lists the others")
         })
     }
 
+    /// Those of the first incidents that can explain a failure. What is over cannot, nor can mere advice, such as a pending restart.
+    fn lasting(&self, count: usize, explanations: &[Explanation]) -> Vec<&Incident> {
+        let is_over = |incident: &Incident, it: &Explanation| {
+            it.is_advisory() || !it.is_ongoing && (!it.chain.is_empty() || !incident.is_requested())
+        };
+        let first = self.incidents[..count].iter().enumerate();
+        first.filter(|(at, it)| !explanations.get(*at).is_some_and(|own| is_over(it, own))).map(|(_, it)| it).collect()
+    }
+
     /// Adds why nobody takes the leader key, and commits that wait for good. The incidents before `first` are those of the logs.
-    fn add_decisions(&mut self, cluster: &ClusterSnapshot, given: Given, first: usize) {
-        let vacancy =
-            self.incidents[first..].iter_mut().find(|it| it.action == Action::Failover && cluster.leader().is_none());
+    fn add_decisions(&mut self, cluster: &ClusterSnapshot, given: Given, first: usize, explanations: &[Explanation]) {
+        let is_vacant = cluster.leader().is_none() && cluster.dcs.as_ref().is_some_and(|dcs| dcs.settles_state());
+        let vacancy = self.incidents[first..].iter_mut().find(|it| it.action == Action::Failover && is_vacant);
         if let Some(incident) = vacancy {
             let prediction = predict(cluster, &Question::crash(), given);
             incident.gate = Some(Gate::Race);
@@ -114,7 +117,8 @@ impl Diagnosis {
             world.config_key == ConfigKey::Usable && world.read_by_leader().config().synchronous_mode_strict;
         let is_known = world.leader().is_some() && cluster.dcs.as_ref().is_some_and(|dcs| dcs.settles("members/"));
         let waits = || losses::of_crash(&world, std::iter::empty()).is_some_and(|losses| losses.writes == Gap::Stop);
-        if is_strict && is_known && !self.incidents.iter().any(|it| it.action == Action::Write) && waits() {
+        let is_told = self.lasting(self.incidents.len(), explanations).iter().any(|it| it.action == Action::Write);
+        if is_strict && is_known && !is_told && waits() {
             let incident = Incident::failed(Action::Write, self.leader.clone());
             // Commits wait even if the user has suppressed this rule.
             let finding = Cause::Finding {

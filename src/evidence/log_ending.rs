@@ -236,7 +236,7 @@ impl ClusterSnapshot {
         if let Some(entry) = ending.dcs_silent.filter(|_| !has_responded) {
             // What the keys were before the outage is no state to decide on.
             self.dcs_unreachable.get_or_insert_with(|| entry.text.clone());
-        } else {
+        } else if self.dcs_unreachable.is_none() || has_responded {
             let shown = ending.keys(sources);
             let dcs = self.dcs.get_or_insert_with(|| Dcs { extent: Extent::Only(BTreeSet::new()), ..Dcs::default() });
             let is_partial = !dcs.settles("members/");

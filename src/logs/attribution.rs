@@ -220,7 +220,7 @@ fn spread<K: Ord>(streams: &[Stream], writers: &mut [Option<SmolStr>], key: impl
 }
 
 /// A file's path without what names a program, a date or a rotation: `node1/patroni.log.2` and `node1/postgresql-Mon.csv` have one origin.
-fn origin(path: &str) -> String {
+pub(super) fn origin(path: &str) -> String {
     let (mut kept, mut follows_program) = (Vec::new(), false);
     for word in path.to_lowercase().split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()) {
         let is_number = word.bytes().all(|byte| byte.is_ascii_digit());

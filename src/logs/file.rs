@@ -16,7 +16,7 @@ use crate::logs::message::application;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::options::{LogOptions, Side};
-use crate::logs::run::{Kind, Run, SLOW_STATEMENT, cut};
+use crate::logs::run::{Kind, Run, SAME_END_OF_WAL, SLOW_STATEMENT, cut};
 use crate::logs::unknown_lines;
 use crate::parse::log::{self, Host, Line, Obstacles, Program, Stamp};
 use crate::parse::wrapping::prints_file;
@@ -79,8 +79,14 @@ pub(super) struct Stream {
     open: OpenRuns,
     /// The hash of the last line with its time, to tell a copy from a repetition.
     last_line: Option<(u64, i64)>,
+    /// The hash of the last message on the end of the WAL.
+    end_of_wal: Option<u64>,
     /// When Patroni last logged a known message.
-    last_known: Option<Stamp>,
+    pub last_known: Option<Stamp>,
+    /// The time of its last line, whatever that says.
+    pub end: Reading,
+    /// Whether any line is not in Patroni's default format.
+    pub has_other_format: bool,
 }
 
 /// What the text of a line is, whenever it was written.
@@ -119,6 +125,7 @@ impl FileLog {
             (None, Err(_)) => read(&encoding::utf8_or_latin1(bytes)),
         };
         reader.drop_cut_name();
+        reader.keep_empty_log();
         FileLog { obstacles, ..reader.log }
     }
 
@@ -227,19 +234,25 @@ impl Reader {
             self.log.clocks.read(&line, stream);
         }
         stream = self.name_writer(stream, &recognised);
-        let last_known = &mut self.log.streams[stream].last_known;
+        let Stream { last_known, end, has_other_format, .. } = &mut self.log.streams[stream];
+        (*end, *has_other_format) = (reading, *has_other_format || !line.has_patroni_format);
         if recognised.program == Some(Program::Patroni) {
             *last_known = reading.time;
         }
-        let Some(kind) = recognised.kind.or_else(|| Kind::of_unknown(&line, *last_known, reading.time)) else { return };
-        let side = reading.time.map_or(Side::Inside, |time| self.options.side(time));
+        let Some(mut kind) = recognised.kind.or_else(|| Kind::of_unknown(&line, *last_known, reading.time)) else {
+            return;
+        };
+        let side = reading.time.map_or(Side::Before, |time| self.options.side(time));
         let exact = line
             .time
             .filter(|time| time.has_fraction())
             .map(|time| (hash ^ u64::from(line.pid.unwrap_or(0)), time.micros()));
         let is_copy = std::mem::replace(&mut self.log.streams[stream].last_line, exact) == exact && exact.is_some();
-        if side == Side::FarOutside || is_copy {
+        if side == Side::FarAfter || is_copy {
             return;
+        }
+        if kind.id == Some("postgres.end_of_wal") && self.log.streams[stream].end_of_wal.replace(hash) == Some(hash) {
+            kind.key = SAME_END_OF_WAL;
         }
         self.note(&line, kind, stream, &reading, message.as_ref());
         let occurrence = Occurrence { kind, time: reading.time, clock: reading.clock, side };
@@ -389,6 +402,17 @@ impl Reader {
         if is_cut && before.section == last.section && run.stream != run_before.stream && run.count == 1 {
             last.own_name = None;
             self.log.runs.pop();
+        }
+    }
+
+    /// A log without lines still belongs to a member. It can hold a remark instead, such as journalctl's `-- No entries --`.
+    fn keep_empty_log(&mut self) {
+        const MAX_REMARKS: usize = 2;
+        let FileLog { name, streams, other_lines, .. } = &self.log;
+        let is_remark = name.contains(".log") || name.ends_with(".txt") && other_lines.len() <= MAX_REMARKS;
+        if streams.is_empty() && (other_lines.is_empty() || is_remark) {
+            let has_other_format = MAX_REMARKS < other_lines.len();
+            self.log.streams.push(Stream { has_other_format, ..Stream::default() });
         }
     }
 

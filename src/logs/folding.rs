@@ -46,6 +46,10 @@ impl OpenRuns {
     /// Extends the run that a line repeats and returns true. Otherwise the caller has to add a new run at the end of `runs`.
     pub(super) fn fold(&mut self, occurrence: Occurrence, runs: &mut [Run]) -> bool {
         let Occurrence { kind, time, side, .. } = occurrence;
+        // Only the number of restart points after a pause shows whether replay has gone on.
+        if kind.id == Some("postgres.recovery_paused") {
+            self.by_key.retain(|_, open| !runs[open.index].is("postgres.restart_point"));
+        }
         if kind.class == EventClass::Milestone {
             self.by_key.clear();
             return false;

@@ -5,9 +5,10 @@ use std::io::{self, BufRead, Read};
 
 use crate::input::bounds::MAX_FILE_BYTES;
 use crate::logs::answers::LoggedAnswer;
+use crate::logs::extents::LogExtent;
 use crate::logs::file::FileLog;
 use crate::logs::merging::{LogContext, Merged, Merger};
-use crate::logs::options::LogOptions;
+use crate::logs::options::{LogOptions, Window};
 use crate::logs::sign::{self, Sign};
 use crate::logs::source::Source;
 use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
@@ -86,6 +87,10 @@ pub struct Material {
     pub(crate) unrelated_errors: usize,
     /// Whether a log was printed with kubectl.
     pub(crate) is_from_kubernetes: bool,
+    /// The logs of Patroni that reach further than their events.
+    pub(crate) extents: Vec<LogExtent>,
+    /// The time that the user has asked about.
+    pub(crate) window: Window,
     /// What could not be read.
     obstacles: Vec<CoverageGap>,
     /// The members that other inputs name.
@@ -167,6 +172,9 @@ impl Material {
         self.notices.extend(other.notices.iter().map(|index| index + offset));
         self.unrelated_errors += other.unrelated_errors;
         self.errors.extend(other.errors);
+        // A duration counts back from the end of each cluster's logs. This is the time that all windows share.
+        self.window.since = self.window.since.into_iter().chain(other.window.since).max_by_key(|it| it.micros());
+        self.window.until = self.window.until.into_iter().chain(other.window.until).min_by_key(|it| it.micros());
     }
 
     /// Whether no line read so far counts.
@@ -185,23 +193,58 @@ impl Material {
         self.members.extend(context.members.names.iter().cloned());
         self.dropped += merger.dropped;
         let has_window = context.options.since.is_some() || context.options.until.is_some();
-        let Merged { timeline, reported, answers, is_window_empty } = merger.finish(&self.files, context);
-        if is_window_empty || has_window && timeline.events.is_empty() {
+        let Merged { timeline, reported, answers, extents, window } = merger.finish(&self.files, context);
+        if has_window && timeline.events.iter().all(|event| window.begins_after(event.until)) {
             self.obstacles.push(CoverageGap::new(
                 "the logs",
                 GapKind::CutShort,
                 "no line is between --since and --until",
             ));
         }
-        (self.timeline, self.answers) = (timeline, answers);
+        (self.timeline, self.answers, self.extents, self.window) = (timeline, answers, extents, window);
         for (index, reported) in reported.into_iter().enumerate() {
             let event = &self.timeline.events[index];
             if let Some((sign, fields)) = sign::of_event(&self.timeline.events, index) {
                 self.entries.push(Entry::of(event, index, sign, fields, reported));
             }
         }
+        self.drop_unproved_vacancies();
         let with_sign: BTreeSet<usize> = self.entries.iter().map(|entry| entry.event).collect();
         self.keep_other_errors(|index, _| with_sign.contains(&index), |_| false);
+    }
+
+    /// In a pause, a member that follows nobody logs `no action. I am (pg1)`. Either there is no leader, or it has a tag such as `nostream`.
+    ///
+    /// Source: patroni/ha.py, `Ha.follow` and `Ha._get_node_to_follow`, 4.0.5.
+    fn drop_unproved_vacancies(&mut self) {
+        let (mut had_leader_in_pause, mut is_key_free) = (BTreeSet::new(), false);
+        self.entries.retain(|entry| {
+            match entry.sign {
+                Sign::Leads | Sign::Follows if entry.paused => _ = had_leader_in_pause.insert(entry.node.clone()),
+                Sign::Owner => is_key_free = entry.fields.first().is_some_and(|it| matches!(it.as_str(), "None" | "")),
+                Sign::Leads | Sign::Follows | Sign::Promoted => is_key_free = false,
+                Sign::Released => is_key_free = true,
+                Sign::Leaderless => return is_key_free || had_leader_in_pause.contains(&entry.node),
+                _ => {}
+            }
+            true
+        });
+    }
+
+    /// Drops the events before the window, apart from the unexplained errors.
+    pub(crate) fn trim_to_window(&mut self) {
+        if self.window.since.is_none() {
+            return;
+        }
+        let all = std::mem::take(&mut self.timeline.events).into_iter().enumerate();
+        let kept: Vec<usize>;
+        (kept, self.timeline.events) = all
+            .filter(|(index, it)| !self.window.begins_after(it.until) || self.unexplained.binary_search(index).is_ok())
+            .unzip();
+        let renumber = |index: &mut usize| kept.binary_search(index).map(|new| *index = new).is_ok();
+        self.entries.retain_mut(|entry| renumber(&mut entry.event));
+        self.unexplained.retain_mut(renumber);
+        self.notices.retain_mut(renumber);
     }
 
     /// Makes `errors` of the errors that are in no incident, and `unexplained` of those of them that are not harmless.
@@ -216,7 +259,8 @@ impl Material {
         });
         self.unexplained = others.map(|(index, _)| index).collect();
         self.errors.clear();
-        self.unexplained.iter().for_each(|index| count(&mut self.errors, &self.timeline.events[*index]));
+        let errors = self.unexplained.iter().map(|index| &self.timeline.events[*index]);
+        errors.filter(|it| !self.window.begins_after(it.until)).for_each(|it| count(&mut self.errors, it));
         self.unexplained.retain(|index| !is_harmless(*index));
         let events = &self.timeline.events;
         self.unexplained
@@ -229,7 +273,7 @@ impl Material {
     pub(crate) fn gaps(&self) -> Vec<CoverageGap> {
         let dropped = (0 < self.dropped).then(|| {
             let reason = format!(
-                "{} of the oldest lines are not used; select the time of the incident with --since and --until",
+                "{} of the oldest lines are not used; pass fewer files, or set --until to the end of the incident",
                 self.dropped
             );
             CoverageGap::new("the logs", GapKind::LimitReached, reason)

@@ -7,11 +7,12 @@ use crate::logs::attribution::{self, KnownMembers};
 use crate::logs::clocks::reading::Clock;
 use crate::logs::clocks::zones::{Votes, Zones};
 use crate::logs::clocks::{dates, skew};
+use crate::logs::extents::{self, LogExtent};
 use crate::logs::file::{FileLog, MAX_RUNS_BYTES, Stream};
 use crate::logs::message;
 use crate::logs::message::catalogue::{EntryOrigin, EventClass};
 use crate::logs::message::masking::{Masker, MessageParts, Redaction};
-use crate::logs::options::LogOptions;
+use crate::logs::options::{LogOptions, Window};
 use crate::logs::run::{Run, cut};
 use crate::logs::source::{self, Source};
 use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
@@ -50,8 +51,9 @@ pub(super) struct Merged {
     /// For each event, the answer of a member in it.
     pub reported: Vec<Option<Reported>>,
     pub answers: BTreeMap<String, LoggedAnswer>,
-    /// Whether there are events, and the time window has none of them.
-    pub is_window_empty: bool,
+    pub extents: Vec<LogExtent>,
+    /// The timeline ends with it, and still has the events before it.
+    pub window: Window,
 }
 
 impl std::fmt::Debug for Merger {
@@ -70,7 +72,7 @@ impl Merger {
         let (file, first_stream, first_clock) = (self.day_first.len(), self.streams.len(), self.clocks.len());
         self.day_first.push(log.clocks.is_day_first);
         self.streams.extend(log.streams.into_iter().map(|mut stream| {
-            stream.file = file;
+            (stream.file, stream.end.clock) = (file, stream.end.clock.map(|it| it + first_clock));
             stream
         }));
         self.clocks.extend(log.clocks.clocks.into_iter().map(|mut clock| {
@@ -120,24 +122,25 @@ impl Merger {
     }
 
     pub(super) fn finish(mut self, files: &[String], context: LogContext) -> Merged {
+        self.runs.extend(extents::markers(&self.runs, &self.streams, files));
+        self.runs.sort_by_key(|run| run.file);
         let mut clock_notes = dates::complete(&mut self.runs, files, &self.day_first);
         attribution::attribute(&mut self.runs, &mut self.streams, files, &context.members);
-        let (mut runs, last_answers) = self.on_one_clock(files, &mut clock_notes);
-        let (end, had_events) =
-            (runs.iter().filter_map(|run| run.until).max_by_key(|time| time.micros()), !runs.is_empty());
-        let is_in_window = |run: &Run| match (run.time, run.until, end) {
-            (Some(first), Some(last), Some(end)) => context.options.admits(first, last, end),
-            _ => true,
-        };
-        runs.retain(is_in_window);
-        let answers = last_answers.iter().filter(|run| is_in_window(run)).filter_map(LoggedAnswer::of).collect();
+        let (mut runs, mut uncounted) = self.on_one_clock(files, &mut clock_notes);
+        let end = runs.iter().filter_map(|run| run.until).max_by_key(|time| time.micros());
+        let window = end.map(|end| context.options.window(end)).unwrap_or_default();
+        let extents = uncounted.iter().filter_map(|run| LogExtent::of(run, window.until)).collect();
+        if let Some(until) = window.until {
+            runs.retain_mut(|run| run.cut_at(until));
+            uncounted.retain_mut(|run| run.cut_at(until));
+        }
+        let answers = uncounted.iter().filter_map(LoggedAnswer::of).collect();
         let reported: Vec<Option<Reported>> = runs.iter().map(|run| Reported::read(run.field("answer")?)).collect();
-        let is_window_empty = had_events && runs.is_empty();
         let events = events(runs, &reported, context);
-        Merged { timeline: Timeline { events, clock_notes }, reported, answers, is_window_empty }
+        Merged { timeline: Timeline { events, clock_notes }, reported, answers, extents, window }
     }
 
-    /// The runs without copies, and the last answers of the members, each in order of time.
+    /// The runs without copies, and those that count no line, each in order of time.
     fn on_one_clock(self, files: &[String], notes: &mut Vec<ClockNote>) -> (Vec<Run>, Vec<Run>) {
         let Self { mut runs, clocks, votes, .. } = self;
         let zones = Zones::of(&runs, &clocks, votes);
@@ -146,16 +149,16 @@ impl Merger {
             let clock = run.clock;
             run.retime(|time| zones.shown(time, clock));
         }
-        let (mut last_answers, runs): (Vec<Run>, Vec<Run>) = in_order(runs).into_iter().partition(|run| run.count == 0);
+        let (mut uncounted, runs): (Vec<Run>, Vec<Run>) = in_order(runs).into_iter().partition(|run| run.count == 0);
         let mut runs = copies::merge(runs);
         let (corrections, skew_notes) = skew::corrections(&runs, |run| zones.is_certain(run.clock));
         notes.extend(skew_notes);
-        for run in runs.iter_mut().chain(&mut last_answers) {
+        for run in runs.iter_mut().chain(&mut uncounted) {
             let Some(correction) = run.member.as_ref().and_then(|member| corrections.get(member)) else { continue };
             let shift = correction.skew + if zones.is_certain(run.clock) { 0 } else { correction.zone };
             run.retime(|time| time.shifted(shift));
         }
-        (in_order(runs), in_order(last_answers))
+        (in_order(runs), in_order(uncounted))
     }
 }
 

@@ -10,7 +10,7 @@ use crate::parse::log::stamp::{DAY, SECOND};
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct LogOptions {
-    /// What happened before this is left out.
+    /// What was over before this is left out.
     pub since: Option<TimeBound>,
     /// What happened after this is left out.
     pub until: Option<TimeBound>,
@@ -51,44 +51,52 @@ impl FromStr for TimeBound {
     }
 }
 
-/// Where a time lies in a window.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// The bounds of [`LogOptions`] on the clock of a timeline.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Window {
+    pub since: Option<Stamp>,
+    pub until: Option<Stamp>,
+}
+
+/// On which side of the window's end a time lies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Side {
     Before,
-    #[default]
-    Inside,
     After,
-    /// Outside in any time zone.
-    FarOutside,
+    /// After it in any time zone.
+    FarAfter,
 }
 
 impl LogOptions {
     /// Where a time lies as it is written, before zones and the end of the logs are known.
     pub(super) fn side(&self, time: Stamp) -> Side {
-        let since = |bound: Option<TimeBound>| match bound? {
-            TimeBound::At(bound) if bound.has_year() && time.has_year() => Some(micros_since(time, bound)),
-            _ => None,
-        };
-        match (since(self.since), since(self.until)) {
-            (Some(micros), _) if micros < -2 * DAY => Side::FarOutside,
-            (_, Some(micros)) if 2 * DAY < micros => Side::FarOutside,
-            (Some(..0), _) => Side::Before,
-            (_, Some(1..)) => Side::After,
-            _ => Side::Inside,
+        match self.until {
+            Some(TimeBound::At(bound)) if bound.has_year() && time.has_year() => match micros_since(time, bound) {
+                ..=0 => Side::Before,
+                micros if micros <= 2 * DAY => Side::After,
+                _ => Side::FarAfter,
+            },
+            _ => Side::Before,
         }
     }
 
-    /// Whether a run from `first` to `last` reaches into the window, where the logs end at `end`.
-    pub(super) fn admits(&self, first: Stamp, last: Stamp, end: Stamp) -> bool {
-        let since = |time: Stamp, bound: TimeBound| match bound {
+    /// The window in logs that end at `end`.
+    pub(super) fn window(&self, end: Stamp) -> Window {
+        let time = |bound: TimeBound| match bound {
             TimeBound::At(bound) => {
                 let bound = bound.dated_near(end);
-                micros_since(time.dated_near(bound), bound)
+                end.shifted(-micros_since(end.dated_near(bound), bound))
             }
-            TimeBound::BeforeEnd(seconds) => time.micros() - end.micros() + i64::from(seconds) * SECOND,
+            TimeBound::BeforeEnd(seconds) => end.shifted(-i64::from(seconds) * SECOND),
         };
-        self.since.is_none_or(|bound| 0 <= since(last, bound))
-            && self.until.is_none_or(|bound| since(first, bound) <= 0)
+        Window { since: self.since.map(time), until: self.until.map(time) }
+    }
+}
+
+impl Window {
+    /// Whether it begins after this time. What has no time can lie in any window.
+    pub(crate) fn begins_after(self, time: Option<Stamp>) -> bool {
+        time.zip(self.since).is_some_and(|(time, since)| time.micros() < since.micros())
     }
 }
 

@@ -29,6 +29,9 @@ const BACKUP_IDS: [&str; 3] =
 const UNKNOWN_INFO: u64 = 5;
 const UNKNOWN_MICROS: i64 = 20 * SECOND;
 
+/// The key of the end of the WAL if a standby meets it at the same position as last time.
+pub(crate) const SAME_END_OF_WAL: u64 = 6;
+
 /// A message with its repetitions.
 #[derive(Clone)]
 pub(super) struct Run {
@@ -83,6 +86,18 @@ impl Run {
         (self.time, self.until) = (self.time.map(&change), self.until.map(&change));
     }
 
+    /// Drops the repetitions after a time, as if they were evenly spaced. Returns whether any line is left.
+    pub(super) fn cut_at(&mut self, end: Stamp) -> bool {
+        let (Some(first), Some(last)) = (self.time, self.until) else { return true };
+        let kept = end.micros() - first.micros();
+        if 0 <= kept && end.micros() < last.micros() {
+            let interval = ((last.micros() - first.micros()) / (self.count as i64 - 1).max(1)).max(1);
+            let repetitions = kept / interval;
+            (self.count, self.until) = (1 + repetitions as usize, Some(first.shifted(repetitions * interval)));
+        }
+        0 <= kept
+    }
+
     /// About how much memory it takes.
     pub(super) fn bytes(&self) -> usize {
         let Line { text, details, exceptions, .. } = &self.line;
@@ -134,10 +149,14 @@ impl Kind {
 
     /// The kind of a line that only shows that Patroni goes on without a known result of its loops.
     pub(super) fn of_unknown(line: &Line, last_known: Option<Stamp>, now: Option<Stamp>) -> Option<Self> {
-        let is_overdue = UNKNOWN_MICROS <= now?.micros() - last_known?.micros();
         let kind = Self { id: None, class: EventClass::Routine, key: UNKNOWN_INFO };
-        (is_overdue && line.has_patroni_format && line.level == Some(LogLevel::Info)).then_some(kind)
+        (is_overdue(last_known, now) && line.has_patroni_format && line.level == Some(LogLevel::Info)).then_some(kind)
     }
+}
+
+/// Whether a healthy Patroni would have logged another known message by now.
+pub(super) fn is_overdue(last_known: Option<Stamp>, now: Option<Stamp>) -> bool {
+    last_known.zip(now).is_some_and(|(known, now)| UNKNOWN_MICROS <= now.micros() - known.micros())
 }
 
 /// How long a logged statement took.

@@ -184,6 +184,11 @@ impl LogEvent {
         Some((first, self.until.map_or(first, |last| last.micros().max(first))))
     }
 
+    /// When it was last written, in microseconds since 1970.
+    pub(crate) fn last_micros(&self) -> Option<i64> {
+        self.span().map(|(_, last)| last)
+    }
+
     /// The name of the system's reason for this error, such as `no_space`.
     pub(crate) fn system_reason(&self) -> Option<&'static str> {
         match self.unmasked.as_deref() {

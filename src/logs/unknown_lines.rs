@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 /// What programs write about a failure in lines without a level.
-const FAILURE_MARKS: [&str; 10] = [
+const FAILURE_MARKS: [&str; 11] = [
     // A level in an unknown head.
     r#"\b(PANIC|FATAL|ERROR|CRITICAL|FEHLER|PANIK|ERREUR)(:|\]| \[)|"level": ?"(error|fatal|panic)"|level=(error|fatal|panic)| [EC] \| "#,
     r"^([Ee]rror|fatal): |^(FATAL|Fatal) |: fatal: |^WARNING[ :-](?u:.*)(only possible|not |fail)",
@@ -20,6 +20,8 @@ const FAILURE_MARKS: [&str; 10] = [
     r"^[a-z/][\w./-]*: (line \d+: )?(cannot|could not|error|failed|unable)[ :]|: line \d+: +\d+ [A-Z]|: (command )?not found$",
     r"^[a-z/-][\w./-]*: (?u:.*): (No such file or directory|Permission denied|Operation not permitted|Connection refused)$",
     r"^(Failed|Unable) to [a-z](?u:.*)[:/]",
+    // Docker Compose, when a container has ended.
+    r"^[\w.-]+ exited with code \d",
     // Kubernetes and etcd.
     r"is forbidden: |ImagePullBackOff|CrashLoopBackOff|nodes are available: |etcdserver: | is unhealthy: ",
 ];

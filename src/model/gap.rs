@@ -1,5 +1,8 @@
 //! Input that was not understood. Every reader can report it, and it prevents an all-clear.
 
+/// The input of a gap about a failure in a table, a dump or a response that no incident tells of.
+pub(crate) const STATE: &str = "the cluster state";
+
 /// An input that matters and was not understood.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -43,9 +46,9 @@ impl CoverageGap {
         Self { input: input.into(), kind, reason: reason.into() }
     }
 
-    /// Whether the logs were read, and what they show leaves a question open.
+    /// Whether the input was read, and what it shows leaves a question open.
     pub(crate) fn is_inconclusive(&self) -> bool {
-        self.kind == GapKind::Unexplained && self.input == "the logs"
+        self.kind == GapKind::Unexplained && ["the logs", STATE].contains(&self.input.as_str())
     }
 }
 

@@ -10,6 +10,7 @@ use crate::assessment::{Answer, Assessment};
 use crate::evidence::Snapshot;
 use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
 use crate::model::command::CommandTarget;
+use crate::model::gap::STATE;
 use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::shell::quoted;
 use crate::report::coverage::{add_metrics, add_to_document, add_to_service, coverage_json, lines};
@@ -61,7 +62,8 @@ impl<'a> CoveredReport<'a> {
         let mut coverage = own_coverage(&report).unwrap_or_else(|| Coverage::of(snapshot));
         if let Report::Chapters(chapters) = &report {
             let own = chapters.iter().filter_map(|chapter| own_coverage(chapter.report.as_ref().ok()?));
-            coverage.add_gaps(own.flat_map(|own| own.gaps));
+            // The chapters on the state answer what the diagnosis leaves open about it.
+            coverage.add_gaps(own.flat_map(|own| own.gaps).filter(|gap| gap.input != STATE));
             for chapter in chapters {
                 // The other chapters explain no error in a log, so the diagnosis decides which ones remain.
                 if let Ok(Report::Diagnosis(diagnosis)) = &chapter.report
@@ -143,6 +145,7 @@ impl<'a> CoveredReport<'a> {
             false if self.coverage.gaps.iter().all(|gap| gap.kind == GapKind::NoAnswer) => {
                 "part of the cluster did not respond"
             }
+            false if self.coverage.gaps.iter().any(|gap| gap.input == STATE) => "the cluster state shows a problem",
             false if self.coverage.gaps.iter().all(|gap| gap.is_inconclusive()) => "the logs are inconclusive",
             false => "part of the input was not understood",
         }

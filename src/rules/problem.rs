@@ -10,7 +10,7 @@ use crate::input::source_map::SourceMap;
 use crate::model::action::AdvisedAction;
 use crate::model::claim::Claim;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
-use crate::rules::finding::Finding;
+use crate::rules::finding::{Finding, Severity};
 use crate::rules::traits::Trait;
 
 /// A longer line is a whole document, such as a key of the DCS.
@@ -55,6 +55,13 @@ pub struct DescribedProblem {
     pub problem: Problem,
     /// What people read.
     pub finding: Finding,
+}
+
+impl DescribedProblem {
+    /// Whether it is a warning or an error about something that does not work now.
+    pub(crate) fn is_malfunction(&self) -> bool {
+        Severity::Note < self.finding.severity && self.problem.has(Trait::Malfunction)
+    }
 }
 
 /// What came of a rule on one input.

@@ -27,6 +27,8 @@ pub enum Trait {
     BeforeMaintenance,
     /// It reports what a value does, so it is left out for a dynamic value that every node overrides.
     EffectOfValue,
+    /// It reports something that does not work now, so `diagnose` gives no all-clear beside it.
+    Malfunction,
 }
 
 impl Trait {
@@ -44,6 +46,7 @@ impl Trait {
             "fault_tolerance" => Self::FaultTolerance,
             "before_maintenance" => Self::BeforeMaintenance,
             "effect_of_value" => Self::EffectOfValue,
+            "malfunction" => Self::Malfunction,
             _ => return None,
         })
     }

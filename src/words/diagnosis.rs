@@ -368,6 +368,13 @@ fn state(link: &ChainLink) -> String {
 
 fn change(incident: &Incident, explanation: &Explanation) -> String {
     let (leader, node) = (incident.leader.as_deref(), incident.nodes.first().map(String::as_str));
+    if let Some(Cause::Finding { message, .. }) = incident.causes.first()
+        && explanation.chain.is_empty()
+        && incident.time.is_none()
+        && !incident.is_requested()
+    {
+        return present_failure(incident, message);
+    }
     match incident.action {
         Action::Switchover | Action::Failover => leader_change(incident, explanation),
         Action::Demotion => format!("{} stepped down.", leader.unwrap_or("The leader")),
@@ -376,6 +383,17 @@ fn change(incident: &Incident, explanation: &Explanation) -> String {
         Action::Outage if incident.nodes.is_empty() => "Patroni could not reach the DCS.".to_owned(),
         Action::Outage => format!("{} could not reach the DCS.", listed(&incident.nodes)),
         Action::Write => format!("Commits were blocked on {}.", leader.unwrap_or("the primary")),
+    }
+}
+
+/// A table or a dump shows what is wrong, and not what has happened.
+fn present_failure(incident: &Incident, finding: &str) -> String {
+    match (incident.action, incident.nodes.first()) {
+        (Action::Join, Some(node)) => format!("{node} is not a healthy replica."),
+        (Action::Write, _) => format!("Writes may be down on {}.", incident.leader.as_deref().unwrap_or("the primary")),
+        _ if incident.gate == Some(Gate::Race) => "The cluster has no leader.".to_owned(),
+        // The details follow a colon.
+        _ => sentence(finding.split_once(": ").map_or(finding, |(summary, _)| summary)),
     }
 }
 

@@ -8,6 +8,7 @@ use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::roles::{LoggedRole, role};
 use crate::diagnosis::history::service::streams;
 use crate::logs::message::catalogue::EventClass;
+use crate::logs::run::SAME_END_OF_WAL;
 use crate::logs::timeline::{LogEvent, Place};
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program};
@@ -37,6 +38,9 @@ const STEPS: [&str; 21] = [
     "patroni.paused_data_directory_empty",
 ];
 
+/// Twice the default of `wal_retrieve_retry_interval`.
+const REREAD_MICROS: i64 = 10 * SECOND;
+
 /// When an event was last logged: its time, or else its place in the file, and its index.
 type Moment = (Option<i64>, Option<Place>, usize);
 
@@ -48,11 +52,12 @@ struct Latest {
     loop_start: Option<Moment>,
     /// Any other line of Patroni that is not routine.
     news: Option<Moment>,
-    /// Any line of Patroni.
-    line: Option<Moment>,
     /// A standby's loops stay healthy while it receives no WAL, so its stream has signs of its own.
     stream: Option<Moment>,
     broken_stream: Option<Moment>,
+    /// Replay can also wait for a query on the standby.
+    replay: Option<Moment>,
+    held_replay: Option<Moment>,
 }
 
 /// Each such member, with the line that shows it. A member without a known name is `""`.
@@ -64,33 +69,55 @@ pub(super) fn absent<'e>(
     for (index, event) in events.iter().enumerate() {
         // Lines with a time cannot end what lines without one show, because their order is not known.
         let own = members.entry((event.writer().unwrap_or_default(), event.time.is_none())).or_default();
-        for kind in [Latest::of_state, Latest::of_stream, Latest::of_patroni] {
+        for kind in [Latest::of_state, Latest::of_stream, Latest::of_replay] {
             if let Some(latest) = kind(own, event) {
                 *latest = Some(moment(index, event)).max(*latest);
             }
         }
     }
-    let unfinished = move |latest: &Latest| {
-        latest
-            .unfinished(events, loops.loop_micros)
-            .or_else(|| latest.without_stream())
-            .or_else(|| latest.without_loops(loops.ttl()))
-    };
+    let unfinished =
+        move |latest: &Latest| latest.unfinished(events, loops.loop_micros).or_else(|| latest.without_stream());
     members.into_iter().filter_map(move |((member, _), latest)| Some((member, &events[unfinished(&latest)?.2])))
+}
+
+/// Whether it shows that PostgreSQL runs on its writer.
+pub(super) fn shows_service(event: &LogEvent) -> bool {
+    matches!(role(event), Some(LoggedRole::Primary | LoggedRole::StandbyLeader | LoggedRole::Replica))
+        || event.class == EventClass::State && event.id != Some("patroni.lock_owner")
+        || streams(event) == Some(true)
+}
+
+/// Whether a standby does not get past a record, even if it fetches the file again each time.
+fn rereads_record(event: &LogEvent) -> bool {
+    let is_frequent = || event.span().is_none_or(|(first, last)| last - first < event.count as i64 * REREAD_MICROS);
+    2 < event.count
+        && (event.kind == SAME_END_OF_WAL || event.id == Some("postgres.wal_record_invalid") && is_frequent())
+}
+
+/// Whether systemd stops Patroni or its host. Patroni itself logs nothing then.
+fn stops_patroni(event: &LogEvent) -> bool {
+    let names_unit = || ["patroni", "Patroni", "high-availability PostgreSQL"].iter().any(|it| event.text.contains(it));
+    match event.id {
+        Some("systemd.stopping" | "systemd.stopped" | "systemd.deactivated") => names_unit(),
+        Some("systemd.shutdown") => event.member.is_some(),
+        _ => false,
+    }
 }
 
 impl Latest {
     fn of_state<'s>(&'s mut self, event: &LogEvent) -> Option<&'s mut Option<Moment>> {
+        if stops_patroni(event) {
+            return Some(&mut self.step);
+        }
         let is_patroni = event.program == Some(Program::Patroni);
         (is_patroni || event.program == Some(Program::Postgres)).then_some(())?;
         // A refusal can be that of another server. `shutdowns` judges those.
         let is_step = event.id.is_some_and(|id| STEPS.contains(&id)) && event.level != Some(LogLevel::Fatal);
         Some(match role(event) {
-            Some(LoggedRole::Primary | LoggedRole::StandbyLeader | LoggedRole::Replica) => &mut self.service,
             Some(LoggedRole::Down | LoggedRole::Starting) => &mut self.step,
             _ if is_step => &mut self.step,
             _ if event.id == Some("patroni.lock_owner") => &mut self.loop_start,
-            _ if event.class == EventClass::State || streams(event) == Some(true) => &mut self.service,
+            _ if shows_service(event) => &mut self.service,
             _ if is_patroni && event.class != EventClass::Routine => &mut self.news,
             _ => return None,
         })
@@ -100,24 +127,24 @@ impl Latest {
         let works = match event.id? {
             // A healthy standby that reads from an archive waits most of the time.
             "postgres.waiting_for_wal" => return None,
+            _ if rereads_record(event) => false,
             "postgres.timeline_ended" => false,
             _ => role(event) == Some(LoggedRole::Primary) || streams(event)?,
         };
         Some(if works { &mut self.stream } else { &mut self.broken_stream })
     }
 
-    fn of_patroni<'s>(&'s mut self, event: &LogEvent) -> Option<&'s mut Option<Moment>> {
-        (event.program == Some(Program::Patroni)).then_some(&mut self.line)
-    }
-
-    /// Whatever Patroni logs for as long as `ttl`, a healthy member would have reported its role in between.
-    fn without_loops(&self, ttl: i64) -> Option<Moment> {
-        let served = self.service?.0?;
-        self.line.filter(|(time, ..)| Some(served + ttl) <= *time)
+    fn of_replay<'s>(&'s mut self, event: &LogEvent) -> Option<&'s mut Option<Moment>> {
+        match event.id? {
+            "postgres.recovery_waiting" if event.text.contains("still waiting") => Some(&mut self.held_replay),
+            "postgres.recovery_waiting" | "postgres.ready" | "postgres.ready_read_only" => Some(&mut self.replay),
+            _ => None,
+        }
     }
 
     fn without_stream(&self) -> Option<Moment> {
-        self.broken_stream.filter(|it| self.stream < Some(*it))
+        let held = self.held_replay.filter(|it| self.replay < Some(*it));
+        self.broken_stream.filter(|it| self.stream < Some(*it)).or(held)
     }
 
     /// Each loop begins with the owner of the lock. A healthy one ends with the member's role.

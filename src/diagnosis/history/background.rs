@@ -59,7 +59,10 @@ fn is_trouble(event: &LogEvent) -> bool {
         && (event.is_error()
             || ends_session
             || is_stuck
-            || matches!(event.id, Some("postgres.read_only" | "postgres.lock_not_available")))
+            || matches!(
+                event.id,
+                Some("postgres.read_only" | "postgres.lock_not_available" | "postgres.tls_handshake_failed")
+            ))
 }
 
 /// Whether a statement failed for a reason that can be the application's own.

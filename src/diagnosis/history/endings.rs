@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnosis::history::History;
 use crate::diagnosis::history::absences::absent;
+use crate::diagnosis::history::presence::{LogOwner, MissingSign, UnseenMember, unseen};
+use crate::logs::material::Material;
 use crate::logs::timeline::LogEvent;
 use crate::model::gap::{CoverageGap, GapKind};
-use crate::parse::log::Program;
+use crate::parse::log::stamp::SECOND;
 
 const UNLISTED: &str = ", because it is not in the list of members";
 
@@ -57,18 +59,19 @@ impl ListedState {
 /// If the logs end in an incident, that incident tells what became of the leader.
 pub(crate) fn doubts<'h>(
     history: &'h History,
-    events: &'h [LogEvent],
+    material: &'h Material,
     state: &ListedState,
     unended: &'h [(String, usize)],
     ends_in_incident: bool,
 ) -> Doubts {
+    let events = &material.timeline.events;
     let all = (stopped_leader(history).filter(|_| !ends_in_incident).into_iter())
-        .chain(outlived_patronis(history, events))
         .chain(open_shutdowns(history))
         .chain(open_starts(history, events))
         .chain(absent(events, &history.loops).map(absent_member))
         .chain(unended.iter().map(|(member, event)| unended_failure(member, &events[*event])))
-        .chain(silent_members(history));
+        .chain(unseen(material, history.loops.ttl()).into_iter().map(unseen_member))
+        .chain(unlisted_members(history, state));
     let mut found = Doubts::default();
     for Doubt { member, time, needs_session, reason } in all {
         // A name without healthy loops can be that of a host.
@@ -96,10 +99,6 @@ impl<'h> Doubt<'h> {
     }
 }
 
-fn last_time(event: &LogEvent) -> Option<i64> {
-    event.span().map(|(_, last)| last)
-}
-
 fn named(member: &str) -> &str {
     if member.is_empty() { "a member" } else { member }
 }
@@ -111,27 +110,44 @@ fn stopped_leader(history: &History) -> Option<Doubt<'_>> {
     Some(Doubt::new("", last.stopped, reason))
 }
 
-fn outlived_patronis<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iterator<Item = Doubt<'h>> {
-    let mut ends: BTreeMap<&str, i64> = BTreeMap::new();
-    for event in events.iter().filter(|event| event.program == Some(Program::Postgres)) {
-        let Some((member, last)) = event.writer().zip(last_time(event)) else { continue };
-        ends.entry(member).and_modify(|end| *end = last.max(*end)).or_insert(last);
-    }
-    let expiries = history.loops.expiries();
-    let outlived = expiries.filter(move |(member, expiry)| ends.get(member).is_some_and(|end| expiry <= end));
-    outlived.map(|(member, expiry)| silence(member, expiry, "that of its PostgreSQL"))
-}
-
 /// Such a log can have been copied earlier, but that of a dead Patroni looks the same.
-fn silent_members(history: &History) -> impl Iterator<Item = Doubt<'_>> {
-    let end = history.loops.end();
-    let silent = history.loops.expiries().filter(move |(_, expiry)| *expiry <= end);
-    silent.map(|(member, expiry)| silence(member, expiry, "that of another member"))
+fn unseen_member(UnseenMember { owner, sign, shown_from }: UnseenMember<'_>) -> Doubt<'_> {
+    let (member, log) = match owner {
+        LogOwner::Member(name) => (name, format!("the log of Patroni on {name}")),
+        LogOwner::File(name) => ("", name.to_owned()),
+    };
+    let reason = match sign {
+        MissingSign::OtherLines(last) => return absent_member((member, last)),
+        MissingSign::Stale(micros) => {
+            let time = match micros / SECOND {
+                seconds @ ..120 => format!("{seconds} s"),
+                seconds @ ..7200 => format!("{} min", seconds / 60),
+                seconds => format!("{} h", seconds / 3600),
+            };
+            let zone = if can_be_zone(micros) { ", and that the logs are in one time zone" } else { "" };
+            format!("{log} has no healthy HA loop in their last {time}; check that Patroni runs there{zone}")
+        }
+        MissingSign::Undated => format!("{log} has no times, so it can be old; check that Patroni runs there"),
+        MissingSign::NoLeader => format!("{log} shows no leader in a pause; add the logs of the other members"),
+        MissingSign::NoLoop => format!("{log} has no healthy HA loop; check that Patroni runs there"),
+        MissingSign::NoPatroniLog => format!("nothing shows {member} in service at their end; add its Patroni log"),
+    };
+    Doubt::new(member, Some(shown_from), reason)
 }
 
-fn silence<'h>(member: &'h str, expiry: i64, later_log: &str) -> Doubt<'h> {
-    let reason = format!("the log of Patroni on {member} ends long before {later_log}; check that Patroni runs there");
-    Doubt::new(member, Some(expiry), reason)
+/// Whether two time zones differ by about so much.
+fn can_be_zone(micros: i64) -> bool {
+    let minutes = (micros + 30 * SECOND) / (60 * SECOND);
+    (30..=24 * 60).contains(&minutes) && minutes % 30 == 0
+}
+
+/// A list that is known to be older can be from before a member joined.
+fn unlisted_members<'h>(history: &'h History, state: &ListedState) -> impl Iterator<Item = Doubt<'h>> {
+    let is_missing = |(member, last): &(&str, i64)| {
+        !state.members.is_empty() && !state.members.contains(*member) && state.taken_at.is_none_or(|it| *last <= it)
+    };
+    let doubt = |(member, last)| Doubt::new(member, Some(last), format!("{member} may have failed since they end"));
+    history.loops.last_healthy().filter(is_missing).map(doubt)
 }
 
 fn open_shutdowns(history: &History) -> impl Iterator<Item = Doubt<'_>> {
@@ -163,10 +179,10 @@ fn open_starts<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iterato
 fn absent_member<'h>((member, last): (&'h str, &LogEvent)) -> Doubt<'h> {
     let (name, text) = (named(member), &last.text);
     let reason = format!("{name} logged \"{text}\", and no later line shows it in service; add its later log");
-    Doubt::new(member, last_time(last), reason)
+    Doubt::new(member, last.last_micros(), reason)
 }
 
 fn unended_failure<'h>(member: &'h str, first: &LogEvent) -> Doubt<'h> {
     let reason = format!("they show a failure of {}, but not its end; add its later log", named(member));
-    Doubt::new(member, last_time(first), reason)
+    Doubt::new(member, first.last_micros(), reason)
 }

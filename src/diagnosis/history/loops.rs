@@ -81,13 +81,13 @@ impl HealthyLoops {
         self.extents.get(member).is_some_and(|log| log.from - self.loop_micros <= time && time <= log.until)
     }
 
-    /// When the key of each member would expire if its Patroni had ended with its log.
-    pub(crate) fn expiries(&self) -> impl Iterator<Item = (&str, i64)> {
-        self.extents.iter().map(|(member, log)| (member.as_str(), log.until + self.ttl()))
-    }
-
     pub(crate) fn ttl(&self) -> i64 {
         ttl(self.loop_micros)
+    }
+
+    /// When each member last had a healthy loop.
+    pub(crate) fn last_healthy(&self) -> impl Iterator<Item = (&str, i64)> {
+        self.healthy.iter().filter_map(|(member, runs)| Some((member.as_str(), runs.last()?.until)))
     }
 
     /// Whether its log has a healthy loop at any time.

@@ -2,7 +2,7 @@
 //!
 //! `loops` has the healthy times, `outages` the times without writes, and `service` the times in which a member was out of service.
 //! `standbys` and `stalls` find the standbys that timed out, `returns` the starts that only Patroni's loops show,
-//! `shutdowns` the stops that those loops hide, and `absences` the members that are not in service at the end.
+//! `shutdowns` the stops that those loops hide, `absences` the members that are not in service at the end, and `presence` those that nothing shows to be.
 //! `restarts` has the settings that wait for a restart. `background` tells new messages from the usual ones, and `endings` finds what the last lines leave in doubt.
 //! All times are microseconds since 1970.
 
@@ -12,6 +12,7 @@ pub(crate) mod endings;
 pub(crate) mod loops;
 pub(crate) mod outages;
 pub(crate) mod partitions;
+mod presence;
 pub(crate) mod restarts;
 mod returns;
 pub(crate) mod roles;

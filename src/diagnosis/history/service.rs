@@ -45,8 +45,21 @@ impl Service {
         stalls: impl Iterator<Item = (&'m str, i64, usize)>,
     ) -> Self {
         let mut points: BTreeMap<(&str, Lack), Vec<Point>> = BTreeMap::new();
+        // A standby that reads from an archive waits between two files, so waiting counts only when the next one is overdue.
+        let mut next_files = BTreeMap::new();
         for (index, event) in timeline.events.iter().enumerate() {
-            let (Some(member), Some((first, last))) = (event.writer(), event.span()) else { continue };
+            let (Some(member), Some((mut first, last))) = (event.writer(), event.span()) else { continue };
+            match event.id {
+                Some("postgres.restored_from_archive") => {
+                    _ = next_files.insert(member, next_file_by(event.count, first, last))
+                }
+                Some("postgres.streaming_started") => _ = next_files.remove(member),
+                Some("postgres.waiting_for_wal") => first = next_files.get(member).map_or(first, |it| first.max(*it)),
+                _ => {}
+            }
+            if last < first {
+                continue;
+            }
             for (lack, works) in [(Lack::Down, runs(event)), (Lack::NotStreaming, streams(event))] {
                 let Some(works) = works else { continue };
                 points.entry((member, lack)).or_default().extend([(first, index, works), (last, index, works)]);
@@ -100,6 +113,11 @@ impl Service {
         let own = self.0.get(&(member.to_owned(), lack))?;
         own.get(own.partition_point(|it| it.until.is_some_and(|until| until < time))).copied()
     }
+}
+
+/// When the next file is overdue, after so many were restored from `first` to `last`.
+fn next_file_by(count: usize, first: i64, last: i64) -> i64 {
+    last + 2 * (last - first) / (count as i64 - 1).max(1)
 }
 
 fn runs(event: &LogEvent) -> Option<bool> {

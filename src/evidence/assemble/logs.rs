@@ -100,6 +100,8 @@ impl Assembly {
     /// Adds what logs show at their end and nothing else settles; gives back what the leaders wrote to `/sync`, by cluster.
     pub(super) fn add_logs(&mut self) -> HashMap<usize, Sync> {
         let mut logged = HashMap::new();
+        // Older logs must not supply the keys of a DCS that is down.
+        self.mark_unreachable();
         if let Some(WholeLogs { options, material, other_lines, .. }) = self.whole_logs.take() {
             (self.snapshot.other_lines, self.snapshot.is_for_diagnosis) = (other_lines, true);
             self.snapshot.log_files.clone_from(&material.files);

@@ -189,6 +189,18 @@ impl Assembly {
         }
     }
 
+    /// Notes for which clusters a command could not read the DCS.
+    pub(super) fn mark_unreachable(&mut self) {
+        for (file, reason) in self.unreachable.clone() {
+            for cluster in self.nearest(&file) {
+                let is_dump = |dcs: &Dcs| dcs.read_from.contains(&ReadFrom::Dump);
+                if !self.snapshot.clusters[cluster].dcs.as_ref().is_some_and(is_dump) {
+                    self.snapshot.clusters[cluster].dcs_unreachable.get_or_insert_with(|| reason.clone());
+                }
+            }
+        }
+    }
+
     pub(super) fn add_servers_and_versions(&mut self) {
         self.add_servers();
         for (file, version, releases) in std::mem::take(&mut self.patronictl_versions) {
@@ -206,14 +218,7 @@ impl Assembly {
                 self.snapshot.clusters[cluster].releases.entry(member.clone()).or_insert_with(|| releases.clone());
             }
         }
-        for (file, reason) in std::mem::take(&mut self.unreachable) {
-            for cluster in self.nearest(&file) {
-                let is_dump = |dcs: &Dcs| dcs.read_from.contains(&ReadFrom::Dump);
-                if !self.snapshot.clusters[cluster].dcs.as_ref().is_some_and(is_dump) {
-                    self.snapshot.clusters[cluster].dcs_unreachable.get_or_insert_with(|| reason.clone());
-                }
-            }
-        }
+        self.mark_unreachable();
         // Patroni can neither take nor renew the leader key there, so these keys are no state to predict from.
         for cluster in self.snapshot.clusters.iter_mut().filter(|it| it.dcs.as_ref().is_some_and(Dcs::is_unconfirmed)) {
             cluster.dcs_unreachable.get_or_insert_with(|| "no majority of its servers confirmed the keys".to_owned());

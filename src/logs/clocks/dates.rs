@@ -32,7 +32,7 @@ pub(in crate::logs) fn complete(runs: &mut [Run], files: &[String], day_first: &
                 notes.push(ClockNote::AmbiguousDates { log: files[file].clone(), is_day_first });
             }
         }
-        if !is_alone && of_file.iter().all(|run| run.time.is_none()) {
+        if !is_alone && 0 < of_file[0].count && of_file.iter().all(|run| run.time.is_none()) {
             notes.push(ClockNote::NoTimes { log: files[file].clone() });
         }
     }

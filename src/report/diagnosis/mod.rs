@@ -22,6 +22,7 @@ use crate::evidence::key_changes::KeyChange;
 use crate::logs::namesakes::common_folder;
 use crate::logs::timeline::LogEvent;
 use crate::logs::unexplained;
+use crate::model::gap::STATE;
 use crate::report::prediction::BugRule;
 use crate::rules::causes::decisions;
 use crate::rules::causes::pages::CausePages;
@@ -167,8 +168,11 @@ impl Report {
             material.timeline.events.iter().map(|it| &material.files[it.place.file]).collect();
         coverage.gaps.retain(|gap| gap.kind != GapKind::Unexplained || !has_events.contains(&gap.input));
         coverage.add_gaps(snapshot.gaps.iter().cloned());
-        // A pasted command or result can be the evidence of an incident.
-        coverage.gaps.retain(|gap| gap.kind != GapKind::UnknownOutput || !self.has_failure());
+        // A pasted command or result can be the evidence of an incident. Beside one that is over, it can show a new failure.
+        let is_present = self.failed().any(|(incident, it)| {
+            it.is_ongoing || it.is_unconfirmed || it.is_latest || incident.is_requested() || incident.time.is_none()
+        });
+        coverage.gaps.retain(|gap| gap.kind != GapKind::UnknownOutput || !is_present);
         // That the DCS did not answer is then the incident, and no gap in the input.
         let is_outage = |(incident, it): (&Incident, &Explanation)| {
             !it.chain.is_empty() && matches!(incident.action, Action::Outage | Action::Demotion)
@@ -221,6 +225,16 @@ impl Report {
             &Vec::from_iter(failures),
             !self.findings.is_empty() || self.unexplained().next().is_some(),
         )
+    }
+
+    /// Whether a table, a dump or a probe shows that something does not work now.
+    pub(crate) fn has_failing_state(&self) -> bool {
+        self.failed().any(repeats_a_finding) || self.coverage.gaps.iter().any(|gap| gap.input == STATE)
+    }
+
+    /// Whether something is wrong that no page and no rule knows.
+    pub(crate) fn has_unexplained_input(&self) -> bool {
+        self.coverage.gaps.iter().any(|gap| gap.kind == GapKind::Unexplained && gap.input != STATE)
     }
 
     /// Whether anything failed.

@@ -2,7 +2,6 @@
 
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
 use crate::diagnosis::{Evidence, Incident, Outcome, Possible};
-use crate::evidence::coverage::GapKind;
 use crate::logs::timeline::LogEvent;
 use crate::report::check::help::add_help;
 use crate::report::diagnosis::order::RankedFailure;
@@ -111,7 +110,8 @@ impl Text<'_> {
             return;
         }
         let what = if report.diagnosis.incidents.is_empty() { "incident" } else { "failure" };
-        let found = format!("No {what} found in {}", counted(report.diagnosis.material.files.len(), "file"));
+        let found =
+            format!("No {what} found in {}{}", counted(report.diagnosis.material.files.len(), "file"), self.window());
         let text = if report.unexplained().next().is_some() {
             format!("{found}, but the logs have unexplained errors.")
         } else if !report.findings.is_empty() {
@@ -121,6 +121,17 @@ impl Text<'_> {
         };
         self.out.verdict(report.answer().assess(None).cell(), &text);
         self.out.gap();
+    }
+
+    /// The time that `--since` and `--until` select, as the end of a sentence.
+    fn window(&self) -> String {
+        let window = self.report.diagnosis.material.window;
+        match (window.since, window.until) {
+            (Some(since), Some(until)) => format!(" between {since} and {until}"),
+            (Some(since), None) => format!(" since {since}"),
+            (None, Some(until)) => format!(" up to {until}"),
+            (None, None) => String::new(),
+        }
     }
 
     fn assumptions(&mut self) {
@@ -423,8 +434,7 @@ impl Text<'_> {
 
     /// The commands for an input in which something is wrong that no page knows.
     fn what_to_fetch(&mut self) {
-        let is_open = self.report.coverage.gaps.iter().any(|gap| gap.kind == GapKind::Unexplained);
-        if !is_open || self.report.has_failure() {
+        if !self.report.has_unexplained_input() || self.report.has_failure() {
             return;
         }
         self.out.heading(0, "Run these commands on each member, and pass the output to patrolint diagnose");
@@ -450,7 +460,7 @@ impl Text<'_> {
         let found = match diagnosis.incidents.len() {
             0 if !self.report.coverage.is_complete() => "The rest of the input shows no failure.".to_owned(),
             0 => "To check the cluster's current state, run patrolint status.".to_owned(),
-            count if self.report.has_failure() => format!("Found {}.", counted(count, "incident")),
+            count if self.report.has_failure() => format!("Found {}{}.", counted(count, "incident"), self.window()),
             count => format!("Found {} (only intended leader changes).", counted(count, "incident")),
         };
         self.out.paragraph(0, 0, format!("{found}{}", leader.unwrap_or_default()));

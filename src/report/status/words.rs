@@ -37,6 +37,11 @@ pub fn summary(status: &Status) -> String {
         State::Unknown if status.coverage.has(GapKind::Conflict) => {
             "may be broken, because the inputs contradict each other".to_owned()
         }
+        State::Unknown
+            if status.has_unread_evidence() && status.coverage.gaps.iter().any(|it| it.is_inconclusive()) =>
+        {
+            "may be broken, because the logs are inconclusive".to_owned()
+        }
         State::Unknown if status.has_unread_evidence() => {
             "may be broken, because part of the input was not understood".to_owned()
         }

@@ -2,6 +2,7 @@
 
 use crate::assessment::{Answer, Assessment};
 use crate::evidence::UNNAMED;
+use crate::model::gap::STATE;
 use crate::report::status::problem::{Problem, capitalized};
 use crate::report::status::words;
 use crate::report::summary::Summary;
@@ -23,7 +24,12 @@ pub(super) fn verdict(summary: &Summary<'_>) -> (Assessment, Sentences) {
     let parts = Vec::from_iter(failure.into_iter().chain([state]));
     let assessment = Answer::of_description(&parts, false).assess(Some(summary.coverage));
     // An incident says more about the cause than a state that is equally bad.
-    let incident = of_incidents(summary).filter(|_| failure.is_some_and(|it| state.harm() <= it.harm()));
+    // One that is over does not come before a failure that the state still shows.
+    let is_past = summary.failures.first().is_some_and(|it| !it.is_ongoing());
+    let is_outdated =
+        is_past && !summary.problems.is_empty() && summary.diagnosis.is_some_and(|it| it.has_failing_state());
+    let incident =
+        of_incidents(summary).filter(|_| !is_outdated && failure.is_some_and(|it| state.harm() <= it.harm()));
     let gap = of_gaps(summary).filter(|_| assessment.is_undetermined());
     (assessment, incident.or(gap).unwrap_or_else(|| of_state(summary)))
 }
@@ -57,7 +63,9 @@ fn of_state(summary: &Summary<'_>) -> Sentences {
 fn of_gaps(summary: &Summary<'_>) -> Option<Sentences> {
     let first = summary.coverage.gaps.first()?;
     if summary.coverage.gaps.iter().all(|gap| gap.is_inconclusive()) {
-        return Some(("The logs are inconclusive.".to_owned(), format!("Left open by {}.", coverage::gap(first))));
+        let sentence =
+            if first.input == STATE { "The cluster state shows a problem." } else { "The logs are inconclusive." };
+        return Some((sentence.to_owned(), format!("Left open by {}.", coverage::gap(first))));
     }
     let sentence = "Part of the input was not understood, so a problem may be hidden.";
     Some((sentence.to_owned(), coverage::gap(first)))

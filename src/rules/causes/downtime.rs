@@ -1,6 +1,8 @@
 //! What an incident cost, as the history shows it: how long writes were down, whether there were two primaries, and how much WAL was lost.
 
-use crate::diagnosis::chain::WritesDown;
+use std::collections::BTreeSet;
+
+use crate::diagnosis::chain::{Explanation, WritesDown};
 use crate::diagnosis::history::outages::Outage;
 use crate::diagnosis::{Incident, Outcome};
 use crate::logs::timeline::LogEvent;
@@ -8,6 +10,7 @@ use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
 use crate::rules::causes::observations::{Observations, Period};
 use crate::words::diagnosis::duration;
+use crate::words::phrase::counted;
 
 /// A primary can stop this long after the last line of its incident.
 const DELAY_MICROS: i64 = 5 * SECOND;
@@ -88,6 +91,34 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
     let text =
         format!("Writes were down for {}{}.", if shortest < longest { "up to " } else { "" }, duration(longest / 1000));
     Some((text, Some(WritesDown::between(shortest, longest))))
+}
+
+/// Adds the later outages of a primary that fails again and again in one incident. `taken` has those that are told already.
+pub(super) fn add_relapses(
+    incident: &Incident,
+    explanation: &mut Explanation,
+    observations: &Observations,
+    taken: &mut BTreeSet<i64>,
+) {
+    let Some(((first, last), bounds)) = incident.time.zip(incident.until).zip(explanation.writes_down.as_mut()) else {
+        return;
+    };
+    let within = observations.history.outages.since(first.micros()).iter().take_while(|it| it.noticed <= last.micros());
+    let own =
+        within.filter(|it| it.successor == it.former && incident.nodes.contains(&it.former) && !it.is_end_inferred);
+    let lengths =
+        Vec::from_iter(own.filter(|it| taken.insert(it.noticed)).filter_map(|it| Some(it.resumed? - it.stopped?)));
+    if lengths.is_empty() {
+        return;
+    }
+    let total: i64 = lengths.iter().sum();
+    let seconds = WritesDown::between(total, total).min_seconds;
+    *bounds = WritesDown {
+        min_seconds: bounds.min_seconds + seconds,
+        max_seconds: bounds.max_seconds.map(|it| it + seconds),
+    };
+    let (count, total) = (counted(lengths.len(), "more time"), duration(total / 1000));
+    explanation.impact[0] += &format!(" They stopped {count}, for another {total}.");
 }
 
 fn at_least(micros: i64) -> (String, Option<WritesDown>) {

@@ -20,6 +20,7 @@ pub mod pages;
 mod platform;
 mod reported;
 mod timeouts;
+mod window;
 
 use std::sync::Arc;
 
@@ -60,11 +61,13 @@ pub fn explain(
     let context = Context::new(Arc::clone(&observations), diagnosis, snapshot, given);
     let occurrences = occurrences::find(pages, &observations, &context);
     let graph = Graph::of(pages, occurrences, &diagnosis.incidents, &observations);
-    let explanations = incidents::make(diagnosis, &graph, pages, &observations, &context, ticket);
+    let mut explanations = incidents::make(diagnosis, &graph, pages, &observations, &context, ticket);
+    window::select(diagnosis, &mut explanations, &observations);
     let is_told = |it: &Explanation| (it.is_ongoing || it.is_unconfirmed) && !it.is_advisory();
     let ends_in_incident = explanations.iter().any(|it| it.is_latest);
     let Observations { history, state, unended, .. } = &*observations;
     let doubts = (!explanations.iter().any(is_told))
-        .then(|| endings::doubts(history, &diagnosis.material.timeline.events, state, unended, ends_in_incident));
+        .then(|| endings::doubts(history, &diagnosis.material, state, unended, ends_in_incident));
+    diagnosis.material.trim_to_window();
     Explained { explanations, faults: context.into_faults(), doubts: doubts.unwrap_or_default() }
 }

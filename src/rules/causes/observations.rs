@@ -48,6 +48,8 @@ pub(super) struct Observation {
 pub(super) struct Observations {
     pub history: History,
     pub state: ListedState,
+    /// Whether the rules find an error, or something that does not work now.
+    pub has_malfunction: bool,
     /// The member and the first event of each interval without an end that is left out because there is a list of members.
     pub unended: Vec<(String, usize)>,
     pub all: Vec<Observation>,
@@ -56,6 +58,8 @@ pub(super) struct Observations {
     last_logged: HashMap<Option<String>, i64>,
     /// The same for each program in each file.
     last_in_file: HashMap<(usize, Option<Program>), i64>,
+    /// The same for each program of each writer, whose log can be rotated.
+    last_of_program: HashMap<(String, Option<Program>), i64>,
 }
 
 /// When something began and when it was last seen.
@@ -127,6 +131,7 @@ impl Observations {
         }
         observations.history = History::of(&diagnosis.material.timeline);
         observations.state = listed_state(snapshot);
+        observations.has_malfunction = findings.iter().any(|it| it.severity == Severity::Error || it.is_malfunction());
         observations.add_gaps(events);
         diagnosis.incidents.iter().for_each(|incident| observations.add_episode(incident));
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
@@ -244,6 +249,14 @@ impl Observations {
         self.last_in_file.get(&(event.place.file, event.program)).copied()
     }
 
+    /// Up to when the input would show a repetition of a line.
+    pub(super) fn watched_until(&self, event: &LogEvent) -> Option<i64> {
+        let programs = [Some(Program::Patroni), Some(Program::Postgres), event.program];
+        let in_file = programs.map(|program| self.last_in_file.get(&(event.place.file, program)));
+        let of_program = event.writer().and_then(|it| self.last_of_program.get(&(it.to_owned(), event.program)));
+        in_file.into_iter().chain([of_program]).flatten().copied().max()
+    }
+
     fn add_logged(&mut self, event: &LogEvent, id_in_history: Option<&'static str>) {
         let mut ids: Vec<SmolStr> =
             event.id.iter().chain(&event.quoted_ids).map(|id| SmolStr::new_static(id)).collect();
@@ -266,6 +279,9 @@ impl Observations {
                 raise(self.last_logged.entry(writer).or_insert(until));
             }
             raise(self.last_in_file.entry((event.place.file, event.program)).or_insert(until));
+            if let Some(writer) = event.writer().filter(|_| !event.is_time_borrowed) {
+                raise(self.last_of_program.entry((writer.to_owned(), event.program)).or_insert(until));
+            }
         }
         self.push(Observation { event: event.clone(), ids, has_line: true, interval: None, finding: None });
     }

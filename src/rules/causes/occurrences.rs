@@ -1,5 +1,7 @@
 //! Tries the pages on the events. The matches of a page on one member are one occurrence until it ends or pauses.
 
+mod silence;
+
 use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::Action;
@@ -10,6 +12,7 @@ use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::context::{Context, Subject};
+use crate::rules::causes::intervals::is_series;
 use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::page::{CausePage, events_of_ending};
 use crate::rules::causes::pages::CausePages;
@@ -52,6 +55,8 @@ pub(super) struct Occurrence<'p> {
     pub is_unconfirmed: bool,
     /// Whether the logs end too soon after its start to call it a failure. It is then unconfirmed, too.
     pub has_just_begun: bool,
+    /// Whether it has kept coming back, and the logs end too soon to show that this has stopped.
+    pub recurs: bool,
 }
 
 pub(super) fn find<'p>(pages: &'p CausePages, observations: &Observations, context: &Context) -> Vec<Occurrence<'p>> {
@@ -147,11 +152,13 @@ fn of_page<'p>(
                     is_interval: observations.all[index].interval.is_some(),
                     is_unconfirmed: false,
                     has_just_begun: false,
+                    recurs: false,
                 });
             }
         }
     }
     found.iter_mut().for_each(|occurrence| occurrence.conclude(observations, context));
+    silence::mark_recurring(&mut found, observations);
     found
 }
 
@@ -208,17 +215,22 @@ impl Occurrence<'_> {
         let has_failed_backup = self.has_failed_backup(observations);
         // A standby that stays stalled makes the primary log nothing more.
         let may_be_stalled = self.observations.iter().any(|it| may_be_stall(&observations.all[*it].event));
-        let is_retried = self.is_retried(observations) && !may_be_stalled;
+        let is_retried = self.is_retried(observations) && !may_be_stalled && self.would_be_seen(observations);
+        let is_open_series = self.ends_with_its_log(observations)
+            && matches!(interval, Some((true, _)))
+            && observations.all[self.subject.observation].ids.iter().any(|id| is_series(id));
         let is_untried = silence.is_some() && !is_retried && !has_failed_backup;
         let end = match interval {
-            Some((has_ended, _)) => has_ended.then_some(period.last),
+            Some((has_ended, _)) => (*has_ended && !is_open_series).then_some(period.last),
             None if has_failed_backup => self.end(observations).or_else(|| self.next_backup(observations).map(Some)),
             None => self.end(observations).or_else(|| {
                 let recovery = self.recovery(observations).or_else(|| self.return_to_service(observations));
                 let recovery = recovery.or_else(|| self.return_of_leader(observations));
                 let silence = silence.filter(|_| is_retried);
                 let recovery = recovery.filter(|_| silence.is_some() || !self.outlasts_restart(observations));
-                recovery.or(silence).or_else(|| self.last_before_archiving(observations)).map(Some)
+                let by_sql =
+                    || self.last_before_archiving(observations).or_else(|| self.last_before_probe(observations));
+                recovery.or(silence).or_else(by_sql).map(Some)
             }),
         };
         let has_open_timeout = self.is_about_streaming()
@@ -252,8 +264,9 @@ impl Occurrence<'_> {
                 .is_some_and(|harmless| context.holds(self.page, harmless, &self.subject));
         self.has_just_begun = end.is_none() && !is_out_of_service && self.may_still_end_in_time(observations, context);
         let unconfirmed = self.page.front.unconfirmed.as_ref().filter(|_| end.is_none());
-        self.is_unconfirmed |=
-            self.has_just_begun || unconfirmed.is_some_and(|it| context.holds(self.page, it, &self.subject));
+        self.is_unconfirmed |= self.has_just_begun
+            || is_open_series
+            || unconfirmed.is_some_and(|it| context.holds(self.page, it, &self.subject));
     }
 
     /// Whether it is normal for a moment, such as a promotion, and the logs end before the loop that would show its end.

@@ -110,6 +110,6 @@ fn set_aside_other_programs(material: &mut Material, observations: &Observations
             _ => false,
         }
     };
-    material.unrelated_errors =
-        material.unexplained.extract_if(.., has_no_bearing).map(|index| events[index].count).sum();
+    let unrelated = material.unexplained.extract_if(.., has_no_bearing).map(|index| &events[index]);
+    material.unrelated_errors = unrelated.filter(|it| !material.window.begins_after(it.until)).map(|it| it.count).sum();
 }

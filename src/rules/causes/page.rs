@@ -53,6 +53,9 @@ pub struct FrontMatter {
     pub last_resort: bool,
     #[serde(default)]
     pub advisory: bool,
+    /// Whether it can last without being logged again, so that silence shows no end of it.
+    #[serde(default)]
+    pub persists: bool,
     pub member: Option<String>,
     #[serde(default)]
     pub shared: bool,

@@ -63,7 +63,8 @@ impl<'p> Maker<'_, 'p> {
                     || it.outlasts_restart(self.observations)
                     || last_end(it) < it.subject.period.last.map(|it| it.micros()))
         };
-        explanation.is_unconfirmed = !is_ongoing && chain.iter().any(|(it, _)| is_open(it));
+        let recurs = nodes.iter().any(|node| self.graph.occurrences.get(*node).is_some_and(|it| it.recurs));
+        explanation.is_unconfirmed = !is_ongoing && (recurs || chain.iter().any(|(it, _)| is_open(it)));
         let has_root_cause = explanation.has_root_cause();
         for (occurrence, strength) in chain.iter().take(MAX_LINKS) {
             let (front, subject) = (&occurrence.page.front, &occurrence.subject);

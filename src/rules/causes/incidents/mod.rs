@@ -103,6 +103,9 @@ fn add_downtimes(found: &mut [(Incident, Explanation)], episodes: usize, observa
             .and_then(|it| downtime::impact(&it, incident.time?));
         explanation.add_downtime(impact.or_else(|| downtime::blocked_commits(incident, observations)));
     }
+    for (incident, explanation) in &mut found[episodes..] {
+        downtime::add_relapses(incident, explanation, observations, &mut taken);
+    }
 }
 
 /// The occurrences of each episode, and those of each incident without one. Failures with a common cause belong together.
@@ -286,7 +289,14 @@ impl<'p> Maker<'_, 'p> {
             .clone()
             .filter(|_| matches!(action, Action::Write | Action::Demotion))
             .or_else(|| self.context.leader_at(period.first));
-        let end = failures().filter_map(|it| it.ended_at).chain(period.last).max_by_key(|time| time.micros());
+        // The chain tells a failure only once, even if it has come back.
+        let is_relapse = |it: &&Occurrence<'_>| {
+            let is_same =
+                |told: &Occurrence<'_>| told.page.front.code == it.page.front.code && told.members == it.members;
+            it.is_failure() && failures().take(MAX_LINKS).any(is_same)
+        };
+        let all = failures().chain(nodes.iter().map(|node| &self.graph.occurrences[*node]).filter(is_relapse));
+        let end = all.flat_map(|it| [it.ended_at, it.subject.period.last]).flatten().max_by_key(|time| time.micros());
         let mut incident = Incident {
             time: period.first,
             until: end.filter(|end| Some(*end) != period.first),
