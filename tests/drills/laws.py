@@ -3,11 +3,12 @@
 
 import argparse
 import json
+import random
 import re
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,14 @@ from judging.truth import Recording
 
 Incident = dict[str, Any]
 FACTS = ["time", "until", "action", "outcome", "leader", "winner", "ongoing", "writes_down", "lost_wal_bytes", "impact"]
+
+# What can become of a line of Patroni, whose time has 24 bytes.
+DAMAGES: dict[str, Callable[[bytes], bytes]] = {
+    "lost": lambda _: b"",
+    "unknown words": lambda line: line[:24] + b"INFO: ein Ergebnis\n",
+    "garbled": lambda line: line[:24] + b"IN?O: n? acti?n\n",
+    "without a time": lambda line: line[24:],
+}
 
 
 def incidents(patrolint: Path, cut: Cut, neighbour: Cut | None = None) -> list[Incident]:
@@ -61,10 +70,13 @@ def earlier_list(cut: Cut) -> str:
     return "\n".join([*lines, rule, ""])
 
 
-def left_open(patrolint: Path, folder: str) -> set[str]:
+def diagnose(patrolint: Path, *arguments: str) -> dict[str, Any]:
+    done = subprocess.run([patrolint, "diagnose", "--json", *arguments], capture_output=True, check=False)
+    return json.loads(done.stdout)
+
+
+def left_open(report: dict[str, Any]) -> set[str]:
     """The inputs that prevent an all-clear. An ongoing incident counts for the logs."""
-    done = subprocess.run([patrolint, "diagnose", "--json", folder], capture_output=True, check=False)
-    report = json.loads(done.stdout)
     return {it["input"] for it in report["coverage"]["gaps"]} | {"the logs" for it in report["incidents"] if it["ongoing"]}
 
 
@@ -73,11 +85,41 @@ def ended_by_a_list(patrolint: Path, recording: Recording, seed: int, count: int
     for part in random_parts(recording, seed, count):
         with tempfile.TemporaryDirectory() as scratch:
             part.write(Path(scratch))
-            if part.now.healthy or "the logs" not in left_open(patrolint, scratch):
+            if part.now.healthy or "the logs" not in left_open(diagnose(patrolint, scratch)):
                 continue
             Path(scratch, "list.txt").write_text(earlier_list(part))
-            if not left_open(patrolint, scratch):
+            if not left_open(diagnose(patrolint, scratch)):
                 yield f"{part.name}: an earlier list of members ends what the logs leave open"
+
+
+def changed_by_a_window(patrolint: Path, recording: Recording, seed: int, count: int) -> Iterator[str]:
+    """`--since` only selects among the incidents that are over."""
+    rng = random.Random(seed)
+    for part in random_parts(recording, seed, count):
+        since = f"{rng.choice([3, 10, 30, 100])}s"
+        with tempfile.TemporaryDirectory() as scratch:
+            part.write(Path(scratch))
+            whole, window = diagnose(patrolint, scratch), diagnose(patrolint, scratch, "--since", since)
+        name, shown = f"{part.name}: --since {since}", set(map(facts, window["incidents"]))
+        yield from (f"{name} invents {it}" for it in sorted(shown - set(map(facts, whole["incidents"]))))
+        yield from (f"{name} drops {facts(it)}" for it in whole["incidents"] if it["ongoing"] and facts(it) not in shown)
+        if "the logs" in left_open(whole) and not left_open(window):
+            yield f"{name} ends what the logs leave open"
+
+
+def cleared_without_a_sign(patrolint: Path, recording: Recording, seed: int) -> Iterator[str]:
+    """There is no all-clear if the log of a member does not show that its last loops were healthy."""
+    rng = random.Random(seed)
+    for cut in (it for it in cuts(recording, seed) if it.subset == "patroni" and it.now.healthy):
+        for name, damage in DAMAGES.items():
+            log, start = rng.choice(cut.logs), rng.choice([0, cut.now.time - 2 * recording.ttl])
+            kept = recording.text(log, 0, start) if recording.ready <= start else b""
+            damaged = map(damage, recording.text(log, start, cut.now.time).splitlines(keepends=True))
+            with tempfile.TemporaryDirectory() as scratch:
+                cut.write(Path(scratch))
+                Path(scratch, log).write_bytes(kept + b"".join(damaged))
+                if not left_open(diagnose(patrolint, scratch)):
+                    yield f"{cut.name}: nothing is left open if {'the end' if kept else 'all'} of {log} is {name}"
 
 
 def main() -> int:
@@ -89,7 +131,10 @@ def main() -> int:
     options = parser.parse_args()
     patrolint, found = options.patrolint.resolve(), list[str]()
     for recording in map(Recording, options.recordings):
-        found += [*violations(patrolint, recording, options.seed), *ended_by_a_list(patrolint, recording, options.seed, options.parts)]
+        found += violations(patrolint, recording, options.seed)
+        found += cleared_without_a_sign(patrolint, recording, options.seed)
+        found += ended_by_a_list(patrolint, recording, options.seed, options.parts)
+        found += changed_by_a_window(patrolint, recording, options.seed, options.parts)
     print(*found, f"{len(found)} violations in {len(options.recordings)} recordings", sep="\n")
     return 1 if found else 0
 
