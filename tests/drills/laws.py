@@ -36,7 +36,11 @@ def incidents(patrolint: Path, cut: Cut, neighbour: Cut | None = None) -> list[I
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(re.sub(rb"\b(?:db|pg)(\d)\b", rb"far\1", neighbour.recording.text(name, 0, neighbour.now.time)))
         done = subprocess.run([patrolint, "diagnose", "--json", "."], cwd=scratch, capture_output=True, check=False)
-    return [it for it in json.loads(done.stdout)["incidents"] if not any("theirs" in line["file"] for line in it["evidence"])]
+    answer = json.loads(done.stdout)
+    own = [it for it in answer["incidents"] if not any("theirs" in line["file"] for line in it["evidence"])]
+    doubts = " ".join(gap["reason"] for gap in answer["coverage"]["gaps"])
+    # An incident that may still go on is not yet part of the past.
+    return [{**it, "may_last": any(f"whether {link['code']} has ended" in doubts for link in it["chain"][:1])} for it in own]
 
 
 def facts(incident: Incident) -> str:
@@ -49,7 +53,7 @@ def violations(patrolint: Path, recording: Recording, seed: int) -> Iterator[str
     final = {facts(it) for it in incidents(patrolint, whole[-1])}
     reported = set()
     for cut in whole:
-        own = {facts(it) for it in incidents(patrolint, cut)}
+        own = {facts(it) for it in incidents(patrolint, cut) if not (cut.now.healthy and it["may_last"])}
         if cut.now.healthy:
             yield from (f"{cut.name}: later events change {it}" for it in sorted(own - final - reported))
             reported |= own

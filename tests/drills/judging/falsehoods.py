@@ -54,6 +54,9 @@ def about_downtime(cut: Cut, claim: Downtime, event: Event | None) -> Falsehoods
 def about_leader(cut: Cut, incident: Incident, event: Event | None) -> Falsehoods:
     promotions = [it for it in cut.recording.promotions if cut.recording.event_at(it.time) == event]
     promotions = [it for it in promotions if it.time <= cut.now.time]
+    strays = [it.new for it in cut.recording.stray_promotions if cut.recording.event_at(it.time) == event]
+    if incident.action == "demotion" and incident.leader in strays:
+        return
     if incident.winner not in (None, incident.leader):
         won = any(it.new == incident.winner for it in promotions)
         if not won or incident.leader not in (None, *(it.old for it in promotions)):

@@ -11,7 +11,7 @@ from typing import Any
 from harness.cluster import Cluster
 from harness.servers import SECRET
 
-from . import noise, output, rare_events
+from . import mistakes, noise, output, rare_events
 from .clients import sql
 from .events import KINDS, Scene, Steps
 from .observer import Observer
@@ -33,7 +33,7 @@ def run(args: Namespace) -> None:
         facts = {"seed": args.seed, "patroni": args.patroni, "mode": args.mode, **TIMEOUTS, "ready": time.time(), "events": []}
         noise.start(cluster.members, args.seed)
         time.sleep(15)
-        kinds = rare_events.KINDS if args.rare else KINDS
+        kinds = rare_events.KINDS if args.rare else mistakes.KINDS if args.mistakes else KINDS
         for kind in cycle(rng.sample(kinds, len(kinds))):
             event = play(kind, set_scene(cluster, observer, random.Random(rng.random())), observer)
             print(event["kind"], *event["victims"], f"{event['end'] - event['start']:.0f} s", event["answer"], flush=True)
