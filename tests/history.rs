@@ -205,7 +205,8 @@ fn failing_statements_count_only_if_they_are_new() {
     };
     let new = answer("history-new-statements", 70);
     assert!(new.contains("PTD630") && new.contains("Left open by the logs"), "{new}");
-    assert!(answer("history-usual-statements", 0).starts_with("OK"));
+    let old = answer("history-usual-statements", 0);
+    assert!(!old.contains("PTD630") && old.contains("too short to show"), "{old}");
 }
 
 #[test]

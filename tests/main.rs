@@ -81,4 +81,5 @@ mod readings;
 mod access_lines;
 mod all_clear;
 mod history;
+mod incident_times;
 mod whole_input;

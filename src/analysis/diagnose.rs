@@ -201,7 +201,8 @@ impl Analysis {
         report.cover(snapshot);
         report.coverage.add_gaps(additions.gaps());
         let is_harmed = report.explained().any(|(_, it)| it.is_harming());
-        report.coverage.add_gaps(doubts.open.or(doubts.departure.filter(|_| !is_harmed)));
+        report.coverage.add_gaps(doubts.newest.clone().or(doubts.open).or(doubts.departure.filter(|_| !is_harmed)));
+        report.newest_doubt = doubts.newest;
         if !is_harmed {
             report.coverage.add_gaps(state_failures::doubt(&report.diagnosis, snapshot, &passing, &problems));
         }

@@ -154,6 +154,8 @@ impl<'m> Attempt<'m> {
         let progress = self.progress();
         let since = self.time().zip(entry.time).map(|(begun, now)| now.seconds() - begun.seconds());
         match progress {
+            // The leader has not stepped down, so it was lost for another reason.
+            Progress::Requested if entry.sign == Sign::Promoted && self.leader_went_on => false,
             Progress::Requested => !self.was_passed_over && since.is_none_or(|seconds| seconds <= MAX_DELAY_SECONDS),
             Progress::Refused => matches!(entry.sign, Sign::Dropped) && self.line(Sign::Dropped).is_none(),
             Progress::SteppingDown => true,
@@ -167,6 +169,13 @@ impl<'m> Attempt<'m> {
                     Sign::Promoted if self.is_followed && pause > Some(SAME_SECONDS) => false,
                     Sign::Promoted => self.last_promotion().is_none() || is_changing && self.has_failed_promotion(),
                     Sign::Released | Sign::WatchdogRequired => is_changing && entry.node.as_deref() != self.leader(),
+                    // A leader that still has its key after the shutdown looks at the same request again.
+                    // It has emptied `/sync` by then, which says nothing about the candidate.
+                    Sign::NotSync => false,
+                    sign if refuses(sign) || is_reason(sign) || sign == Sign::Silent => {
+                        let is_of_leader = entry.node.is_some() && entry.node.as_deref() == self.leader();
+                        is_changing && is_of_leader && !self.has_followed && self.last_promotion().is_none()
+                    }
                     _ => false,
                 }
             }

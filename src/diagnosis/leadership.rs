@@ -42,7 +42,7 @@ pub fn incidents(material: &Material, attempts: &[Attempt<'_>], facts: &Facts<'_
     let mut last = f64::MIN;
     let changes = done.filter_map(|it| {
         last = last.max(it.lines.last()?.time?.seconds());
-        Some((it.time()?.seconds(), last))
+        Some(RequestedChange { begun: it.time()?.seconds(), last, winner: it.winner(), is_followed: it.is_followed })
     });
     let mut watch = Watch { events: &material.timeline.events, changes: changes.collect(), ..Watch::new(facts) };
     let promotions = material.entries.iter().filter(|entry| entry.sign == Sign::Promoted);
@@ -58,13 +58,22 @@ pub fn incidents(material: &Material, attempts: &[Attempt<'_>], facts: &Facts<'_
     watch.found
 }
 
+/// A change of the leader that somebody asked for. Its times are in seconds.
+struct RequestedChange<'m> {
+    begun: f64,
+    /// When the last such change up to this one ended.
+    last: f64,
+    winner: Option<&'m str>,
+    /// Whether the former leader has followed its successor for a while.
+    is_followed: bool,
+}
+
 struct Watch<'m> {
     facts: &'m Facts<'m>,
     events: &'m [LogEvent],
     found: Vec<Incident>,
     moment: Moment,
-    /// When a requested change of the leader began, and when the last one up to then ended.
-    changes: Vec<(f64, f64)>,
+    changes: Vec<RequestedChange<'m>>,
     /// Why the leader was lost, and the lines that show it.
     loss: Vec<(Cause, &'m Entry)>,
     /// Why nodes do not race.
@@ -216,26 +225,41 @@ impl<'m> Watch<'m> {
     }
 
     fn is_changing_at(&self, time: Option<Stamp>) -> bool {
-        let Some(now) = time.map(Stamp::seconds) else { return false };
-        let just_won = self.promoted.is_some_and(|won| now - won.seconds() < RACE_SECONDS);
-        just_won || self.is_changing_by_request(time)
+        self.has_just_won(time) || time.is_some_and(|now| self.requested_change(now.seconds()).is_some())
     }
 
-    fn is_changing_by_request(&self, time: Option<Stamp>) -> bool {
-        let Some(now) = time.map(Stamp::seconds) else { return false };
-        let begun = self.changes.partition_point(|(begun, _)| *begun <= now);
-        begun.checked_sub(1).is_some_and(|last| now < self.changes[last].1 + RACE_SECONDS)
+    fn requested_change(&self, now: f64) -> Option<&RequestedChange<'m>> {
+        let begun = &self.changes[..self.changes.partition_point(|it| it.begun <= now)];
+        begun.last().filter(|it| now < it.last + RACE_SECONDS)
+    }
+
+    /// Whether a promotion belongs to the change just before it. The winner of that change can fail at once, which begins another.
+    fn is_of_last_change(&self, promotion: &Entry) -> bool {
+        let has_stepped_down = promotion.node.is_some()
+            && self
+                .loss
+                .iter()
+                .any(|(cause, line)| line.node == promotion.node && !matches!(cause, Cause::LeaderSilent(_)));
+        let is_requested =
+            promotion.time.and_then(|time| self.requested_change(time.seconds())).is_some_and(|change| {
+                change.winner.zip(promotion.node.as_deref()).map_or(!change.is_followed, |(winner, own)| winner == own)
+            });
+        let is_repeated = self.has_just_won(promotion.time) && self.last_winner == promotion.node;
+        (is_requested || is_repeated) && !has_stepped_down
+    }
+
+    fn has_just_won(&self, time: Option<Stamp>) -> bool {
+        self.promoted.zip(time).is_some_and(|(won, now)| now.seconds() - won.seconds() < RACE_SECONDS)
     }
 
     /// A node has become the leader, and nobody asked for it.
     fn promoted(&mut self, entry: &'m Entry) {
-        let was_requested =
-            self.is_changing_by_request(entry.time) || self.is_changing(entry) && self.last_winner == entry.node;
+        let is_known = self.is_of_last_change(entry);
         (self.promoted, self.last_winner) = (entry.time, entry.node.clone());
         self.followers.clear();
         self.led(entry);
         let loss = std::mem::take(&mut self.loss);
-        if was_requested {
+        if is_known {
             return;
         }
         let is_recent = |line: &&Entry| match line.until.zip(entry.time) {

@@ -273,6 +273,10 @@ fn concluded(attempt: &Attempt<'_>, facts: &Facts<'_>) -> Incident {
         (Some(Response::Status(status @ (400 | 401 | 403 | 412 | 422))), _) => incident.by_status(status),
         (Some(Response::TimedOut), _) => incident.timed_out(attempt, facts),
         (Some(Response::Failed), Progress::Done) => incident.not_promoted(attempt, facts),
+        // The candidate had the leader key. Only its own log shows whether it was promoted before it lost that again.
+        (None, Progress::TakenBack) if attempt.has_followed && !attempt.has_failed_promotion() => {
+            incident.ask_for_log_of_candidate()
+        }
         (Some(Response::Failed), _) | (_, Progress::Refused | Progress::TakenBack) => {
             incident.by_leader(attempt, facts)
         }

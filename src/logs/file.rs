@@ -11,7 +11,7 @@ use crate::input::RawFile;
 use crate::input::bounds::MAX_LINES;
 use crate::logs::answers::LastAnswers;
 use crate::logs::clocks::reading::{ClockReader, Reading};
-use crate::logs::folding::{self, Occurrence, OpenRuns};
+use crate::logs::folding::{self, NewRun, Occurrence, OpenRuns};
 use crate::logs::message::application;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::{KnownMessage, Writer};
@@ -259,9 +259,9 @@ impl Reader {
         if kind.key == SLOW_STATEMENT {
             self.log.streams[stream].open.close_before_longer_statement(&line, &self.log.runs);
         }
-        if !self.log.streams[stream].open.fold(occurrence, &mut self.log.runs) {
+        if let Some(new) = self.log.streams[stream].open.fold(occurrence, &mut self.log.runs) {
             let message = message.or_else(|| KnownMessage::of_line(&line));
-            self.add_run(line, message, occurrence, stream);
+            self.add_run(line, message, occurrence, new, stream);
         }
     }
 
@@ -430,7 +430,14 @@ impl Reader {
         postmasters.extend(postmaster.filter(|_| postmasters.len() < MAX_PIDS));
     }
 
-    fn add_run(&mut self, mut line: Line, mut message: Option<KnownMessage>, occurrence: Occurrence, stream: usize) {
+    fn add_run(
+        &mut self,
+        mut line: Line,
+        mut message: Option<KnownMessage>,
+        occurrence: Occurrence,
+        NewRun { first, count }: NewRun,
+        stream: usize,
+    ) {
         let Occurrence { kind, time, clock, .. } = occurrence;
         if matches!(kind.class, EventClass::Client | EventClass::Routine)
             && let Some(masked) = application::masked_message(&line, message.as_ref())
@@ -448,7 +455,7 @@ impl Reader {
         line.details.iter_mut().chain(&mut line.exceptions).for_each(|text| *text = cut(text));
         // The details of an application's error quote its data.
         line.details.retain(|_| kind.class != EventClass::Client);
-        let run = Run { line, message, kind, file: 0, stream, clock, time, until: time, count: 1, member: None };
+        let run = Run { line, message, kind, file: 0, stream, clock, time: first, until: time, count, member: None };
         self.runs_bytes += run.bytes();
         self.log.runs.push(run);
         if MAX_RUNS_BYTES < self.runs_bytes {

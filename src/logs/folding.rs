@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 
+use crate::logs::floods::{self, Burst};
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::KnownMessage;
 use crate::logs::options::Side;
 use crate::logs::run::{BACKUP_KEYS, Kind, Run, SLOW_STATEMENT, milliseconds};
-use crate::logs::timeline::is_flood;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Line, Stamp};
 
@@ -22,6 +22,8 @@ pub(super) struct OpenRuns {
     by_key: foldhash::HashMap<u64, OpenRun>,
     /// Grows whenever something new happens.
     generation: usize,
+    /// Whether Patroni has started PostgreSQL since its last healthy loop as the leader.
+    has_started_postgres: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -31,6 +33,14 @@ struct OpenRun {
     side: Side,
     /// The time since the run before it, which shows the interval of a slow loop.
     pause_before: i64,
+    burst: Option<Burst>,
+}
+
+/// A run that ends with the present line.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct NewRun {
+    pub first: Option<Stamp>,
+    pub count: usize,
 }
 
 /// A line that may repeat an earlier one.
@@ -43,19 +53,26 @@ pub(super) struct Occurrence {
 }
 
 impl OpenRuns {
-    /// Extends the run that a line repeats and returns true. Otherwise the caller has to add a new run at the end of `runs`.
-    pub(super) fn fold(&mut self, occurrence: Occurrence, runs: &mut [Run]) -> bool {
+    /// Extends the run that a line repeats. Otherwise the caller has to add the returned run at the end of `runs`.
+    pub(super) fn fold(&mut self, occurrence: Occurrence, runs: &mut [Run]) -> Option<NewRun> {
         let Occurrence { kind, time, side, .. } = occurrence;
+        let mut new = NewRun { first: time, count: 1 };
         // Only the number of restart points after a pause shows whether replay has gone on.
         if kind.id == Some("postgres.recovery_paused") {
             self.by_key.retain(|_, open| !runs[open.index].is("postgres.restart_point"));
         }
         if kind.class == EventClass::Milestone {
             self.by_key.clear();
-            return false;
+            return Some(new);
         }
         if BACKUP_KEYS.contains(&kind.key) {
-            return false;
+            return Some(new);
+        }
+        // The primary is back, so its next crash is another failure.
+        self.has_started_postgres |= kind.id == Some("patroni.postmaster_started");
+        if self.has_started_postgres && kind.id == Some("patroni.leads") {
+            self.has_started_postgres = false;
+            self.by_key.clear();
         }
         // A reload is what releases waiting commits.
         if kind.id == Some("postgres.reloading") {
@@ -63,25 +80,30 @@ impl OpenRuns {
         }
         let open = self
             .by_key
-            .get(&kind.key)
+            .get_mut(&kind.key)
             .filter(|open| open.side == side && goes_on(&runs[open.index], open.pause_before, occurrence));
         match open {
             // A healthy loop gets a new run after anything new, so that the order shows a recovery.
             Some(open) if kind.class != EventClass::State || open.generation == self.generation => {
                 let run = &mut runs[open.index];
-                run.count += 1;
-                if time.map(Stamp::micros) >= run.until.map(Stamp::micros) {
-                    run.until = time;
-                }
-                return true;
+                let of_client = time.filter(|_| kind.class == EventClass::Client && !run.is_refusal());
+                let Some(flood) = of_client.and_then(|now| floods::split_off(run, &mut open.burst, now)) else {
+                    run.count += 1;
+                    if time.map(Stamp::micros) >= run.until.map(Stamp::micros) {
+                        run.until = time;
+                    }
+                    return None;
+                };
+                new = NewRun { first: Some(flood.first), count: flood.count };
             }
             None if !matches!(kind.class, EventClass::Routine | EventClass::Client) => self.generation += 1,
             _ => {}
         }
         let before = self.by_key.get(&kind.key).and_then(|open| runs[open.index].until);
         let pause_before = before.zip(time).map_or(0, |(before, now)| now.micros() - before.micros());
-        self.by_key.insert(kind.key, OpenRun { index: runs.len(), generation: self.generation, side, pause_before });
-        false
+        let open = OpenRun { index: runs.len(), generation: self.generation, side, pause_before, burst: None };
+        self.by_key.insert(kind.key, open);
+        Some(new)
     }
 
     /// Ends the run of slow statements if this one took longer than its first. A run keeps only its first line, and the history needs the longest wait.
@@ -104,10 +126,12 @@ fn goes_on(run: &Run, pause_before: i64, occurrence: Occurrence) -> bool {
     };
     let pause = now.micros() - last.micros();
     let longest = match run.kind.class {
-        _ if pause <= MIN_STALL_MICROS => MIN_STALL_MICROS,
-        EventClass::Client if !run.is_refusal() && is_flood(run.count, last.micros() - first.micros()) => {
-            2 * MIN_STALL_MICROS
+        EventClass::Client
+            if !run.is_refusal() && floods::has_ended(run.count, last.micros() - first.micros(), pause) =>
+        {
+            return false;
         }
+        _ if pause <= MIN_STALL_MICROS => MIN_STALL_MICROS,
         // Refused sessions and writes are ordinary, but the history needs to know when they began and ended.
         EventClass::Routine | EventClass::Client if !run.is_refusal() => i64::MAX,
         EventClass::State if run.count == 1 => MIN_STALL_MICROS.max(2 * pause_before.min(PAUSE_MICROS) + SECOND),

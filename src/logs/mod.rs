@@ -1,6 +1,6 @@
 //! Reads the logs of all members and programs into one timeline. `parse::log` has split them into lines.
 //!
-//! `message` recognises a line. `file` reads each file into runs, with `folding`. `merging` makes the `timeline` of all runs, with `attribution`, `clocks` and `copies`.
+//! `message` recognises a line. `file` reads each file into runs, with `folding` and `floods`. `merging` makes the `timeline` of all runs, with `attribution`, `clocks` and `copies`.
 //! `material` holds it with the events that `sign` selects for the episodes, and `moment` is the cluster as these show it.
 
 #![deny(clippy::disallowed_methods)]
@@ -12,6 +12,7 @@ pub(crate) mod clusters;
 mod copies;
 pub(crate) mod extents;
 pub mod file;
+mod floods;
 mod folding;
 pub mod material;
 pub mod merging;

@@ -17,7 +17,7 @@ use crate::parse::log::{Line, LogLevel, Program, Stamp, StreamStart, logical_sta
 const MAX_TEXT_BYTES: usize = 2_000;
 
 /// The key of statements that took long. They are folded apart from the others, because they show for how long commits waited.
-pub(super) const SLOW_STATEMENT: u64 = 1;
+pub(crate) const SLOW_STATEMENT: u64 = 1;
 const SLOW_MILLISECONDS: f64 = 10_000.0;
 
 /// The keys of the start and the end of a backup. They are never folded, because only their order shows which backup worked.

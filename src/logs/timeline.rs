@@ -229,3 +229,8 @@ impl LogEvent {
 pub(crate) fn is_flood(count: usize, micros: i64) -> bool {
     10 <= count && (10 * SECOND..=3 * SECOND * count as i64).contains(&micros)
 }
+
+/// Whether errors are a flood, and come at least ten times as often as they did before. Each pair is a count and a duration.
+pub(crate) fn is_surge((count, micros): (usize, i64), (usual_count, usual_micros): (usize, i64)) -> bool {
+    is_flood(count, micros) && 10 * (micros / count as i64) <= usual_micros / usual_count.max(1) as i64
+}

@@ -412,9 +412,10 @@ fn leader_change(incident: &Incident, explanation: &Explanation) -> String {
         (Outcome::Accepted, _, Some(_)) if explanation.is_unconfirmed => "has an unknown result".to_owned(),
         (Outcome::Accepted, _, Some(_)) => "was completed".to_owned(),
         (Outcome::Accepted, _, None) => "was accepted".to_owned(),
-        (Outcome::Unknown, _, Some(leader)) => {
+        (Outcome::Unknown, _, Some(leader)) if incident.http_status == Some(200) => {
             format!("was accepted, but a list further down shows {leader} as the leader")
         }
+        (Outcome::Unknown, _, Some(leader)) => format!("was requested, and {leader} was promoted soon afterwards"),
         (Outcome::Unknown, ..)
             if incident.time.is_none() && incident.http_status.is_none() && incident.answer.is_none() =>
         {

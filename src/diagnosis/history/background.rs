@@ -3,8 +3,9 @@
 use std::collections::{HashMap, HashSet};
 
 use crate::diagnosis::history::History;
+use crate::diagnosis::history::service::streams;
 use crate::logs::message::catalogue::EventClass;
-use crate::logs::timeline::{LogEvent, is_flood};
+use crate::logs::timeline::{LogEvent, is_flood, is_surge};
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program};
 
@@ -18,8 +19,11 @@ const MIN_PAUSE_MICROS: i64 = 6 * SECOND;
 /// The second line of a series can come one HA loop after the first.
 const FIRST_PAUSE_MICROS: i64 = 12 * SECOND;
 
-/// The error of a statement is background once it has come and gone so often.
+/// The error of a statement is background once so many series of it have come and gone.
 const MAX_RETURNS: usize = 3;
+
+/// A log has to be this long to show that a flood from its start on is usual.
+const USUAL_FLOOD_MICROS: i64 = 300 * SECOND;
 
 /// The repetitions of an error that a member did not log while it was healthy just before.
 #[derive(Debug)]
@@ -85,11 +89,18 @@ pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
         // Its log begins with the first line of its program or of its file.
         let mut start_of = |program, file| *starts.entry((event.writer(), program, file)).or_insert(first);
         let start = start_of(event.program, None).min(start_of(None, Some(event.place.file)));
-        if !is_trouble(event) && !is_failed_statement(event) {
+        // A standby loses its primary in every outage.
+        let is_of_outage =
+            streams(event) == Some(false) && [first, last].iter().all(|it| history.outages.has_any_at(*it));
+        if is_of_outage || !is_trouble(event) && !is_failed_statement(event) {
             continue;
         }
         let key = series_key(event);
-        match latest.get(&key).map(|at: &usize| &mut all[*at].1) {
+        // A flood is new although the application has made the same mistake now and then.
+        let is_comparable = |series: &&mut ErrorSeries| {
+            !is_failed_statement(event) || !is_surge((event.count, last - first), (series.count, first - series.first))
+        };
+        match latest.get(&key).map(|at: &usize| &mut all[*at].1).filter(is_comparable) {
             Some(series) if first - series.last <= series.longest_pause() => {
                 series.events.push(index);
                 (series.count, series.last) = (series.count + event.count, series.last.max(last));
@@ -107,13 +118,28 @@ pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
     let mut returns = HashMap::new();
     all.retain(|(absent_since, it)| {
         let event = &events[it.events[0]];
+        if it.count < MIN_REPETITIONS || is_failed_statement(event) && !is_flood(it.count, it.last - it.first) {
+            return false;
+        }
         let count = returns.entry(series_key(event)).and_modify(|count| *count += 1).or_insert(0);
         (event.class != EventClass::Client || *count < MAX_RETURNS)
-            && (!is_failed_statement(event) || is_flood(it.count, it.last - it.first))
-            && MIN_REPETITIONS <= it.count
             && MIN_SERIES_MICROS <= it.last - it.first
             && 3 * it.longest_pause() <= it.first - absent_since
             && history.loops.is_calm_between(*absent_since, it.first)
     });
     all.into_iter().map(|(_, it)| ErrorSeries { has_ended: it.longest_pause() < history.end - it.last, ..it }).collect()
+}
+
+/// A flood of failed statements that lasts to the end of a short log, and begins too early in it to be known as new.
+pub(super) fn early_flood<'e>(events: &'e [LogEvent], history: &History) -> Option<&'e LogEvent> {
+    let mut starts = HashMap::new();
+    events.iter().filter(|event| event.program == Some(Program::Postgres)).find(|event| {
+        let Some((first, last)) = event.span() else { return false };
+        let start = *starts.entry(event.writer()).or_insert(first);
+        is_failed_statement(event)
+            && is_flood(event.count, last - first)
+            && history.end - last <= MIN_PAUSE_MICROS
+            && last - start < USUAL_FLOOD_MICROS
+            && first - start < 3 * MIN_PAUSE_MICROS.max(history.loops.loop_micros)
+    })
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnosis::history::History;
 use crate::diagnosis::history::absences::absent;
+use crate::diagnosis::history::background::early_flood;
 use crate::diagnosis::history::presence::{LogOwner, MissingSign, UnseenMember, unseen};
 use crate::logs::material::Material;
 use crate::logs::timeline::LogEvent;
@@ -19,6 +20,8 @@ pub(crate) struct Doubts {
     pub open: Option<CoverageGap>,
     /// A later state lacks the member. A finding can tell of that already.
     pub departure: Option<CoverageGap>,
+    /// It is open, a line shows it, and the cluster was healthy between the last incident and that line.
+    pub newest: Option<CoverageGap>,
 }
 
 /// What the input shows of the cluster beside its logs.
@@ -56,24 +59,28 @@ impl ListedState {
 /// Finds the doubts that the state does not end.
 ///
 /// `unended` are the members and events of the failures without an end that no incident tells of.
-/// If the logs end in an incident, that incident tells what became of the leader.
+/// If the logs end in an incident, that incident tells what became of the leader. `last_incident` is when any was last seen.
 pub(crate) fn doubts<'h>(
     history: &'h History,
     material: &'h Material,
     state: &ListedState,
     unended: &'h [(String, usize)],
     ends_in_incident: bool,
+    last_incident: Option<i64>,
 ) -> Doubts {
     let events = &material.timeline.events;
-    let all = (stopped_leader(history).filter(|_| !ends_in_incident).into_iter())
+    let logged = (stopped_leader(history).filter(|_| !ends_in_incident).into_iter())
         .chain(open_shutdowns(history))
         .chain(open_starts(history, events))
         .chain(absent(events, &history.loops).map(absent_member))
-        .chain(unended.iter().map(|(member, event)| unended_failure(member, &events[*event])))
-        .chain(unseen(material, history.loops.ttl()).into_iter().map(unseen_member))
-        .chain(unlisted_members(history, state));
+        .chain(early_flood(events, history).map(failing_statements))
+        .chain(unended.iter().map(|(member, event)| unended_failure(member, &events[*event])));
+    // A log that was copied earlier than the others gives these, too.
+    let unlogged =
+        (unseen(material, history.loops.ttl()).into_iter().map(unseen_member)).chain(unlisted_members(history, state));
     let mut found = Doubts::default();
-    for Doubt { member, time, needs_session, reason } in all {
+    for (doubt, is_logged) in logged.map(|it| (it, true)).chain(unlogged.map(|it| (it, false))) {
+        let Doubt { member, time, needs_session, reason } = doubt;
         // A name without healthy loops can be that of a host.
         let is_unlisted =
             !state.members.is_empty() && !state.members.contains(member) && history.loops.was_healthy(member);
@@ -88,7 +95,12 @@ pub(crate) fn doubts<'h>(
             (false, false) if needs_session || state.members.is_empty() => (&mut found.open, ""),
             (false, false) => (&mut found.open, ", because the list of members can be older"),
         };
-        first.get_or_insert_with(|| CoverageGap::new("the logs", GapKind::Unexplained, reason + suffix));
+        let gap = CoverageGap::new("the logs", GapKind::Unexplained, reason + suffix);
+        first.get_or_insert_with(|| gap.clone());
+        let is_newer = last_incident.zip(time).is_some_and(|(last, time)| history.loops.is_calm_between(last, time));
+        if is_logged && is_newer && !is_ended {
+            found.newest.get_or_insert(gap);
+        }
     }
     found
 }
@@ -106,7 +118,7 @@ fn named(member: &str) -> &str {
 fn stopped_leader(history: &History) -> Option<Doubt<'_>> {
     let last = history.outages.all.last().filter(|it| it.resumed.is_none() && it.stopped.is_some())?;
     let leader = if last.former.is_empty() { "the leader" } else { &last.former };
-    let reason = format!("they end after {leader} stopped, and show no new leader; add the logs of the other members");
+    let reason = format!("they end after {leader} stopped, and show no new leader; add the later logs of all members");
     Some(Doubt::new("", last.stopped, reason))
 }
 
@@ -180,6 +192,14 @@ fn absent_member<'h>((member, last): (&'h str, &LogEvent)) -> Doubt<'h> {
     let (name, text) = (named(member), &last.text);
     let reason = format!("{name} logged \"{text}\", and no later line shows it in service; add its later log");
     Doubt::new(member, last.last_micros(), reason)
+}
+
+fn failing_statements(flood: &LogEvent) -> Doubt<'_> {
+    let (member, count, text) = (flood.writer().unwrap_or_default(), flood.count, &flood.text);
+    let reason = format!(
+        "they are too short to show whether it is usual that {count} statements failed with \"{text}\"; add the earlier log"
+    );
+    Doubt::new(member, flood.last_micros(), reason)
 }
 
 fn unended_failure<'h>(member: &'h str, first: &LogEvent) -> Doubt<'h> {

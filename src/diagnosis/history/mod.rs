@@ -4,11 +4,13 @@
 //! `standbys` and `stalls` find the standbys that timed out, `returns` the starts that only Patroni's loops show,
 //! `shutdowns` the stops that those loops hide, `absences` the members that are not in service at the end, and `presence` those that nothing shows to be.
 //! `restarts` has the settings that wait for a restart. `background` tells new messages from the usual ones, and `endings` finds what the last lines leave in doubt.
-//! All times are microseconds since 1970.
+//! `commit_waits` finds the commits that waited without a timeout, and `line_times` tells when a host was silent. All times are microseconds since 1970.
 
 mod absences;
 pub(crate) mod background;
+pub(crate) mod commit_waits;
 pub(crate) mod endings;
+pub(crate) mod line_times;
 pub(crate) mod loops;
 pub(crate) mod outages;
 pub(crate) mod partitions;

@@ -1,7 +1,8 @@
 //! Who was the primary, and the times in between.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 
+use crate::diagnosis::history::line_times::LineTimes;
 use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::returns::unlogged_returns;
 use crate::diagnosis::history::roles::role;
@@ -54,8 +55,8 @@ pub(crate) struct Outage {
 pub(crate) struct Outages {
     /// In order of time.
     pub all: Vec<Outage>,
-    /// The times at which a line shows that the cluster has a leader.
-    led: Vec<i64>,
+    /// From when until when a run of lines shows that the cluster has a leader.
+    led: Vec<(i64, i64)>,
 }
 
 /// What a line says about the primary.
@@ -112,15 +113,14 @@ impl Outages {
             }
         }
         tracker.found.all.extend(tracker.open);
-        let of_postgres = events.iter().filter(|event| event.program == Some(Program::Postgres));
-        let logged: BTreeSet<(&str, i64)> = of_postgres
-            .filter_map(|it| it.writer().zip(it.span()))
-            .flat_map(|(member, (first, last))| [(member, first), (member, last)])
-            .collect();
+        let [of_postgres, of_patroni] = [Program::Postgres, Program::Patroni]
+            .map(|program| LineTimes::of(events.iter().filter(|event| event.program == Some(program))));
         for outage in &mut tracker.found.all {
-            let next = logged.range((outage.former.as_str(), outage.onset() + 2 * CHANGE_MICROS)..).next();
-            outage.kept_running = next.is_some_and(|(member, time)| {
-                *member == outage.former && Some(time + SECOND) < outage.split_brain_until
+            let next = |lines: &LineTimes<'_>| lines.next(&outage.former, outage.onset() + 2 * CHANGE_MICROS);
+            // On a host that was frozen, both programs go on at the same moment.
+            let woken = next(&of_patroni).filter(|time| outage.resumed < Some(*time));
+            outage.kept_running = next(&of_postgres).is_some_and(|time| {
+                Some(time + SECOND) < outage.split_brain_until && woken.is_none_or(|it| time + SECOND < it)
             });
         }
         note_survivors(&mut tracker.found.all, events, loops);
@@ -132,9 +132,18 @@ impl Outages {
         &self.all[self.all.partition_point(|it| it.split_brain_until.or(it.resumed).is_some_and(|end| end < time))..]
     }
 
-    /// When the cluster is next seen with a leader.
+    /// Whether this time lies in an outage that has ended.
+    pub(super) fn has_any_at(&self, time: i64) -> bool {
+        self.since(time).first().is_some_and(|it| it.resumed.is_some() && it.onset() <= time + SECOND)
+    }
+
+    /// When the cluster is next seen with a leader. That is this time itself if it has one then.
     pub(crate) fn led_after(&self, time: i64) -> Option<i64> {
-        self.led.get(self.led.partition_point(|led| *led < time)).copied()
+        let (earlier, later) = self.led.split_at(self.led.partition_point(|(from, _)| *from < time));
+        if earlier.last().is_some_and(|(_, until)| time <= *until) {
+            return Some(time);
+        }
+        later.first().map(|(from, _)| *from)
     }
 }
 
@@ -287,7 +296,7 @@ impl<'e> Tracker<'e> {
                 if self.was_free || is_primary || !leader.is_empty() && self.primary != Some(leader) {
                     self.resume(point, leader, None);
                 } else if self.open.is_none() {
-                    self.found.led.push(time);
+                    self.found.led.push((time, time));
                 }
             }
             _ => {}
@@ -348,7 +357,7 @@ impl<'e> Tracker<'e> {
                 || matches!(point.sign, Sign::Leads(_)) && outage.former != leader && outage.stopped.is_some(),
             ..outage
         }));
-        self.found.led.push(point.time);
+        self.found.led.push((point.time, own_until.unwrap_or(point.time)));
         let earlier = self.last_led.filter(|_| self.primary == Some(leader));
         (self.primary, self.last_led, self.was_free) = (Some(leader), own_until.max(earlier), false);
     }

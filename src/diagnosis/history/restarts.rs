@@ -50,6 +50,8 @@ impl<'e> Member<'e> {
         let end_earlier = |waiting: &mut Waiting<'e>| waiting.retain(|_, (since, _)| time - *since <= SAME_STEP_MICROS);
         match (event.id.unwrap_or_default(), event.field("parameter")) {
             ("patroni.parameter_needs_restart", Some(name)) => _ = self.by_patroni.insert(name, line),
+            // Patroni removes these from the file of a promoted standby, where they have no effect. It restarts a standby by itself.
+            ("postgres.restart_needed", Some(name)) if name.starts_with("recovery_target") => {}
             ("postgres.restart_needed", Some(name)) => _ = self.by_postgres.insert(name, line),
             ("patroni.parameter_from_controldata", Some(name)) => _ = self.kept_at_start.insert(name, line),
             // It was set back to the running value.

@@ -17,7 +17,7 @@ use crate::diagnosis::chain::{Advice, ClusterName, Explanation};
 use crate::diagnosis::{Action, Diagnosis, Incident, Outcome};
 use crate::evidence::Snapshot;
 use crate::evidence::assumed::Assumed;
-use crate::evidence::coverage::{Coverage, GapKind};
+use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
 use crate::evidence::key_changes::KeyChange;
 use crate::logs::namesakes::common_folder;
 use crate::logs::timeline::LogEvent;
@@ -50,6 +50,8 @@ pub struct Report {
     pub(crate) key_changes: Vec<KeyChange>,
     /// Whether the rules find something broken in the state of the cluster.
     pub(crate) is_state_broken: bool,
+    /// What the end of the logs leaves open, if that began after the last incident.
+    pub(crate) newest_doubt: Option<CoverageGap>,
     /// The number of the one incident that the text shows, from 1.
     pub(crate) opened: Option<usize>,
     /// The clusters, if the input has several.
@@ -98,6 +100,7 @@ impl Report {
             explanations,
             key_changes: Vec::new(),
             is_state_broken: false,
+            newest_doubt: None,
             clusters: Vec::new(),
             opened: None,
             group: None,
@@ -135,6 +138,7 @@ impl Report {
             all.left_out.extend(report.left_out);
             all.findings.extend(report.findings);
             all.key_changes.extend(report.key_changes);
+            all.newest_doubt = all.newest_doubt.or(report.newest_doubt);
             all.is_state_broken |= report.is_state_broken;
             (all.assumed, all.bug) = (report.assumed, all.bug.or(report.bug));
         }

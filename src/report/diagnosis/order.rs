@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::{Action, Incident};
+use crate::model::gap::CoverageGap;
 use crate::parse::log::stamp::SECOND;
 use crate::report::diagnosis::{Report, is_decided, is_success};
 
@@ -72,6 +73,11 @@ impl Report {
 
     pub(super) fn last_failure_time(&self) -> Option<i64> {
         self.failed().map(|(incident, _)| span(incident).map_or(i64::MAX, |(_, last)| last)).max()
+    }
+
+    /// The doubt about the present that comes before the failures, because none of them is known to last.
+    pub(crate) fn leading_doubt(&self) -> Option<&CoverageGap> {
+        self.newest_doubt.as_ref().filter(|_| self.has_failure() && !self.failed().any(|(_, it)| it.is_harming()))
     }
 
     /// Whether nothing is known to be broken, but errors without an explanation have begun after the last failure.

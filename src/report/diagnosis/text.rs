@@ -34,6 +34,11 @@ pub fn document(report: &Report, detail: Detail) -> Document<'static> {
         return text.out;
     }
     text.overall_verdict();
+    if let Some(doubt) = report.leading_doubt() {
+        let reason = format!("The logs end with a new problem: {}.", doubt.reason);
+        text.out.verdict(Tone::Open.of(words::UNKNOWN_OUTCOME), &reason);
+        text.out.gap();
+    }
     let has_newer_errors = detail != Detail::Brief && report.has_newer_errors();
     if has_newer_errors {
         text.out.verdict(Tone::Open.of(words::UNKNOWN_OUTCOME), "New errors were logged after the last incident.");

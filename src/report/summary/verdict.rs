@@ -20,7 +20,10 @@ pub(super) fn verdict(summary: &Summary<'_>) -> (Assessment, Sentences) {
         }
         (None, None) => Answer::of_findings(&[], false, true),
     };
-    let failure = summary.failures.first().map(|it| Answer::of_reported_failure(it.is_harming()));
+    // An incident that is over says nothing about a problem that began after it.
+    let doubt = summary.diagnosis.and_then(|it| it.leading_doubt());
+    let failure = summary.failures.first().filter(|_| doubt.is_none());
+    let failure = failure.map(|it| Answer::of_reported_failure(it.is_harming()));
     let parts = Vec::from_iter(failure.into_iter().chain([state]));
     let assessment = Answer::of_description(&parts, false).assess(Some(summary.coverage));
     // An incident says more about the cause than a state that is equally bad.
@@ -30,7 +33,9 @@ pub(super) fn verdict(summary: &Summary<'_>) -> (Assessment, Sentences) {
         is_past && !summary.problems.is_empty() && summary.diagnosis.is_some_and(|it| it.has_failing_state());
     let incident =
         of_incidents(summary).filter(|_| !is_outdated && failure.is_some_and(|it| state.harm() <= it.harm()));
-    let gap = of_gaps(summary).filter(|_| assessment.is_undetermined());
+    let doubt =
+        doubt.map(|it| ("The logs end with a new problem.".to_owned(), format!("Left open by {}.", coverage::gap(it))));
+    let gap = doubt.or_else(|| of_gaps(summary)).filter(|_| assessment.is_undetermined());
     (assessment, incident.or(gap).unwrap_or_else(|| of_state(summary)))
 }
 

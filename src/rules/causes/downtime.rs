@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::diagnosis::chain::{Explanation, WritesDown};
 use crate::diagnosis::history::outages::Outage;
+use crate::diagnosis::history::standbys::DroppedStandbys;
 use crate::diagnosis::{Incident, Outcome};
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::Stamp;
@@ -85,8 +86,14 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
         - outage.stopped.filter(|_| !outage.is_end_inferred).or(outage.last_led).or(outage.stopped)?;
     let shortest =
         outage.stopped.or(outage.found_down).filter(|_| !outage.is_end_inferred).map_or(0, |it| resumed - it);
-    if outage.has_lost_dcs && !outage.is_end_inferred && outage.successor != outage.former {
-        return Some(of_isolated_primary(outage, shortest, resumed));
+    if outage.has_lost_dcs && outage.successor != outage.former {
+        if !outage.is_end_inferred {
+            return Some(of_isolated_primary(outage, shortest, resumed));
+        }
+        // No key expires that soon, so it was replaced at some time before it noticed that.
+        if longest < DELAY_MICROS {
+            return None;
+        }
     }
     let text =
         format!("Writes were down for {}{}.", if shortest < longest { "up to " } else { "" }, duration(longest / 1000));
@@ -138,11 +145,28 @@ fn of_isolated_primary(outage: &Outage, shortest: i64, resumed: i64) -> (String,
     (text, Some(WritesDown::between(shortest, longest)))
 }
 
-/// The same for commits that waited for a stalled standby during an incident.
-pub(super) fn blocked_commits(
+/// Gives each time in which commits waited for a stalled standby to one incident, if possible to one of that standby.
+pub(super) fn add_blocked_commits(found: &mut [(Incident, Explanation)], observations: &Observations) {
+    let mut taken = BTreeSet::new();
+    for needs_standby in [true, false] {
+        for (incident, explanation) in found.iter_mut().filter(|(_, it)| it.writes_down.is_none()) {
+            let Some((dropped, (from, until), timeout)) = blocked_commits(incident, observations) else { continue };
+            let has_standby = dropped.members.iter().any(|member| incident.nodes.contains(member));
+            if (has_standby || !needs_standby) && taken.insert(dropped.time) {
+                let text =
+                    format!("Commits waited for a synchronous standby for up to {}.", duration((until - from) / 1000));
+                let bounds = WritesDown::between((dropped.time - timeout).max(0), until - from);
+                explanation.add_downtime(Some((text, Some(bounds))));
+            }
+        }
+    }
+}
+
+/// The standbys that stalled during an incident, from when until when commits waited, and the time of the timeout.
+fn blocked_commits<'o>(
     incident: &Incident,
-    observations: &Observations,
-) -> Option<(String, Option<WritesDown>)> {
+    observations: &'o Observations,
+) -> Option<(&'o DroppedStandbys, (i64, i64), i64)> {
     let (first, last) = (incident.time?.micros(), Period::of_incident(incident).last?.micros());
     let dropped = &observations.history.dropped_standbys;
     let next = dropped.get(dropped.partition_point(|it| it.time < first - DELAY_MICROS))?;
@@ -151,8 +175,7 @@ pub(super) fn blocked_commits(
     if observations.history.loops.is_calm_between(first, from) {
         return None;
     }
-    let text = format!("Commits waited for a synchronous standby for up to {}.", duration((until - from) / 1000));
-    Some((text, Some(WritesDown::between((next.time - timeout).max(0), until - from))))
+    Some((next, (from, until), timeout))
 }
 
 /// How many bytes of WAL the former primary had beyond the point at which its successor was promoted.

@@ -1,7 +1,10 @@
 //! Makes an observation of each interval of the history in which something did not work, so that it is an incident even if no message is known.
 
+use std::cmp::Reverse;
+
 use crate::diagnosis::history::History;
 use crate::diagnosis::history::background::{is_failed_statement, new_errors};
+use crate::diagnosis::history::commit_waits::{CommitWait, commit_waits};
 use crate::diagnosis::history::service::Lack;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
@@ -9,6 +12,7 @@ use crate::parse::log::stamp::SECOND;
 pub(super) const TWO_PRIMARIES: &str = "history.two_primaries";
 pub(super) const NO_PRIMARY: &str = "history.no_primary";
 pub(super) const COMMITS_BLOCKED: &str = "history.commits_blocked";
+pub(super) const COMMITS_WAITED: &str = "history.commits_waited";
 const DOWN: &str = "history.down";
 const SILENT: &str = "history.silent";
 const NOT_STREAMING: &str = "history.not_streaming";
@@ -16,8 +20,17 @@ pub(super) const NEW_ERROR: &str = "history.new_error";
 const STATEMENTS_FAIL: &str = "history.statements_fail";
 
 /// The gravest comes first.
-pub(super) const IDS: [&str; 8] =
-    [TWO_PRIMARIES, NO_PRIMARY, COMMITS_BLOCKED, DOWN, SILENT, NOT_STREAMING, NEW_ERROR, STATEMENTS_FAIL];
+pub(super) const IDS: [&str; 9] = [
+    TWO_PRIMARIES,
+    NO_PRIMARY,
+    COMMITS_BLOCKED,
+    COMMITS_WAITED,
+    DOWN,
+    SILENT,
+    NOT_STREAMING,
+    NEW_ERROR,
+    STATEMENTS_FAIL,
+];
 
 /// A restart of a replica, or its change to a new primary, can take this long.
 const MIN_LASTING_MICROS: i64 = 15 * SECOND;
@@ -65,6 +78,9 @@ pub(super) fn of(history: &History, events: &[LogEvent]) -> Vec<Interval> {
             add(COMMITS_BLOCKED, &dropped.members[0], (from, Some(until)), event, MIN_OUTAGE_MICROS);
         }
     }
+    for CommitWait { from, until, event } in commit_waits(events, &history.dropped_standbys) {
+        add(COMMITS_WAITED, events[event].writer().unwrap_or_default(), (from, Some(until)), event, MIN_OUTAGE_MICROS);
+    }
     for ((member, lack), interruptions) in &history.service.0 {
         let id = if *lack == Lack::Down { DOWN } else { NOT_STREAMING };
         interruptions.iter().for_each(|it| add(id, member, (it.from, it.until), it.event, MIN_PAST_MICROS));
@@ -73,14 +89,16 @@ pub(super) fn of(history: &History, events: &[LogEvent]) -> Vec<Interval> {
         let until = events[index].span().map_or(from, |(first, _)| first);
         add(SILENT, events[index].writer().unwrap_or_default(), (from, Some(until)), index, 0);
     }
-    found.extend(new_errors(events, history).into_iter().map(|series| Interval {
-        id: if is_failed_statement(&events[series.events[0]]) { STATEMENTS_FAIL } else { NEW_ERROR },
-        member: events[series.events[0]].writer().map(str::to_owned),
-        from: series.first,
-        until: series.last,
-        has_ended: series.has_ended,
-        events: series.events,
-    }));
+    for mut series in new_errors(events, history) {
+        let first = &events[series.events[0]];
+        let id = if is_failed_statement(first) { STATEMENTS_FAIL } else { NEW_ERROR };
+        if id == STATEMENTS_FAIL {
+            // The statements can fail on different tables, so the longest run is quoted.
+            series.events.sort_by_key(|index| Reverse(events[*index].count));
+        }
+        let (member, from, until) = (first.writer().map(str::to_owned), series.first, series.last);
+        found.push(Interval { id, member, from, until, has_ended: series.has_ended, events: series.events });
+    }
     found.extend(history.outages.all.iter().filter_map(|outage| {
         let ((until, event), member) = (outage.still_runs?, Some(outage.former.clone()));
         Some(Interval {

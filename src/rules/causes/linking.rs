@@ -21,6 +21,9 @@ const NEARBY_MICROS: i64 = 60 * SECOND;
 /// The effect of a cause that is over can still appear until the leader key has expired.
 const AFTERMATH_MICROS: i64 = 40 * SECOND;
 
+/// A new leader can still lose its key to the trouble before it in this time.
+const SETTLING_MICROS: i64 = 10 * SECOND;
+
 /// So many nodes are looked at on each side of a time.
 const MAX_NEIGHBOURS: usize = 30;
 
@@ -116,6 +119,22 @@ impl Linker<'_, '_> {
         is_repaired
             || self.observations.is_calm_between(other, own)
             || !can_wait && (self.observations.is_calm_between(own, other) || self.has_used_dcs_between(cause, effect))
+            || !can_wait && !occurrence.is_ongoing() && self.has_had_leader_between(cause, effect)
+    }
+
+    /// Whether an outage ended after a cause was last seen, and well before the effect. A cause that is over does not take the next leader away, too.
+    fn has_had_leader_between(&self, cause: usize, effect: usize) -> bool {
+        let (node, history) = (&self.nodes[effect], &self.observations.history);
+        let Some((from, until)) = self.nodes[cause].period.last.zip(node.period.first) else { return false };
+        let action = self.occurrences.get(effect).and_then(|it| it.page.front.incident);
+        let settled = until.micros() - SETTLING_MICROS.max(2 * history.loops.loop_micros);
+        let mut ended = history.outages.since(from.micros()).iter().take(MAX_NEIGHBOURS);
+        // A replaced leader can notice its loss much later, and any member can suffer from the change itself.
+        !matches!(action, Some(Action::Join | Action::Write | Action::Loop))
+            && ended.any(|it| {
+                it.resumed.is_some_and(|time| from.micros() < time && time < settled)
+                    && (it.former == it.successor || !node.members.contains(&it.former.as_str()))
+            })
     }
 
     /// Healthy loops of a replica do not prove that its leader was alive, but they do prove that it could use the DCS.

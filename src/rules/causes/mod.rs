@@ -32,7 +32,7 @@ use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
 use crate::rules::causes::context::Context;
 use crate::rules::causes::linking::Graph;
-use crate::rules::causes::observations::Observations;
+use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::pages::CausePages;
 use crate::rules::problem::DescribedProblem;
 
@@ -66,8 +66,12 @@ pub fn explain(
     let is_told = |it: &Explanation| (it.is_ongoing || it.is_unconfirmed) && !it.is_advisory();
     let ends_in_incident = explanations.iter().any(|it| it.is_latest);
     let Observations { history, state, unended, .. } = &*observations;
-    let doubts = (!explanations.iter().any(is_told))
-        .then(|| endings::doubts(history, &diagnosis.material, state, unended, ends_in_incident));
+    let last_incident = diagnosis.incidents.iter().filter_map(|it| Some(Period::of_incident(it).micros()?.1)).max();
+    let mut doubts = endings::doubts(history, &diagnosis.material, state, unended, ends_in_incident, last_incident);
+    if explanations.iter().any(is_told) {
+        // The other doubts can be that incident itself.
+        doubts = Doubts { newest: doubts.newest, ..Doubts::default() };
+    }
     diagnosis.material.trim_to_window();
-    Explained { explanations, faults: context.into_faults(), doubts: doubts.unwrap_or_default() }
+    Explained { explanations, faults: context.into_faults(), doubts }
 }

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use smol_str::{SmolStr, format_smolstr};
 
 use crate::diagnosis::history::endings::ListedState;
+use crate::diagnosis::history::line_times::LineTimes;
 use crate::diagnosis::history::{History, partitions, restarts};
 use crate::diagnosis::ticket::{Ticket, setting_names};
 use crate::diagnosis::{Action, Diagnosis, Evidence, Incident, Outcome};
@@ -339,6 +340,7 @@ impl Observations {
             );
         }
         gaps.sort_by_key(|(member, first, ..)| (first.micros(), *member));
+        let lines = LineTimes::of(events.iter());
         for (member, first, last, place, has_resumed) in gaps {
             let seconds = (last.micros() - first.micros()) / SECOND;
             let outage = self.history.outages.since(first.micros()).first();
@@ -347,8 +349,14 @@ impl Observations {
                     && it.noticed <= last.micros()
                     && (it.split_brain_until.is_some() || it.still_runs.is_some())
             });
+            // The host can have stopped just before the next loop was due, and its other programs can go on a little earlier.
+            let margin = self.history.loops.loop_micros + 2 * SECOND;
+            let was_silent = lines.next(member, first.micros() + margin).is_some_and(|it| last.micros() - margin <= it)
+                && self.history.loops.has_log(member, last.micros())
+                && self.has_etcd_log(member);
             let fields = [
                 ("seconds", Some(seconds.to_string())),
+                ("host", was_silent.then(|| "silent".to_owned())),
                 ("resumed", Some(yes_or_no(has_resumed))),
                 ("postgres", has_survived.then(|| "running".to_owned())),
             ];
@@ -372,9 +380,7 @@ impl Observations {
             let mut dropped = self.history.dropped_standbys.iter().rev().take_while(|it| last.micros() < it.time);
             let host_logs_on =
                 Some(last.micros() + self.history.loops.loop_micros + 2 * SECOND) < self.last_logged(Some(member));
-            let has_own_etcd =
-                self.with_id("etcd.peer_active").iter().any(|it| self.all[*it].event.writer() == Some(member));
-            let host = if host_logs_on { Some("running") } else { has_own_etcd.then_some("silent") };
+            let host = if host_logs_on { Some("running") } else { self.has_etcd_log(member).then_some("silent") };
             let is_confirmed = dropped.any(|it| it.members.iter().any(|name| name == member))
                 || host_logs_on && self.history.loops.end_together();
             let fields = [
@@ -386,6 +392,11 @@ impl Observations {
             (gap.event.place, gap.event.text, gap.has_line) =
                 (event.place, "(Patroni's log ends with this run of lines)".to_owned(), true);
         }
+    }
+
+    /// An etcd server logs a lot when it is cut off, so its silence shows that the host was not running.
+    fn has_etcd_log(&self, member: &str) -> bool {
+        self.with_id("etcd.peer_active").iter().any(|it| self.all[*it].event.writer() == Some(member))
     }
 
     fn add_history(&mut self, events: &[LogEvent], cluster: Option<&ClusterSnapshot>) {

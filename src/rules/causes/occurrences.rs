@@ -415,7 +415,7 @@ impl Occurrence<'_> {
             _ if is_retried_start => 2 * interval + SECOND,
             // The host fails only the calls that need what it lacks, so its errors have no rhythm.
             _ if is_of_host && !self.page.front.has_logged_end() && !self.page.front.symptom => RETRY_MICROS,
-            _ => (3 * interval).max(if is_steady { RETRY_MICROS } else { SLOWEST_RETRY_MICROS }),
+            _ => (3 * interval).max(if is_steady { RETRY_MICROS } else { self.longest_retry(observations) }),
         };
         // A state such as paused replay is logged once, and lasts until the event that ends it.
         let repeats = is_steady

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::diagnosis::Action;
 use crate::diagnosis::chain::LinkStrength;
+use crate::diagnosis::{Action, Incident};
 use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 use crate::rules::causes::incidents::Maker;
@@ -96,6 +96,27 @@ impl<'p> Maker<'_, 'p> {
             waiting.extend(effects.remove(&node).unwrap_or_default());
         }
         found
+    }
+
+    /// What began after an episode, does not explain it and is over, is no root beside the cause of that episode.
+    pub(super) fn demote_aftermath(
+        &self,
+        chain: &mut [(&Occurrence<'p>, LinkStrength)],
+        episode: &Incident,
+        node: usize,
+    ) {
+        let causes = self.graph.ancestors([node]);
+        if !chain.iter().any(|(it, strength)| *strength == LinkStrength::Root && causes.contains(&it.node)) {
+            return;
+        }
+        for (it, strength) in chain.iter_mut().filter(|(it, _)| it.subject.is_ended && !causes.contains(&it.node)) {
+            let is_later =
+                episode.time.zip(it.subject.period.first).is_some_and(|(begun, own)| begun.micros() < own.micros());
+            if is_later && *strength == LinkStrength::Root {
+                *strength = LinkStrength::Likely;
+            }
+        }
+        chain.sort_by_key(|(_, strength)| *strength != LinkStrength::Root);
     }
 
     /// A leader steps down because of what it suffered itself before. The troubles of other members, and later ones, are no roots beside that.

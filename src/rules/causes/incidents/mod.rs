@@ -43,8 +43,8 @@ pub(super) fn make(
     let (of_episodes, groups) = groups(graph, episodes.len());
     let (last_resorts, mut groups): (Vec<_>, Vec<_>) =
         groups.iter().partition(|nodes| nodes.iter().all(|node| graph.occurrences[*node].page.front.last_resort));
-    let mut found: Vec<(Incident, Explanation)> =
-        episodes.into_iter().zip(&of_episodes).map(|(episode, nodes)| maker.of_episode(episode, nodes)).collect();
+    let episodes = episodes.into_iter().zip(graph.occurrences.len()..).zip(&of_episodes);
+    let mut found = Vec::from_iter(episodes.map(|((episode, node), nodes)| maker.of_episode(episode, node, nodes)));
     found.extend(maker.joined(&groups).iter().filter_map(|nodes| maker.of_group(nodes)));
     let has_line = |node: &usize| observations.all[graph.occurrences[*node].subject.observation].has_line;
     let (mut logged, mut guessed): (Vec<_>, Vec<_>) =
@@ -83,6 +83,10 @@ fn add_downtimes(found: &mut [(Incident, Explanation)], episodes: usize, observa
     for (index, (incident, explanation)) in found.iter_mut().enumerate() {
         let outage = downtime::outage_of(incident, observations);
         if index < episodes {
+            // A member that stepped down without an outage was not the leader, and a later outage is not its own.
+            if incident.action == Action::Demotion && explanation.writes_down.is_none() {
+                continue;
+            }
             // A race without a winner and the failover that ends it share their outage.
             if outage.is_some_and(|it| !taken.insert(it.noticed)) && explanation.writes_down.take().is_some() {
                 explanation.impact.remove(0);
@@ -101,8 +105,9 @@ fn add_downtimes(found: &mut [(Incident, Explanation)], episodes: usize, observa
         let impact = outage
             .filter(|it| is_own(it) && taken.insert(it.noticed))
             .and_then(|it| downtime::impact(&it, incident.time?));
-        explanation.add_downtime(impact.or_else(|| downtime::blocked_commits(incident, observations)));
+        explanation.add_downtime(impact);
     }
+    downtime::add_blocked_commits(&mut found[episodes..], observations);
     for (incident, explanation) in &mut found[episodes..] {
         downtime::add_relapses(incident, explanation, observations, &mut taken);
     }
@@ -149,8 +154,9 @@ struct Maker<'m, 'p> {
 }
 
 impl<'p> Maker<'_, 'p> {
-    fn of_episode(&self, mut incident: Incident, nodes: &BTreeSet<usize>) -> (Incident, Explanation) {
-        let chain = self.ordered(nodes);
+    fn of_episode(&self, mut incident: Incident, node: usize, nodes: &BTreeSet<usize>) -> (Incident, Explanation) {
+        let mut chain = self.ordered(nodes);
+        self.demote_aftermath(&mut chain, &incident, node);
         let mut explanation = self.explanation(&chain, nodes);
         let has_stepped_down = !incident.is_requested() || incident.winner.is_some();
         // Patroni logs that it has promoted a member before it runs the promotion, which can fail.
@@ -185,6 +191,9 @@ impl<'p> Maker<'_, 'p> {
             explanation.is_ongoing |= resumed.is_none() && !(incident.time.is_none() && incident.winner.is_some());
             explanation.has_leader_again = resumed.is_some();
             incident.until = resumed.or(incident.until);
+            if incident.action == Action::Demotion {
+                self.date_demotion(&mut incident, &chain);
+            }
         }
         explanation.is_routine = incident.outcome == Outcome::Accepted
             && chain.first().is_some_and(|(root, _)| root.is_harmless && root.page.is_always_harmless())
@@ -208,6 +217,19 @@ impl<'p> Maker<'_, 'p> {
         }
         self.add_chain(&mut incident, &chain, &explanation);
         (incident, explanation)
+    }
+
+    /// A demotion begins when the primary stopped. Without an outage it was not the leader, and the incident lasts as long as its failures.
+    fn date_demotion(&self, incident: &mut Incident, chain: &[(&Occurrence<'p>, LinkStrength)]) {
+        let own = Period { first: incident.time, last: incident.until };
+        let period = match downtime::outage_of(incident, self.observations) {
+            Some(outage) => Period { first: own.first.zip(outage.stopped).map(|(it, at)| it.moved_to(at)), last: None },
+            None => (chain.iter().filter(|(it, _)| it.is_failure() && it.subject.member == incident.leader))
+                .map(|(it, _)| it.subject.period.joined(Period { first: None, last: it.ended_at }))
+                .fold(Period::default(), Period::joined),
+        };
+        let Period { first, last } = own.joined(period);
+        (incident.time, incident.until) = (first, own.last.and(last));
     }
 
     /// Makes an incident of each interval of the history that no other incident tells of.

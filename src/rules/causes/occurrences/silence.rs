@@ -2,9 +2,11 @@
 
 use std::collections::HashMap;
 
+use crate::diagnosis::history::service::Lack;
 use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::observations::Observations;
 use crate::rules::causes::occurrences::{MAX_RUNS, Occurrence, RETRY_MICROS, SAME_LOOP_MICROS, SLOWEST_RETRY_MICROS};
+use crate::rules::causes::page::WAL_ARCHIVED;
 
 /// A failure that has come so often is expected again.
 const MIN_RECURRENCES: usize = 4;
@@ -30,6 +32,20 @@ impl Occurrence<'_> {
     fn interval(&self) -> Option<i64> {
         let (first, last) = self.subject.period.micros()?;
         (1 < self.subject.count).then(|| (last - first) / (self.subject.count as i64 - 1))
+    }
+
+    /// How long it can take until a failure that lasts is logged again. Only the archiver sleeps for long, and a restart wakes it.
+    pub(super) fn longest_retry(&self, observations: &Observations) -> i64 {
+        let has_restarted =
+            self.subject.member.as_deref().zip(self.subject.period.last).is_some_and(|(member, last)| {
+                observations
+                    .history
+                    .service
+                    .next(member, Lack::Down, last.micros())
+                    .is_some_and(|it| it.until.is_some())
+            });
+        let is_archiving = self.page.front.ends.iter().any(|id| id == WAL_ARCHIVED);
+        if is_archiving && !has_restarted { SLOWEST_RETRY_MICROS } else { RETRY_MICROS }
     }
 
     /// Whether the input would show it again if it lasted.
