@@ -120,6 +120,10 @@ impl Header {
             (lines.at, rows.end) = (end + 1, end);
         }
         rows.left_out += rows.rows.drain(MAX_ROWS.min(rows.rows.len())..).count();
+        // Without rows the table ends with the header, whose line can go on with blanks or a carriage return.
+        if let Some(rest) = (Lines { text, at: rows.end }).peek().filter(|rest| text[rest.clone()].trim().is_empty()) {
+            rows.end = rest.end;
+        }
         // The rule below the last row belongs to the table.
         while let Some(line) =
             (Lines { text, at: rows.end + 1 }).peek().filter(|line| is_rule(text[line.clone()].trim()))

@@ -371,6 +371,17 @@ mod tests {
     const TREE: &str = r#"{"members": [{"member": "pg1", "host": "10.0.0.1", "role": "Replica", "tl": 4, "lag_in_mb": 1, "tags": {"nofailover": True, "replicatefrom": "pg2"}}, {"member": "a | b", "host": "10.0.0.2:54", "role": "Leader", "tl": 4}], "cluster": "demo", "initialize": "7301", "pause": True, "scheduled_switchover": {"at": "2026-01-01T00:00:00+00:00", "from": "pg1"}}"#;
 
     #[test]
+    fn an_empty_table_is_whole_with_any_line_end() {
+        let lines =
+            ["+ Cluster: demo (uninitialized) +", "| Member | Host | Role |", "+---+---+---+", "+---+---+---+", ""];
+        for end in ["\n", "\r\n", "  \n", " \r\n"] {
+            let text = lines.join(end);
+            let table = find(&text, 0).expect("there is a table");
+            assert_eq!((table.rows, table.damage, text[table.place.end..].trim()), (0, None, ""), "{end:?}");
+        }
+    }
+
+    #[test]
     fn a_table_is_read_with_what_stands_around_it() {
         assert_eq!(read(LIST), (TREE.replace("True", "true"), "", "\n"));
         let text = format!("Cluster: x\n\nIt shows\n{LIST}\nWhy?\n");
