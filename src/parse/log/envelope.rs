@@ -114,6 +114,10 @@ impl Unwrapper {
             if record.is_some_and(|record| self.push_record(line.clone(), &record, depth, out)) {
                 return;
             }
+            if let Some((step, interruption)) = interrupted_step(rest) {
+                out(Line { text: step.to_owned(), ..line.clone() });
+                return self.peel(line, interruption, depth + 1, out);
+            }
         }
         line.text = inner_message(&mut line, rest);
         out(line);
@@ -134,6 +138,16 @@ impl Unwrapper {
             out(line);
         }
     }
+}
+
+/// initdb leaves its line open while it works on a step, so a message of Patroni can begin in the middle of that line.
+fn interrupted_step(text: &str) -> Option<(&str, &str)> {
+    const DOTS: &str = " ... ";
+    let (step, rest) = text.split_at(text.find(DOTS)? + DOTS.len());
+    let mut inner = Line::default();
+    head::split(&mut inner, rest, &mut KnownPrefixes::default());
+    (inner.time.is_some() && inner.level.is_some() || record::parse_json(rest).is_some())
+        .then_some((step.trim_end(), rest))
 }
 
 /// The message in what is left after the head. The output of a tool can stand inside of another program's line.

@@ -160,3 +160,14 @@ fn interleaved_errors_of_pg_basebackup_are_both_its_own() {
         assert_eq!(last.process.as_deref() == Some("pg_basebackup"), is_of_tool, "{text}");
     }
 }
+
+#[test]
+fn a_message_in_the_middle_of_a_step_of_initdb_is_read() {
+    for step in ["selecting default time zone ...", "running bootstrap script ...", "syncing data to disk ..."] {
+        for prefix in ["", "pg1  | ", "Nov 23 02:59:11 pg1 patroni[812]: "] {
+            let found = lines(&format!("{prefix}{step} {LINE}\n"));
+            let found = Vec::from_iter(found.iter().map(|line| (line.level, line.text.as_str())));
+            assert_eq!(found, [(None, step), (Some(LogLevel::Info), MESSAGE)], "{prefix}");
+        }
+    }
+}
