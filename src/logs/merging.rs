@@ -298,11 +298,14 @@ fn event(run: &Run, parts: &[MessageParts], masker: &Masker, redaction: Redactio
 /// Puts what lines show in order of time; what has no time belongs to the one before it.
 pub fn in_order_of_time<T>(items: Vec<T>, time: impl Fn(&T) -> Option<Stamp>) -> Vec<T> {
     let mut last = i64::MIN;
-    let keyed = items.into_iter().map(|item| {
-        last = time(&item).map_or(last, Stamp::micros);
-        (last, item)
-    });
-    let mut keyed: Vec<(i64, T)> = keyed.collect();
+    let keys = Vec::from_iter(items.iter().map(|item| {
+        last = time(item).map_or(last, Stamp::micros);
+        last
+    }));
+    if keys.is_sorted() {
+        return items;
+    }
+    let mut keyed: Vec<(i64, T)> = keys.into_iter().zip(items).collect();
     keyed.sort_by_key(|(micros, _)| *micros);
     keyed.into_iter().map(|(_, item)| item).collect()
 }

@@ -179,13 +179,19 @@ impl QuorumReport<'_> {
     }
 
     /// What a manual switchover would do: first without a candidate, then to each of the first `limit` replicas.
-    pub(crate) fn switchovers(&self, limit: usize) -> Vec<Prediction> {
+    /// Each prediction has its own copy of the cluster, so they are made one at a time.
+    pub(crate) fn switchovers(&self, limit: usize) -> impl Iterator<Item = Prediction> {
         let world = self.situation.world;
-        let Some(leader) = world.leader() else { return Vec::new() };
+        let leader = world.leader();
         let any = Question::Change { kind: Kind::Switchover, request: Request::default(), via: Via::Ctl };
-        let named = world.nodes.keys().filter(|name| *name != leader).take(limit).map(|it| Question::switchover_to(it));
+        let named = world
+            .nodes
+            .keys()
+            .filter(move |name| leader.is_some_and(|it| it != *name))
+            .take(limit)
+            .map(|it| Question::switchover_to(it));
         let predict = |question| predict_without_ways(self.snapshot, world.clone(), &question).0;
-        [any].into_iter().chain(named).map(predict).collect()
+        leader.map(|_| any).into_iter().chain(named).map(predict)
     }
 
     /// The findings that bear on this report, the gravest first.

@@ -1,5 +1,6 @@
 //! A document as one page without scripts and without a reference to anything else.
 
+use std::fmt;
 use std::io::{self, Write};
 
 use crate::report::document::front_page_html::{anchor, front_page};
@@ -18,49 +19,59 @@ const EXCERPT_WIDTH: usize = 100;
 ///
 /// The writer fails.
 pub fn write(title: &str, document: &Document<'_>, out: &mut dyn Write) -> io::Result<()> {
-    let mut body = blocks(document, 2);
-    if let Some(page) = &document.front_page {
-        let titles =
-            document.blocks.iter().filter_map(|it| if let Block::Chapter(title, _) = it { Some(*title) } else { None });
-        let page = front_page(page, &Vec::from_iter(titles));
-        body = format!("{page}<section class=\"appendix\">\n<h2>Details</h2>\n{body}</section>\n");
-    }
     write!(
         out,
         include_str!("page.html"),
         title = escaped(&printable(document.front_page.as_ref().map_or(title, |page| &page.title))),
         style = [svg::STYLE, include_str!("page.css"), include_str!("front_page.css")].concat(),
-        body = body,
+        body = Body(document),
         version = env!("CARGO_PKG_VERSION"),
     )
 }
 
-/// `level` is that of its headings.
-fn blocks(document: &Document<'_>, level: u8) -> String {
-    document.blocks.iter().fold(filter(document), |html, it| html + &block(it, level))
+/// Writes one block at a time, so that a long page is never in memory as a whole.
+struct Body<'d>(&'d Document<'d>);
+
+impl fmt::Display for Body<'_> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self(document) = self;
+        let Some(page) = &document.front_page else { return blocks(document, 2, out) };
+        let titles =
+            document.blocks.iter().filter_map(|it| if let Block::Chapter(title, _) = it { Some(*title) } else { None });
+        writeln!(out, "{}<section class=\"appendix\">\n<h2>Details</h2>", front_page(page, &Vec::from_iter(titles)))?;
+        blocks(document, 2, out)?;
+        writeln!(out, "</section>")
+    }
 }
 
-fn block(it: &Block<'_>, level: u8) -> String {
+/// `level` is that of its headings.
+fn blocks(document: &Document<'_>, level: u8, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+    out.write_str(&filter(document))?;
+    document.blocks.iter().try_for_each(|it| block(it, level, out))
+}
+
+fn block(it: &Block<'_>, level: u8, out: &mut fmt::Formatter<'_>) -> fmt::Result {
     match it {
-        Block::Gap => String::new(),
-        Block::Line(it) => line(it, level),
-        Block::Table(heading, rows) => table(heading, rows),
-        Block::Sum(title, terms) => block(&Term::table(title, terms), level),
+        Block::Gap => Ok(()),
+        Block::Line(it) => out.write_str(&line(it, level)),
+        Block::Table(heading, rows) => out.write_str(&table(heading, rows)),
+        Block::Sum(title, terms) => block(&Term::table(title, terms), level, out),
         Block::Excerpt(source, labels) => {
             let drawn = excerpt::draw(Look::new(false, Some(EXCERPT_WIDTH)), source, labels);
-            format!("<pre tabindex=\"0\">{}</pre>\n", escaped(drawn.trim_end()))
+            writeln!(out, "<pre tabindex=\"0\">{}</pre>", escaped(drawn.trim_end()))
         }
-        Block::Picture(picture) => format!("<figure>{}</figure>\n", svg::image(&[picture], "")),
+        Block::Picture(picture) => writeln!(out, "<figure>{}</figure>", svg::image(&[picture], "")),
         Block::Finding(severity, finding) => {
-            format!("<article class=\"{}\">\n{}</article>\n", severity.name(), blocks(finding, level))
+            writeln!(out, "<article class=\"{}\">", severity.name())?;
+            blocks(finding, level, out)?;
+            writeln!(out, "</article>")
         }
         // A browser unfolds the chapter when a link leads to something inside it.
-        Block::Chapter(title, chapter) => format!(
-            "<details>\n<summary>{}</summary>\n<div id=\"{}\">\n{}</div>\n</details>\n",
-            escaped(title),
-            anchor(title),
-            blocks(chapter, 3)
-        ),
+        Block::Chapter(title, chapter) => {
+            writeln!(out, "<details>\n<summary>{}</summary>\n<div id=\"{}\">", escaped(title), anchor(title))?;
+            blocks(chapter, 3, out)?;
+            writeln!(out, "</div>\n</details>")
+        }
     }
 }
 

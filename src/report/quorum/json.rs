@@ -322,7 +322,7 @@ fn document<'a>(report: &'a QuorumReport<'a>) -> Document<'a> {
             survives_any_loss_of: servers.survived_losses(),
         },
         members: report.seats().iter().map(|seat| member(report, seat)).collect(),
-        switchovers: report.switchovers(MAXIMUM_CANDIDATES).iter().map(SwitchoverDocument::of).collect(),
+        switchovers: report.switchovers(MAXIMUM_CANDIDATES).map(|it| SwitchoverDocument::of(&it)).collect(),
         overlap: overlap(&report.overlap),
         steady_state: steady(report),
         margins: margins(report),

@@ -70,20 +70,20 @@ fn why_not(report: &QuorumReport<'_>, name: &str, seat: &Seat<'_>) -> Vec<String
 
 /// Whether Patroni would accept a manual switchover, without a candidate and to each one.
 pub fn switchover(report: &QuorumReport<'_>, seats: &[Seat<'_>]) -> Vec<String> {
-    let predictions = report.switchovers(MAXIMUM_CANDIDATES);
-    let Some((any, named)) = predictions.split_first() else { return Vec::new() };
-    let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
-    for prediction in named {
+    let mut predictions = report.switchovers(MAXIMUM_CANDIDATES);
+    let has_winner = seats.iter().any(|seat| seat.may_win);
+    let Some(unnamed) = predictions.next().map(|any| result(&any, has_winner)) else { return Vec::new() };
+    let mut groups: Vec<(String, Vec<String>)> = Vec::new();
+    for prediction in predictions {
         let Question::Change { request, .. } = &prediction.question else { continue };
-        let candidate = request.candidate().unwrap_or_default();
+        let candidate = request.candidate().unwrap_or_default().to_owned();
         let is_explained = seats.iter().any(|seat| seat.name == candidate && !seat.may_win);
-        let result = result(prediction, !is_explained);
+        let result = result(&prediction, !is_explained);
         match groups.iter_mut().find(|(known, _)| *known == result) {
             Some((_, names)) => names.push(candidate),
             None => groups.push((result, vec![candidate])),
         }
     }
-    let unnamed = result(any, seats.iter().any(|seat| seat.may_win));
     if let [(result, names)] = groups.as_slice()
         && *result == unnamed
         && names.len() + 1 == report.situation.world.nodes.len()

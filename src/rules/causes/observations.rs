@@ -123,6 +123,8 @@ impl Observations {
         ticket: &Ticket,
     ) -> Self {
         let (mut observations, events) = (Self::default(), &diagnosis.material.timeline.events);
+        // These are large, and growing by doubling would need three times their room. The rest is for rows, findings and intervals.
+        observations.all.reserve((events.len() + diagnosis.incidents.len()) * 9 / 8);
         let marked = [
             ("history.etcd_isolated", partitions::of_isolated_servers(events)),
             ("history.restart_pending", restarts::pending(events)),
