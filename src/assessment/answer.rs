@@ -96,15 +96,16 @@ impl Answer {
         Self::new(Question::Plan, verdict == Verdict::Depends, &[(Harm::Refused, verdict == Verdict::Refused)])
     }
 
-    /// A diagnosis is asked for the cause, so it is undetermined until it has found one.
-    pub(crate) fn of_diagnosis(failures: &[IncidentFacts], has_mistakes: bool) -> Self {
+    /// A diagnosis is asked for the cause, so it is undetermined until it has found one. The cause of a past failure
+    /// does not answer for a problem that began after it.
+    pub(crate) fn of_diagnosis(failures: &[IncidentFacts], has_mistakes: bool, has_newer_problem: bool) -> Self {
         let has_cause = failures.iter().any(|it| it.has_cause);
         let harms = [
             (Harm::Broken, has_cause && failures.iter().any(|it| it.is_harming)),
-            (Harm::Past, has_cause),
+            (Harm::Past, has_cause && !has_newer_problem),
             (Harm::Risk, has_mistakes),
         ];
-        Self::new(Question::Diagnosis, failures.iter().any(|it| !it.has_cause), &harms)
+        Self::new(Question::Diagnosis, has_newer_problem || failures.iter().any(|it| !it.has_cause), &harms)
     }
 
     /// In a report, a failure counts even if its cause is unknown.

@@ -88,7 +88,7 @@ pub fn is_same(one: (&Incident, &Explanation), other: (&Incident, &Explanation))
     read(one) == read(other)
 }
 
-pub(crate) const UNKNOWN_OUTCOME: &str = "UNDETERMINED";
+const UNKNOWN_OUTCOME: &str = "UNDETERMINED";
 
 /// How it ended, in a word.
 pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {

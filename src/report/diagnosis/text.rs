@@ -34,16 +34,19 @@ pub fn document(report: &Report, detail: Detail) -> Document<'static> {
         return text.out;
     }
     text.overall_verdict();
+    let verdict = report.answer().assess(None);
     if let Some(doubt) = report.leading_doubt() {
         let reason = format!("The logs end with a new problem: {}.", doubt.reason);
-        text.out.verdict(Tone::Open.of(words::UNKNOWN_OUTCOME), &reason);
+        text.out.verdict(verdict.cell(), &reason);
         text.out.gap();
     }
-    let has_newer_errors = detail != Detail::Brief && report.has_newer_errors();
+    let has_newer_errors = report.has_newer_errors();
     if has_newer_errors {
-        text.out.verdict(Tone::Open.of(words::UNKNOWN_OUTCOME), "New errors were logged after the last incident.");
-        text.out.gap();
-        text.unexplained_errors();
+        text.out.verdict(verdict.cell(), "New errors were logged after the last incident.");
+        if detail != Detail::Brief {
+            text.out.gap();
+            text.unexplained_errors();
+        }
     }
     let successes: Vec<Explained<'_>> = report.explained().filter(|(incident, it)| is_success(incident, it)).collect();
     // Whoever is refused tries again.
