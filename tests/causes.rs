@@ -38,6 +38,7 @@ fn every_page_does_what_its_examples_show() {
     assert_eq!(pages.unknown_effects(), []);
     for page in pages.all() {
         let code = &page.front.code;
+        assert_eq!(pages.find(&page.front.slug).map(|it| &it.front.code), Some(code), "two pages have one slug");
         wrong.extend(page.mistakes().into_iter().map(|mistake| format!("{code}: {mistake}")));
         let sections: Vec<&str> = page.markdown.split("\n## ").skip(1).collect();
         assert!(
