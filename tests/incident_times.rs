@@ -267,3 +267,86 @@ fn a_leader_that_was_replaced_before_it_noticed_shows_no_downtime() {
         + &loops("pg1", 101..200, &following("pg2"));
     assert_eq!(incidents("times-replaced", &[("pg1.log", log)])[0]["writes_down"], Value::Null);
 }
+
+#[test]
+fn a_restart_is_no_downtime_of_a_fault_that_leaves_postgresql_running() {
+    let failure = |second| of_postgres(second, "WARNING:  archive_mode enabled, yet archiving is not configured");
+    let log = repeated(100..200, 10, failure)
+        + &of_postgres(104, "LOG:  received fast shutdown request")
+        + &of_postgres(112, "LOG:  database system is ready to accept connections");
+    let of_patroni = loops("pg1", 0..101, LEADS) + &loops("pg1", 113..200, LEADS);
+    let found = incidents("times-unrelated-restart", &[("pg1/patroni.log", of_patroni), ("pg1/postgresql.log", log)]);
+    let downtimes =
+        Vec::from_iter(found.iter().map(|it| json!([it["chain"][0]["code"], it["writes_down"]["max_seconds"]])));
+    assert_eq!(downtimes, [json!(["PTD277", null]), json!(["PTD620", 8])]);
+}
+
+#[test]
+fn what_etcd_logs_only_at_the_end_of_an_outage_is_not_its_cause() {
+    let timeout = |second| {
+        line(second, "ERROR: Request to server http://10.0.0.3:2379 failed: ReadTimeoutError('Read timed out.')")
+    };
+    let of_patroni = loops("pg1", 0..100, LEADS)
+        + &repeated(100..140, 3, timeout)
+        + &line(110, "INFO: demoted self because DCS is not accessible and I was a leader")
+        + &line(142, PROMOTED)
+        + &loops("pg1", 143..260, LEADS);
+    for (lost, root) in [("01:38", "PTD435"), ("02:18", "PTD423")] {
+        let of_etcd = format!(
+            "2026-05-19 10:{lost}.000000 I | rafthttp: peer 8e9e05c52164694d became inactive (message send to peer failed)\n\
+             2026-05-19 10:02:21.000000 I | rafthttp: peer 8e9e05c52164694d became active\n"
+        );
+        let found =
+            incidents("times-late-cause", &[("pg1/patroni.log", of_patroni.clone()), ("pg1/etcd.log", of_etcd)]);
+        assert_eq!(Vec::from_iter(found.iter().map(|it| &it["chain"][0]["code"])), [root]);
+    }
+}
+
+#[test]
+fn a_new_problem_after_an_explained_incident_is_undetermined_in_every_format() {
+    let crash = of_postgres(50, "LOG:  server process (PID 412) was terminated by signal 11: Segmentation fault")
+        + &of_postgres(52, "LOG:  database system is ready to accept connections");
+    for problem in ["LOG:  received fast shutdown request", "FATAL:  the flux capacitor is empty"] {
+        let root = folder("times-new-problem");
+        file(&root, "pg1/patroni.log", loops("pg1", 0..300, LEADS));
+        file(&root, "pg1/postgresql.log", crash.clone() + &of_postgres(295, problem));
+        for (option, verdict) in [("-v", "UNDETERMINED"), ("-q", "UNDETERMINED"), ("--json", "\"undetermined\"")] {
+            let answer = finish(program(&["diagnose", option]).arg(&root));
+            assert!(answer.stdout.contains(verdict), "{}", answer.stdout);
+            assert_eq!(answer.code, 3, "{}", answer.stdout);
+        }
+    }
+}
+
+#[test]
+fn a_failure_in_slow_loops_is_not_joined_to_the_next_one_across_healthy_loops() {
+    let outage = |start: u32| {
+        repeated(start..start + 100, 30, |second| line(second, "ERROR: Error communicating with DCS"))
+            + &loops("pg2", start + 100..start + 160, &following("pg1"))
+    };
+    let log = loops("pg2", 0..100, &following("pg1")) + &outage(100) + &outage(270);
+    let found = incidents("times-slow-loops", &[("pg2.log", log)]);
+    assert_eq!(Vec::from_iter(found.iter().map(|it| span(it)[0])), ["01:40", "04:30"]);
+}
+
+#[test]
+fn outages_at_equal_intervals_stay_apart() {
+    let outage = |start: u32| {
+        line(start, "ERROR: Request to server http://10.0.0.3:2379 failed: ReadTimeoutError('Read timed out.')")
+            + &repeated(start + 10..start + 40, 10, |second| line(second, "ERROR: Error communicating with DCS"))
+            + &loops("pg2", start + 40..start + 120, &following("pg1"))
+    };
+    let log = loops("pg2", 0..120, &following("pg1")) + &repeated(120..120 * 16, 120, outage);
+    assert_eq!(incidents("times-periodic", &[("pg2.log", log)]).len(), 15);
+}
+
+#[test]
+fn a_slow_series_of_new_refusals_is_an_incident_after_it_has_ended() {
+    let refusal = |second| of_postgres(second, "FATAL:  password authentication failed for user \"app\"");
+    let checkpoints = repeated(1..1100, 300, |second| of_postgres(second, "LOG:  checkpoint starting: time"));
+    let logs = [
+        ("pg1/patroni.log", loops("pg1", 0..1100, LEADS)),
+        ("pg1/postgresql.log", checkpoints + &repeated(500..750, 30, refusal)),
+    ];
+    assert_eq!(Vec::from_iter(incidents("times-slow-series", &logs).iter().map(span)), [["08:20", "12:20"]]);
+}

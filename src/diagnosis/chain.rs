@@ -119,6 +119,8 @@ pub struct ChainLink {
     pub is_symptom: bool,
     /// Whether the cluster keeps working while it lasts.
     pub(crate) is_advisory: bool,
+    /// Whether a primary can be down because of it.
+    pub(crate) can_stop_primary: bool,
     /// Whether it is a new, repeating error that no page explains.
     pub(crate) is_error_series: bool,
     /// Whether the input shows no end of it.
@@ -174,6 +176,11 @@ impl Explanation {
     /// Whether it needs attention, but takes nothing out of service.
     pub(crate) fn is_advisory(&self) -> bool {
         !self.chain.is_empty() && self.chain.iter().all(|link| link.is_advisory)
+    }
+
+    /// Whether anything in its chain can account for a time without a primary.
+    pub(crate) fn can_stop_primary(&self) -> bool {
+        self.chain.iter().any(|link| link.can_stop_primary)
     }
 
     /// Puts the sentence on an outage before the rest of the impact.

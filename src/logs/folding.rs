@@ -16,6 +16,9 @@ const PAUSE_MICROS: i64 = 600 * SECOND;
 /// A healthy loop that pauses for this long may have lost the leader key, because `ttl` is at least 20 s.
 const MIN_STALL_MICROS: i64 = 15 * SECOND;
 
+/// More healthy loops than this show that a failure was over.
+const CALM_LOOPS: usize = 3;
+
 /// The runs of one stream that a repetition can still extend.
 #[derive(Clone, Debug, Default)]
 pub(super) struct OpenRuns {
@@ -24,6 +27,29 @@ pub(super) struct OpenRuns {
     generation: usize,
     /// Whether Patroni has started PostgreSQL since its last healthy loop as the leader.
     has_started_postgres: bool,
+    seen: Counters,
+}
+
+/// What a stream has logged up to some line.
+#[derive(Clone, Copy, Debug, Default)]
+struct Counters {
+    healthy_loops: usize,
+    /// The lines that show that the writer has had an outage, or has taken part in a leader race.
+    disruptions: usize,
+}
+
+impl Counters {
+    fn count(&mut self, kind: Kind) {
+        match kind.id.unwrap_or_default() {
+            "patroni.leads" | "patroni.leads_standby_cluster" | "patroni.follows" => self.healthy_loops += 1,
+            "patroni.dcs_silent"
+            | "patroni.member_answered"
+            | "postgres.streaming_started"
+            | "postgres.ready"
+            | "etcd.peer_active" => self.disruptions += 1,
+            _ => {}
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -34,6 +60,26 @@ struct OpenRun {
     /// The time since the run before it, which shows the interval of a slow loop.
     pause_before: i64,
     burst: Option<Burst>,
+    /// The stream's counters at its last line.
+    seen: Counters,
+    /// The most healthy loops between two of its lines.
+    most_loops_between: usize,
+}
+
+impl OpenRun {
+    /// Whether a failure belongs to a fault that is over, although it comes back in its rhythm. Failing loops are slow,
+    /// and a message that comes once in each outage looks periodic if the outages are equally far apart.
+    fn has_ended(&self, run: &Run, now: Option<Stamp>, seen: Counters) -> bool {
+        let has_paused = run.until.zip(now).is_some_and(|(last, now)| MIN_STALL_MICROS < now.micros() - last.micros());
+        let loops = seen.healthy_loops - self.seen.healthy_loops;
+        let was_disrupted = self.seen.disruptions < seen.disruptions;
+        has_paused
+            && matches!(run.kind.class, EventClass::Failure | EventClass::Notice)
+            && match seen.healthy_loops {
+                0 => was_disrupted && run.count == 1,
+                _ => CALM_LOOPS < loops && (was_disrupted || 1 < run.count && 3 * self.most_loops_between < loops),
+            }
+    }
 }
 
 /// A run that ends with the present line.
@@ -57,6 +103,8 @@ impl OpenRuns {
     pub(super) fn fold(&mut self, occurrence: Occurrence, runs: &mut [Run]) -> Option<NewRun> {
         let Occurrence { kind, time, side, .. } = occurrence;
         let mut new = NewRun { first: time, count: 1 };
+        self.seen.count(kind);
+        let seen = self.seen;
         // Only the number of restart points after a pause shows whether replay has gone on.
         if kind.id == Some("postgres.recovery_paused") {
             self.by_key.retain(|_, open| !runs[open.index].is("postgres.restart_point"));
@@ -81,11 +129,14 @@ impl OpenRuns {
         let open = self
             .by_key
             .get_mut(&kind.key)
+            .filter(|open| !open.has_ended(&runs[open.index], time, seen))
             .filter(|open| open.side == side && goes_on(&runs[open.index], open.pause_before, occurrence));
         match open {
             // A healthy loop gets a new run after anything new, so that the order shows a recovery.
             Some(open) if kind.class != EventClass::State || open.generation == self.generation => {
                 let run = &mut runs[open.index];
+                open.most_loops_between = open.most_loops_between.max(seen.healthy_loops - open.seen.healthy_loops);
+                open.seen = seen;
                 let of_client = time.filter(|_| kind.class == EventClass::Client && !run.is_refusal());
                 let Some(flood) = of_client.and_then(|now| floods::split_off(run, &mut open.burst, now)) else {
                     run.count += 1;
@@ -101,7 +152,15 @@ impl OpenRuns {
         }
         let before = self.by_key.get(&kind.key).and_then(|open| runs[open.index].until);
         let pause_before = before.zip(time).map_or(0, |(before, now)| now.micros() - before.micros());
-        let open = OpenRun { index: runs.len(), generation: self.generation, side, pause_before, burst: None };
+        let open = OpenRun {
+            index: runs.len(),
+            generation: self.generation,
+            side,
+            pause_before,
+            burst: None,
+            seen,
+            most_loops_between: 0,
+        };
         self.by_key.insert(kind.key, open);
         Some(new)
     }

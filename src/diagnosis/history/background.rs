@@ -45,6 +45,14 @@ pub(crate) fn usual_kinds(events: &[LogEvent], is_healthy_at: impl Fn(i64) -> bo
 }
 
 impl ErrorSeries {
+    /// Whether a steady run began one interval after its only line. Folding sees a slow rhythm only from the second line on.
+    fn is_first_line_of(&self, run: &LogEvent) -> bool {
+        run.span().filter(|_| self.count == 1 && 1 < run.count).is_some_and(|(first, last)| {
+            let interval = (last - first) / (run.count as i64 - 1);
+            (first - self.last - interval).abs() <= interval / 10
+        })
+    }
+
     fn longest_pause(&self) -> i64 {
         (2 * (self.last - self.first))
             .checked_div(self.count as i64 - 1)
@@ -101,7 +109,7 @@ pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
             !is_failed_statement(event) || !is_surge((event.count, last - first), (series.count, first - series.first))
         };
         match latest.get(&key).map(|at: &usize| &mut all[*at].1).filter(is_comparable) {
-            Some(series) if first - series.last <= series.longest_pause() => {
+            Some(series) if first - series.last <= series.longest_pause() || series.is_first_line_of(event) => {
                 series.events.push(index);
                 (series.count, series.last) = (series.count + event.count, series.last.max(last));
             }

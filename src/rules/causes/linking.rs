@@ -24,6 +24,9 @@ const AFTERMATH_MICROS: i64 = 40 * SECOND;
 /// A new leader can still lose its key to the trouble before it in this time.
 const SETTLING_MICROS: i64 = 10 * SECOND;
 
+/// A server of the DCS logs the loss of a peer or of its leader within this time.
+const DCS_DETECTION_MICROS: i64 = 15 * SECOND;
+
 /// So many nodes are looked at on each side of a time.
 const MAX_NEIGHBOURS: usize = 30;
 
@@ -199,14 +202,29 @@ impl Linker<'_, '_> {
         };
         let candidates =
             self.around(self.by_name.get(effect.effect.as_str()).map(Vec::as_slice).unwrap_or_default(), own.period);
-        let found: Vec<(usize, LinkStrength)> = candidates
+        let (earlier, found): (Vec<_>, Vec<_>) = candidates
             .iter()
             .filter(|index| fits(index))
             .filter_map(|index| Some((*index, self.strength(cause, *index, &effect.same)?)))
-            .collect();
+            .partition(|(index, _)| self.begins_too_late(cause, *index));
+        // It still belongs to the incident, but not as its cause.
+        let earlier = earlier.into_iter().filter_map(|(index, _)| self.occurrences.get(index));
+        earlier.for_each(|it| self.link(it.node, cause, LinkStrength::Likely));
         found.iter().for_each(|(index, strength)| self.link(cause, *index, *strength));
         self.causal.extend(found.iter().filter(|_| !effect.prolongs).map(|(index, _)| (cause, *index)));
         !found.is_empty()
+    }
+
+    /// Whether a state of a DCS server came and went when the failure was long under way, as in a restart that repairs it.
+    /// Other causes, such as a slow disk or a lack of memory, can last for a long time before they are logged.
+    fn begins_too_late(&self, cause: usize, effect: usize) -> bool {
+        let Occurrence { page, subject, .. } = &self.occurrences[cause];
+        let starts = subject.period.first.zip(self.nodes[effect].period.first);
+        self.observations.all[subject.observation].event.program.is_some_and(Program::is_dcs)
+            && page.front.has_logged_end()
+            && !page.front.symptom
+            && subject.is_ended
+            && starts.is_some_and(|(own, other)| DCS_DETECTION_MICROS < own.micros() - other.micros())
     }
 
     fn around<'s>(&self, sorted: &'s [usize], period: Period) -> &'s [usize] {

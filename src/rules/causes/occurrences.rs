@@ -169,10 +169,16 @@ fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations
     let Some(pause) = earlier.subject.period.until_start_of(next.period) else { return true };
     // An excerpt can leave out hours in which a member did not start. Nothing but an end shows that there were two failures then.
     let longest = earlier.page.front.quiet.map_or(PAUSE_MICROS, |seconds| seconds * SECOND);
+    // A restart only interrupts a failure such as that of archiving, if it is back right afterwards.
+    let is_repair = |back: &Stamp| {
+        earlier.page.front.has_logged_end()
+            || earlier.page.front.can_stop_primary()
+            || Some(back.micros() + RETRY_MICROS) < next.period.first.map(Stamp::micros)
+    };
     let has_ended = earlier
         .end(observations)
         .flatten()
-        .or_else(|| earlier.return_to_service(observations))
+        .or_else(|| earlier.return_to_service(observations).filter(is_repair))
         .is_some_and(|end| Some(end.micros()) < next.period.first.map(Stamp::micros));
     // A standby retries every few seconds, and Patroni in every loop. What happens once has no end to wait for.
     let front = &earlier.page.front;

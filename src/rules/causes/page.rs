@@ -274,6 +274,17 @@ impl FrontMatter {
         self.ends.iter().any(|id| id != WAL_ARCHIVED)
     }
 
+    /// Whether a primary can be down because of it. A failure of archiving or of a slot leaves PostgreSQL running.
+    pub(super) fn can_stop_primary(&self) -> bool {
+        let mut ends = self.ends.iter().flat_map(|name| events_of_ending(name));
+        let mut effects = self.explains.iter().map(|it| it.effect.as_str());
+        !self.advisory
+            && (self.incident.is_some_and(|action| action != Action::Join)
+                || self.event == ["history.down"]
+                || ends.any(|id| matches!(id, "postgres.ready" | "patroni.leads"))
+                || effects.any(|slug| matches!(slug, "postgres-down" | "postgres-not-starting" | "leader-lost")))
+    }
+
     fn advice(&self) -> impl Iterator<Item = &AdviceTemplate> {
         self.fix.iter().chain(&self.prevent)
     }

@@ -22,6 +22,7 @@ struct Entry {
     onsets: Vec<Period>,
     /// Whether it is only about the DCS or about Patroni.
     spares_postgres: bool,
+    can_stop_primary: bool,
     /// Empty if it concerns the whole cluster.
     members: Vec<String>,
     is_ongoing: bool,
@@ -61,7 +62,7 @@ impl Reported {
             let changes_with_it = || it.onsets.iter().any(|it| it.distance(own).is_none_or(|it| it <= MARGIN_MICROS));
             it.disturbs
                 && it.can_lead_to(own, observations)
-                && (id != NO_PRIMARY || !it.spares_postgres || changes_with_it())
+                && (id != NO_PRIMARY || it.can_stop_primary && (!it.spares_postgres || changes_with_it()))
                 && !(id == COMMITS_BLOCKED && it.has_other_outage)
                 && (it.is_ongoing || !interval.is_ongoing())
                 && it.period.distance(interval.subject.period).is_none_or(|distance| distance <= MARGIN_MICROS)
@@ -93,6 +94,7 @@ impl Entry {
         Self {
             onsets: onsets.map(|time| Period { first: time, last: time }).collect(),
             spares_postgres: matches!(incident.action, Action::Outage | Action::Loop),
+            can_stop_primary: incident.action != Action::Join || explanation.can_stop_primary(),
             period: Period::of_incident(incident),
             members: if is_of_cluster { Vec::new() } else { incident.nodes.clone() },
             has_other_outage: explanation.writes_down.is_some(),

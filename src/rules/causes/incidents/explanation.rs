@@ -105,6 +105,7 @@ impl<'p> Maker<'_, 'p> {
             is_concurrent,
             is_symptom: page.front.symptom,
             is_advisory: page.front.advisory,
+            can_stop_primary: page.front.can_stop_primary(),
             is_error_series: page.front.event.iter().any(|id| is_series(id)),
             is_ongoing: occurrence.is_ongoing(),
             finding: self.observations.all[subject.observation].finding.clone(),

@@ -100,7 +100,7 @@ fn add_downtimes(found: &mut [(Incident, Explanation)], episodes: usize, observa
                     .is_some_and(|time| !observations.history.loops.is_calm_between(time.micros(), it.noticed))
                 && it.stopped.or(it.found_down).is_some()
                 && (it.resumed.is_some() || explanation.is_ongoing)
-                && explanation.chain.iter().any(|link| !link.is_advisory)
+                && explanation.can_stop_primary()
         };
         let impact = outage
             .filter(|it| is_own(it) && taken.insert(it.noticed))
