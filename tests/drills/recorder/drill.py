@@ -26,6 +26,7 @@ def run(args: Namespace) -> None:
     """Saves after each event, so a drill that breaks off still leaves a valid, shorter recording."""
     last_start = time.time() + args.minutes * 60 - USUAL_EVENT_SECONDS
     rng = random.Random(args.seed)
+    kinds = schedule(args, rng)
     with closing(Cluster((args.patroni, args.postgresql), members=3, etcd_on_members=True)) as cluster:
         boot(cluster, args.mode)
         observer = Observer(cluster)
@@ -33,8 +34,7 @@ def run(args: Namespace) -> None:
         facts = {"seed": args.seed, "patroni": args.patroni, "mode": args.mode, **TIMEOUTS, "ready": time.time(), "events": []}
         noise.start(cluster.members, args.seed)
         time.sleep(15)
-        kinds = rare_events.KINDS if args.rare else mistakes.KINDS if args.mistakes else KINDS
-        for kind in cycle(rng.sample(kinds, len(kinds))):
+        for kind in cycle(kinds):
             event = play(kind, set_scene(cluster, observer, random.Random(rng.random())), observer)
             print(event["kind"], *event["victims"], f"{event['end'] - event['start']:.0f} s", event["answer"], flush=True)
             facts["events"].append(event)
@@ -42,6 +42,17 @@ def run(args: Namespace) -> None:
             output.save(args.out, facts, cluster, observer)
             if time.time() > last_start:
                 break
+
+
+def schedule(args: Namespace, rng: random.Random) -> list[Callable[[Scene], Steps]]:
+    if args.events:
+        known = {kind.__name__: kind for kind in [*KINDS, *rare_events.KINDS, *mistakes.KINDS]}
+        try:
+            return [known[name] for name in args.events.split(",")]
+        except KeyError as name:
+            raise SystemExit(f"there is no event {name}; choose from {', '.join(known)}") from None
+    kinds = rare_events.KINDS if args.rare else mistakes.KINDS if args.mistakes else KINDS
+    return rng.sample(kinds, len(kinds))
 
 
 def boot(cluster: Cluster, mode: str) -> None:

@@ -1,6 +1,7 @@
 """Faults that leave Patroni's loops healthy, or that overlap. They have the form of those in `events`."""
 
 import os
+import signal
 import time
 from collections.abc import Callable
 from contextlib import closing, suppress
@@ -98,6 +99,30 @@ def outage_during_another_fault(scene: Scene) -> Steps:
     scene.cluster.etcd.start(number)
 
 
+def frozen_etcd(scene: Scene) -> Steps:
+    """The servers log nothing about the freeze until it is over."""
+    for process in scene.cluster.etcd.processes:
+        process.send_signal(signal.SIGSTOP)
+    yield scene.cluster.members, PAST_TTL
+    for process in scene.cluster.etcd.processes:
+        process.send_signal(signal.SIGCONT)
+
+
+def hung_etcd_restarted(scene: Scene) -> Steps:
+    """Two servers hang, and are repaired by a restart. Their stop is logged, but it is not the cause."""
+    etcd, hung = scene.cluster.etcd, (0, 1)
+    for number in hung:
+        etcd.processes[number].send_signal(signal.SIGSTOP)
+    yield scene.cluster.members, PAST_TTL
+    for number in hung:
+        etcd.processes[number].terminate()
+        etcd.processes[number].send_signal(signal.SIGCONT)
+    for number in hung:
+        etcd.stop(number)
+    for number in hung:
+        etcd.start(number)
+
+
 KINDS: list[Callable[[Scene], Steps]] = [
     exhausted_sequence,
     expired_password,
@@ -108,4 +133,6 @@ KINDS: list[Callable[[Scene], Steps]] = [
     etcd_requires_login,
     no_free_inodes,
     outage_during_another_fault,
+    frozen_etcd,
+    hung_etcd_restarted,
 ]
