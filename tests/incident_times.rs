@@ -350,3 +350,11 @@ fn a_slow_series_of_new_refusals_is_an_incident_after_it_has_ended() {
     ];
     assert_eq!(Vec::from_iter(incidents("times-slow-series", &logs).iter().map(span)), [["08:20", "12:20"]]);
 }
+
+#[test]
+fn the_logs_of_etcd_alone_keep_two_outages_apart() {
+    let logs = ["pg1", "pg2"].map(|host| format!("fixtures/drills/4.1.5-quorum-events7/{host}/etcd.log.gz"));
+    let report: Value =
+        serde_json::from_str(&finish(program(&["diagnose", "--json"]).args(logs)).stdout).expect("JSON");
+    assert_eq!([0, 1].map(|index| span(&report["incidents"][index])[0]), ["21:38", "22:33"]);
+}

@@ -117,8 +117,12 @@ impl Linker<'_, '_> {
         let mut effects = occurrence.page.front.explains.iter().filter(|it| Some(&it.effect) == slug);
         let can_wait = !occurrence.subject.is_ended && effects.any(|it| WAITING_SECONDS <= it.within_seconds());
         let repaired = occurrence.ended_at.filter(|_| slug.is_some() && occurrence.page.front.has_logged_end());
-        let is_repaired =
-            repaired.zip(other.first).is_some_and(|(end, it)| AFTERMATH_MICROS < it.micros() - end.micros());
+        let aftermath = if self.is_logged_by_dcs(cause) && self.is_logged_by_dcs(effect) {
+            DCS_DETECTION_MICROS
+        } else {
+            AFTERMATH_MICROS
+        };
+        let is_repaired = repaired.zip(other.first).is_some_and(|(end, it)| aftermath < it.micros() - end.micros());
         is_repaired
             || self.observations.is_calm_between(other, own)
             || !can_wait && (self.observations.is_calm_between(own, other) || self.has_used_dcs_between(cause, effect))
@@ -220,11 +224,16 @@ impl Linker<'_, '_> {
     fn begins_too_late(&self, cause: usize, effect: usize) -> bool {
         let Occurrence { page, subject, .. } = &self.occurrences[cause];
         let starts = subject.period.first.zip(self.nodes[effect].period.first);
-        self.observations.all[subject.observation].event.program.is_some_and(Program::is_dcs)
+        self.is_logged_by_dcs(cause)
             && page.front.has_logged_end()
             && !page.front.symptom
             && subject.is_ended
             && starts.is_some_and(|(own, other)| DCS_DETECTION_MICROS < own.micros() - other.micros())
+    }
+
+    fn is_logged_by_dcs(&self, node: usize) -> bool {
+        let event = self.occurrences.get(node).map(|it| &self.observations.all[it.subject.observation].event);
+        event.and_then(|it| it.program).is_some_and(Program::is_dcs)
     }
 
     fn around<'s>(&self, sorted: &'s [usize], period: Period) -> &'s [usize] {
