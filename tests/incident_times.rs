@@ -358,3 +358,29 @@ fn the_logs_of_etcd_alone_keep_two_outages_apart() {
         serde_json::from_str(&finish(program(&["diagnose", "--json"]).args(logs)).stdout).expect("JSON");
     assert_eq!([0, 1].map(|index| span(&report["incidents"][index])[0]), ["21:38", "22:33"]);
 }
+
+#[test]
+fn a_standby_that_has_streamed_between_several_losses_was_not_failing_all_the_time() {
+    let refusal = |second| of_postgres(second, "FATAL:  could not connect to the primary server: Connection refused");
+    let reconnection = |second| {
+        refusal(second)
+            + &of_postgres(second + 5, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1")
+    };
+    let log = [100, 110, 120, 149, 175].map(reconnection).concat() + &repeated(200..260, 5, refusal);
+    let logs = [("pg2/patroni.log", loops("pg2", 0..260, &following("pg1"))), ("pg2/postgresql.log", log)];
+    let found = incidents("times-reconnections", &logs);
+    assert_eq!(Vec::from_iter(found.iter().filter(|it| it["ongoing"] == true).map(|it| span(it)[0])), ["03:20"]);
+}
+
+#[test]
+fn failed_archiving_before_a_restart_is_neither_ongoing_nor_why_a_standby_does_not_stream() {
+    let log = repeated(100..106, 2, |second| {
+        of_postgres(second, "WARNING:  archive_mode enabled, yet archiving is not configured")
+    }) + &of_postgres(110, "LOG:  database system is ready to accept connections")
+        + &repeated(130..160, 5, |second| {
+            of_postgres(second, "FATAL:  could not connect to the primary server: Connection refused")
+        });
+    let found = incidents("times-archiver", &[("pg1/postgresql.log", log)]);
+    let states = Vec::from_iter(found.iter().map(|it| json!([it["chain"][0]["code"], it["ongoing"]])));
+    assert_eq!(states, [json!(["PTD277", false]), json!(["PTD204", true])]);
+}

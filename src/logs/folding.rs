@@ -28,13 +28,15 @@ pub(super) struct OpenRuns {
     /// Whether Patroni has started PostgreSQL since its last healthy loop as the leader.
     has_started_postgres: bool,
     seen: Counters,
+    /// When PostgreSQL or etcd last logged that it works again.
+    recovered: Option<Stamp>,
 }
 
 /// What a stream has logged up to some line.
 #[derive(Clone, Copy, Debug, Default)]
 struct Counters {
     healthy_loops: usize,
-    /// The lines that show that the writer has had an outage, or has taken part in a leader race.
+    /// The lines that show that Patroni could not read the DCS, or has taken part in a leader race.
     disruptions: usize,
 }
 
@@ -42,11 +44,7 @@ impl Counters {
     fn count(&mut self, kind: Kind) {
         match kind.id.unwrap_or_default() {
             "patroni.leads" | "patroni.leads_standby_cluster" | "patroni.follows" => self.healthy_loops += 1,
-            "patroni.dcs_silent"
-            | "patroni.member_answered"
-            | "postgres.streaming_started"
-            | "postgres.ready"
-            | "etcd.peer_active" => self.disruptions += 1,
+            "patroni.dcs_silent" | "patroni.member_answered" => self.disruptions += 1,
             _ => {}
         }
     }
@@ -69,16 +67,16 @@ struct OpenRun {
 impl OpenRun {
     /// Whether a failure belongs to a fault that is over, although it comes back in its rhythm. Failing loops are slow,
     /// and a message that comes once in each outage looks periodic if the outages are equally far apart.
-    fn has_ended(&self, run: &Run, now: Option<Stamp>, seen: Counters) -> bool {
-        let has_paused = run.until.zip(now).is_some_and(|(last, now)| MIN_STALL_MICROS < now.micros() - last.micros());
+    fn has_ended(&self, run: &Run, now: Option<Stamp>, seen: Counters, recovered: Option<Stamp>) -> bool {
+        let is_long_ago = |time: Stamp| now.is_some_and(|now| MIN_STALL_MICROS < now.micros() - time.micros());
+        let has_worked =
+            run.until.zip(recovered).is_some_and(|(last, back)| last.micros() <= back.micros() && is_long_ago(back));
         let loops = seen.healthy_loops - self.seen.healthy_loops;
         let was_disrupted = self.seen.disruptions < seen.disruptions;
-        has_paused
+        run.until.is_some_and(is_long_ago)
             && matches!(run.kind.class, EventClass::Failure | EventClass::Notice)
-            && match seen.healthy_loops {
-                0 => was_disrupted && run.count == 1,
-                _ => CALM_LOOPS < loops && (was_disrupted || 1 < run.count && 3 * self.most_loops_between < loops),
-            }
+            && (has_worked
+                || CALM_LOOPS < loops && (was_disrupted || 1 < run.count && 3 * self.most_loops_between < loops))
     }
 }
 
@@ -104,7 +102,10 @@ impl OpenRuns {
         let Occurrence { kind, time, side, .. } = occurrence;
         let mut new = NewRun { first: time, count: 1 };
         self.seen.count(kind);
-        let seen = self.seen;
+        let Self { seen, recovered, .. } = *self;
+        if matches!(kind.id, Some("postgres.streaming_started" | "postgres.ready" | "etcd.peer_active")) {
+            self.recovered = time;
+        }
         // Only the number of restart points after a pause shows whether replay has gone on.
         if kind.id == Some("postgres.recovery_paused") {
             self.by_key.retain(|_, open| !runs[open.index].is("postgres.restart_point"));
@@ -129,7 +130,7 @@ impl OpenRuns {
         let open = self
             .by_key
             .get_mut(&kind.key)
-            .filter(|open| !open.has_ended(&runs[open.index], time, seen))
+            .filter(|open| !open.has_ended(&runs[open.index], time, seen, recovered))
             .filter(|open| open.side == side && goes_on(&runs[open.index], open.pause_before, occurrence));
         match open {
             // A healthy loop gets a new run after anything new, so that the order shows a recovery.

@@ -317,6 +317,7 @@ impl Linker<'_, '_> {
                     if is_of_postgres(symptom) && is_of_postgres(**index) { SECOND } else { DISORDER_MICROS };
                 **index != symptom
                     && !is_effect
+                    && !(page.is_about_archiving() && self.occurrences[symptom].is_about_streaming())
                     && (front.advisory || !page.advisory)
                     && page.incident == front.incident
                     && are_on(OnMember::Same, own, other)

@@ -257,6 +257,7 @@ impl Occurrence<'_> {
                 || self.lacks_witness(observations)
                 || self.has_fallen_silent(observations)
                 || self.has_just_returned(observations)
+                || self.has_archiver_restarted(observations)
                 || self.outlasts_restart(observations));
         let length =
             period.first.zip(self.ended_at.or(period.last)).map_or(0, |(first, last)| last.micros() - first.micros());
@@ -339,7 +340,7 @@ impl Occurrence<'_> {
             .any(|name| matches!(name.as_str(), "starts" | "postgres.listening" | "postgres.ready"))
     }
 
-    fn is_about_streaming(&self) -> bool {
+    pub(super) fn is_about_streaming(&self) -> bool {
         self.page.front.ends.iter().any(|name| matches!(name.as_str(), "streams" | "postgres.streaming_started"))
     }
 
@@ -398,6 +399,16 @@ impl Occurrence<'_> {
         let is_unwatched = |(member, back)| !observations.history.loops.has_log(member, back);
         back > self.subject.period.last.map(Stamp::micros)
             && self.subject.member.as_deref().zip(back).is_some_and(is_unwatched)
+    }
+
+    /// Whether PostgreSQL has been started since archiving last failed. Its archiver tries again at once, so a lasting failure would have been logged.
+    fn has_archiver_restarted(&self, observations: &Observations) -> bool {
+        let (last, file) = (self.subject.period.last, observations.all[self.subject.observation].event.place.file);
+        let end = observations.history.end;
+        let starts = observations.around("postgres.ready", last).filter(|(_, it)| it.place.file == file);
+        let mut starts = starts.filter_map(|(_, it)| Some(it.span()?.1));
+        self.page.front.is_about_archiving()
+            && last.is_some_and(|last| starts.any(|start| last.micros() < start && start + SAME_LOOP_MICROS < end))
     }
 
     /// Whether a failure that repeats while it lasts has missed its turn, in a cluster that has been healthy since.

@@ -274,6 +274,10 @@ impl FrontMatter {
         self.ends.iter().any(|id| id != WAL_ARCHIVED)
     }
 
+    pub(super) fn is_about_archiving(&self) -> bool {
+        self.ends == [WAL_ARCHIVED]
+    }
+
     /// Whether a primary can be down because of it. A failure of archiving or of a slot leaves PostgreSQL running.
     pub(super) fn can_stop_primary(&self) -> bool {
         let mut ends = self.ends.iter().flat_map(|name| events_of_ending(name));
