@@ -384,3 +384,17 @@ fn failed_archiving_before_a_restart_is_neither_ongoing_nor_why_a_standby_does_n
     let states = Vec::from_iter(found.iter().map(|it| json!([it["chain"][0]["code"], it["ongoing"]])));
     assert_eq!(states, [json!(["PTD277", false]), json!(["PTD204", true])]);
 }
+
+#[test]
+fn a_standby_that_loses_its_stream_every_minute_is_not_ok() {
+    let loss = |second| {
+        of_postgres(second, "FATAL:  terminating walreceiver due to timeout")
+            + &of_postgres(second + 1, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1")
+    };
+    let logs = [
+        ("pg2/patroni.log", loops("pg2", 0..900, &following("pg1"))),
+        ("pg2/postgresql.log", repeated(400..890, 60, loss)),
+    ];
+    let answer = run("times-flapping", &["diagnose"], &logs);
+    assert!(answer.starts_with("ONGOING"), "{answer}");
+}
