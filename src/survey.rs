@@ -52,13 +52,20 @@ impl Survey {
 
     /// The same as [`Survey::report`], with its coverage and with a summary before the chapters.
     pub fn covered_report(&self) -> CoveredReport<'_> {
+        self.covered_report_with(self.diagnosis.clone())
+    }
+
+    /// A caller that needs the report only once can move the diagnosis into it, which saves a large copy.
+    pub(crate) fn covered_report_with(&self, diagnosis: Option<diagnosis::Report>) -> CoveredReport<'_> {
+        let report = self.report_with(diagnosis);
         let mut covered = match &self.analysis {
-            Some(analysis) => analysis.covered(self.report()),
-            None => CoveredReport::without_snapshot(self.report()),
+            Some(analysis) => analysis.covered(report),
+            None => CoveredReport::without_snapshot(report),
         };
         let Report::Chapters(chapters) = &covered.report else { return covered };
         let mut reports = chapters.iter().flat_map(|chapter| &chapter.report);
         let findings = reports.clone().find_map(|it| if let Report::Findings(it) = it { Some(it) } else { None });
+        let diagnosis = reports.clone().find_map(|it| if let Report::Diagnosis(it) = it { Some(&**it) } else { None });
         let status = match (&self.analysis, findings) {
             (Some(analysis), Some(findings)) if reports.any(|it| matches!(it, Report::Overview(_))) => {
                 analysis.status_with(findings).ok()
@@ -66,20 +73,23 @@ impl Survey {
             _ => None,
         };
         covered.coverage.add_gaps(status.iter().flat_map(|status| status.readiness.claims.gaps()));
-        let page = Summary::new(status.as_ref(), findings, self.diagnosis.as_ref(), &covered.coverage).front_page();
+        let page = Summary::new(status.as_ref(), findings, diagnosis, &covered.coverage).front_page();
         covered.front_page = Some(Box::new(page));
         covered
     }
 
     /// A chapter for each question; one that has no answer names the reason.
     pub fn report(&self) -> Report<'_> {
+        self.report_with(self.diagnosis.clone())
+    }
+
+    fn report_with(&self, diagnosis: Option<diagnosis::Report>) -> Report<'_> {
         let chapter = |name, title, report: Result<_, AnalysisError>| Chapter {
             name,
             title,
             report: report.map_err(|it| it.to_string()),
         };
-        let incidents =
-            self.diagnosis.clone().map(|it| chapter("diagnose", "Incidents", Ok(Report::Diagnosis(Box::new(it)))));
+        let incidents = diagnosis.map(|it| chapter("diagnose", "Incidents", Ok(Report::Diagnosis(Box::new(it)))));
         let Some(analysis) = &self.analysis else { return Report::Chapters(incidents.into_iter().collect()) };
         let mut chapters = vec![chapter(
             "check",

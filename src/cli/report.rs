@@ -26,9 +26,10 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let input = arguments.checked.evidence(&judge);
     let mut analysis = judge.analysis(input.load_with_logs()?);
     let diagnosis = analysis.take_diagnosis(judge.causes.as_ref(), &input.facts());
-    let survey = Survey::new(analysis, diagnosis);
+    let mut survey = Survey::new(analysis, diagnosis);
     survey.analysis.iter().try_for_each(|analysis| report_problems(analysis.snapshot()))?;
-    let report = survey.covered_report();
+    let diagnosis = survey.diagnosis.take();
+    let report = survey.covered_report_with(diagnosis);
     let exit = report.assessment().exit(None);
     let exit = survey.analysis.as_ref().map_or(exit, |it| exit.of_input(it.snapshot()));
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)

@@ -36,6 +36,9 @@ use crate::rules::proxy_facts::{self, DeployedProxy};
 use crate::rules::secret_value;
 use crate::rules::spot::Spot;
 
+/// Findings quote a member's state many times. Patroni's own states have a few words.
+const MAX_STATE_BYTES: usize = 200;
+
 /// One cluster with its nodes' configurations; a configuration of an unknown cluster is a scene of its own.
 pub struct Scene<'a> {
     /// Everything that was read.
@@ -672,6 +675,7 @@ impl<'a> Scene<'a> {
             put("role", Some(member.role.clone().unwrap_or_default().into()));
             let own = states.get(member.name.as_str()).copied().unwrap_or_default();
             let state = own.state.or(member.state.as_deref());
+            let state = state.map(|it| if it.len() <= MAX_STATE_BYTES { it } else { "too long to show" });
             put("state", Some(state.unwrap_or_default().into()));
             // Patroni does not log whether a replica streams.
             put("replication_state", own.replication_state.or((!is_from_logs).then_some("")).map(Value::from));
