@@ -24,7 +24,7 @@ def overview(cluster):
     """The output of `list` and `show-config`, if they work."""
     processes = {command: cluster.start_ctl([command]) for command in ('list', 'show-config')}
     try:
-        outputs = {command: process.communicate(timeout=5)[0].decode() for command, process in processes.items()}
+        outputs = {command: process.communicate(timeout=10)[0].decode() for command, process in processes.items()}
     except subprocess.TimeoutExpired:
         outputs = {}
     for process in processes.values():
