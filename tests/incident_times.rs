@@ -398,3 +398,18 @@ fn a_standby_that_loses_its_stream_every_minute_is_not_ok() {
     let answer = run("times-flapping", &["diagnose"], &logs);
     assert!(answer.starts_with("ONGOING"), "{answer}");
 }
+
+#[test]
+fn a_slot_that_patroni_cannot_advance_is_a_warning_in_a_report() {
+    let failure = |second| {
+        line(second, "INFO: no action. I am (pg1), the leader with the lock")
+            + &line(second, "ERROR: Exception when changing replication slots")
+            + "Traceback (most recent call last):\n"
+            + "  File \"/opt/patroni/postgresql/slots.py\", line 400, in _ensure_physical_slots\n"
+            + "TypeError: '>' not supported between instances of 'int' and 'NoneType'\n"
+    };
+    let root = folder("times-slot-warning");
+    file(&root, "pg1/patroni.log", loops("pg1", 0..400, LEADS) + &repeated(400..900, 10, failure));
+    let answer = finish(program(&["report"]).arg(root)).stdout;
+    assert!(answer.starts_with("WARNING") && answer.contains("PTD469"), "{answer}");
+}

@@ -27,6 +27,7 @@ mod events;
 mod field;
 mod findings_text;
 mod fixes;
+mod flapping;
 mod fleets;
 mod folder;
 mod formats;

@@ -97,15 +97,15 @@ impl Answer {
     }
 
     /// A diagnosis is asked for the cause, so it is undetermined until it has found one. The cause of a past failure
-    /// does not answer for a problem that began after it.
-    pub(crate) fn of_diagnosis(failures: &[IncidentFacts], has_mistakes: bool, has_newer_problem: bool) -> Self {
+    /// does not show that it has ended, nor answer for a problem that began after it.
+    pub(crate) fn of_diagnosis(failures: &[IncidentFacts], has_mistakes: bool, is_present_unknown: bool) -> Self {
         let has_cause = failures.iter().any(|it| it.has_cause);
         let harms = [
             (Harm::Broken, has_cause && failures.iter().any(|it| it.is_harming)),
-            (Harm::Past, has_cause && !has_newer_problem),
+            (Harm::Past, has_cause && !is_present_unknown),
             (Harm::Risk, has_mistakes),
         ];
-        Self::new(Question::Diagnosis, has_newer_problem || failures.iter().any(|it| !it.has_cause), &harms)
+        Self::new(Question::Diagnosis, is_present_unknown || failures.iter().any(|it| !it.has_cause), &harms)
     }
 
     /// In a report, a failure counts even if its cause is unknown.

@@ -123,6 +123,8 @@ pub struct ChainLink {
     pub(crate) can_stop_primary: bool,
     /// Whether it is a new, repeating error that no page explains.
     pub(crate) is_error_series: bool,
+    /// Whether it stands for many short failures, with a recovery after each.
+    pub(crate) is_flapping: bool,
     /// Whether the input shows no end of it.
     pub is_ongoing: bool,
     /// The line that shows it.

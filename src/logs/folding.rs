@@ -19,9 +19,6 @@ const MIN_STALL_MICROS: i64 = 15 * SECOND;
 /// More healthy loops than this show that a failure was over.
 const CALM_LOOPS: usize = 3;
 
-/// A failure that keeps its interval this often is one lasting fault, although the server works in between.
-const FLAPPING_RETURNS: usize = 3;
-
 /// The runs of one stream that a repetition can still extend.
 #[derive(Clone, Debug, Default)]
 pub(super) struct OpenRuns {
@@ -65,8 +62,6 @@ struct OpenRun {
     seen: Counters,
     /// The most healthy loops between two of its lines.
     most_loops_between: usize,
-    /// How many runs in a row have come after the same pause.
-    steady_returns: usize,
 }
 
 impl OpenRun {
@@ -74,8 +69,8 @@ impl OpenRun {
     /// and a message that comes once in each outage looks periodic if the outages are equally far apart.
     fn has_ended(&self, run: &Run, now: Option<Stamp>, seen: Counters, recovered: Option<Stamp>) -> bool {
         let is_long_ago = |time: Stamp| now.is_some_and(|now| MIN_STALL_MICROS < now.micros() - time.micros());
-        let has_worked = self.steady_returns < FLAPPING_RETURNS
-            && run.until.zip(recovered).is_some_and(|(last, back)| last.micros() <= back.micros() && is_long_ago(back));
+        let has_worked =
+            run.until.zip(recovered).is_some_and(|(last, back)| last.micros() <= back.micros() && is_long_ago(back));
         let loops = seen.healthy_loops - self.seen.healthy_loops;
         let was_disrupted = self.seen.disruptions < seen.disruptions;
         run.until.is_some_and(is_long_ago)
@@ -158,7 +153,6 @@ impl OpenRuns {
         }
         let before = self.by_key.get(&kind.key).and_then(|open| runs[open.index].until);
         let pause_before = before.zip(time).map_or(0, |(before, now)| now.micros() - before.micros());
-        let steady = self.by_key.get(&kind.key).filter(|it| (pause_before - it.pause_before).abs() < pause_before / 10);
         let open = OpenRun {
             index: runs.len(),
             generation: self.generation,
@@ -167,7 +161,6 @@ impl OpenRuns {
             burst: None,
             seen,
             most_loops_between: 0,
-            steady_returns: steady.map_or(0, |it| it.steady_returns + 1),
         };
         self.by_key.insert(kind.key, open);
         Some(new)

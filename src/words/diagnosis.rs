@@ -90,6 +90,10 @@ pub fn is_same(one: (&Incident, &Explanation), other: (&Incident, &Explanation))
 
 const UNKNOWN_OUTCOME: &str = "UNDETERMINED";
 
+pub(crate) fn has_unknown_outcome(incident: &Incident, explanation: &Explanation) -> bool {
+    outcome(incident, explanation) == UNKNOWN_OUTCOME
+}
+
 /// How it ended, in a word.
 pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {
     match incident.outcome {
@@ -357,12 +361,13 @@ fn repeated_error(link: &ChainLink) -> Option<&str> {
 
 /// The title of a cause page, with the member that it is about.
 fn state(link: &ChainLink) -> String {
-    let Some(member) = &link.member else { return format!("{}.", link.title) };
+    let end = if link.is_flapping { ", on and off." } else { "." };
+    let Some(member) = &link.member else { return format!("{}{end}", link.title) };
     let predicate = ["A member ", "A replica "].iter().find_map(|subject| link.title.strip_prefix(subject));
     // The member of a link can also be the one that logged the failure of another.
     match predicate.filter(|_| link.message.starts_with(&format!("{member} "))) {
-        Some(predicate) => format!("{member} {predicate}."),
-        None => format!("{} ({member}).", link.title),
+        Some(predicate) => format!("{member} {predicate}{end}"),
+        None => format!("{} ({member}){end}", link.title),
     }
 }
 

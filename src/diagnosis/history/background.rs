@@ -1,9 +1,9 @@
 //! Tells new messages from those that the cluster also logs while it is healthy.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use crate::diagnosis::history::History;
-use crate::diagnosis::history::service::streams;
+use crate::diagnosis::history::service::{Lack, streams};
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::{LogEvent, is_flood, is_surge};
 use crate::parse::log::stamp::SECOND;
@@ -24,6 +24,9 @@ const MAX_RETURNS: usize = 3;
 
 /// A log has to be this long to show that a flood from its start on is usual.
 const USUAL_FLOOD_MICROS: i64 = 300 * SECOND;
+
+/// An error without a rhythm has stopped after this long.
+const SPORADIC_PAUSE_MICROS: i64 = 600 * SECOND;
 
 /// The repetitions of an error that a member did not log while it was healthy just before.
 #[derive(Debug)]
@@ -150,4 +153,41 @@ pub(super) fn early_flood<'e>(events: &'e [LogEvent], history: &History) -> Opti
             && last - start < USUAL_FLOOD_MICROS
             && first - start < 3 * MIN_PAUSE_MICROS.max(history.loops.loop_micros)
     })
+}
+
+/// The last line of a FATAL that is routine once, if it is new and has kept coming, but too irregularly to form one series.
+pub(super) fn sporadic_fatal<'e>(events: &'e [LogEvent], history: &History) -> Option<&'e LogEvent> {
+    let (mut starts, mut by_kind) = (HashMap::new(), BTreeMap::<_, Vec<_>>::new());
+    let in_series: HashSet<usize> = new_errors(events, history).into_iter().flat_map(|it| it.events).collect();
+    for (index, event) in events.iter().enumerate().filter(|(_, event)| event.program == Some(Program::Postgres)) {
+        let Some((first, last)) = event.span() else { continue };
+        starts.entry(event.writer()).or_insert(first);
+        let is_of_restart = || {
+            let down = history.service.next(event.writer().unwrap_or_default(), Lack::Down, first);
+            history.outages.has_any_at(first) || down.is_some_and(|it| it.from <= last + SECOND)
+        };
+        if event.class == EventClass::Routine
+            && event.level == Some(LogLevel::Fatal)
+            && !in_series.contains(&index)
+            && !is_of_restart()
+        {
+            by_kind.entry(series_key(event)).or_default().push((first, last, event));
+        }
+    }
+    let new = by_kind.iter().filter_map(|((member, _), runs)| {
+        let mut absent_since = starts[member];
+        let new = runs.chunk_by(|one, next| next.0 - one.1 <= SPORADIC_PAUSE_MICROS).filter_map(|runs| {
+            let (&(first, ..), &(_, last, event)) = runs.first().zip(runs.last())?;
+            let since = std::mem::replace(&mut absent_since, last);
+            let intervals = runs.iter().map(|(from, until, run)| (until - from) / (run.count as i64 - 1).max(1));
+            let longest_pause = runs.windows(2).map(|pair| pair[1].0 - pair[0].1).chain(intervals).max()?;
+            // One command can end many sessions at once.
+            let times =
+                runs.iter().map(|(from, until, run)| run.count.min(1 + ((until - from) / MIN_PAUSE_MICROS) as usize));
+            let is_new = 3 * longest_pause <= first - since && history.loops.is_calm_between(since, first);
+            (MIN_REPETITIONS <= times.sum() && is_new).then_some(event)
+        });
+        new.last()
+    });
+    new.max_by_key(|event| event.last_micros())
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnosis::history::History;
 use crate::diagnosis::history::absences::absent;
-use crate::diagnosis::history::background::early_flood;
+use crate::diagnosis::history::background::{early_flood, sporadic_fatal};
 use crate::diagnosis::history::presence::{LogOwner, MissingSign, UnseenMember, unseen};
 use crate::logs::material::Material;
 use crate::logs::timeline::LogEvent;
@@ -74,6 +74,7 @@ pub(crate) fn doubts<'h>(
         .chain(open_starts(history, events))
         .chain(absent(events, &history.loops).map(absent_member))
         .chain(early_flood(events, history).map(failing_statements))
+        .chain(sporadic_fatal(events, history).map(lost_sessions))
         .chain(unended.iter().map(|(member, event)| unended_failure(member, &events[*event])));
     // A log that was copied earlier than the others gives these, too.
     let unlogged =
@@ -200,6 +201,13 @@ fn failing_statements(flood: &LogEvent) -> Doubt<'_> {
         "they are too short to show whether it is usual that {count} statements failed with \"{text}\"; add the earlier log"
     );
     Doubt::new(member, flood.last_micros(), reason)
+}
+
+fn lost_sessions(last: &LogEvent) -> Doubt<'_> {
+    let (member, text) = (last.writer().unwrap_or_default(), &last.text);
+    let reason =
+        format!("{} has repeatedly logged the new error \"{text}\"; check whether that is intended", named(member));
+    Doubt::new(member, last.last_micros(), reason)
 }
 
 fn unended_failure<'h>(member: &'h str, first: &LogEvent) -> Doubt<'h> {

@@ -228,7 +228,7 @@ impl Report {
         Answer::of_diagnosis(
             &Vec::from_iter(failures),
             !self.findings.is_empty() || self.unexplained().next().is_some(),
-            self.leading_doubt().is_some() || self.has_newer_errors(),
+            self.leading_doubt().is_some() || self.has_newer_errors() || self.begins_with_open_end(),
         )
     }
 

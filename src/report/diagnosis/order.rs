@@ -7,6 +7,7 @@ use crate::diagnosis::{Action, Incident};
 use crate::model::gap::CoverageGap;
 use crate::parse::log::stamp::SECOND;
 use crate::report::diagnosis::{Report, is_decided, is_success};
+use crate::words::diagnosis::has_unknown_outcome;
 
 /// The last incident is what the user asks about if it ended within this time before the logs do.
 const RECENT_MICROS: i64 = 600 * SECOND;
@@ -78,6 +79,12 @@ impl Report {
     /// The doubt about the present that comes before the failures, because none of them is known to last.
     pub(crate) fn leading_doubt(&self) -> Option<&CoverageGap> {
         self.newest_doubt.as_ref().filter(|_| self.has_failure() && !self.failed().any(|(_, it)| it.is_harming()))
+    }
+
+    /// Whether the input does not show how the failure that comes first has ended.
+    pub(super) fn begins_with_open_end(&self) -> bool {
+        self.failed().any(|(incident, it)| has_unknown_outcome(incident, it))
+            && self.ranked_failures().first().is_some_and(|it| has_unknown_outcome(it.incident, it.explanation))
     }
 
     /// Whether nothing is known to be broken, but errors without an explanation have begun after the last failure.

@@ -1,5 +1,6 @@
 //! Tries the pages on the events. The matches of a page on one member are one occurrence until it ends or pauses.
 
+pub(super) mod flapping;
 mod silence;
 
 use std::collections::{BTreeSet, HashMap};
@@ -57,6 +58,8 @@ pub(super) struct Occurrence<'p> {
     pub has_just_begun: bool,
     /// Whether it has kept coming back, and the logs end too soon to show that this has stopped.
     pub recurs: bool,
+    /// Whether it stands for many short failures, with a recovery after each.
+    pub is_flapping: bool,
 }
 
 pub(super) fn find<'p>(pages: &'p CausePages, observations: &Observations, context: &Context) -> Vec<Occurrence<'p>> {
@@ -153,6 +156,7 @@ fn of_page<'p>(
                     is_unconfirmed: false,
                     has_just_begun: false,
                     recurs: false,
+                    is_flapping: false,
                 });
             }
         }
@@ -269,6 +273,8 @@ impl Occurrence<'_> {
                 .harmless
                 .as_ref()
                 .is_some_and(|harmless| context.holds(self.page, harmless, &self.subject));
+        self.is_flapping = self.is_failure() && self.has_working_dcs_between(observations);
+        self.recurs = self.is_flapping && self.is_expected_again(observations);
         self.has_just_begun = end.is_none() && !is_out_of_service && self.may_still_end_in_time(observations, context);
         let unconfirmed = self.page.front.unconfirmed.as_ref().filter(|_| end.is_none());
         self.is_unconfirmed |= self.has_just_begun

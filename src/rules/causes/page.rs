@@ -56,6 +56,9 @@ pub struct FrontMatter {
     /// Whether it can last without being logged again, so that silence shows no end of it.
     #[serde(default)]
     pub persists: bool,
+    /// Whether it also comes and goes in a healthy cluster, so that it stays harmless however often it does.
+    #[serde(default)]
+    pub periodic: bool,
     pub member: Option<String>,
     #[serde(default)]
     pub shared: bool,

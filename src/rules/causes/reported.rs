@@ -72,6 +72,18 @@ impl Reported {
         })
     }
 
+    /// Whether all of an occurrence lies within an incident of its member or of the cluster.
+    pub(super) fn surrounds(&self, occurrence: &Occurrence<'_>) -> bool {
+        let own = occurrence.subject.period;
+        let ends = [own.first, own.last].map(|time| Period { first: time, last: time });
+        self.around(own).any(|it| {
+            it.disturbs
+                && ends.iter().all(|end| it.period.distance(*end).is_some_and(|distance| distance <= MARGIN_MICROS))
+                && (it.members.is_empty()
+                    || occurrence.subject.member.as_ref().is_none_or(|name| it.members.contains(name)))
+        })
+    }
+
     fn position(&self, period: Period) -> usize {
         self.0.partition_point(|entry| entry.period.micros() < period.micros())
     }

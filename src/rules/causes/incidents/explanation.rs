@@ -32,11 +32,14 @@ impl<'p> Maker<'_, 'p> {
     pub(super) fn message(&self, occurrence: &Occurrence<'_>) -> String {
         // What may have ended is told in the past tense.
         let subject = Subject {
-            is_ended: occurrence.subject.is_ended || occurrence.is_unconfirmed && !occurrence.has_just_begun,
+            is_ended: occurrence.subject.is_ended
+                || occurrence.is_flapping
+                || occurrence.is_unconfirmed && !occurrence.has_just_begun,
             ..occurrence.subject.clone()
         };
         let message = self.context.text(occurrence.page, &occurrence.page.front.message, &subject);
-        if message.is_empty() { format!("{}.", occurrence.page.title) } else { message }
+        let message = if message.is_empty() { format!("{}.", occurrence.page.title) } else { message };
+        if occurrence.is_flapping { message + " This came and went repeatedly." } else { message }
     }
 
     pub(super) fn explanation(
@@ -69,7 +72,7 @@ impl<'p> Maker<'_, 'p> {
         for (occurrence, strength) in chain.iter().take(MAX_LINKS) {
             let (front, subject) = (&occurrence.page.front, &occurrence.subject);
             let impact = front.impact.as_ref().map(|impact| self.context.text(occurrence.page, impact, subject));
-            let impact = impact.filter(|text| !text.is_empty() && !occurrence.is_harmless);
+            let impact = impact.filter(|text| !text.is_empty() && !occurrence.is_harmless && !occurrence.is_flapping);
             explanation.states_data_loss |= front.states_data_loss && impact.is_some();
             add_new(&mut explanation.impact, impact);
             // A later link that goes on needs its own fix, unless it is only a symptom.
@@ -107,6 +110,7 @@ impl<'p> Maker<'_, 'p> {
             is_advisory: page.front.advisory,
             can_stop_primary: page.front.can_stop_primary(),
             is_error_series: page.front.event.iter().any(|id| is_series(id)),
+            is_flapping: occurrence.is_flapping,
             is_ongoing: occurrence.is_ongoing(),
             finding: self.observations.all[subject.observation].finding.clone(),
             evidence: self.observations.evidence(subject.observation),

@@ -2,6 +2,7 @@
 
 mod chain;
 mod explanation;
+mod flapping;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -62,6 +63,7 @@ pub(super) fn make(
     let mut in_incidents = of_episodes.iter().chain(groups).flatten().copied().collect();
     maker.add_intervals(&mut in_incidents, &mut found);
     add_downtimes(&mut found, of_episodes.len(), observations);
+    maker.add_flapping(&mut in_incidents, &mut found);
     leads::add(&mut found, &mut diagnosis.material, observations);
     keep_other_errors(&mut diagnosis.material, graph, observations, in_incidents, &found);
     let is_planned = |it: &(Incident, Explanation)| {
@@ -297,11 +299,18 @@ impl<'p> Maker<'_, 'p> {
     }
 
     fn of_group(&self, nodes: &BTreeSet<usize>) -> Option<(Incident, Explanation)> {
-        let chain = self.ordered(nodes);
+        self.of_chain(&self.ordered(nodes), nodes)
+    }
+
+    fn of_chain(
+        &self,
+        chain: &[(&Occurrence<'p>, LinkStrength)],
+        nodes: &BTreeSet<usize>,
+    ) -> Option<(Incident, Explanation)> {
         let failures = || chain.iter().map(|(it, _)| *it).filter(|it| it.is_failure());
         let gravest = failures().min_by_key(|it| (it.page.front.incident != Some(Action::Write), !it.is_ongoing()))?;
         let (explanation, period) = (
-            self.explanation(&chain, nodes),
+            self.explanation(chain, nodes),
             failures().map(|it| it.subject.period).fold(Period::default(), Period::joined),
         );
         let action = gravest.page.front.incident?;
@@ -332,7 +341,7 @@ impl<'p> Maker<'_, 'p> {
                 .open
                 .push(Open { cause: Possible::Origin, check: Check::PostgresqlLog(incident.nodes.first().cloned()) });
         }
-        self.add_chain(&mut incident, &chain, &explanation);
+        self.add_chain(&mut incident, chain, &explanation);
         Some((incident, explanation))
     }
 

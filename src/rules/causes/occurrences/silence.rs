@@ -9,7 +9,7 @@ use crate::rules::causes::occurrences::{MAX_RUNS, Occurrence, RETRY_MICROS, SAME
 use crate::rules::causes::page::WAL_ARCHIVED;
 
 /// A failure that has come so often is expected again.
-const MIN_RECURRENCES: usize = 4;
+pub(super) const MIN_RECURRENCES: usize = 4;
 
 /// Marks the last occurrence on each member if the failure keeps coming back, and has paused for longer before.
 pub(super) fn mark_recurring(of_page: &mut [Occurrence<'_>], observations: &Observations) {
@@ -23,13 +23,13 @@ pub(super) fn mark_recurring(of_page: &mut [Occurrence<'_>], observations: &Obse
     for recent in by_member.values().filter_map(|all| all.last_chunk::<MIN_RECURRENCES>()) {
         let longest_pause = recent.windows(2).map(|pair| pair[1].1 - pair[0].2).max().unwrap_or_default();
         let [.., (index, _, last)] = *recent;
-        of_page[index].recurs = observations.history.end <= last + longest_pause;
+        of_page[index].recurs |= observations.history.end <= last + longest_pause;
     }
 }
 
 impl Occurrence<'_> {
     /// The average time between two of its lines.
-    fn interval(&self) -> Option<i64> {
+    pub(super) fn interval(&self) -> Option<i64> {
         let (first, last) = self.subject.period.micros()?;
         (1 < self.subject.count).then(|| (last - first) / (self.subject.count as i64 - 1))
     }
