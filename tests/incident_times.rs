@@ -413,3 +413,12 @@ fn a_slot_that_patroni_cannot_advance_is_a_warning_in_a_report() {
     let answer = finish(program(&["report"]).arg(root)).stdout;
     assert!(answer.starts_with("WARNING") && answer.contains("PTD469"), "{answer}");
 }
+
+#[test]
+fn a_failure_after_which_a_standby_has_streamed_does_not_explain_its_next_loss() {
+    let log = of_postgres(100, "FATAL:  highest timeline 3 of the primary is behind recovery timeline 4")
+        + &of_postgres(102, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 3")
+        + &of_postgres(129, "FATAL:  could not connect to the primary server: Connection refused");
+    let answer = run("times-streamed-between", &["diagnose"], &[("pg2/postgresql.log", log)]);
+    assert!(answer.contains("PTD204") && !answer.contains("reinit"), "{answer}");
+}

@@ -124,9 +124,24 @@ impl Linker<'_, '_> {
         };
         let is_repaired = repaired.zip(other.first).is_some_and(|(end, it)| aftermath < it.micros() - end.micros());
         is_repaired
+            || self.has_streamed_between(cause, effect)
             || self.observations.is_calm_between(other, own)
             || !can_wait && (self.observations.is_calm_between(own, other) || self.has_used_dcs_between(cause, effect))
             || !can_wait && !occurrence.is_ongoing() && self.has_had_leader_between(cause, effect)
+    }
+
+    /// Whether a standby got its stream back after a failure was last seen, and kept it for a while before it lost it again.
+    fn has_streamed_between(&self, cause: usize, effect: usize) -> bool {
+        let (own, Some(loss)) = (&self.occurrences[cause], self.occurrences.get(effect)) else { return false };
+        let Some((from, until)) = own.subject.period.last.zip(loss.subject.period.first) else { return false };
+        let between = from.micros() + 1..until.micros() - SETTLING_MICROS;
+        own.page.front.incident == Some(Action::Join)
+            && !own.is_ongoing()
+            && loss.is_about_streaming()
+            && self.observations.around("postgres.streaming_started", Some(from)).any(|(_, run)| {
+                run.writer() == loss.subject.member.as_deref()
+                    && run.span().is_some_and(|(first, last)| between.contains(&first) || between.contains(&last))
+            })
     }
 
     /// Whether an outage ended after a cause was last seen, and well before the effect. A cause that is over does not take the next leader away, too.
