@@ -169,8 +169,11 @@ class Servers:
     def closed_port(self):
         """A port that refuses connections. It is bound, so that no other program can listen there."""
         reserved = self.ends.enter_context(socket.socket())
-        reserved.bind((HOST, self.free_port()))
-        return reserved.getsockname()[1]
+        # Without SO_REUSEADDR, a port that `free_port` accepts can still be taken by a connection in TIME_WAIT.
+        for port in self.ports:
+            with contextlib.suppress(OSError):
+                reserved.bind((HOST, port))
+                return port
 
     def start(self, command, log, ending=None, **options):
         """Starts a process that is ended with the rest, by `ending(process)` if need be."""
