@@ -100,3 +100,11 @@ fn a_new_fatal_without_a_rhythm_is_not_ok_unless_the_log_has_it_from_its_start()
     let (text, code) = diagnose("flapping-fatal", killed, &[102, 133, 241, 295, 472], 500);
     assert_eq!(code, 0, "{text}");
 }
+
+#[test]
+fn new_recovery_conflicts_that_keep_ending_sessions_are_not_ok() {
+    let conflict: Failure =
+        ("pg2/postgresql.log", |at| of_postgres(at, "FATAL:  terminating connection due to conflict with recovery"));
+    let (text, code) = diagnose("flapping-conflicts", conflict, &[1002, 1033, 1141, 1195, 1372], 1400);
+    assert!(code == 3 && text.contains("conflict"), "{text}");
+}

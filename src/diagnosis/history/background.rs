@@ -166,12 +166,12 @@ pub(super) fn sporadic_fatal<'e>(events: &'e [LogEvent], history: &History) -> O
             let down = history.service.next(event.writer().unwrap_or_default(), Lack::Down, first);
             history.outages.has_any_at(first) || down.is_some_and(|it| it.from <= last + SECOND)
         };
-        if event.class == EventClass::Routine
+        if matches!(event.class, EventClass::Routine | EventClass::Client)
             && event.level == Some(LogLevel::Fatal)
             && !in_series.contains(&index)
             && !is_of_restart()
         {
-            by_kind.entry(series_key(event)).or_default().push((first, last, event));
+            by_kind.entry((event.writer(), event.kind)).or_default().push((first, last, event));
         }
     }
     let new = by_kind.iter().filter_map(|((member, _), runs)| {
