@@ -39,6 +39,7 @@ mod input;
 mod json_schema;
 mod key_history;
 mod lab;
+mod logged_answers;
 mod losses;
 mod motion;
 mod node_files;

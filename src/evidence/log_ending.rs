@@ -163,7 +163,24 @@ impl<'m> Ending<'m> {
             matches!(entry.sign, Sign::Promoted | Sign::Demotes | Sign::Released | Sign::StepsDown | Sign::Initialized)
         };
         let has_changed = self.material.entries.iter().filter(changes).any(|entry| at <= last_seconds(entry));
-        self.end - MEMBER_SECONDS <= at && !has_changed
+        self.end - MEMBER_SECONDS <= at && !has_changed && !self.is_of_finished_race(answer)
+    }
+
+    /// Whether a member other than the one that asked has led since. A replica asks the others during a leader race.
+    fn is_of_finished_race(&self, answer: &LoggedAnswer) -> bool {
+        let entries = &self.material.entries;
+        let request = entries.iter().rfind(|entry| {
+            entry.sign == Sign::Responded && entry.place.file == answer.place.file && entry.place <= answer.place
+        });
+        let asker = request.and_then(|entry| entry.node.as_deref());
+        let mut later = entries.iter().filter(|entry| match answer.time {
+            Some(time) => time.seconds() < last_seconds(entry),
+            None => answer.place < entry.place,
+        });
+        later.any(|entry| match Claim::of(entry) {
+            Some(Claim::Leader(leader)) => asker.or(entry.node.as_deref()) != Some(leader),
+            _ => false,
+        })
     }
 
     /// The keys that the lines state.
@@ -253,8 +270,14 @@ impl ClusterSnapshot {
             }
             dcs.has_whole_sync |= !has_dump && !dcs.is_list_of_members() && ending.sync.is_some();
         }
+        // What was collected from the cluster is of another moment, so its positions and times cannot be compared with those of a log.
+        if has_dump || self.rest.keys().any(|member| self.own_answer(member).is_some()) {
+            return;
+        }
         for (member, answer) in ending.answers() {
-            if ending.holds(answer) && !self.rest.contains_key(member) {
+            let row = self.member_key(member).filter(|_| has_responded);
+            let is_outdated = row.is_some_and(|row| !agrees_with(row, &answer.body.tree));
+            if ending.holds(answer) && !is_outdated && !self.rest.contains_key(member) {
                 let name = sources.name_part(&ending.material.files[answer.place.file], answer.place.line);
                 let source = sources.add(name, answer.body.text.as_str());
                 let mut json = answer.body.tree.clone();
@@ -265,6 +288,14 @@ impl ClusterSnapshot {
             }
         }
     }
+}
+
+/// Whether an answer shows the member as its row in a member list does.
+fn agrees_with(row: &Node, answer: &Node) -> bool {
+    let field = |node: &Node, name| node.get(name).map(|it| python::str(&it.value));
+    let is_primary = |node| matches!(field(node, "role").as_deref(), Some("primary" | "master"));
+    let is_same = |name| field(row, name).is_none_or(|listed| field(answer, name) == Some(listed));
+    is_primary(row) == is_primary(answer) && ["state", "timeline", "replication_state"].into_iter().all(is_same)
 }
 
 fn text(span: Span, value: &str) -> Node {

@@ -195,8 +195,7 @@ impl ClusterSnapshot {
     ///
     /// Source: patroni/dcs/\_\_init\_\_.py, `AbstractDCS.get_cluster`, 2.1.2 to 4.1.5.
     pub fn stalled_seconds(&self, name: &str, config: &GlobalConfig) -> Option<i128> {
-        let seen =
-            python::int(&self.rest.get(name)?.own(name)?.get("dcs_last_seen")?.value).filter(|seen| 0 < *seen)?;
+        let seen = python::int(&self.own_answer(name)?.get("dcs_last_seen")?.value).filter(|seen| 0 < *seen)?;
         let longest_loop =
             config.loop_wait_seconds.saturating_add(config.loop_wait_seconds.max(config.retry_timeout_seconds));
         let until = |now: f64| Some((now as i128).saturating_sub(seen)).filter(|seconds| longest_loop < *seconds);
