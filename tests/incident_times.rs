@@ -422,3 +422,18 @@ fn a_failure_after_which_a_standby_has_streamed_does_not_explain_its_next_loss()
     let answer = run("times-streamed-between", &["diagnose"], &[("pg2/postgresql.log", log)]);
     assert!(answer.contains("PTD204") && !answer.contains("reinit"), "{answer}");
 }
+
+#[test]
+fn a_restart_ends_failed_archiving_only_if_the_log_of_the_archiver_shows_the_start() {
+    let failure = repeated(100..106, 2, |second| {
+        of_postgres(second, "WARNING:  archive_mode enabled, yet archiving is not configured")
+    }) + &of_postgres(106, "LOG:  received fast shutdown request");
+    let patroni = loops("pg1", 0..106, LEADS) + &loops("pg1", 135..200, LEADS);
+    let ready = of_postgres(130, "LOG:  database system is ready to accept connections");
+    let checkpoint = of_postgres(190, "LOG:  checkpoint starting: time");
+    for (rest, is_recovered) in [(String::new(), false), (checkpoint.clone(), false), (ready + &checkpoint, true)] {
+        let logs = [("pg1/patroni.log", patroni.clone()), ("pg1/postgresql.log", failure.clone() + &rest)];
+        let answer = run("times-archiver-unseen", &["diagnose"], &logs);
+        assert_eq!(answer.starts_with("RECOVERED"), is_recovered, "{rest}{answer}");
+    }
+}

@@ -230,11 +230,15 @@ impl Occurrence<'_> {
             && matches!(interval, Some((true, _)))
             && observations.all[self.subject.observation].ids.iter().any(|id| is_series(id));
         let is_untried = silence.is_some() && !is_retried && !has_failed_backup;
+        let back = self.return_to_service(observations);
+        // A member also serves while its archiver fails. Only the archiver's own log shows what it did after the start.
+        let is_archiver_unseen =
+            back.is_some() && self.page.front.is_about_archiving() && !self.has_archiver_restarted(observations);
         let end = match interval {
             Some((has_ended, _)) => (*has_ended && !is_open_series).then_some(period.last),
             None if has_failed_backup => self.end(observations).or_else(|| self.next_backup(observations).map(Some)),
             None => self.end(observations).or_else(|| {
-                let recovery = self.recovery(observations).or_else(|| self.return_to_service(observations));
+                let recovery = self.recovery(observations).or(back.filter(|_| !is_archiver_unseen));
                 let recovery = recovery.or_else(|| self.return_of_leader(observations));
                 let silence = silence.filter(|_| is_retried);
                 let recovery = recovery.filter(|_| silence.is_some() || !self.outlasts_restart(observations));
@@ -256,6 +260,7 @@ impl Occurrence<'_> {
             && !is_out_of_service
             && (is_masked
                 || is_untried
+                || is_archiver_unseen && !has_failed_backup
                 || self.ends_with_its_outage(observations)
                 || self.may_have_next_backup(observations)
                 || self.lacks_witness(observations)
