@@ -86,6 +86,18 @@ fn clusters_beyond_the_memory_are_named_and_can_be_reached() {
 }
 
 #[test]
+fn a_finding_quotes_the_state_of_a_member_up_to_a_length() {
+    for (words, is_quoted) in [(2, true), (40, false)] {
+        let state = vec!["stopped"; words].join(" ");
+        let mut keys = keys(&["pg1", "pg2", "pg3"], &json!({}));
+        let member = &mut keys["/service/demo/members/pg2"];
+        *member = member.as_str().expect("a text").replace("running", &state).into();
+        let (_, text) = run(&["check", "--json"], &dump("state", &keys));
+        assert_eq!(text.contains("too long to show"), !is_quoted, "{text}");
+    }
+}
+
+#[test]
 fn a_file_beyond_the_memory_hides_nothing_of_the_next() {
     let node = |name| format!("scope: demo\nname: {name}\netcd3: {{host: a}}\npostgresql:\n  parameters:\n");
     let large = node("pg1") + &(0..2000).map(|index| format!("    mine.p{index}: 1\n")).collect::<String>();

@@ -204,7 +204,7 @@ fn verdict(
             prints_alike
         });
     }
-    guard_advice(snapshot, found.iter_mut().flat_map(|judged| &mut judged.findings).map(|(_, it)| it));
+    guard_advice(snapshot, found.iter_mut().flat_map(|judged| &mut judged.findings).map(|(_, it)| it.as_mut()));
     link_causes(snapshot, &mut found);
     let mut judgements = Vec::with_capacity(judged.len());
     judged.into_values().for_each(|judged| judged.add_to(&mut judgements));
@@ -266,7 +266,7 @@ fn weigh(registry: &Registry, snapshot: &Snapshot, settings: &Settings, judgemen
 struct Judged<'a> {
     rule: &'a Rule,
     /// Each with the number of the scene that it is about.
-    findings: Vec<(usize, DescribedProblem)>,
+    findings: Vec<(usize, Box<DescribedProblem>)>,
     missing: Vec<String>,
 }
 
@@ -275,7 +275,7 @@ impl Judged<'_> {
         let Self { rule, findings, mut missing } = self;
         let mut add = |outcome| judgements.push((rule.code.clone(), rule.slug.clone(), outcome));
         if !findings.is_empty() || missing.is_empty() {
-            add(Outcome::Checked(findings.into_iter().map(|(_, finding)| finding).collect()));
+            add(Outcome::Checked(findings.into_iter().map(|(_, finding)| *finding).collect()));
         }
         if !missing.is_empty() {
             missing.sort_unstable();
@@ -289,7 +289,8 @@ impl Judged<'_> {
 #[derive(Default)]
 struct Tally {
     checked: Vec<u32>,
-    findings: Vec<(usize, DescribedProblem)>,
+    /// Findings are large, and these lists are joined and sorted many times.
+    findings: Vec<(usize, Box<DescribedProblem>)>,
     missing: Vec<(usize, String)>,
 }
 
@@ -323,7 +324,7 @@ fn judge_together(rules: &[Rule], selection: Selection, outlines: &[&Outline<'_>
 fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tally) {
     let (scene, mut is_checked) = (subjects.scene, false);
     if let Some(found) = deployed_proxies::check(rule, &subjects.proxies) {
-        tally.findings.extend(found.into_iter().map(|finding| (index, finding)));
+        tally.findings.extend(found.into_iter().map(|finding| (index, Box::new(finding))));
         return tally.checked.push(index as u32);
     }
     if scene.cluster.is_none() && (rule.is_about_clusters || subjects.lack(&rule.keys)) {
@@ -369,7 +370,7 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
                     if let Some(managed) = scene.cluster.and_then(|cluster| cluster.managed.as_deref()) {
                         found.iter_mut().for_each(|it| operator_advice::adapt(it, managed, &scene.snapshot.sources));
                     }
-                    tally.findings.extend(found.into_iter().map(|finding| (index, finding)));
+                    tally.findings.extend(found.into_iter().map(|finding| (index, Box::new(finding))));
                 }
                 Err(missing) => missing.into_iter().for_each(&mut lacks),
             }

@@ -13,7 +13,7 @@ const MAX_STEPS: usize = 8;
 
 /// Puts findings in order: by severity, the worst first; of one severity, known bugs of which the input shows nothing come
 /// last, and what follows from another finding comes directly behind it; then by place, those without one first.
-pub fn order<T: Borrow<Finding>>(findings: Vec<T>) -> Vec<T> {
+pub fn order<T: Borrow<Finding>>(mut findings: Vec<T>) -> Vec<T> {
     let keys: Vec<Key<'_>> = {
         let index = Index::new(&findings);
         findings.iter().map(|finding| index.key(finding.borrow())).collect()
@@ -21,8 +21,17 @@ pub fn order<T: Borrow<Finding>>(findings: Vec<T>) -> Vec<T> {
     let mut sequence: Vec<usize> = (0..findings.len()).collect();
     sequence.sort_by(|one, two| keys[*one].cmp(&keys[*two]));
     drop(keys);
-    let mut findings: Vec<Option<T>> = findings.into_iter().map(Some).collect();
-    sequence.into_iter().filter_map(|index| findings[index].take()).collect()
+    // Findings are large, so each cycle of the permutation is rotated in place.
+    for start in 0..sequence.len() {
+        let mut at = start;
+        while sequence[at] != start {
+            let from = std::mem::replace(&mut sequence[at], at);
+            findings.swap(at, from);
+            at = from;
+        }
+        sequence[at] = at;
+    }
+    findings
 }
 
 /// Severity, whether it is latent, and the places from the first cause to the finding itself.

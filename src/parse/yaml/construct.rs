@@ -156,8 +156,9 @@ impl Constructor<'_> {
     }
 
     fn mapping(&mut self, id: NodeId, depth: usize) -> Result<Mapping, Refusal> {
-        let mut entries = Vec::new();
-        for pair in self.flatten(id, depth)? {
+        let pairs = self.flatten(id, depth)?;
+        let mut entries = Vec::with_capacity(pairs.len());
+        for pair in pairs {
             let key = match self.tag(pair.key)? {
                 Tag::Special => self.special_key(pair.key)?,
                 _ => self.node(pair.key, depth + 1)?,

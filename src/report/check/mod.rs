@@ -111,7 +111,8 @@ impl<'a> Report<'a> {
     ///
     /// A rule that could not be judged on one input counts as unknown, even when it was judged on another.
     pub(super) fn new(snapshot: &'a Snapshot, mut judgements: Vec<Judgement>, suppressed: Vec<Suppressed>) -> Self {
-        let mut findings = Vec::new();
+        let count = |(.., outcome): &Judgement| if let Outcome::Checked(found) = outcome { found.len() } else { 0 };
+        let mut findings = Vec::with_capacity(judgements.iter().map(count).sum());
         let mut report = Self {
             snapshot,
             rules: &[],

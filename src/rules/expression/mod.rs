@@ -94,7 +94,9 @@ impl Compiled {
     ///
     /// Those of [`Self::value`].
     pub fn text(&self, source: &str, values: &Value) -> Result<String, Error> {
-        self.template(source)?.get_template(TEMPLATE)?.render(values)
+        let mut text = self.template(source)?.get_template(TEMPLATE)?.render(values)?;
+        text.shrink_to_fit();
+        Ok(text)
     }
 
     fn template(&self, source: &str) -> Result<&Environment<'static>, Error> {
