@@ -437,3 +437,14 @@ fn a_restart_ends_failed_archiving_only_if_the_log_of_the_archiver_shows_the_sta
         assert_eq!(answer.starts_with("RECOVERED"), is_recovered, "{rest}{answer}");
     }
 }
+
+#[test]
+fn a_stalled_leader_can_resume_before_its_successor_has_logged_the_promotion() {
+    let stalled = loops("pg1", 0..101, LEADS)
+        + &line(122, "INFO: Lock owner: pg1; I am pg1")
+        + &line(123, "ERROR: failed to update leader lock")
+        + &line(123, "INFO: demoted self because failed to update leader lock in DCS");
+    let successor = loops("pg2", 0..121, &following("pg1")) + &line(122, PROMOTED).replace(",000", ",040");
+    let answer = run("times-stall", &["diagnose"], &[("pg1.log", stalled), ("pg2.log", successor)]);
+    assert!(answer.contains("Patroni on pg1 stalled and logged nothing for 22 s"), "{answer}");
+}
