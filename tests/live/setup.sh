@@ -47,8 +47,11 @@ fi
 for release; do
   venv=$dir/$release
   extras=etcd,etcd3,zookeeper,consul,kubernetes,raft
-  [ "$(cat "$venv/complete" 2>/dev/null)" = "$extras" ] && continue
   mkdir -p "$dir"
+  # Rounds that run side by side can need the same release.
+  exec 9<"$dir"
+  if command -v flock >/dev/null; then flock 9; fi
+  [ "$(cat "$venv/complete" 2>/dev/null)" = "$extras" ] && continue
   [ -e "$venv/complete" ] || /usr/bin/python3 -m venv --clear "$venv"
   # patronictl of older releases cannot be imported with a newer ydiff.
   case $release in [123].* | 4.0.*) ydiff='ydiff==1.2' ;; *) ydiff= ;; esac
