@@ -140,6 +140,23 @@ def less_input(trial):
         yield 'the whole is OK, and a part is CRITICAL'
 
 
+def unnamed_members(trial):
+    """A log that names only the leader does not show that there are no other members."""
+    def codes():
+        return {finding['code'] for finding in trial.json('check').get('findings', [])}
+
+    clusters = trial.json('show cluster').get('clusters', []) if (trial.folder / 'dcs').is_dir() else []
+    if len(clusters) != 1 or not clusters[0].get('leader'):
+        return
+    known = codes()
+    for name in ['dcs', 'rest', 'patronictl', 'logs']:
+        shutil.rmtree(trial.folder / name, ignore_errors=True)
+    known |= codes()
+    line = f'2026-05-19 10:00:00,000 INFO: no action. I am ({clusters[0]["leader"]}), the leader with the lock\n'
+    (trial.folder / 'patroni.log').write_text(line)
+    yield from (f'{code} is found only with a log in place of the DCS' for code in sorted(codes() - known))
+
+
 def lost_input(trial):
     """Every file is accounted for, and a damaged one is named."""
     document = trial.json('check')
@@ -219,7 +236,7 @@ def reword_pages(target):
         (target / page.parent.name / page.name).write_text(front + '\n---\n' + re.sub(r'(?m)^(# )(.*)', scrambled, prose, count=1))
 
 
-LAWS = {law.__name__: law for law in [agreement, less_input, lost_input, unrelated_input, wrapping, wording]}
+LAWS = {law.__name__: law for law in [agreement, less_input, unnamed_members, lost_input, unrelated_input, wrapping, wording]}
 
 
 def check(options, recording):
