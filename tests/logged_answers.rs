@@ -51,3 +51,16 @@ fn its_age_is_no_stalled_loop() {
     let status = finish(program(&["status"]).arg(root)).stdout;
     assert!(status.contains("pg3") && !status.contains("CRITICAL") && !status.contains("PTL442"), "{status}");
 }
+
+#[test]
+fn a_dump_does_not_hide_a_failed_watchdog() {
+    for has_failed in [false, true] {
+        let body = serde_json::json!({"state": "running", "role": "replica", "timeline": 1, "replication_state": "streaming",
+            "xlog": {"received_location": 999_999_999}, "watchdog_failed": has_failed});
+        let log = loops("pg1", 0..50, LEADS)
+            + &line(52, &format!("INFO: Got response from pg3 http://10.0.0.3:8008/patroni: {body}"));
+        let mut command = program(&["plan", "switchover", "--candidate", "pg3", "fixtures/status/healthy/dcs"]);
+        let plan = finish(command.arg(file(&folder("logged-watchdog"), "patroni.log", log))).stdout;
+        assert_eq!(plan.starts_with("GO"), !has_failed, "{plan}");
+    }
+}

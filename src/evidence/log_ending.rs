@@ -271,12 +271,11 @@ impl ClusterSnapshot {
             dcs.has_whole_sync |= !has_dump && !dcs.is_list_of_members() && ending.sync.is_some();
         }
         // What was collected from the cluster is of another moment, so its positions and times cannot be compared with those of a log.
-        if has_dump || self.rest.keys().any(|member| self.own_answer(member).is_some()) {
-            return;
-        }
+        let has_collected_state = has_dump || self.rest.keys().any(|member| self.own_answer(member).is_some());
         for (member, answer) in ending.answers() {
             let row = self.member_key(member).filter(|_| has_responded);
-            let is_outdated = row.is_some_and(|row| !agrees_with(row, &answer.body.tree));
+            let is_outdated = row.is_some_and(|row| !agrees_with(row, &answer.body.tree))
+                || has_collected_state && !shows_hidden_fault(&answer.body.tree);
             if ending.holds(answer) && !is_outdated && !self.rest.contains_key(member) {
                 let name = sources.name_part(&ending.material.files[answer.place.file], answer.place.line);
                 let source = sources.add(name, answer.body.text.as_str());
@@ -288,6 +287,12 @@ impl ClusterSnapshot {
             }
         }
     }
+}
+
+/// Whether an answer reports a fault that no key in the DCS would show.
+fn shows_hidden_fault(answer: &Node) -> bool {
+    let flags = [answer.get("watchdog_failed"), answer.at(&["xlog", "paused"])];
+    flags.into_iter().flatten().any(|flag| python::truthy(&flag.value))
 }
 
 /// Whether an answer shows the member as its row in a member list does.
