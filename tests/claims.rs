@@ -179,3 +179,14 @@ fn a_mistake_in_the_options_of_a_site_is_named_without_their_values() {
     let output = finish(command.env("XDG_CONFIG_HOME", &home)).exits(2).output();
     assert!(output.contains("site.yml") && !output.contains("sesame"), "{output}");
 }
+
+#[test]
+fn a_member_whose_last_promotion_was_cancelled_gets_no_go() {
+    let ticket = ["fixtures/tickets/pre-promote".to_owned()];
+    let again = run("plan switchover --candidate pg2", &ticket).stdout;
+    assert!(again.starts_with("UNDETERMINED") && again.contains("pre_promote"), "{again}");
+    for command in ["plan switchover --candidate pg1", "plan switchover"] {
+        let other = run(command, &ticket).stdout;
+        assert!(other.starts_with("GO") && other.contains("over to pg1"), "{other}");
+    }
+}

@@ -52,15 +52,85 @@ fn its_age_is_no_stalled_loop() {
     assert!(status.contains("pg3") && !status.contains("CRITICAL") && !status.contains("PTL442"), "{status}");
 }
 
+const HEALTHY: &str = "fixtures/status/healthy";
+const COMMANDS: [&[&str]; 4] = [&["status"], &["diagnose"], &["report"], &["plan", "switchover", "--candidate", "pg3"]];
+
+/// A logged answer of a replica, with a WAL position far behind that of the healthy cluster.
+fn answer_with_fault(member: &str, fault: &str, timeline: u32) -> String {
+    let body = serde_json::json!({"state": "running", "role": "replica", "timeline": timeline, "replication_state": "streaming",
+        "xlog": {"received_location": 9, "paused": fault == "paused WAL replay"}, "watchdog_failed": fault == "a failed watchdog"});
+    line(52, &format!("INFO: Got response from {member} http://10.0.0.3:8008/patroni: {body}"))
+}
+
+/// The exit code and the unwrapped output for a log beside parts of the healthy cluster.
+fn run_beside(test: &str, command: &[&str], log: &str, parts: &[&str]) -> (Option<i32>, String) {
+    let mut command = program(command);
+    command.args(parts.iter().map(|part| format!("{HEALTHY}/{part}")));
+    let output = command.arg(file(&folder(test), "patroni.log", log)).output().expect("the program starts");
+    (output.status.code(), String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
 #[test]
-fn a_dump_does_not_hide_a_failed_watchdog() {
-    for has_failed in [false, true] {
-        let body = serde_json::json!({"state": "running", "role": "replica", "timeline": 1, "replication_state": "streaming",
-            "xlog": {"received_location": 999_999_999}, "watchdog_failed": has_failed});
-        let log = loops("pg1", 0..50, LEADS)
-            + &line(52, &format!("INFO: Got response from pg3 http://10.0.0.3:8008/patroni: {body}"));
-        let mut command = program(&["plan", "switchover", "--candidate", "pg3", "fixtures/status/healthy/dcs"]);
-        let plan = finish(command.arg(file(&folder("logged-watchdog"), "patroni.log", log))).stdout;
-        assert_eq!(plan.starts_with("GO"), !has_failed, "{plan}");
+fn a_fault_that_no_key_shows_stays_open_beside_a_dump() {
+    let follows = following("pg1");
+    // Fresh, old, on another timeline than the key, and from a finished race.
+    let cases = [("pg1", LEADS, 60, 1), ("pg1", LEADS, 300, 1), ("pg1", LEADS, 60, 7), ("pg2", &follows, 70, 1)];
+    for (asker, message, end, timeline) in cases {
+        for fault in ["", "a failed watchdog", "paused WAL replay"] {
+            let answer = answer_with_fault("pg3", fault, timeline);
+            let log = loops(asker, 0..50, message) + &answer + &loops(asker, 55..end, message);
+            for command in COMMANDS {
+                let (code, output) = run_beside("logged-fault", command, &log, &["dcs"]);
+                assert_eq!(code, Some(if fault.is_empty() { 0 } else { 3 }), "{command:?}\n{log}\n{output}");
+                assert_eq!(output.contains(&format!("pg3 reported {fault} at")), !fault.is_empty(), "{output}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_promotion_or_an_answer_of_the_member_clears_its_fault() {
+    for fault in ["a failed watchdog", "paused WAL replay"] {
+        let cases: [(&str, &[&str], i32); 4] =
+            [("pg3", &[], 3), ("pg3", &["dcs", "rest/pg2"], 3), ("pg3", &["dcs", "rest"], 0), ("pg1", &["dcs"], 0)];
+        for (member, parts, expected) in cases {
+            let log = answer_with_fault(member, fault, 1) + &loops("pg1", 55..70, LEADS);
+            let (code, output) = run_beside("logged-cleared", &["diagnose"], &log, parts);
+            assert_eq!(code, Some(expected), "{member} {fault} {parts:?}: {output}");
+        }
+    }
+}
+
+#[test]
+fn the_log_of_each_member_that_saw_a_failed_watchdog_shows_it() {
+    const TICKET: &str = "fixtures/tickets/watchdog";
+    for member in ["pg1", "pg3"] {
+        let log = fs::read_to_string(format!("{TICKET}/{member}.log")).expect("a recorded log");
+        let (code, output) = run_beside("logged-watchdog", &["status", &format!("{TICKET}/ticket.txt")], &log, &[]);
+        assert!(code == Some(3) && output.contains("pg1 reported a failed watchdog"), "{member}: {output}");
+    }
+}
+
+#[test]
+fn the_later_of_two_lines_on_a_watchdog_counts() {
+    let (fault, answer) = (line(52, "INFO: Member pg3 is not watchdog capable"), answer_with_fault("pg3", "", 1));
+    for (lines, expected) in [(fault.clone() + &answer, 0), (answer + &fault, 3)] {
+        let (code, output) = run_beside("logged-order", &["status"], &(lines + &loops("pg1", 55..70, LEADS)), &["dcs"]);
+        assert_eq!(code, Some(expected), "{output}");
+    }
+}
+
+#[test]
+fn a_fault_that_shows_only_at_the_next_step_prevents_a_go() {
+    for (fault, reason) in [
+        ("reload-of-broken-yaml", "pg1 will not start again"),
+        ("switchover-with-wrong-api-address", "pg2 did not answer"),
+    ] {
+        let log = fs::read_to_string(format!("fixtures/faults/{fault}/pg1-patroni.log")).expect("a recorded log");
+        let table = format!("fixtures/faults/{fault}/cluster.txt");
+        for command in [&["status", &table][..], &["plan", "reboot", "pg1", &table]] {
+            let (code, output) = run_beside("logged-next-step", command, &log, &[]);
+            assert!(code == Some(3) && output.contains(reason), "{fault}: {output}");
+        }
     }
 }

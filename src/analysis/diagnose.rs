@@ -223,6 +223,7 @@ impl Analysis {
         let ongoing = ongoing_incidents::beside_state(report.explained(), || checked.voided);
         if let [cluster] = self.snapshot.clusters.as_mut_slice() {
             cluster.ongoing_incidents = ongoing;
+            cluster.gaps.extend(report.explanations.iter().rev().find_map(|it| it.start_doubt()));
         }
         report
     }

@@ -5,6 +5,7 @@ use std::cell::LazyCell;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::facts::Facts;
+use crate::diagnosis::history::roles::failed_promotions;
 use crate::diagnosis::session::Session;
 use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::{Action, Incident};
@@ -22,6 +23,9 @@ use crate::words::diagnosis::subject;
 
 /// Replaces the logs of each cluster with the ongoing incidents in them.
 pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePages>) {
+    for cluster in &mut snapshot.clusters {
+        cluster.failed_promotions.extend(cluster.logs.iter().flat_map(|logs| failed_promotions(&logs.timeline)));
+    }
     if snapshot.is_for_diagnosis {
         return;
     }
@@ -43,6 +47,7 @@ pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePa
         let doubt =
             found.doubts.open.or_else(|| found.doubts.departure.filter(|_| !reports_missing_member(snapshot, given)));
         let (logs, cluster) = (&diagnosis.material, &mut snapshot.clusters[index]);
+        cluster.gaps.extend(found.explanations.iter().rev().find_map(Explanation::start_doubt));
         // A failure brings errors with it, and a gap would only block the plan that repairs it.
         if !found.explanations.iter().any(Explanation::is_harming) {
             cluster.gaps.extend(found.explanations.iter().rev().find_map(Explanation::doubt).or(doubt));

@@ -76,6 +76,10 @@ pub(crate) enum FailedTest {
     RestApi {
         member: String,
     },
+    /// The logs show that the member's last promotion was cancelled.
+    Promotion {
+        member: String,
+    },
     /// `other_host` is the host that the member publishes for PostgreSQL, if its REST API is on another one.
     Postgresql {
         member: String,
@@ -117,6 +121,7 @@ pub(crate) fn flaws(cluster: &ClusterSnapshot, problems: &Problems<'_>) -> BTree
     let is_unread = |name: &&str| cluster.probes.unreached.contains_key(*name) || is_silent(cluster, name);
     let unread = cluster.member_names().into_iter().filter(is_unread);
     let mut flaws = BTreeMap::from_iter(unread.map(|name| (name.to_owned(), (usize::MAX, 0))));
+    flaws.extend(cluster.failed_promotions.iter().map(|name| (name.clone(), (usize::MAX, 0))));
     for (problem, finding) in problems.iter().filter(|(problem, _)| !problem.against.is_empty()) {
         let Some(member) = &problem.member else { continue };
         let (serious, notes) = flaws.entry(member.clone()).or_default();
@@ -211,6 +216,9 @@ impl Switchover<'_> {
                 let mut senders = leader.sections["senders"].as_array().into_iter().flatten();
                 need(senders.all(|sender| sender["lag_bytes"] == 0 || is_watched(sender)), MissingTest::Progress)?;
                 self.has_no(Hook::BeforeStop, self.leader)
+            }
+            Claim::Writes if self.cluster.failed_promotions.contains(self.candidate) => {
+                Err(Standing::Failed(FailedTest::Promotion { member: self.candidate.to_owned() }))
             }
             Claim::Writes => {
                 // Only a probe that has `clients` is new enough for a comparison of all settings.

@@ -119,6 +119,8 @@ pub struct ChainLink {
     pub is_symptom: bool,
     /// Whether the cluster keeps working while it lasts.
     pub(crate) is_advisory: bool,
+    /// Whether Patroni or PostgreSQL would not start again while it lasts.
+    pub(crate) blocks_start: bool,
     /// Whether a primary can be down because of it.
     pub(crate) can_stop_primary: bool,
     /// Whether it is a new, repeating error that no page explains.
@@ -204,6 +206,15 @@ impl Explanation {
         let reason = format!(
             "they do not show whether {code} has ended; add later lines, and the PostgreSQL log of each member"
         );
+        Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
+    }
+
+    /// The gap if it does no harm yet, but would at the next start. A repair is not always logged, so this is no certain failure.
+    pub(crate) fn start_doubt(&self) -> Option<CoverageGap> {
+        let link = self.chain.iter().find(|link| link.blocks_start && link.is_ongoing && !self.is_harming())?;
+        let member = link.member.as_deref().unwrap_or("a member");
+        let reason =
+            format!("{member} will not start again unless its configuration has been corrected ({})", link.code);
         Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
     }
 

@@ -274,8 +274,7 @@ impl ClusterSnapshot {
         let has_collected_state = has_dump || self.rest.keys().any(|member| self.own_answer(member).is_some());
         for (member, answer) in ending.answers() {
             let row = self.member_key(member).filter(|_| has_responded);
-            let is_outdated = row.is_some_and(|row| !agrees_with(row, &answer.body.tree))
-                || has_collected_state && !shows_hidden_fault(&answer.body.tree);
+            let is_outdated = has_collected_state || row.is_some_and(|row| !agrees_with(row, &answer.body.tree));
             if ending.holds(answer) && !is_outdated && !self.rest.contains_key(member) {
                 let name = sources.name_part(&ending.material.files[answer.place.file], answer.place.line);
                 let source = sources.add(name, answer.body.text.as_str());
@@ -289,16 +288,13 @@ impl ClusterSnapshot {
     }
 }
 
-/// Whether an answer reports a fault that no key in the DCS would show.
-fn shows_hidden_fault(answer: &Node) -> bool {
-    let flags = [answer.get("watchdog_failed"), answer.at(&["xlog", "paused"])];
-    flags.into_iter().flatten().any(|flag| python::truthy(&flag.value))
+pub(super) fn is_primary(member: &Node) -> bool {
+    matches!(member.get("role").and_then(Node::as_str), Some("primary" | "master"))
 }
 
 /// Whether an answer shows the member as its row in a member list does.
 fn agrees_with(row: &Node, answer: &Node) -> bool {
     let field = |node: &Node, name| node.get(name).map(|it| python::str(&it.value));
-    let is_primary = |node| matches!(field(node, "role").as_deref(), Some("primary" | "master"));
     let is_same = |name| field(row, name).is_none_or(|listed| field(answer, name) == Some(listed));
     is_primary(row) == is_primary(answer) && ["state", "timeline", "replication_state"].into_iter().all(is_same)
 }

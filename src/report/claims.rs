@@ -78,6 +78,11 @@ impl Claims {
                     format!("the REST API of {member}"),
                     "it did not answer, and Patroni promotes only a member that does".to_owned(),
                 ),
+                FailedTest::Promotion { member } => (
+                    format!("the pre_promote script of {member}"),
+                    "it cancelled the last promotion in the logs. Once you have repaired it, leave these logs out"
+                        .to_owned(),
+                ),
                 FailedTest::ClientLogin { address, reason } => {
                     (format!("the clients' login at {address}"), reason.clone())
                 }
@@ -130,6 +135,7 @@ fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
         Standing::Failed(FailedTest::ReplicationLogin { .. }) => "the replication login failed".to_owned(),
         Standing::Failed(FailedTest::ClientLogin { address, .. }) => format!("the login at {address} failed"),
         Standing::Failed(FailedTest::RestApi { member }) => format!("the REST API of {member} did not answer"),
+        Standing::Failed(FailedTest::Promotion { member }) => format!("the last promotion of {member} failed"),
         Standing::NotTried(missing) => match missing {
             MissingTest::Fact => "a fact is missing".to_owned(),
             MissingTest::ClientLogin => "needs --client-dsn, with haproxy.cfg or all hosts".to_owned(),

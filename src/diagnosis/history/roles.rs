@@ -83,6 +83,15 @@ pub(crate) fn has_failed_promotion(timeline: &Timeline, member: &str) -> bool {
     last(&["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"]) < last(&["patroni.pre_promote_failed"])
 }
 
+/// The members for which [`has_failed_promotion`] holds.
+pub(crate) fn failed_promotions(timeline: &Timeline) -> Vec<String> {
+    let failures = timeline.events.iter().filter(|event| event.has("patroni.pre_promote_failed"));
+    let mut members: Vec<&str> = failures.filter_map(LogEvent::writer).collect();
+    members.sort_unstable();
+    members.dedup();
+    members.into_iter().filter(|member| has_failed_promotion(timeline, member)).map(str::to_owned).collect()
+}
+
 pub(super) fn role(event: &LogEvent) -> Option<LoggedRole> {
     Some(match event.id? {
         "patroni.promoted" | "patroni.promoted_with_lock" if event.text.contains("standby") => {

@@ -147,7 +147,11 @@ impl Assembly {
                 self.account_for_logs(&material, files.into_iter().filter(|_| cluster.is_none()), is_only_state);
             }
             match cluster {
-                Some(index) => self.snapshot.clusters[index].logs = Some(Box::new(material)),
+                Some(index) => {
+                    let cluster = &mut self.snapshot.clusters[index];
+                    cluster.gaps.extend(cluster.logged_faults(&material));
+                    cluster.logs = Some(Box::new(material));
+                }
                 None if self.snapshot.is_for_diagnosis => self.snapshot.logs.push(material),
                 None => {}
             }

@@ -53,6 +53,9 @@ pub struct FrontMatter {
     pub last_resort: bool,
     #[serde(default)]
     pub advisory: bool,
+    /// Whether Patroni or PostgreSQL would not start again while it lasts.
+    #[serde(default)]
+    pub blocks_start: bool,
     /// Whether it can last without being logged again, so that silence shows no end of it.
     #[serde(default)]
     pub persists: bool,

@@ -108,6 +108,7 @@ impl<'p> Maker<'_, 'p> {
             is_concurrent,
             is_symptom: page.front.symptom,
             is_advisory: page.front.advisory,
+            blocks_start: page.front.blocks_start,
             can_stop_primary: page.front.can_stop_primary(),
             is_error_series: page.front.event.iter().any(|id| is_series(id)),
             is_flapping: occurrence.is_flapping,

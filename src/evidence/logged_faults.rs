@@ -1,0 +1,125 @@
+//! Faults of a member that a log shows and no key in the DCS does: a failed watchdog, paused WAL replay and a silent REST API.
+//!
+//! Patroni mentions them only around a change of leader, so a quiet log does not show that they have ended.
+
+use std::collections::BTreeMap;
+
+use crate::evidence::log_ending::{Ending, is_primary};
+use crate::evidence::{ClusterSnapshot, RestAnswer};
+use crate::logs::material::{Entry, Material};
+use crate::logs::sign::Sign;
+use crate::logs::timeline::Place;
+use crate::model::gap::{CoverageGap, GapKind};
+use crate::parse::log::Stamp;
+use crate::parse::python;
+
+const WATCHDOG: &str = "reported a failed watchdog";
+const PAUSED_REPLAY: &str = "reported paused WAL replay";
+const NO_ANSWER: &str = "did not answer Patroni's request";
+
+/// When and where something was logged.
+#[derive(Clone, Copy)]
+struct Sighting {
+    time: Option<Stamp>,
+    place: Place,
+}
+
+impl Sighting {
+    fn of(entry: &Entry) -> Self {
+        Self { time: entry.until.or(entry.time), place: entry.place }
+    }
+
+    fn is_after(self, other: Self) -> bool {
+        match self.time.zip(other.time).map(|(own, other)| own.seconds().total_cmp(&other.seconds())) {
+            Some(order) if order.is_ne() => order.is_gt(),
+            _ => self.place.file == other.place.file && other.place < self.place,
+        }
+    }
+}
+
+/// The last sighting of each fault on each member. The member is `None` if its log does not name it.
+type Faults<'m> = BTreeMap<(Option<&'m str>, &'static str), Sighting>;
+
+/// The faults that no later line ends.
+fn open_faults(material: &Material) -> Faults<'_> {
+    let leader = Ending::of(material).leader.and_then(|(leader, _)| leader);
+    let (mut faults, mut ends) = (Faults::new(), Vec::new());
+    let mut add = |key, seen: Sighting| {
+        let last = faults.entry(key).or_insert(seen);
+        *last = if seen.is_after(*last) { seen } else { *last };
+    };
+    for entry in &material.entries {
+        let (node, seen) = (entry.node.as_deref(), Sighting::of(entry));
+        // A promotion needs a working watchdog, and it ends replay.
+        let mut promoted = |member| ends.extend([WATCHDOG, PAUSED_REPLAY].map(|fault| ((member, fault), seen)));
+        let was_replica = |member| material.answers.get(member).is_none_or(|answer| !is_primary(&answer.body.tree));
+        match (entry.sign, entry.fields.as_slice()) {
+            (Sign::NoWatchdog, [member]) => add((Some(member.as_str()), WATCHDOG), seen),
+            (Sign::MyWatchdog | Sign::WatchdogRequired, _) => add((node, WATCHDOG), seen),
+            (Sign::Promoted, _) => promoted(node),
+            (Sign::Leads, [member]) | (Sign::Follows, [_, member])
+                if !entry.paused && leader == Some(member.as_str()) && was_replica(member) =>
+            {
+                promoted(Some(member.as_str()));
+            }
+            _ => {}
+        }
+    }
+    for entry in unanswered_requests(material) {
+        add((entry.fields.first().map(String::as_str), NO_ANSWER), Sighting::of(entry));
+    }
+    for (member, answer) in &material.answers {
+        let (body, seen) = (&answer.body.tree, Sighting { time: answer.time, place: answer.place });
+        ends.push(((Some(member.as_str()), NO_ANSWER), seen));
+        for (fault, flag) in [(WATCHDOG, body.get("watchdog_failed")), (PAUSED_REPLAY, body.at(&["xlog", "paused"]))] {
+            match flag.is_some_and(|flag| python::truthy(&flag.value)) {
+                true => add((Some(member.as_str()), fault), seen),
+                false => ends.push(((Some(member.as_str()), fault), seen)),
+            }
+        }
+    }
+    for (key, end) in ends {
+        if faults.get(&key).is_some_and(|seen| end.is_after(*seen)) {
+            faults.remove(&key);
+        }
+    }
+    faults
+}
+
+/// The lines on candidates that did not answer after a request for a new leader, since the last change of leader.
+///
+/// Silence in a leader race is left out, because the former leader is expected to be silent there.
+fn unanswered_requests(material: &Material) -> impl Iterator<Item = &Entry> {
+    let is_change = |entry: &Entry| {
+        matches!(entry.sign, Sign::Promoted | Sign::Demotes | Sign::Released | Sign::StepsDown | Sign::Leaderless)
+    };
+    let term = material.entries.rsplit(is_change).next().unwrap_or_default();
+    let since_request = term.iter().skip_while(|entry| entry.sign != Sign::Requested);
+    since_request.filter(|entry| matches!(entry.sign, Sign::Silent | Sign::NotReachable))
+}
+
+impl ClusterSnapshot {
+    /// A gap for each fault in the logs whose end no input shows.
+    pub(super) fn logged_faults(&self, material: &Material) -> Vec<CoverageGap> {
+        let has_answered = |member: &str| self.own_answer(member).is_some_and(|own| own.get("xlog").is_some());
+        let is_settled = |member: Option<&str>| match member {
+            Some(member) => has_answered(member),
+            None => !self.rest.is_empty() && self.member_names().into_iter().all(has_answered),
+        };
+        // The rules report a member that is gone or that is still silent, and it is no candidate.
+        let is_down = |member: &str| {
+            matches!(self.rest.get(member), Some(RestAnswer::Unreachable { .. })) || self.member_key(member).is_none()
+        };
+        let mut open = open_faults(material);
+        open.retain(|(member, fault), _| !(is_settled(*member) || *fault == NO_ANSWER && member.is_none_or(is_down)));
+        open.into_iter()
+            .map(|((member, fault), seen)| {
+                let member = member.unwrap_or("a member");
+                let when = seen.time.map(|time| format!(" at {time}")).unwrap_or_default();
+                let reason =
+                    format!("{member} {fault}{when}; add its response to GET /patroni to see whether this lasts");
+                CoverageGap::new("the logs", GapKind::Unexplained, reason)
+            })
+            .collect()
+    }
+}
