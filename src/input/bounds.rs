@@ -85,7 +85,7 @@ pub const fn max_tree_bytes(text_bytes: usize) -> usize {
 
 /// So many findings of a rule in one text, member or cluster are spelt out, and the others counted; fewer in a run on many of them.
 pub fn max_findings(subjects: usize) -> usize {
-    (20_000 / subjects.max(1)).clamp(5, 100)
+    (10_000 / subjects.max(1)).clamp(5, 100)
 }
 
 /// Whether a file has more than [`MAX_LINES`].
