@@ -187,6 +187,6 @@ fn a_member_whose_last_promotion_was_cancelled_gets_no_go() {
     assert!(again.starts_with("UNDETERMINED") && again.contains("pre_promote"), "{again}");
     for command in ["plan switchover --candidate pg1", "plan switchover"] {
         let other = run(command, &ticket).stdout;
-        assert!(other.starts_with("GO") && other.contains("over to pg1"), "{other}");
+        assert!(other.starts_with("GO") && other.contains("from pg3 to pg1"), "{other}");
     }
 }

@@ -111,7 +111,7 @@ fn the_verdict_weighs_an_incident() {
     for (name, code, verdict, switchover) in [
         ("healthy-switchovers", 0, "OK", "Ready"),
         ("restart-is-pending", 0, "WARNING", "Ready"),
-        ("switchover-with-wrong-api-address", 0, "WARNING", "Not assured"),
+        ("switchover-with-wrong-api-address", 3, "WARNING", "Not assured"),
         ("backend-killed-and-replication-password-wrong", 1, "CRITICAL", "Not assured"),
     ] {
         let html = page(&fault(name), code);

@@ -70,6 +70,7 @@ mod states;
 mod status;
 mod tickets;
 mod timeline;
+mod unrepaired;
 mod validate_config;
 mod verdicts;
 mod ways;

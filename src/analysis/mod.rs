@@ -6,6 +6,7 @@ mod diagnose;
 mod ongoing_incidents;
 mod state_failures;
 mod status;
+mod unrepaired;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock, OnceLock};
@@ -366,6 +367,10 @@ impl Analysis {
             }
             covered.readiness.claims = self.claims(plan, &findings).unwrap_or_default();
             covered.coverage.add_gaps(covered.readiness.claims.gaps());
+            covered.coverage.add_gaps(unrepaired::gaps(cluster, &plan.plan));
+        }
+        if let ([cluster], Report::Prediction(report)) = (self.snapshot.clusters.as_slice(), &covered.report) {
+            covered.coverage.add_gaps(unrepaired::restart_gap(cluster, &report.prediction.question));
         }
         covered
     }

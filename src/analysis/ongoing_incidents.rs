@@ -10,6 +10,7 @@ use crate::diagnosis::session::Session;
 use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::{Action, Incident};
 use crate::evidence::Snapshot;
+use crate::evidence::logged_faults::LoggedFailure;
 use crate::evidence::node::Given;
 use crate::logs::unexplained;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
@@ -56,7 +57,23 @@ pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePa
                 .extend(unexplained::gaps(logs.unexplained.iter().map(|it| &logs.timeline.events[*it]), &logs.files));
         }
         cluster.ongoing_incidents = ongoing;
+        cluster.logged_failures = diagnosis.incidents.iter().zip(&found.explanations).filter_map(failure).collect();
     }
+}
+
+fn failure((incident, explanation): (&Incident, &Explanation)) -> Option<LoggedFailure> {
+    // The rules report what the state alone shows.
+    let is_logged = incident.time.is_some() || explanation.chain.iter().any(|link| link.evidence.is_some());
+    (is_logged && explanation.is_harming()).then(|| {
+        let root = explanation.chain.first();
+        let message = root.map_or_else(|| subject(incident, explanation), |link| link.message.clone());
+        LoggedFailure {
+            members: explanation.chain.iter().filter_map(|link| link.member.clone()).collect(),
+            message: message.trim_end_matches('.').to_owned(),
+            repair: explanation.fixes.first().and_then(|fix| fix.run.clone()),
+            is_failover: incident.action == Action::Failover,
+        }
+    })
 }
 
 fn reports_missing_member(snapshot: &Snapshot, given: Given) -> bool {
@@ -72,16 +89,15 @@ pub(super) fn beside_state<'a>(
 ) -> Vec<VoidedGuarantee> {
     let (voided, mut ongoing) = (LazyCell::new(voided), Vec::new());
     for (incident, explanation) in incidents {
-        // The rules report what the state alone shows.
-        let is_logged = incident.time.is_some() || explanation.chain.iter().any(|link| link.evidence.is_some());
-        if is_logged && explanation.is_harming() && !is_shown_by_state(explanation, &voided) {
+        if let Some(failure) = failure((incident, explanation))
+            && !is_shown_by_state(explanation, &voided)
+        {
             let root = explanation.chain.first();
-            let message = root.map_or_else(|| subject(incident, explanation), |link| link.message.clone());
             ongoing.push(VoidedGuarantee {
                 guarantee: if incident.action == Action::Write { Guarantee::Writes } else { Guarantee::Health },
                 member: root.and_then(|link| link.member.clone()),
                 code: root.map_or("in the logs", |link| &link.code).to_owned(),
-                message: message.trim_end_matches('.').to_owned(),
+                message: failure.message,
                 help: Some("for the fix, run patrolint diagnose on the same input".to_owned()),
                 notes: Vec::new(),
                 is_error: true,

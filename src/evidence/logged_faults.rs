@@ -17,6 +17,19 @@ const WATCHDOG: &str = "reported a failed watchdog";
 const PAUSED_REPLAY: &str = "reported paused WAL replay";
 const NO_ANSWER: &str = "did not answer Patroni's request";
 
+/// An ongoing incident, with the cause that only the logs show.
+#[derive(Clone, Debug)]
+pub struct LoggedFailure {
+    /// The members in its causal chain.
+    pub members: Vec<String>,
+    /// Its root cause, or else what has failed.
+    pub message: String,
+    /// The command of its first fix.
+    pub repair: Option<String>,
+    /// Whether it is a failover that did not succeed.
+    pub is_failover: bool,
+}
+
 /// When and where something was logged.
 #[derive(Clone, Copy)]
 struct Sighting {

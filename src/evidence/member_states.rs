@@ -87,7 +87,7 @@ impl ClusterSnapshot {
         self.rest.get(name).filter(|_| !self.logged_answers.contains(name))?.own(name)
     }
 
-    pub(super) fn member_key(&self, name: &str) -> Option<&Node> {
+    pub(crate) fn member_key(&self, name: &str) -> Option<&Node> {
         self.dcs.as_ref()?.keys.get(&format!("members/{name}"))?.json.as_deref()
     }
 

@@ -23,7 +23,7 @@ pub mod input_assumptions;
 pub(crate) mod key_changes;
 pub mod lag;
 mod log_ending;
-mod logged_faults;
+pub mod logged_faults;
 pub mod member_list;
 pub(crate) mod member_states;
 pub mod namespace;
@@ -264,6 +264,8 @@ pub struct ClusterSnapshot {
     pub logs: Option<Box<Material>>,
     /// The incidents in those logs that have not ended.
     pub ongoing_incidents: Vec<VoidedGuarantee>,
+    /// All incidents in the logs that still do harm, also those that the state shows.
+    pub logged_failures: Vec<logged_faults::LoggedFailure>,
     /// The members whose last promotion in the logs was cancelled by their `pre_promote` script.
     pub failed_promotions: BTreeSet<String>,
     /// The releases that the repository pins, of a dynamic configuration by itself.
