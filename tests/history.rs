@@ -1431,3 +1431,35 @@ fn two_causes_with_the_same_prevention_give_its_command_once() {
     assert!(answer.contains("PTD310") && answer.contains("PTD400"), "{answer}");
     assert_eq!(answer.matches("failsafe_mode=true").count(), 1, "{answer}");
 }
+
+#[test]
+fn a_silent_member_is_the_former_leader_only_if_nothing_points_to_another() {
+    let silent = |name: &str| {
+        line(50, &format!("WARNING: Request failed to {name}: GET http://10.0.0.3:8008/patroni (Connection refused)"))
+    };
+    let race = silent("pg3")
+        + &line(53, "INFO: promoted self to leader by acquiring session lock")
+        + &loops("pg2", 55..90, LEADS);
+    for (other, has_led) in [
+        (String::new(), true),
+        (line(51, "INFO: Leader key released"), false),
+        (line(51, "WARNING: switchover: member pg3 is not reachable"), false),
+        (silent("pg4"), false),
+        (loops("pg2", 0..40, &following("pg1")) + &line(49, "INFO: Lock owner: None; I am pg2"), false),
+    ] {
+        let answer = diagnosed("history-silent-member", &[("pg2.log", &[race.clone(), other])], &[]);
+        assert_eq!(answer.contains("pg3 → pg2"), has_led, "{answer}");
+    }
+}
+
+#[test]
+fn a_log_that_begins_after_the_request_still_shows_a_failed_switchover() {
+    let lines = [
+        line(50, "INFO: Leader key released"),
+        line(52, "WARNING: switchover: member pg3 is not reachable"),
+        line(53, "INFO: promoted self to leader by acquiring session lock"),
+        loops("pg2", 55..90, LEADS),
+    ];
+    let answer = diagnosed("history-request-cut-off", &[("pg2.log", &lines)], &[]);
+    assert!(answer.starts_with("FAILED  Switchover pg2 → pg3"), "{answer}");
+}

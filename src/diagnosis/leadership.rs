@@ -30,6 +30,9 @@ const LOSS_SECONDS: f64 = 300.0;
 /// So many events before a line are searched.
 const MAX_EVENTS: usize = 200;
 
+/// Patroni logs these only about a member that could be promoted.
+const CANDIDATE_EVENTS: [&str; 2] = ["patroni.member_not_reachable", "patroni.candidate_unfit"];
+
 /// Since this release the position before the shutdown checkpoint counts.
 const COMPARES_BEFORE_CHECKPOINT: PatroniVersion = PatroniVersion::new(2, 1, 0);
 
@@ -267,10 +270,7 @@ impl<'m> Watch<'m> {
             None => true,
         };
         let mut loss: Vec<_> = loss.into_iter().filter(|(_, line)| is_recent(line)).collect();
-        // While a whole cluster is restarted, any member can be the one that does not answer.
-        if self.moment.leader.is_none() && self.moment.former_leader.is_none() && self.has_just_started(entry) {
-            loss.retain(|(cause, _)| !matches!(cause, Cause::LeaderSilent(_)));
-        }
+        self.drop_silent_replicas(&mut loss, entry);
         let lost_leader = loss.iter().find_map(|(cause, line)| lost(cause, line));
         let is_former = |name: &String| Some(name) != entry.node.as_ref();
         // A leader that kept its key, or won it back, was restarted in place.
@@ -281,11 +281,13 @@ impl<'m> Watch<'m> {
         let leader =
             leader.or_else(|| self.moment.former_leader.clone().filter(|name| is_former(name) && !has_kept_key));
         if is_back || has_kept_key && leader.is_none() {
+            self.found.extend(self.failed_switchover(entry, leader.filter(|_| is_back)));
             self.loss = loss;
             return self.end_loss();
         }
         // If all members were stopped, the first one that starts is promoted.
         if leader.is_none() && loss.is_empty() && self.has_just_started(entry) {
+            self.found.extend(self.failed_switchover(entry, None));
             return;
         }
         let mut incident = incident(Action::Failover, loss.first().map_or(entry, |(_, line)| line), leader);
@@ -294,6 +296,56 @@ impl<'m> Watch<'m> {
         incident.evidence.push(entry.into());
         incident.nodes.extend(entry.node.clone());
         self.found.push(incident.settled());
+    }
+
+    /// A member that takes the key because the candidate is unfit shows a failed request, even if the log begins after that request.
+    fn failed_switchover(&self, promotion: &Entry, leader: Option<String>) -> Option<Incident> {
+        let is_recent = |it: &&LogEvent| {
+            it.until.zip(promotion.time).is_none_or(|(then, now)| now.seconds() - then.seconds() < RACE_SECONDS)
+        };
+        let mut before = self.events[..promotion.event].iter().rev().take(MAX_EVENTS).filter(is_recent);
+        let unfit = before.find(|it| it.has("patroni.candidate_unfit") && it.writer() == promotion.node.as_deref())?;
+        if unfit.time.is_some_and(|time| self.requested_change(time.seconds()).is_some()) {
+            return None;
+        }
+        let line =
+            Evidence { place: unfit.place, time: unfit.time, node: promotion.node.clone(), text: unfit.text.clone() };
+        Some(Incident {
+            time: unfit.time,
+            candidate: unfit.field("candidate").map(str::to_owned),
+            winner: promotion.node.clone(),
+            reason: Some(unfit.text.clone()),
+            evidence: vec![line, promotion.into()],
+            nodes: promotion.node.iter().cloned().collect(),
+            ..Incident::failed(Action::Switchover, leader)
+        })
+    }
+
+    /// Any member can be silent in a leader race. Its silence shows that it led only if nothing points to another member.
+    fn drop_silent_replicas(&self, loss: &mut Vec<(Cause, &Entry)>, promotion: &Entry) {
+        let is_silence = |cause: &Cause| matches!(cause, Cause::LeaderSilent(_));
+        let seen = [&self.moment.leader, &self.moment.former_leader];
+        let stepped_down = loss.iter().filter(|(cause, _)| !is_silence(cause)).map(|(_, line)| &line.node);
+        let leaders: BTreeSet<String> = stepped_down.chain(seen).flatten().cloned().collect();
+        let suspects: BTreeSet<String> = loss.iter().filter_map(|(cause, line)| lost(cause, line)).collect();
+        let mut seen = seen.into_iter().flatten();
+        let is_doubtful = 1 < suspects.len()
+            || match self.has_just_started(promotion) {
+                // The leader that it last saw can be an old one. If it saw none, the whole cluster may have been restarted.
+                true => seen.next().is_none(),
+                false => seen.any(|name| Some(name) != promotion.node.as_ref()),
+            };
+        let is_candidate = |name: &str| {
+            let mut before = self.events[..promotion.event].iter().rev().take(MAX_EVENTS);
+            before.any(|it| {
+                it.field("member").or(it.field("candidate")) == Some(name)
+                    && CANDIDATE_EVENTS.iter().any(|id| it.has(id))
+            })
+        };
+        loss.retain(|(cause, _)| match cause {
+            Cause::LeaderSilent(name) => leaders.contains(name) || !(is_doubtful || is_candidate(name)),
+            _ => true,
+        });
     }
 
     /// Whether the member started its PostgreSQL shortly before a line.
