@@ -487,11 +487,14 @@ fn is_measure(name: &str, node: &Node) -> bool {
         "workers",
     ];
     let is_misspelt_number = || {
-        let mut numbers = schema::keys().filter(|key| matches!(key.kind, schema::Kind::Integer(_)));
+        static NUMBERS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+            let numbers = schema::keys().filter(|key| matches!(key.kind, schema::Kind::Integer(_)));
+            numbers.filter_map(|key| key.path.rsplit('.').next()).collect()
+        });
         let is_alike = |known: &str| {
             name.chars().count().abs_diff(known.len()) <= 1 && strsim::damerau_levenshtein(name, known) <= 1
         };
-        numbers.any(|key| key.path.rsplit('.').next().is_some_and(is_alike))
+        NUMBERS.iter().copied().any(is_alike)
             || Parameter::nearest(name, None).is_some_and(|known| content_of_parameter(known) == Content::Word)
     };
     match &node.value {

@@ -3,6 +3,7 @@
 mod server_table;
 
 use std::ops::RangeInclusive;
+use std::sync::LazyLock;
 
 use crate::model::postgresql::parameter::server_table::{NEWEST_MAJOR, PARAMETERS};
 use crate::model::postgresql::version::PostgresVersion;
@@ -11,6 +12,16 @@ use crate::parse::tree::Value;
 
 /// The majors that the tables cover.
 pub const KNOWN_MAJORS: RangeInclusive<u8> = 10..=NEWEST_MAJOR;
+
+/// The parameters that a user can set, indexed by the length of their names.
+static BY_NAME_LENGTH: LazyLock<Vec<Vec<&Parameter>>> = LazyLock::new(|| {
+    let mut by_length = Vec::new();
+    for parameter in PARAMETERS.iter().filter(|parameter| parameter.context != Context::Internal) {
+        by_length.resize(by_length.len().max(parameter.name.len() + 1), Vec::new());
+        by_length[parameter.name.len()].push(parameter);
+    }
+    by_length
+});
 
 /// A parameter (GUC) as some majors of PostgreSQL define it.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -117,9 +128,8 @@ impl Parameter {
             None => KNOWN_MAJORS.into_inner(),
         };
         let is_there = |parameter: &&Self| parameter.first <= newest && oldest <= parameter.last;
-        let candidates = PARAMETERS.iter().filter(is_there).filter(|parameter| {
-            parameter.name.len().abs_diff(name.len()) <= 2 && parameter.context != Context::Internal
-        });
+        let of_similar_length = BY_NAME_LENGTH.iter().take(name.len() + 3).skip(name.len().saturating_sub(2));
+        let candidates = of_similar_length.flatten().copied().filter(is_there);
         // Each letter that a parameter lacks is a difference, and these are faster to count.
         let lacks = |parameter: &Self, letter: &u8| !parameter.name.bytes().any(|it| it.eq_ignore_ascii_case(letter));
         let foreign = |parameter: &Self| name.bytes().filter(|it| it.is_ascii() && lacks(parameter, it)).nth(2);
