@@ -112,7 +112,7 @@ fn a_replica_that_only_runs_is_no_spare_standby() {
     let settings = "synchronous_mode: true\nsynchronous_mode_strict: true";
     let table = pasted([LEADER, SYNC, "Replica | running | 5 | 48211"], settings);
     let text = answer("quorum stale.txt --require 1", &[("stale.txt", &table)]);
-    assert_says(&text, &["has no fault tolerance", "is not met", "it is not streaming"], &[]);
+    assert_says(&text, &["CRITICAL", "PTL413", "is not met", "it is not streaming"], &[]);
 }
 
 #[test]

@@ -669,6 +669,9 @@ impl<'a> Scene<'a> {
             let node = Node::of(self.cluster, Some(&member.name), None, self.given);
             let version = node.release.value();
             put("version", version.map(|version| version.to_string().into()));
+            let inferred =
+                self.cluster.and_then(|cluster| cluster.inferred_releases.as_ref()?.possible.first().copied());
+            put("oldest_version", version.or(inferred).map(|version| version.to_string().into()));
             let contradicted = node.release.contradicted().next();
             put("contradicted_version", contradicted.map(|lost| lost.value.to_string().into()));
             put("answered_by", node.rest.and_then(RestAnswer::answered_by).map(Value::from));
@@ -910,11 +913,12 @@ fn cluster_name<'a>(snapshot: &'a Snapshot, configuration: &'a LocalConfiguratio
 }
 
 /// The names of [`Scene::member_value`].
-pub(super) const MEMBER: [&str; 24] = [
+pub(super) const MEMBER: [&str; 25] = [
     "name",
     "is_leader",
     "key",
     "version",
+    "oldest_version",
     "contradicted_version",
     "answered_by",
     "role",
