@@ -134,3 +134,53 @@ fn a_fault_that_shows_only_at_the_next_step_prevents_a_go() {
         }
     }
 }
+
+#[test]
+fn an_answer_that_is_cut_off_stays_open_until_a_whole_one_follows() {
+    let whole = answer_with_fault("pg3", "", 1);
+    let cut = answer_with_fault("pg3", "a failed watchdog", 1).replace("true}", "true");
+    for (lines, expected) in [(cut.clone(), 3), (whole.clone() + &cut, 3), (cut + &whole, 0)] {
+        let (code, output) = run_beside("logged-cut", COMMANDS[3], &(lines + &loops("pg1", 55..70, LEADS)), &["dcs"]);
+        assert_eq!(code, Some(expected), "{output}");
+        assert_eq!(output.contains("pg3 has a response in the log that cannot be read"), expected == 3, "{output}");
+    }
+}
+
+#[test]
+fn only_the_silence_of_a_failed_leader_is_expected() {
+    let silent = |member| {
+        line(52, &format!("WARNING: Request failed to {member}: GET http://10.0.0.9:8008/patroni (timed out)"))
+    };
+    let race =
+        |member| loops("pg2", 0..50, &following("pg3")) + &silent(member) + &loops("pg2", 55..70, &following("pg1"));
+    let cases = [
+        (loops("pg1", 0..50, LEADS) + &silent("pg3") + &loops("pg1", 55..70, LEADS), true),
+        (race("pg3").replace("(pg3)", "(pg1)"), true),
+        (race("pg3"), false),
+    ];
+    for (log, is_open) in cases {
+        let (code, output) = run_beside("logged-silence", COMMANDS[3], &log, &["dcs"]);
+        assert_eq!(output.contains("pg3 did not answer"), is_open, "{log}\n{output}");
+        assert!(!is_open || code == Some(3), "{output}");
+    }
+}
+
+#[test]
+fn each_line_on_a_failed_pre_promote_script_prevents_a_go_for_that_member() {
+    for message in [
+        "pre_promote script `/usr/local/bin/fence` exited with 1",
+        "Promotion cancelled because the pre-promote script failed",
+        "backoff: skip leader race after pre_promote script failure and releasing the lock voluntarily",
+    ] {
+        let follows = following("pg1");
+        let log =
+            loops("pg3", 0..50, &follows) + &line(52, &format!("INFO: {message}")) + &loops("pg3", 55..70, &follows);
+        let (code, output) = run_beside("logged-pre-promote", COMMANDS[3], &log, &["dcs"]);
+        assert_eq!(code, Some(3), "{message}: {output}");
+        if message.ends_with("with 1") {
+            let (code, output) =
+                run_beside("logged-pre-promote", COMMANDS[3], &log.replace("with 1", "with 0"), &["dcs"]);
+            assert_eq!(code, Some(0), "{output}");
+        }
+    }
+}

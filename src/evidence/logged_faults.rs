@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use crate::evidence::log_ending::{Ending, is_primary};
 use crate::evidence::{ClusterSnapshot, RestAnswer};
 use crate::logs::material::{Entry, Material};
+use crate::logs::moment::{MEMBER_SECONDS, Moment};
 use crate::logs::sign::Sign;
 use crate::logs::timeline::Place;
 use crate::model::gap::{CoverageGap, GapKind};
@@ -16,6 +17,7 @@ use crate::parse::python;
 const WATCHDOG: &str = "reported a failed watchdog";
 const PAUSED_REPLAY: &str = "reported paused WAL replay";
 const NO_ANSWER: &str = "did not answer Patroni's request";
+const DAMAGED_ANSWER: &str = "has a response in the log that cannot be read";
 
 /// An ongoing incident, with the cause that only the logs show.
 #[derive(Clone, Debug)]
@@ -50,6 +52,12 @@ impl Sighting {
     }
 }
 
+/// The time from the first line that shows a leader until another one leads.
+struct LeaderTerm {
+    leader: String,
+    start: Sighting,
+}
+
 /// The last sighting of each fault on each member. The member is `None` if its log does not name it.
 type Faults<'m> = BTreeMap<(Option<&'m str>, &'static str), Sighting>;
 
@@ -63,8 +71,10 @@ fn open_faults(material: &Material) -> Faults<'_> {
     };
     for entry in &material.entries {
         let (node, seen) = (entry.node.as_deref(), Sighting::of(entry));
-        // A promotion needs a working watchdog, and it ends replay.
-        let mut promoted = |member| ends.extend([WATCHDOG, PAUSED_REPLAY].map(|fault| ((member, fault), seen)));
+        // A promotion needs a working watchdog, and it ends replay. Nobody asks the leader whether it can take over.
+        let mut promoted = |member| {
+            ends.extend([WATCHDOG, PAUSED_REPLAY, NO_ANSWER, DAMAGED_ANSWER].map(|fault| ((member, fault), seen)));
+        };
         let was_replica = |member| material.answers.get(member).is_none_or(|answer| !is_primary(&answer.body.tree));
         match (entry.sign, entry.fields.as_slice()) {
             (Sign::NoWatchdog, [member]) => add((Some(member.as_str()), WATCHDOG), seen),
@@ -81,9 +91,12 @@ fn open_faults(material: &Material) -> Faults<'_> {
     for entry in unanswered_requests(material) {
         add((entry.fields.first().map(String::as_str), NO_ANSWER), Sighting::of(entry));
     }
+    for answer in &material.damaged_answers {
+        add((Some(answer.member.as_str()), DAMAGED_ANSWER), Sighting { time: answer.time, place: answer.place });
+    }
     for (member, answer) in &material.answers {
         let (body, seen) = (&answer.body.tree, Sighting { time: answer.time, place: answer.place });
-        ends.push(((Some(member.as_str()), NO_ANSWER), seen));
+        ends.extend([NO_ANSWER, DAMAGED_ANSWER].map(|fault| ((Some(member.as_str()), fault), seen)));
         for (fault, flag) in [(WATCHDOG, body.get("watchdog_failed")), (PAUSED_REPLAY, body.at(&["xlog", "paused"]))] {
             match flag.is_some_and(|flag| python::truthy(&flag.value)) {
                 true => add((Some(member.as_str()), fault), seen),
@@ -99,22 +112,42 @@ fn open_faults(material: &Material) -> Faults<'_> {
     faults
 }
 
-/// The lines on candidates that did not answer after a request for a new leader, since the last change of leader.
-///
-/// Silence in a leader race is left out, because the former leader is expected to be silent there.
-fn unanswered_requests(material: &Material) -> impl Iterator<Item = &Entry> {
-    let is_change = |entry: &Entry| {
-        matches!(entry.sign, Sign::Promoted | Sign::Demotes | Sign::Released | Sign::StepsDown | Sign::Leaderless)
+/// The lines on members that did not answer. The silence of a leader that is being replaced is expected, and is left out.
+fn unanswered_requests(material: &Material) -> Vec<&Entry> {
+    let (mut moment, mut terms, mut silent) = (Moment::default(), Vec::<LeaderTerm>::new(), Vec::new());
+    for entry in &material.entries {
+        moment.advance(entry);
+        if let Some(leader) = moment.leader.as_ref().filter(|it| terms.last().is_none_or(|term| term.leader != **it)) {
+            terms.push(LeaderTerm { leader: leader.clone(), start: Sighting { time: entry.time, place: entry.place } });
+        }
+        if matches!(entry.sign, Sign::Silent | Sign::FailsafeSilent | Sign::NotReachable) {
+            silent.push(entry);
+        }
+    }
+    silent.retain(|entry| !is_about_failed_leader(entry, &terms));
+    silent
+}
+
+/// Whether the silent member was the last known leader. A slow replica can still be asking just after another one has won.
+fn is_about_failed_leader(entry: &Entry, terms: &[LeaderTerm]) -> bool {
+    let (seen, member) = (Sighting::of(entry), entry.fields.first());
+    let Some((current, earlier)) = terms[..terms.partition_point(|term| seen.is_after(term.start))].split_last() else {
+        return false;
     };
-    let term = material.entries.rsplit(is_change).next().unwrap_or_default();
-    let since_request = term.iter().skip_while(|entry| entry.sign != Sign::Requested);
-    since_request.filter(|entry| matches!(entry.sign, Sign::Silent | Sign::NotReachable))
+    let age = seen.time.zip(current.start.time).map(|(now, start)| now.seconds() - start.seconds());
+    let is_late_racer = age.is_some_and(|age| age < MEMBER_SECONDS) && entry.node.as_ref() != Some(&current.leader);
+    member == Some(&current.leader) || is_late_racer && member == earlier.last().map(|term| &term.leader)
 }
 
 impl ClusterSnapshot {
+    /// Whether the input has a response of this member that no log quotes, and PostgreSQL ran when it was given.
+    pub(crate) fn has_answered(&self, member: &str) -> bool {
+        self.own_answer(member).is_some_and(|own| own.get("xlog").is_some())
+    }
+
     /// A gap for each fault in the logs whose end no input shows.
     pub(super) fn logged_faults(&self, material: &Material) -> Vec<CoverageGap> {
-        let has_answered = |member: &str| self.own_answer(member).is_some_and(|own| own.get("xlog").is_some());
+        let has_answered = |member: &str| self.has_answered(member);
         let is_settled = |member: Option<&str>| match member {
             Some(member) => has_answered(member),
             None => !self.rest.is_empty() && self.member_names().into_iter().all(has_answered),

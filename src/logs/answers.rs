@@ -54,6 +54,14 @@ pub struct LoggedAnswer {
     pub body: Body,
 }
 
+/// The last answer of a member in one file, if it cannot be read. Syslog and terminals cut long lines.
+#[derive(Clone, Debug)]
+pub(crate) struct DamagedAnswer {
+    pub member: String,
+    pub time: Option<Stamp>,
+    pub place: Place,
+}
+
 /// The last answer of each member in one file. Folding keeps only the first of a run.
 #[derive(Clone, Default)]
 pub(super) struct LastAnswers {
@@ -106,6 +114,13 @@ impl LoggedAnswer {
     /// The cluster of the member that answered.
     pub fn scope(&self) -> Option<&str> {
         self.body.tree.at(&["patroni", "scope"])?.as_str()
+    }
+}
+
+impl DamagedAnswer {
+    pub(super) fn of(run: &Run) -> Option<Self> {
+        let member = run.field("member").filter(|_| run.is("patroni.member_answered"))?;
+        LoggedAnswer::of(run).is_none().then(|| Self { member: member.to_owned(), time: run.time, place: run.place() })
     }
 }
 

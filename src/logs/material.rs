@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, Read};
 
 use crate::input::bounds::MAX_FILE_BYTES;
-use crate::logs::answers::LoggedAnswer;
+use crate::logs::answers::{DamagedAnswer, LoggedAnswer};
 use crate::logs::extents::LogExtent;
 use crate::logs::file::FileLog;
 use crate::logs::merging::{LogContext, Merged, Merger};
@@ -79,6 +79,7 @@ pub struct Material {
     pub errors: Vec<RepeatedError>,
     /// The last answer of each member, by its name.
     pub(crate) answers: BTreeMap<String, LoggedAnswer>,
+    pub(crate) damaged_answers: Vec<DamagedAnswer>,
     /// The indexes of the errors in the timeline that nothing explains.
     pub(crate) unexplained: Vec<usize>,
     /// The indexes of the last unusual messages that are no errors and belong to no incident.
@@ -193,7 +194,8 @@ impl Material {
         self.members.extend(context.members.names.iter().cloned());
         self.dropped += merger.dropped;
         let has_window = context.options.since.is_some() || context.options.until.is_some();
-        let Merged { timeline, reported, answers, extents, window } = merger.finish(&self.files, context);
+        let Merged { timeline, reported, answers, damaged_answers, extents, window } =
+            merger.finish(&self.files, context);
         if has_window && timeline.events.iter().all(|event| window.begins_after(event.until)) {
             self.obstacles.push(CoverageGap::new(
                 "the logs",
@@ -202,6 +204,7 @@ impl Material {
             ));
         }
         (self.timeline, self.answers, self.extents, self.window) = (timeline, answers, extents, window);
+        self.damaged_answers = damaged_answers;
         for (index, reported) in reported.into_iter().enumerate() {
             let event = &self.timeline.events[index];
             if let Some((sign, fields)) = sign::of_event(&self.timeline.events, index) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::logs::answers::{self, LoggedAnswer, Reported};
+use crate::logs::answers::{self, DamagedAnswer, LoggedAnswer, Reported};
 use crate::logs::attribution::{self, KnownMembers};
 use crate::logs::clocks::reading::Clock;
 use crate::logs::clocks::zones::{Votes, Zones};
@@ -51,6 +51,7 @@ pub(super) struct Merged {
     /// For each event, the answer of a member in it.
     pub reported: Vec<Option<Reported>>,
     pub answers: BTreeMap<String, LoggedAnswer>,
+    pub damaged_answers: Vec<DamagedAnswer>,
     pub extents: Vec<LogExtent>,
     /// The timeline ends with it, and still has the events before it.
     pub window: Window,
@@ -135,9 +136,10 @@ impl Merger {
             uncounted.retain_mut(|run| run.cut_at(until));
         }
         let answers = uncounted.iter().filter_map(LoggedAnswer::of).collect();
+        let damaged_answers = uncounted.iter().filter_map(DamagedAnswer::of).collect();
         let reported: Vec<Option<Reported>> = runs.iter().map(|run| Reported::read(run.field("answer")?)).collect();
         let events = events(runs, &reported, context);
-        Merged { timeline: Timeline { events, clock_notes }, reported, answers, extents, window }
+        Merged { timeline: Timeline { events, clock_notes }, reported, answers, damaged_answers, extents, window }
     }
 
     /// The runs without copies, and those that count no line, each in order of time.

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use crate::diagnosis::history::line_times::LineTimes;
 use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::returns::unlogged_returns;
+use crate::diagnosis::history::roles::cancels_promotion;
 use crate::diagnosis::history::roles::role;
 use crate::diagnosis::history::service::streams;
 use crate::diagnosis::history::shutdowns::Shutdowns;
@@ -210,8 +211,8 @@ fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
     let (mut points, mut is_cancelled) = (Vec::new(), HashMap::new());
     for (index, event) in events.iter().enumerate().rev() {
         let member = event.writer().unwrap_or_default();
-        if matches!(event.id, Some("patroni.pre_promote_failed" | "patroni.leads")) {
-            is_cancelled.insert(member, event.has("patroni.pre_promote_failed"));
+        if cancels_promotion(event) || event.id == Some("patroni.leads") {
+            is_cancelled.insert(member, cancels_promotion(event));
         }
         let (Some(sign), Some((first, last))) = (sign(event), event.span()) else { continue };
         if sign != Sign::Promoted || is_cancelled.get(member) != Some(&true) {

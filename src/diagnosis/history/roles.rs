@@ -76,20 +76,34 @@ pub fn role_changes(timeline: &Timeline) -> BTreeMap<&str, RoleChanges> {
 ///
 /// Patroni takes the leader key and logs the promotion before it runs `pre_promote`, so neither proves that a member has led.
 pub(crate) fn has_failed_promotion(timeline: &Timeline, member: &str) -> bool {
-    let last = |ids: &[&str]| {
-        let own = timeline.events.iter().filter(|it| it.writer() == Some(member) && ids.iter().any(|id| it.has(id)));
+    let last = |is_meant: fn(&LogEvent) -> bool| {
+        let own = timeline.events.iter().filter(|it| it.writer() == Some(member) && is_meant(it));
         own.map(|it| (it.span().map(|(_, last)| last), it.place)).max()
     };
-    last(&["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"]) < last(&["patroni.pre_promote_failed"])
+    last(|it| ["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"].iter().any(|id| it.has(id)))
+        < last(shows_failed_promotion)
 }
 
 /// The members for which [`has_failed_promotion`] holds.
 pub(crate) fn failed_promotions(timeline: &Timeline) -> Vec<String> {
-    let failures = timeline.events.iter().filter(|event| event.has("patroni.pre_promote_failed"));
+    let failures = timeline.events.iter().filter(|event| shows_failed_promotion(event));
     let mut members: Vec<&str> = failures.filter_map(LogEvent::writer).collect();
     members.sort_unstable();
     members.dedup();
     members.into_iter().filter(|member| has_failed_promotion(timeline, member)).map(str::to_owned).collect()
+}
+
+/// Whether the `pre_promote` script has just failed.
+///
+/// Source: patroni/postgresql/__init__.py, `Postgresql._pre_promote`, 4.0.5.
+pub(super) fn cancels_promotion(event: &LogEvent) -> bool {
+    event.has("patroni.pre_promote_failed")
+        || event.has("patroni.pre_promote_finished") && event.field("code").is_some_and(|code| code != "0")
+}
+
+/// After such a failure, and only then, the member skips the leader race for `ttl` seconds.
+fn shows_failed_promotion(event: &LogEvent) -> bool {
+    cancels_promotion(event) || event.has("patroni.race_skipped")
 }
 
 pub(super) fn role(event: &LogEvent) -> Option<LoggedRole> {
@@ -118,7 +132,7 @@ pub(super) fn role(event: &LogEvent) -> Option<LoggedRole> {
         | "postgres.postmaster_died"
         | "kernel.boot" => LoggedRole::Down,
         // The promotion did not take place, and the next lines show what the member is.
-        "patroni.pre_promote_failed" => LoggedRole::Unknown,
+        _ if cancels_promotion(event) => LoggedRole::Unknown,
         _ => return None,
     })
 }
