@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::cli::{finish, program};
+use crate::cli::{file, finish, folder, program};
 
 const FAULTS: &str = "fixtures/faults";
 
@@ -54,4 +54,58 @@ fn the_setting_that_keeps_a_replica_down_can_stop_the_leader_too() {
     let inputs = inputs(&Path::new(FAULTS).join("preloaded-library-misspelled"));
     let answer = finish(program(&["predict", "restart"]).args(inputs)).stdout;
     assert!(answer.starts_with("UNDETERMINED") && answer.contains("shared_preload_libraries"), "{answer}");
+}
+
+#[test]
+fn a_table_does_not_show_that_a_new_copy_or_another_start_helps() {
+    for task in ["reinit", "restart"] {
+        let plan = |options: &[&str]| {
+            let table = format!("{FAULTS}/preloaded-library-misspelled/cluster.txt");
+            finish(program(&["plan", task, "pg1"]).args(options).arg(table)).stdout
+        };
+        assert!(plan(&[]).starts_with("UNDETERMINED") && plan(&[]).contains("PTL418"), "{}", plan(&[]));
+        assert!(plan(&["--accept", "PTL418"]).starts_with("GO"), "{task}");
+    }
+}
+
+#[test]
+fn a_new_copy_of_another_member_repairs_nothing() {
+    let root = folder("unrepaired-other");
+    let fault = Path::new(FAULTS).join("control-file-damaged");
+    for path in inputs(&fault) {
+        let text = fs::read_to_string(&path).expect("a recorded file");
+        let with_pg3 = text.lines().flat_map(|line| {
+            let copy = line.starts_with("| pg2 ").then(|| line.replace("pg2", "pg3"));
+            [line.to_owned()].into_iter().chain(copy)
+        });
+        file(&root, &path.file_name().expect("a name").to_string_lossy(), Vec::from_iter(with_pg3).join("\n"));
+    }
+    let plan = |member| finish(program(&["plan", "reinit", member]).arg(&root)).stdout;
+    assert!(plan("pg2").starts_with("GO"), "{}", plan("pg2"));
+    assert!(plan("pg3").starts_with("UNDETERMINED"), "{}", plan("pg3"));
+}
+
+#[test]
+fn a_request_that_failed_for_an_unknown_reason_prevents_an_all_clear() {
+    let ticket =
+        fs::read_to_string(format!("{FAULTS}/switchover-with-wrong-api-address/cluster.txt")).expect("a ticket");
+    let without_request = &ticket[ticket.find("$ patronictl list").expect("a list")..];
+    let later_table = without_request.replace("pg1", "pg0").replace("pg2", "pg1").replace("pg0", "pg2");
+    let done_since = ticket.replace(without_request, &later_table);
+    for (text, is_open) in [(ticket.as_str(), true), (without_request, false), (&done_since, false)] {
+        let path = file(&folder("unrepaired-request"), "ticket.txt", text);
+        for command in [&["status"][..], &["plan", "switchover"], &["predict", "switchover", "--set", "ttl=40"]] {
+            let answer = finish(program(command).arg(&path)).stdout;
+            assert_eq!(answer.starts_with("UNDETERMINED"), is_open, "{answer}");
+            assert_eq!(answer.contains("does not show why"), is_open, "{answer}");
+        }
+    }
+}
+
+#[test]
+fn a_replica_that_only_runs_does_not_stream_if_the_table_is_of_a_release_that_would_say_so() {
+    let status = |fault| finish(program(&["status"]).arg(format!("{FAULTS}/{fault}/cluster.txt"))).stdout;
+    let (new, old) = (status("replication-password-wrong"), status("hba-without-replication"));
+    assert!(!new.starts_with("OK") && new.contains("PTL413"), "{new}");
+    assert!(!old.contains("PTL413"), "{old}");
 }

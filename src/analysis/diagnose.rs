@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use crate::analysis::{Analysis, AnalysisError, File, Options};
-use crate::analysis::{ongoing_incidents, state_failures};
+use crate::analysis::{failed_requests, ongoing_incidents, state_failures};
 use crate::diagnosis::Action;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::facts::Facts;
@@ -224,6 +224,7 @@ impl Analysis {
         if let [cluster] = self.snapshot.clusters.as_mut_slice() {
             cluster.ongoing_incidents = ongoing;
             cluster.gaps.extend(report.explanations.iter().rev().find_map(|it| it.start_doubt()));
+            cluster.gaps.extend(failed_requests::doubt(cluster, &report.diagnosis.incidents, &report.explanations));
         }
         report
     }

@@ -3,6 +3,7 @@
 mod change;
 mod claims;
 mod diagnose;
+mod failed_requests;
 mod ongoing_incidents;
 mod state_failures;
 mod status;
@@ -367,7 +368,8 @@ impl Analysis {
             }
             covered.readiness.claims = self.claims(plan, &findings).unwrap_or_default();
             covered.coverage.add_gaps(covered.readiness.claims.gaps());
-            covered.coverage.add_gaps(unrepaired::gaps(cluster, &plan.plan));
+            let problems = Vec::from_iter(findings.problems().filter(|(_, it)| !self.accepted.contains(&it.code)));
+            covered.coverage.add_gaps(unrepaired::gaps(cluster, &plan.plan, &problems));
         }
         if let ([cluster], Report::Prediction(report)) = (self.snapshot.clusters.as_slice(), &covered.report) {
             covered.coverage.add_gaps(unrepaired::restart_gap(cluster, &report.prediction.question));
@@ -655,6 +657,13 @@ impl Analysis {
 
 /// See [`Analysis::assuming`].
 pub(crate) fn assume(snapshot: &mut Snapshot, facts: &[Assumed]) -> Result<(), AnalysisError> {
+    if let ([cluster], [_, ..]) = (snapshot.clusters.as_mut_slice(), facts)
+        && (cluster.logs.is_some() || !snapshot.other_lines.is_empty())
+    {
+        let logs = cluster.logs.take();
+        snapshot.before_assumptions.get_or_insert_with(|| Box::new(cluster.clone()));
+        cluster.logs = logs;
+    }
     for fact in facts {
         let cluster = only_cluster(snapshot)?;
         fact.members().iter().try_for_each(|name| AnalysisError::need_member(cluster, name))?;

@@ -2,6 +2,7 @@
 
 use std::cell::LazyCell;
 
+use crate::analysis::failed_requests;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::facts::Facts;
@@ -12,6 +13,7 @@ use crate::diagnosis::{Action, Incident};
 use crate::evidence::Snapshot;
 use crate::evidence::logged_faults::LoggedFailure;
 use crate::evidence::node::Given;
+use crate::logs::material::Material;
 use crate::logs::unexplained;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::report::check;
@@ -22,7 +24,7 @@ use crate::rules::settings::Settings;
 use crate::rules::traits::Trait;
 use crate::words::diagnosis::subject;
 
-/// Replaces the logs of each cluster with the ongoing incidents in them.
+/// Replaces the logs and the pasted requests of each cluster with what they leave open.
 pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePages>) {
     for cluster in &mut snapshot.clusters {
         cluster.failed_promotions.extend(cluster.logs.iter().flat_map(|logs| failed_promotions(&logs.timeline)));
@@ -31,34 +33,59 @@ pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePa
         return;
     }
     for index in 0..snapshot.clusters.len() {
-        let Some(logs) = snapshot.clusters[index].logs.take() else { continue };
-        let cluster = &snapshot.clusters[index];
-        let facts = Facts::collect(Some(cluster), &logs.entries, &snapshot.mentioned_releases, given);
-        let (mut diagnosis, _) = Diagnosis::of(*logs, Session::of(Vec::new()), &facts);
-        let pages = pages.cloned().unwrap_or_else(CausePages::builtin);
-        let found = causes::explain(&mut diagnosis, &pages, snapshot, &[], &[], &Ticket::default(), given);
-        let ongoing =
-            beside_state(diagnosis.incidents.iter().zip(&found.explanations), || match snapshot.clusters.len() {
-                1 => rules::voided(
-                    &Registry::builtin(),
-                    rules::Input { snapshot, given, settings: &Settings::default() },
-                ),
-                _ => Vec::new(),
-            });
-        let doubt =
-            found.doubts.open.or_else(|| found.doubts.departure.filter(|_| !reports_missing_member(snapshot, given)));
-        let (logs, cluster) = (&diagnosis.material, &mut snapshot.clusters[index]);
-        cluster.gaps.extend(found.explanations.iter().rev().find_map(Explanation::start_doubt));
-        // A failure brings errors with it, and a gap would only block the plan that repairs it.
-        if !found.explanations.iter().any(Explanation::is_harming) {
-            cluster.gaps.extend(found.explanations.iter().rev().find_map(Explanation::doubt).or(doubt));
-            cluster
-                .gaps
-                .extend(unexplained::gaps(logs.unexplained.iter().map(|it| &logs.timeline.events[*it]), &logs.files));
+        let logs = snapshot.clusters[index].logs.take();
+        let (has_logs, mut logs) = (logs.is_some(), logs.map(|logs| *logs).unwrap_or_default());
+        let session = pasted_session(snapshot, &mut logs);
+        if !has_logs && session.tried.is_empty() {
+            continue;
         }
-        cluster.ongoing_incidents = ongoing;
-        cluster.logged_failures = diagnosis.incidents.iter().zip(&found.explanations).filter_map(failure).collect();
+        let facts = Facts::collect(Some(&snapshot.clusters[index]), &logs.entries, &snapshot.mentioned_releases, given);
+        let (mut diagnosis, refused) = Diagnosis::of(logs, session, &facts);
+        let explanations =
+            if has_logs { add_logged_failures(snapshot, index, &mut diagnosis, given, pages) } else { Vec::new() };
+        let doubt = failed_requests::explain(diagnosis, explanations, &refused, snapshot, index, given);
+        snapshot.clusters[index].gaps.extend(doubt);
     }
+}
+
+/// The requests in pasted text. Its files are added to those of the logs, so that every place names a file.
+fn pasted_session(snapshot: &mut Snapshot, logs: &mut Material) -> Session {
+    let mut lines = std::mem::take(&mut snapshot.other_lines);
+    // A request does not always name its cluster.
+    lines.retain(|_| snapshot.clusters.len() == 1);
+    lines.iter_mut().for_each(|(place, _)| place.file += logs.files.len());
+    logs.files.append(&mut snapshot.log_files);
+    Session::of(lines)
+}
+
+/// Adds what the logs of one cluster leave failed or in doubt, and returns the explanations of all incidents.
+fn add_logged_failures(
+    snapshot: &mut Snapshot,
+    index: usize,
+    diagnosis: &mut Diagnosis,
+    given: Given,
+    pages: Option<&CausePages>,
+) -> Vec<Explanation> {
+    let pages = pages.cloned().unwrap_or_else(CausePages::builtin);
+    let found = causes::explain(diagnosis, &pages, snapshot, &[], &[], &Ticket::default(), given);
+    let ongoing = beside_state(diagnosis.incidents.iter().zip(&found.explanations), || match snapshot.clusters.len() {
+        1 => rules::voided(&Registry::builtin(), rules::Input { snapshot, given, settings: &Settings::default() }),
+        _ => Vec::new(),
+    });
+    let doubt =
+        found.doubts.open.or_else(|| found.doubts.departure.filter(|_| !reports_missing_member(snapshot, given)));
+    let (logs, cluster) = (&diagnosis.material, &mut snapshot.clusters[index]);
+    cluster.gaps.extend(found.explanations.iter().rev().find_map(Explanation::start_doubt));
+    // A failure brings errors with it, and a gap would only block the plan that repairs it.
+    if !found.explanations.iter().any(Explanation::is_harming) {
+        cluster.gaps.extend(found.explanations.iter().rev().find_map(Explanation::doubt).or(doubt));
+        cluster
+            .gaps
+            .extend(unexplained::gaps(logs.unexplained.iter().map(|it| &logs.timeline.events[*it]), &logs.files));
+    }
+    cluster.ongoing_incidents = ongoing;
+    cluster.logged_failures = diagnosis.incidents.iter().zip(&found.explanations).filter_map(failure).collect();
+    found.explanations
 }
 
 fn failure((incident, explanation): (&Incident, &Explanation)) -> Option<LoggedFailure> {

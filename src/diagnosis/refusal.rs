@@ -124,10 +124,20 @@ pub(crate) fn explain(
     snapshot: &Snapshot,
     given: Given,
 ) {
+    let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
+    explain_on(diagnosis, explanations, requests, Search { cluster, mentioned: &snapshot.mentioned_releases, given });
+}
+
+/// The same for any state of the cluster.
+pub(crate) fn explain_on(
+    diagnosis: &mut Diagnosis,
+    explanations: &mut Vec<Explanation>,
+    requests: &[RefusedRequest],
+    search: Search<'_>,
+) {
     // The incidents at the end come from the state of the cluster, which lasts.
     explanations.resize(diagnosis.incidents.len(), Explanation { is_ongoing: true, ..Explanation::default() });
-    let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
-    let search = Search { cluster, mentioned: &snapshot.mentioned_releases, given };
+    let cluster = search.cluster;
     let by_place: BTreeMap<Place, &RefusedRequest> = requests.iter().map(|request| (request.place, request)).collect();
     let mut known: Vec<(&RequestFacts, bool, Option<Refusal>)> = Vec::new();
     // After a change of the leader, the last table no longer shows what an earlier request met.
@@ -171,10 +181,10 @@ pub(crate) fn explain(
 }
 
 /// What the input has beside the lines of an incident.
-struct Search<'a> {
-    cluster: Option<&'a ClusterSnapshot>,
-    mentioned: &'a BTreeSet<PatroniVersion>,
-    given: Given,
+pub(crate) struct Search<'a> {
+    pub cluster: Option<&'a ClusterSnapshot>,
+    pub mentioned: &'a BTreeSet<PatroniVersion>,
+    pub given: Given,
 }
 
 impl Search<'_> {

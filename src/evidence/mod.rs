@@ -123,6 +123,8 @@ pub struct Snapshot {
     pub log_files: Vec<String>,
     /// The lines beside these logs, which can hold the commands that somebody tried.
     pub other_lines: Vec<(Place, RawValue)>,
+    /// The only cluster without the facts that the user has stated. It is kept only if the input can hold a request.
+    pub before_assumptions: Option<Box<ClusterSnapshot>>,
     /// The releases of Patroni that people's texts mention.
     pub mentioned_releases: BTreeSet<PatroniVersion>,
     /// The path of the configuration through which a live cluster was read, as a word of the shell.

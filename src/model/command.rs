@@ -32,6 +32,14 @@ const SUBCOMMANDS: [&str; 14] = [
     "topology",
 ];
 
+/// A command of patronictl or systemctl.
+pub(crate) struct AdvisedCommand<'a> {
+    /// Its subcommand.
+    pub verb: &'a str,
+    /// The members that it names. For a switchover or a failover, that is the candidate.
+    pub members: Vec<String>,
+}
+
 /// What a command needs to reach a cluster.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CommandTarget<'a> {
@@ -121,20 +129,33 @@ pub fn with_group(text: &str, scope: &str, group: Option<u32>) -> String {
 
 /// The actions of the patronictl and systemctl commands in a piece of advice.
 pub fn actions_in(advice: &str, scope: &str, is_member: &dyn Fn(&str) -> bool) -> Vec<AdvisedAction> {
+    let action =
+        |it: AdvisedCommand<'_>| Some(AdvisedAction { kind: ActionKind::named(it.verb)?, members: it.members });
+    commands_in(advice, scope, is_member).into_iter().filter_map(action).collect()
+}
+
+/// The commands in a piece of advice that are for patronictl, or for Patroni's unit.
+pub(crate) fn commands_in<'a>(
+    advice: &'a str,
+    scope: &str,
+    is_member: &dyn Fn(&str) -> bool,
+) -> Vec<AdvisedCommand<'a>> {
     let of_patronictl = advice.match_indices(PROGRAM).filter_map(|(at, _)| {
         let command = &advice[at + PROGRAM.len()..];
         let command = command.strip_prefix("-c ").and_then(|it| it.split_once(' ')).map_or(command, |(_, rest)| rest);
-        let (subcommand, _, rest) = split_command(&advice[..at], command, scope)?;
-        let (kind, mut arguments) = (ActionKind::named(subcommand)?, rest.split([',', ';', '\n']).next()?);
-        if kind == ActionKind::Switchover {
+        let (verb, _, rest) = split_command(&advice[..at], command, scope)?;
+        let mut arguments = rest.split([',', ';', '\n']).next()?;
+        if matches!(verb, "switchover" | "failover") {
             arguments = arguments.split_once("--candidate").map_or("", |(_, candidate)| candidate);
+        } else if let Some(behind_option) = arguments.strip_prefix(" --group ") {
+            arguments = behind_option.trim_start_matches(|letter: char| letter.is_ascii_digit());
         }
         let names = arguments.split_whitespace().map(bare).take_while(|name| is_member(name));
-        Some(AdvisedAction { kind, members: names.map(str::to_owned).collect() })
+        Some(AdvisedCommand { verb, members: names.map(str::to_owned).collect() })
     });
     let words: Vec<&str> = advice.find("systemctl").map_or("", |at| &advice[at..]).split_whitespace().collect();
-    let of_systemctl = words.windows(3).filter(|it| names_unit(it[0], it[2])).filter_map(|it| ActionKind::named(it[1]));
-    of_patronictl.chain(of_systemctl.map(|kind| AdvisedAction { kind, members: Vec::new() })).collect()
+    let of_systemctl = words.windows(3).filter(|it| names_unit(it[0], it[2]));
+    of_patronictl.chain(of_systemctl.map(|it| AdvisedCommand { verb: it[1], members: Vec::new() })).collect()
 }
 
 /// Whether these are the first and the third word of a command such as `systemctl stop patroni` or `journalctl -u patroni`.
@@ -209,6 +230,7 @@ mod tests {
             ["Restart ", "Reinit pg2"]
         );
         assert_eq!(actions("patronictl -c a.yml switchover demo --leader pg1 --candidate pg2"), ["Switchover pg2"]);
+        assert_eq!(actions("patronictl reinit demo --group 12 pg2"), ["Reinit pg2"]);
         assert_eq!(actions("sudo systemctl stop patroni"), ["Stop "]);
         assert!(actions("patronictl flush demo pg1 restart; systemctl restart haproxy").is_empty());
     }

@@ -41,7 +41,11 @@ impl Assembly {
                     Some(Unread::Skipped(_) | Unread::Excluded(_)) => true,
                     Some(_) => false,
                 };
-                self.unknown_output.extend(is_unknown.then_some(file));
+                if is_unknown {
+                    self.unknown_output.push(file);
+                } else if let Ok(document) = &identified {
+                    self.note_pasted_lines(&file, &document.content);
+                }
                 match self.projects.without_saved_output(identified) {
                     Ok(document) if !self.budget.admits(document.content.load()) => refused.push(document.name),
                     identified => self.take(identified, |error| named || error.is_known_form),

@@ -22,7 +22,7 @@ use crate::logs::options::LogOptions;
 use crate::logs::source::Source;
 use crate::model::dcs_key::RawValue;
 use crate::model::disclosure::{self, Origin};
-use crate::parse::forms::content::LoggedText;
+use crate::parse::forms::content::{Content, LoggedText};
 use crate::parse::forms::{FileName, LOG_FORM};
 
 /// The logs of a diagnosis, each read from its first line to its last.
@@ -95,6 +95,21 @@ impl Assembly {
             }
         }
         others
+    }
+
+    /// Keeps the lines of a file in which somebody can have pasted a request for a new leader. A diagnosis has read them already.
+    pub(super) fn note_pasted_lines(&mut self, file: &RawFile, content: &Content) {
+        let can_be_ticket = match content {
+            Content::Passages(_) => true,
+            Content::Log(_) => file.bytes.len() <= MAX_TAIL_BYTES,
+            _ => false,
+        };
+        if can_be_ticket && self.whole_logs.is_none() {
+            let lines = FileLog::of_bytes(&file.name, &file.bytes, LogOptions::default()).other_lines;
+            let place = |line| Place { file: self.snapshot.log_files.len(), line };
+            self.snapshot.other_lines.extend(lines.into_iter().map(|(line, text)| (place(line), RawValue(text))));
+            self.snapshot.log_files.push(file.name.clone());
+        }
     }
 
     /// Adds what logs show at their end and nothing else settles; gives back what the leaders wrote to `/sync`, by cluster.

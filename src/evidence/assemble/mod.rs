@@ -338,7 +338,7 @@ impl Assembly {
         if is_foreign
             || !snapshot.has_nothing()
             || snapshot.logs.iter().any(|logs| !logs.is_empty())
-            || !snapshot.other_lines.is_empty()
+            || snapshot.is_for_diagnosis && !snapshot.other_lines.is_empty()
         {
             return Ok(snapshot);
         }
