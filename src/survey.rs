@@ -73,6 +73,7 @@ impl Survey {
             _ => None,
         };
         covered.coverage.add_gaps(status.iter().flat_map(|status| status.readiness.claims.gaps()));
+        covered.coverage.add_gaps(self.analysis.iter().flat_map(|analysis| analysis.stream_doubts()));
         let page = Summary::new(status.as_ref(), findings, diagnosis, &covered.coverage).front_page();
         covered.front_page = Some(Box::new(page));
         covered

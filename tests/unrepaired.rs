@@ -107,5 +107,23 @@ fn a_replica_that_only_runs_does_not_stream_if_the_table_is_of_a_release_that_wo
     let status = |fault| finish(program(&["status"]).arg(format!("{FAULTS}/{fault}/cluster.txt"))).stdout;
     let (new, old) = (status("replication-password-wrong"), status("hba-without-replication"));
     assert!(!new.starts_with("OK") && new.contains("PTL413"), "{new}");
-    assert!(!old.contains("PTL413"), "{old}");
+    assert!(old.starts_with("UNDETERMINED") && old.contains("--patroni-version"), "{old}");
+    for (version, verdict) in [("3.0.0", "OK"), ("3.3.2", "CRITICAL")] {
+        let table = format!("{FAULTS}/hba-without-replication/cluster.txt");
+        let answer = finish(&mut program(&["status", "--patroni-version", version, &table])).stdout;
+        assert!(answer.starts_with(verdict), "{version}: {answer}");
+    }
+}
+
+#[test]
+fn a_reinit_does_not_wait_for_the_member_that_it_repairs() {
+    for (input, is_up) in [
+        (inputs(&Path::new(FAULTS).join("control-file-damaged")), false),
+        (vec!["fixtures/status/healthy".into()], true),
+    ] {
+        let plan = finish(program(&["plan", "reinit", "pg2"]).args(input)).stdout;
+        let before = plan.lines().find(|line| line.contains("wait leader=")).expect("a condition of the first step");
+        assert_eq!(before.contains("pg2.state=up"), is_up, "{plan}");
+        assert_eq!(plan.contains("pg2 is streaming"), is_up, "{plan}");
+    }
 }

@@ -206,6 +206,9 @@ impl Analysis {
         if !is_harmed {
             report.coverage.add_gaps(state_failures::doubt(&report.diagnosis, snapshot, &passing, &problems));
         }
+        if !report.has_failure() {
+            report.coverage.add_gaps(self.stream_doubts());
+        }
         report.key_changes = std::mem::take(&mut ticket.key_changes);
         report.coverage.add_gaps(unanswered(&report, &ticket, is_described, snapshot));
         let faults = faults.into_iter().chain(more_faults).chain(pages.unknown_effects());

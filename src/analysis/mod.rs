@@ -26,7 +26,7 @@ use crate::decision::prediction::{self, Prediction, Question, Via};
 use crate::decision::quorum::{self, QuorumReport};
 use crate::decision::simulation::{MAXIMUM_NODES, Simulation, Unfit};
 use crate::evidence::assumed::Assumed;
-use crate::evidence::coverage::Coverage;
+use crate::evidence::coverage::{Coverage, CoverageGap};
 use crate::evidence::node::Given;
 use crate::evidence::node_configuration::nodes;
 use crate::evidence::overview::Overview;
@@ -370,6 +370,7 @@ impl Analysis {
             covered.coverage.add_gaps(covered.readiness.claims.gaps());
             let problems = Vec::from_iter(findings.problems().filter(|(_, it)| !self.accepted.contains(&it.code)));
             covered.coverage.add_gaps(unrepaired::gaps(cluster, &plan.plan, &problems));
+            covered.coverage.add_gaps(self.stream_doubts());
         }
         if let ([cluster], Report::Prediction(report)) = (self.snapshot.clusters.as_slice(), &covered.report) {
             covered.coverage.add_gaps(unrepaired::restart_gap(cluster, &report.prediction.question));
@@ -622,6 +623,11 @@ impl Analysis {
     /// The rules by which it judges.
     pub fn rules(&self) -> Vec<CatalogueEntry> {
         self.registry().rules().iter().map(CatalogueEntry::of).collect()
+    }
+
+    /// The gaps for an answer that calls a cluster healthy, if it is not known whether a replica streams.
+    pub(crate) fn stream_doubts(&self) -> impl Iterator<Item = CoverageGap> {
+        self.snapshot.clusters.iter().filter_map(|cluster| cluster.stream_doubt(self.given))
     }
 
     pub(crate) fn given(&self) -> Given {

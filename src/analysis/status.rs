@@ -44,6 +44,7 @@ impl Analysis {
         status.coverage.cover_predictions(&self.snapshot);
         status.coverage.cover_incidents();
         status.coverage.add_gaps(claims.gaps());
+        status.coverage.add_gaps(self.stream_doubts());
         status.readiness.claims = claims;
         Ok(status)
     }

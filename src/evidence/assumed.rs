@@ -49,6 +49,13 @@ pub(super) enum OfMember {
     Upstream(String),
 }
 
+impl OfMember {
+    /// Whether it decides what the state "running" in a list of members means.
+    pub(super) fn tells_of_streaming(&self) -> bool {
+        matches!(self, Self::Release(_) | Self::State(_))
+    }
+}
+
 /// The state of a member of which nothing runs.
 pub(super) const DOWN: &str = "down";
 

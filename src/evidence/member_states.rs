@@ -5,7 +5,10 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::evidence::ClusterSnapshot;
+use crate::evidence::assumed::OfMember;
+use crate::evidence::node::Given;
 use crate::evidence::roles::{SAME_MOMENT_SECONDS, Source};
+use crate::model::gap::{CoverageGap, GapKind, STATE};
 use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree::Node;
@@ -47,6 +50,33 @@ impl ClusterSnapshot {
         let keys = self.dcs.iter().flat_map(|dcs| &dcs.keys);
         let keys = keys.filter_map(|(path, key)| Some((path.strip_prefix("members/")?, key.json.as_deref()?)));
         keys.map(|(name, key)| (name, self.member_state(name, key, lists.last()))).collect()
+    }
+
+    /// The gap if a list shows a replica as running, and only the unknown version of Patroni decides whether it streams.
+    pub(crate) fn stream_doubt(&self, given: Given) -> Option<CoverageGap> {
+        let (list, inferred) = (self.member_list.as_ref()?, self.inferred_releases.as_ref()?);
+        let (oldest, newest) = (*inferred.possible.first()?, *inferred.possible.last()?);
+        let is_open = oldest < PUBLISHES_REPLICATION_STATE && PUBLISHES_REPLICATION_STATE <= newest;
+        // A synchronous standby streams, so a list that does not say so is of an old version.
+        let is_known = given.patroni.is_some() || !list.standbys.is_empty() || !self.standby_lists().is_empty();
+        let leader = self.leader().filter(|_| is_open && !is_known)?;
+        let is_shown_elsewhere = |name: &str| {
+            self.members_with_logs.contains(name)
+                || self.probes.sql.contains_key(name)
+                || self.assumed.iter().any(|fact| fact.of_member(name).is_some_and(OfMember::tells_of_streaming))
+        };
+        let should_stream = |name: &str| {
+            name != leader && self.member_key(name).is_some_and(|key| key.at(&["tags", "nostream"]).is_none())
+        };
+        let (name, _) = self.member_states().into_iter().find(|(name, own)| {
+            let only_runs = own.state == Some(RUNNING) && own.replication_state.is_none();
+            only_runs && inferred.members.contains(*name) && should_stream(name) && !is_shown_elsewhere(name)
+        })?;
+        let reason = format!(
+            "{name} is listed as running, which since Patroni {PUBLISHES_REPLICATION_STATE} means that it does not stream; \
+             add the output of patronictl version, or pass --patroni-version"
+        );
+        Some(CoverageGap::new(STATE, GapKind::Unexplained, reason))
     }
 
     /// The leader's lists, the least direct first. One that the other has outdated is left out.

@@ -264,6 +264,8 @@ pub struct ClusterSnapshot {
     pub gaps: Vec<coverage::CoverageGap>,
     /// The timeline of its logs, until they are searched for incidents.
     pub logs: Option<Box<Material>>,
+    /// The members that wrote those logs.
+    pub members_with_logs: BTreeSet<String>,
     /// The incidents in those logs that have not ended.
     pub ongoing_incidents: Vec<VoidedGuarantee>,
     /// All incidents in the logs that still do harm, also those that the state shows.

@@ -86,6 +86,7 @@ impl Plan {
                 vec![repair_of_dcs()],
             );
         }
+        let at_present = start.state.clone();
         // What Patroni is about to finish is a part of the state that the first step waits for.
         if !goal.is_rescue() && start.take(Verb::Wait.on("")).is_ok() {
             start.steps.clear();
@@ -112,7 +113,11 @@ impl Plan {
             Some(ref obstacle) => smallest_change(&start, goal, obstacle),
         };
         let waits_first = steps.first().is_some_and(|first| first.action.verb == Verb::Wait);
-        let before = if waits_first { Vec::new() } else { start.state.clone() };
+        let mut before = if waits_first { Vec::new() } else { start.state.clone() };
+        // Only in the simulation does a failed member come back by itself. The work on it must not wait for that.
+        if let Some(Step { action, .. }) = steps.first().filter(|it| goal.members().contains(&it.action.subject)) {
+            before.retain(|it| *it != Aspect::State.is(&action.subject, "up") || at_present.contains(it));
+        }
         (start.has_margins, start.is_rescue) = (true, goal.is_rescue() || obstacle.is_some());
         let again = steps.into_iter().try_for_each(|step| start.take(step.action));
         Self { goal: goal.clone(), obstacle: obstacle.or(again.err()), before, steps: start.steps, left_out }

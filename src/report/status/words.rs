@@ -7,6 +7,7 @@ use crate::decision::prediction::evaluation::Outcome;
 use crate::evidence::UNNAMED;
 use crate::evidence::coverage::GapKind;
 use crate::evidence::coverage::Layer;
+use crate::model::gap::STATE;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
 use crate::report::status::{Outlook, Status};
 use crate::words::coverage::lost_guarantee;
@@ -40,7 +41,8 @@ pub fn summary(status: &Status) -> String {
         State::Unknown
             if status.has_unread_evidence() && status.coverage.gaps.iter().any(|it| it.is_inconclusive()) =>
         {
-            "may be broken, because the logs are inconclusive".to_owned()
+            let is_of_logs = status.coverage.gaps.iter().any(|it| it.is_inconclusive() && it.input != STATE);
+            format!("may be broken, because {} inconclusive", if is_of_logs { "the logs are" } else { "the input is" })
         }
         State::Unknown if status.has_unread_evidence() => {
             "may be broken, because part of the input was not understood".to_owned()
