@@ -128,7 +128,7 @@ fn a_fault_that_shows_only_at_the_next_step_prevents_a_go() {
     ] {
         let log = fs::read_to_string(format!("fixtures/faults/{fault}/pg1-patroni.log")).expect("a recorded log");
         let table = format!("fixtures/faults/{fault}/cluster.txt");
-        for command in [&["status", &table][..], &["plan", "reboot", "pg1", &table]] {
+        for command in [&["status", &table][..], &["report", &table], &["plan", "reboot", "pg1", &table]] {
             let (code, output) = run_beside("logged-next-step", command, &log, &[]);
             assert!(code == Some(3) && output.contains(reason), "{fault}: {output}");
         }

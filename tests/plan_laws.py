@@ -55,6 +55,11 @@ def wording(message):
     return re.sub(r'[0-9A-F]*\d[0-9A-F]*', '0', message.partition('\n')[0])
 
 
+def last_table(state):
+    """The tickets from their last list of members on, which leaves out the requests."""
+    return {name: re.split(r'(?m)^(?=\$ patronictl.* list$)', text)[-1] for name, text in state.items()}
+
+
 def failed_members(incident):
     """The members that are out of service now."""
     links = [link for link in incident['chain'] if link['code'] not in ADVISORY and link['ongoing']]
@@ -79,7 +84,7 @@ def agreement(given):
 
 def decisive_lines(patrolint, state, logs):
     """If only the logs speak against a switchover, then the line that shows the cause does so alone, among the healthy loops."""
-    table = {name: re.split(r'(?m)^(?=\$ patronictl.* list$)', text)[-1] for name, text in state.items()}
+    table = last_table(state)
     whole = Input(patrolint, table | logs)
     for incident in whole.incidents()[-1:]:
         lines = [link['evidence'] for link in incident['chain'] if link['link'] == 'root' and link['evidence']]
@@ -100,6 +105,16 @@ def decisive_lines(patrolint, state, logs):
                     yield f'{name}:{line["line"]} shows the cause, and a switchover to {member} is a GO beside it'
 
 
+def other_commands(patrolint, state, logs):
+    """If only the logs speak against a switchover, then no other command promises that this member can take over."""
+    whole, table = Input(patrolint, state | logs), Input(patrolint, last_table(state))
+    for member in sorted(set(re.findall(r'(?m)^\| (pg\d) ', ''.join(state.values())))):
+        task = ('switchover', '--candidate', member)
+        if table.goes(*task) and not whole.goes(*task):
+            commands = [('predict', *task), ('quorum',), ('status',), ('report',)]
+            yield from (f'{it[0]} exits with 0, and a switchover to {member} is no GO' for it in commands if whole.run(*it).returncode == 0)
+
+
 def parts(state, logs, rng, count):
     """The state alone, with all logs, and with random messages of random logs."""
     yield 'without logs', state
@@ -111,7 +126,7 @@ def parts(state, logs, rng, count):
 
 def check(options, recording):
     state, logs = ({path.name: path.read_text(errors='replace') for path in sorted(recording.glob(it))} for it in ('*.txt', '*.log'))
-    found = list(decisive_lines(options.patrolint, state, logs))
+    found = [*decisive_lines(options.patrolint, state, logs), *other_commands(options.patrolint, state, logs)]
     for name, files in parts(state, logs, random.Random(f'{options.seed} {recording.name}'), options.parts):
         found += [f'{name}: {text}' for text in agreement(Input(options.patrolint, files))]
     return [f'{recording.name}: {text}' for text in found]

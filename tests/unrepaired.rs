@@ -127,3 +127,19 @@ fn a_reinit_does_not_wait_for_the_member_that_it_repairs() {
         assert_eq!(plan.contains("pg2 is streaming"), is_up, "{plan}");
     }
 }
+
+#[test]
+fn no_prediction_counts_on_a_member_whose_promotion_was_cancelled() {
+    for (command, is_open) in [
+        ("predict switchover --candidate pg2", true),
+        ("predict switchover --candidate pg2 --patroni-version all", true),
+        ("predict crash", true),
+        ("quorum", true),
+        ("predict switchover --candidate pg1", false),
+        ("predict crash pg1", false),
+    ] {
+        let answer = finish(program(&Vec::from_iter(command.split(' '))).arg("fixtures/tickets/pre-promote")).stdout;
+        assert_eq!(answer.starts_with("UNDETERMINED"), is_open, "{command}: {answer}");
+        assert_eq!(answer.contains("pre_promote"), is_open, "{command}: {answer}");
+    }
+}

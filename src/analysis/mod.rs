@@ -375,6 +375,9 @@ impl Analysis {
         if let ([cluster], Report::Prediction(report)) = (self.snapshot.clusters.as_slice(), &covered.report) {
             covered.coverage.add_gaps(unrepaired::restart_gap(cluster, &report.prediction.question));
         }
+        if let [cluster] = self.snapshot.clusters.as_slice() {
+            covered.coverage.add_gaps(unrepaired::promotion_gaps(cluster, &covered.report));
+        }
         covered
     }
 

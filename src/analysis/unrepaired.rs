@@ -1,4 +1,4 @@
-//! The failures that a plan does not repair, although it relies on their end.
+//! The failures whose end a plan or a prediction relies on, although nothing repairs them.
 //!
 //! In the simulation every start and every copy succeeds, so it cannot tell whether a member that has failed comes back.
 
@@ -13,6 +13,7 @@ use crate::evidence::ClusterSnapshot;
 use crate::evidence::logged_faults::LoggedFailure;
 use crate::model::command::{AdvisedCommand, commands_in};
 use crate::model::gap::{CoverageGap, GapKind, STATE};
+use crate::report::format::Report;
 use crate::rules::finding::Finding;
 use crate::rules::problem::Problem;
 
@@ -41,6 +42,24 @@ pub(super) fn restart_gap(cluster: &ClusterSnapshot, question: &Question) -> Opt
     let is_restart = matches!(question, Question::Event { event: Event::Restart | Event::PostgresCrash, .. });
     let failure = cluster.logged_failures.first().filter(|_| is_restart && cluster.ongoing_incidents.is_empty())?;
     Some(gap(cluster, failure))
+}
+
+/// A gap for each member that the answer counts on as the next leader, although its last promotion was cancelled.
+pub(super) fn promotion_gaps(cluster: &ClusterSnapshot, report: &Report<'_>) -> Vec<CoverageGap> {
+    let counts_on = |member: &String| match report {
+        Report::Prediction(report) => report.prediction.evaluation.winners.contains(member),
+        Report::Releases(report) => report.groups.iter().any(|group| group.evaluation.winners.contains(member)),
+        Report::Quorum(_) => cluster.has_member(member),
+        _ => false,
+    };
+    let gap = |member| {
+        let reason = format!(
+            "the pre_promote script of {member} cancelled its last promotion; once you have repaired it, leave these logs out"
+        );
+        CoverageGap::new("the logs", GapKind::Unexplained, reason)
+    };
+    let replicas = cluster.failed_promotions.iter().filter(|member| cluster.leader() != Some(member));
+    replicas.filter(|member| counts_on(member)).map(gap).collect()
 }
 
 fn gap(cluster: &ClusterSnapshot, failure: &LoggedFailure) -> CoverageGap {

@@ -69,9 +69,8 @@ impl<'a> CoveredReport<'a> {
                 if let Ok(Report::Diagnosis(diagnosis)) = &chapter.report
                     && diagnosis.has_cause()
                 {
-                    coverage
-                        .gaps
-                        .retain(|gap| gap.kind != GapKind::Unexplained || diagnosis.coverage.gaps.contains(gap));
+                    let is_about_error = |gap: &CoverageGap| gap.kind == GapKind::Unexplained && !gap.is_inconclusive();
+                    coverage.gaps.retain(|gap| !is_about_error(gap) || diagnosis.coverage.gaps.contains(gap));
                 }
             }
         }
