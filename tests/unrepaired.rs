@@ -143,3 +143,11 @@ fn no_prediction_counts_on_a_member_whose_promotion_was_cancelled() {
         assert_eq!(answer.contains("pre_promote"), is_open, "{command}: {answer}");
     }
 }
+
+#[test]
+fn a_replica_that_does_not_stream_leaves_something_to_recover() {
+    for fault in ["replication-password-wrong", "diverged-without-rewind"] {
+        let plan = finish(program(&["plan", "recover"]).arg(format!("{FAULTS}/{fault}/cluster.txt"))).stdout;
+        assert!(plan.starts_with("UNDETERMINED") && plan.contains("waiting"), "{fault}: {plan}");
+    }
+}

@@ -33,6 +33,7 @@ pub(super) fn gaps(cluster: &ClusterSnapshot, plan: &Plan, problems: &[(&Problem
             .or_else(|| repeated_start(cluster, plan, member, problems))
             .filter(|_| !is_repaired(member))
             .or_else(|| unaided_start(cluster, plan, member))
+            .or_else(|| ignored_failure(plan, member, problems))
     };
     cluster.member_names().into_iter().filter_map(unexplained).collect()
 }
@@ -122,6 +123,13 @@ fn repeated_start(
     let starts = plan.steps.iter().any(|step| step.action.subject == member && step.action.starts_postgres());
     let finding = failure_of(member, problems).filter(|_| starts && state.contains("failed"))?;
     Some(unknown_cause(member, "another start", finding))
+}
+
+/// The gap if a recovery has nothing to do, although a member does not replicate. In the simulation it reconnects at once.
+fn ignored_failure(plan: &Plan, member: &str, problems: &[(&Problem, &Finding)]) -> Option<CoverageGap> {
+    let Goal::Recover(lost) = &plan.goal else { return None };
+    let is_ignored = plan.steps.is_empty() && !lost.iter().any(|it| it == member);
+    Some(unknown_cause(member, "waiting", failure_of(member, problems).filter(|_| is_ignored)?))
 }
 
 fn unknown_cause(member: &str, remedy: &str, finding: &Finding) -> CoverageGap {
