@@ -184,3 +184,19 @@ fn each_line_on_a_failed_pre_promote_script_prevents_a_go_for_that_member() {
         }
     }
 }
+
+#[test]
+fn a_member_that_follows_right_after_its_promotion_gets_no_go() {
+    for (between, expected) in [
+        ("INFO: pre_promote script `/usr/local/bin/fence` exited with ?", 3),
+        ("INFO: Lock owner: pg3; I am pg3", 3),
+        ("INFO: no action. I am (pg3), the leader with the lock", 0),
+    ] {
+        let follows = following("pg1");
+        let promotion = line(51, "INFO: promoted self to leader by acquiring session lock") + &line(52, between);
+        let log = loops("pg3", 0..50, &follows) + &promotion + &loops("pg3", 55..70, &follows);
+        let (code, output) = run_beside("logged-unfinished-promotion", COMMANDS[3], &log, &["dcs"]);
+        assert_eq!(code, Some(expected), "{between}: {output}");
+        assert_eq!(output.contains("the last promotion of pg3"), expected == 3, "{between}: {output}");
+    }
+}

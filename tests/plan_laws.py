@@ -18,6 +18,7 @@ ROOT = Path(__file__).resolve().parent.parent
 ADVISORY = {page.name.split('-')[0] for page in (ROOT / 'rules/causes').glob('*.md') if '\nadvisory: true\n' in page.read_text()}
 NEW_MESSAGE = re.compile(r'\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?!.{,50}\b(DETAIL|HINT|STATEMENT|CONTEXT):)')
 HEALTHY_LOOP = 'no action. I am'
+ROW = re.compile(r'(?m)^\| (pg\d) +\|[^|]*\| ([^|]*?) *\| ([^|]*?) *\|')
 
 
 class Input:
@@ -115,6 +116,52 @@ def other_commands(patrolint, state, logs):
             yield from (f'{it[0]} exits with 0, and a switchover to {member} is no GO' for it in commands if whole.run(*it).returncode == 0)
 
 
+def table_alone(patrolint, state, logs):
+    """If the table shows the failure too, then leaving the logs out makes no GO of a task that depends on its end."""
+    whole, table = Input(patrolint, state | logs), Input(patrolint, last_table(state))
+    rows = ROW.findall(''.join(last_table(state).values()))
+    failed = [member for member, role, shown in rows if shown != ('running' if 'Leader' in role else 'streaming')]
+    if not failed or table.run('status').returncode == 0:
+        return
+    for task in [('recover',), ('add', 'pg9'), *((verb, member) for verb in ('reboot', 'restart') for member in failed)]:
+        if table.goes(*task) and not whole.goes(*task):
+            yield f'plan {" ".join(task)} is a GO from the table alone, and none with the logs'
+
+
+def first_wait(patrolint, state, logs):
+    """No GO begins by waiting for a member that the table shows out of service."""
+    rows = ROW.findall(''.join(last_table(state).values()))
+    failed = {f'{member}.state=up' for member, _, shown in rows if shown not in ('running', 'streaming')}
+    for given in (Input(patrolint, last_table(state)), Input(patrolint, state | logs)) if failed else ():
+        for task in [('dcs',), ('stop',), ('renew-certificates',), ('switchover',), ('restart', 'pg1'), ('restart', 'pg2')]:
+            plan = given.run('plan', *task)
+            if plan.returncode == 0 and failed & set(''.join(re.findall(r'wait leader=.*', plan.stdout)[:1]).split()):
+                yield f'plan {" ".join(task)} is a GO, and its first step waits for a member that has failed'
+
+
+def single_logs(patrolint, state, logs):
+    """If the table and all logs each give no OK, then the table with one of the logs gives none."""
+    table = last_table(state)
+    if Input(patrolint, table).run('status').returncode != 0 and Input(patrolint, table | logs).run('status').returncode != 0:
+        for name, text in logs.items():
+            if Input(patrolint, table | {name: text}).run('status').returncode == 0:
+                yield f'status is OK with {name} alone'
+
+
+def damaged_responses(patrolint, state):
+    """If a failed request prevents a GO, then it does so wherever its response is cut off."""
+    for name, text in state.items():
+        for response in re.finditer(r'(?m)^(Switchover|Failover) failed.*$', text):
+            for member in re.findall(r'--candidate (pg\d)', text[:response.start()])[-1:]:
+                task = ('switchover', '--candidate', member)
+                if Input(patrolint, state).goes(*task):
+                    continue
+                for length in range(0, len(response[0]), 11):
+                    cut = text[:response.start() + length] + text[response.end():]
+                    if Input(patrolint, state | {name: cut}).goes(*task):
+                        yield f'a switchover to {member} is a GO beside the response "{response[0][:length]}"'
+
+
 def parts(state, logs, rng, count):
     """The state alone, with all logs, and with random messages of random logs."""
     yield 'without logs', state
@@ -126,7 +173,9 @@ def parts(state, logs, rng, count):
 
 def check(options, recording):
     state, logs = ({path.name: path.read_text(errors='replace') for path in sorted(recording.glob(it))} for it in ('*.txt', '*.log'))
-    found = [*decisive_lines(options.patrolint, state, logs), *other_commands(options.patrolint, state, logs)]
+    laws = (decisive_lines, other_commands, table_alone, first_wait, single_logs)
+    found = [text for law in laws for text in law(options.patrolint, state, logs)]
+    found += damaged_responses(options.patrolint, state)
     for name, files in parts(state, logs, random.Random(f'{options.seed} {recording.name}'), options.parts):
         found += [f'{name}: {text}' for text in agreement(Input(options.patrolint, files))]
     return [f'{recording.name}: {text}' for text in found]

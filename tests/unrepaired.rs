@@ -151,3 +151,48 @@ fn a_replica_that_does_not_stream_leaves_something_to_recover() {
         assert!(plan.starts_with("UNDETERMINED") && plan.contains("waiting"), "{fault}: {plan}");
     }
 }
+
+#[test]
+fn a_table_does_not_show_that_a_member_comes_back_into_service() {
+    for (fault, task, reason) in [
+        ("disk-too-small-for-a-copy", "recover", "'creating replica'"),
+        ("disk-too-small-for-a-copy", "restart pg1", "another start"),
+        ("replication-password-wrong", "reboot pg2", "another start"),
+        ("slot-invalidated", "recover", "waiting"),
+        ("pre-promote-fails", "recover", "promoted"),
+        ("replica-library-missing", "add pg3", "same way"),
+        ("control-file-damaged", "renew-certificates", "first step"),
+        ("wal-deleted-by-hand", "restart pg1", "first step"),
+    ] {
+        let table = format!("{FAULTS}/{fault}/cluster.txt");
+        let plan = finish(program(&["plan"]).args(task.split(' ')).arg(table)).stdout;
+        let words = Vec::from_iter(plan.split_whitespace()).join(" ");
+        assert!(plan.starts_with("UNDETERMINED") && words.contains(reason), "{fault}: {plan}");
+    }
+}
+
+#[test]
+fn a_new_member_does_not_wait_for_the_one_that_it_replaces() {
+    let table = format!("{FAULTS}/replica-library-missing/cluster.txt");
+    let plan = finish(&mut program(&["plan", "add", "pg3", "--accept", "PTL418", &table])).stdout;
+    assert!(plan.starts_with("GO") && plan.contains("pg1.state=up") && !plan.contains("pg2.state=up"), "{plan}");
+}
+
+#[test]
+fn patronis_log_does_not_show_whether_a_running_replica_streams() {
+    let files = ["cluster.txt", "pg2-patroni.log"].map(|name| format!("{FAULTS}/hba-without-replication/{name}"));
+    let answer = finish(program(&["status"]).args(files)).stdout;
+    assert!(answer.starts_with("UNDETERMINED") && answer.contains("--patroni-version"), "{answer}");
+}
+
+#[test]
+fn a_request_without_its_whole_response_prevents_a_go() {
+    let ticket =
+        fs::read_to_string(format!("{FAULTS}/switchover-with-wrong-api-address/cluster.txt")).expect("a ticket");
+    let response = ticket.lines().find(|line| line.starts_with("Switchover failed")).expect("a response");
+    for rest in ["", "Switchover failed, det"] {
+        let path = file(&folder("unrepaired-cut"), "ticket.txt", ticket.replace(response, rest));
+        let plan = finish(&mut program(&["plan", "switchover", "--candidate", "pg2", &path])).stdout;
+        assert!(plan.starts_with("UNDETERMINED") && plan.contains("does not show how"), "{plan}");
+    }
+}

@@ -21,7 +21,7 @@ pub(super) fn explain(
     index: usize,
     given: Given,
 ) -> Option<CoverageGap> {
-    diagnosis.incidents.iter().any(has_failed).then_some(())?;
+    diagnosis.incidents.iter().any(may_have_failed).then_some(())?;
     let stated = &snapshot.clusters[index];
     let recorded = snapshot.before_assumptions.as_deref().unwrap_or(stated);
     let mut doubt_on = |cluster: &ClusterSnapshot, given| {
@@ -41,24 +41,36 @@ pub(super) fn doubt(
 ) -> Option<CoverageGap> {
     let mut all = incidents.iter().zip(explanations).enumerate();
     let (_, (request, _)) = all.rfind(|(index, (incident, explanation))| {
-        has_failed(incident)
+        may_have_failed(incident)
             && !is_explained(incident, explanation)
             && !is_settled(cluster, incident, &incidents[index + 1..])
     })?;
     let action = if request.action == Action::Failover { "failover" } else { "switchover" };
     let target = request.candidate.as_ref().map(|name| format!(" to {name}")).unwrap_or_default();
-    let reason = format!("it does not show why the {action}{target} failed; run patrolint diagnose on the same input");
+    let reason = if lacks_response(request) {
+        format!("it does not show how the {action}{target} ended; add the whole response, or leave the request out")
+    } else {
+        format!("it does not show why the {action}{target} failed; run patrolint diagnose on the same input")
+    };
     Some(CoverageGap::new(STATE, GapKind::Unexplained, reason))
 }
 
-fn has_failed(incident: &Incident) -> bool {
+/// Whether a request has failed, or may have.
+fn may_have_failed(incident: &Incident) -> bool {
     incident.is_requested()
         && match incident.outcome {
             Outcome::Accepted => false,
             Outcome::Refused | Outcome::Failed => true,
-            // Any other command can have been copied without its response.
-            Outcome::Unknown => incident.http_status.is_some() || incident.answer.is_some(),
+            Outcome::Unknown if lacks_response(incident) => {
+                // A failover without a candidate is one that Patroni began by itself.
+                incident.winner.is_none() && (incident.action == Action::Switchover || incident.candidate.is_some())
+            }
+            Outcome::Unknown => true,
         }
+}
+
+fn lacks_response(request: &Incident) -> bool {
+    request.outcome == Outcome::Unknown && request.http_status.is_none() && request.answer.is_none()
 }
 
 /// Whether the cause is known, and other checks tell whether it lasts. No key shows where an address really leads.

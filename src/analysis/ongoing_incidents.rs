@@ -7,6 +7,7 @@ use crate::diagnosis::Diagnosis;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::history::roles::failed_promotions;
+use crate::diagnosis::history::service::logged_streams;
 use crate::diagnosis::session::Session;
 use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::{Action, Incident};
@@ -27,7 +28,9 @@ use crate::words::diagnosis::subject;
 /// Replaces the logs and the pasted requests of each cluster with what they leave open.
 pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePages>) {
     for cluster in &mut snapshot.clusters {
-        cluster.failed_promotions.extend(cluster.logs.iter().flat_map(|logs| failed_promotions(&logs.timeline)));
+        let Some(logs) = &cluster.logs else { continue };
+        cluster.failed_promotions.extend(failed_promotions(&logs.timeline));
+        cluster.logged_streams.extend(logged_streams(&logs.timeline));
     }
     if snapshot.is_for_diagnosis {
         return;

@@ -2,6 +2,8 @@
 //!
 //! In the simulation every start and every copy succeeds, so it cannot tell whether a member that has failed comes back.
 
+use std::collections::BTreeSet;
+
 use crate::decision::plan::Plan;
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::Aspect;
@@ -10,12 +12,40 @@ use crate::decision::plan::step::Step;
 use crate::decision::prediction::Question;
 use crate::decision::prediction::event::Event;
 use crate::evidence::ClusterSnapshot;
-use crate::evidence::logged_faults::LoggedFailure;
+use crate::evidence::logged_faults::{FailedPromotion, LoggedFailure};
+use crate::evidence::member_states::{MemberState, STREAMING};
 use crate::model::command::{AdvisedCommand, commands_in};
 use crate::model::gap::{CoverageGap, GapKind, STATE};
 use crate::report::format::Report;
 use crate::rules::finding::Finding;
 use crate::rules::problem::Problem;
+
+/// What the state shows of one member.
+struct Member<'a> {
+    name: &'a str,
+    own: MemberState<'a>,
+    is_leader: bool,
+    /// The findings which show that it does not work now, unless the user has accepted them.
+    codes: BTreeSet<String>,
+}
+
+impl Member<'_> {
+    /// Whether a finding reports it, and it does not run or does not stream.
+    fn is_out_of_service(&self) -> bool {
+        let should_stream = !self.is_leader && self.own.replication_state != Some(STREAMING);
+        !self.codes.is_empty() && self.own.state.is_some_and(|state| state != "running" || should_stream)
+    }
+
+    fn unknown_cause(&self, consequence: &str) -> Option<String> {
+        let options = Vec::from_iter(self.codes.iter().map(|code| format!("--accept {code}"))).join(" ");
+        (!options.is_empty()).then(|| {
+            format!(
+                "it does not show why {} is out of service, so {consequence}; find the cause in its logs, then repair it or pass {options}",
+                self.name
+            )
+        })
+    }
+}
 
 /// Each of these gaps takes the GO away. `problems` are those that the user has not accepted.
 pub(super) fn gaps(cluster: &ClusterSnapshot, plan: &Plan, problems: &[(&Problem, &Finding)]) -> Vec<CoverageGap> {
@@ -28,14 +58,18 @@ pub(super) fn gaps(cluster: &ClusterSnapshot, plan: &Plan, problems: &[(&Problem
         return vec![gap(cluster, failure)];
     }
     let is_repaired = |member: &str| repaired.iter().any(|failure| failure.members.iter().any(|it| it == member));
-    let unexplained = |member| {
-        needless_copy(plan, member, problems)
-            .or_else(|| repeated_start(cluster, plan, member, problems))
-            .filter(|_| !is_repaired(member))
-            .or_else(|| unaided_start(cluster, plan, member))
-            .or_else(|| ignored_failure(plan, member, problems))
+    let states = cluster.member_states();
+    let unexplained = |name| {
+        let own = states.get(name).copied().unwrap_or_default();
+        let member =
+            Member { name, own, is_leader: cluster.leader() == Some(name), codes: failures_of(name, problems) };
+        let doubt = needless_copy(plan, &member).or_else(|| repeated_start(plan, &member));
+        let doubt = doubt.or_else(|| same_failure(plan, &member)).or_else(|| awaited_return(plan, &member));
+        let doubt = doubt.filter(|_| !is_repaired(name));
+        doubt.or_else(|| unaided_start(plan, &member)).or_else(|| unaided_stream(cluster, plan, &member))
     };
-    cluster.member_names().into_iter().filter_map(unexplained).collect()
+    let doubts = cluster.member_names().into_iter().filter_map(unexplained).chain(overdue_promotion(cluster, plan));
+    doubts.map(|reason| CoverageGap::new(STATE, GapKind::Unexplained, reason)).collect()
 }
 
 /// What keeps one member down can be in the configuration that all share, and then a restarted one stays down, too.
@@ -45,7 +79,7 @@ pub(super) fn restart_gap(cluster: &ClusterSnapshot, question: &Question) -> Opt
     Some(gap(cluster, failure))
 }
 
-/// A gap for each member that the answer counts on as the next leader, although its last promotion was cancelled.
+/// A gap for each member that the answer counts on as the next leader, although its last promotion did not make it the primary.
 pub(super) fn promotion_gaps(cluster: &ClusterSnapshot, report: &Report<'_>) -> Vec<CoverageGap> {
     let counts_on = |member: &String| match report {
         Report::Prediction(report) => report.prediction.evaluation.winners.contains(member),
@@ -53,14 +87,19 @@ pub(super) fn promotion_gaps(cluster: &ClusterSnapshot, report: &Report<'_>) -> 
         Report::Quorum(_) => cluster.has_member(member),
         _ => false,
     };
-    let gap = |member| {
-        let reason = format!(
-            "the pre_promote script of {member} cancelled its last promotion; once you have repaired it, leave these logs out"
-        );
+    let gap = |(member, failure): (&String, &FailedPromotion)| {
+        let reason = match failure {
+            FailedPromotion::Cancelled => format!(
+                "the pre_promote script of {member} cancelled its last promotion; once you have repaired it, leave these logs out"
+            ),
+            FailedPromotion::Unexplained => format!(
+                "they do not show that {member} became the primary at its last promotion; add the whole log, or test its pre_promote script"
+            ),
+        };
         CoverageGap::new("the logs", GapKind::Unexplained, reason)
     };
-    let replicas = cluster.failed_promotions.iter().filter(|member| cluster.leader() != Some(member));
-    replicas.filter(|member| counts_on(member)).map(gap).collect()
+    let replicas = cluster.failed_promotions.iter().filter(|(member, _)| cluster.leader() != Some(member));
+    replicas.filter(|(member, _)| counts_on(member)).map(gap).collect()
 }
 
 fn gap(cluster: &ClusterSnapshot, failure: &LoggedFailure) -> CoverageGap {
@@ -100,56 +139,79 @@ fn carries_out(action: &Action, command: &AdvisedCommand<'_>, failure: &LoggedFa
     Verb::named(command.verb) == Some(action.verb) && is_same_member
 }
 
-/// The finding that shows that a member does not run or does not replicate now.
-fn failure_of<'p>(member: &str, problems: &[(&Problem, &'p Finding)]) -> Option<&'p Finding> {
+fn failures_of(member: &str, problems: &[(&Problem, &Finding)]) -> BTreeSet<String> {
     let is_failure = |problem: &Problem| problem.is_transient && problem.member.as_deref() == Some(member);
-    problems.iter().find(|(problem, _)| is_failure(problem)).map(|(_, finding)| *finding)
+    problems.iter().filter(|(problem, _)| is_failure(problem)).map(|(_, finding)| finding.code.clone()).collect()
 }
 
-/// The gap if a plan deletes the data of a member that has failed for an unknown reason, such as a port in use.
-fn needless_copy(plan: &Plan, member: &str, problems: &[(&Problem, &Finding)]) -> Option<CoverageGap> {
-    plan.goal.reinitialised().filter(|it| *it == member)?;
-    Some(unknown_cause(member, "a new copy", failure_of(member, problems)?))
+/// The doubt if a plan deletes the data of a member that has failed for an unknown reason, such as a port in use.
+fn needless_copy(plan: &Plan, member: &Member<'_>) -> Option<String> {
+    plan.goal.reinitialised().filter(|it| *it == member.name)?;
+    member.unknown_cause("a new copy may not help")
 }
 
-/// The gap if a plan starts a member that Patroni has failed to start.
-fn repeated_start(
-    cluster: &ClusterSnapshot,
-    plan: &Plan,
-    member: &str,
-    problems: &[(&Problem, &Finding)],
-) -> Option<CoverageGap> {
-    let state = cluster.member_key(member)?.get("state")?.as_str()?;
-    let starts = plan.steps.iter().any(|step| step.action.subject == member && step.action.starts_postgres());
-    let finding = failure_of(member, problems).filter(|_| starts && state.contains("failed"))?;
-    Some(unknown_cause(member, "another start", finding))
+/// The doubt if a plan expects a member that is out of service to work after another start.
+fn repeated_start(plan: &Plan, member: &Member<'_>) -> Option<String> {
+    let starts = plan.steps.iter().any(|step| step.action.subject == member.name && step.action.starts_postgres());
+    // A recovery, or the rest of a plan, can start a member that was stopped on purpose.
+    let has_failed = match plan.goal {
+        Goal::Recover(_) | Goal::Continue(..) => member.own.state?.contains("failed"),
+        _ => member.is_out_of_service(),
+    };
+    member.unknown_cause("another start may not help").filter(|_| starts && has_failed)
 }
 
-/// The gap if a recovery has nothing to do, although a member does not replicate. In the simulation it reconnects at once.
-fn ignored_failure(plan: &Plan, member: &str, problems: &[(&Problem, &Finding)]) -> Option<CoverageGap> {
-    let Goal::Recover(lost) = &plan.goal else { return None };
-    let is_ignored = plan.steps.is_empty() && !lost.iter().any(|it| it == member);
-    Some(unknown_cause(member, "waiting", failure_of(member, problems).filter(|_| is_ignored)?))
+/// The doubt if a member is added beside one that is out of service. They share the configuration and the leader.
+fn same_failure(plan: &Plan, member: &Member<'_>) -> Option<String> {
+    let is_concerned = matches!(plan.goal, Goal::Add(_)) && member.is_out_of_service();
+    member.unknown_cause("a new member may fail in the same way").filter(|_| is_concerned)
 }
 
-fn unknown_cause(member: &str, remedy: &str, finding: &Finding) -> CoverageGap {
-    let reason = format!(
-        "it does not show why {member} has failed, so {remedy} may not help; add its logs, or --accept {} if you know the cause",
-        finding.code
-    );
-    CoverageGap::new(STATE, GapKind::Unexplained, reason)
+/// The doubt if the first step waits for a member that is out of service. In the rest of a plan, an earlier step can have started it.
+fn awaited_return(plan: &Plan, member: &Member<'_>) -> Option<String> {
+    let is_rest = plan.goal.has_given_steps() && plan.goal.reinitialised().is_none();
+    let is_awaited = !plan.steps.is_empty() && plan.before.contains(&Aspect::State.is(member.name, "up"));
+    let is_open = is_awaited && !is_rest && !plan.goal.begins_stopped() && member.is_out_of_service();
+    member.unknown_cause("the first step may wait for it forever").filter(|_| is_open)
 }
 
-/// The gap if a recovery expects a member that is down to start without help. A stopped Patroni leaves the same key behind.
-fn unaided_start(cluster: &ClusterSnapshot, plan: &Plan, member: &str) -> Option<CoverageGap> {
-    let state = cluster.member_key(member)?.get("state")?.as_str()?;
-    let is_down = matches!(state, "stopped" | "crashed") || state.contains("failed");
+/// Whether a recovery does nothing for a member, and waits for it or has no step at all. A member catches up only while it streams.
+fn is_left_alone(plan: &Plan, member: &str) -> bool {
+    let Goal::Recover(lost) = &plan.goal else { return false };
+    let is_aid =
+        |action: &Action| action.subject == member && action.verb != Verb::CatchUp || action.verb == Verb::Resume;
+    let is_expected = plan.steps.iter().any(|step| step.after.contains(&Aspect::State.is(member, "up")));
+    (is_expected || plan.steps.is_empty())
+        && !lost.iter().any(|it| it == member)
+        && !plan.steps.iter().any(|step| is_aid(&step.action))
+}
+
+/// The doubt if a recovery expects a member to start without help. A stopped Patroni leaves the same key behind as a failed start.
+fn unaided_start(plan: &Plan, member: &Member<'_>) -> Option<String> {
+    let name = member.name;
+    let state = member.own.state.filter(|state| *state != "running" && is_left_alone(plan, name))?;
+    Some(if matches!(state, "stopped" | "crashed") || state.contains("failed") {
+        format!("{name} is down, and may not start by itself; check that its Patroni runs, and add its logs")
+    } else {
+        format!("it does not show whether {name} gets beyond the state '{state}'; if that lasts, add its logs")
+    })
+}
+
+/// The doubt if a recovery expects a member to stream again without help. In the simulation it reconnects at once.
+fn unaided_stream(cluster: &ClusterSnapshot, plan: &Plan, member: &Member<'_>) -> Option<String> {
+    // The loss of the leader explains why the others do not stream.
+    let leader = Aspect::Leader.is("", cluster.leader().unwrap_or_default());
     let mut expected = plan.steps.iter().flat_map(|step| &step.after);
-    let is_expected = expected.any(|it| it.member == member && it.aspect == Aspect::State && it.values == "up");
-    let is_aided = plan.steps.iter().any(|step| step.action.subject == member || step.action.verb == Verb::Resume);
-    (matches!(plan.goal, Goal::Recover(_)) && is_down && is_expected && !is_aided).then(|| {
-        let reason =
-            format!("{member} is down, and may not start by itself; check that its Patroni runs, and add its logs");
-        CoverageGap::new(STATE, GapKind::Unexplained, reason)
+    let keeps_leader = expected.all(|it| it.aspect != Aspect::Leader || *it == leader);
+    let is_open = plan.steps.is_empty() || keeps_leader && member.is_out_of_service();
+    member.unknown_cause("waiting may not help").filter(|_| is_open && is_left_alone(plan, member.name))
+}
+
+/// The doubt if a recovery only waits for a promotion. Patroni takes a free leader key in its next loop, unless something prevents it.
+fn overdue_promotion(cluster: &ClusterSnapshot, plan: &Plan) -> Option<String> {
+    let first = plan.steps.first().filter(|step| step.action.verb == Verb::Wait)?;
+    let is_awaited = first.after.iter().any(|it| it.aspect == Aspect::Leader && it.values != "none");
+    (matches!(plan.goal, Goal::Recover(_)) && cluster.leader().is_none() && is_awaited).then(|| {
+        "it does not show why no member has been promoted yet; if that lasts, add the logs of the replicas".to_owned()
     })
 }

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use crate::decision::prediction::Verdict;
 use crate::evidence::hooks::Hook;
+use crate::evidence::logged_faults::FailedPromotion;
 use crate::evidence::tools::{is_loopback, is_other_host};
 use crate::evidence::{ClusterSnapshot, RestAnswer};
 use crate::model::claim::Claim;
@@ -76,9 +77,10 @@ pub(crate) enum FailedTest {
     RestApi {
         member: String,
     },
-    /// The logs show that the member's last promotion was cancelled.
+    /// The logs show that the member's last promotion did not make it the primary.
     Promotion {
         member: String,
+        failure: FailedPromotion,
     },
     /// `other_host` is the host that the member publishes for PostgreSQL, if its REST API is on another one.
     Postgresql {
@@ -121,7 +123,7 @@ pub(crate) fn flaws(cluster: &ClusterSnapshot, problems: &Problems<'_>) -> BTree
     let is_unread = |name: &&str| cluster.probes.unreached.contains_key(*name) || is_silent(cluster, name);
     let unread = cluster.member_names().into_iter().filter(is_unread);
     let mut flaws = BTreeMap::from_iter(unread.map(|name| (name.to_owned(), (usize::MAX, 0))));
-    flaws.extend(cluster.failed_promotions.iter().map(|name| (name.clone(), (usize::MAX, 0))));
+    flaws.extend(cluster.failed_promotions.keys().map(|name| (name.clone(), (usize::MAX, 0))));
     for (problem, finding) in problems.iter().filter(|(problem, _)| !problem.against.is_empty()) {
         let Some(member) = &problem.member else { continue };
         let (serious, notes) = flaws.entry(member.clone()).or_default();
@@ -217,8 +219,9 @@ impl Switchover<'_> {
                 need(senders.all(|sender| sender["lag_bytes"] == 0 || is_watched(sender)), MissingTest::Progress)?;
                 self.has_no(Hook::BeforeStop, self.leader)
             }
-            Claim::Writes if self.cluster.failed_promotions.contains(self.candidate) => {
-                Err(Standing::Failed(FailedTest::Promotion { member: self.candidate.to_owned() }))
+            Claim::Writes if self.cluster.failed_promotions.contains_key(self.candidate) => {
+                let failure = self.cluster.failed_promotions[self.candidate];
+                Err(Standing::Failed(FailedTest::Promotion { member: self.candidate.to_owned(), failure }))
             }
             Claim::Writes => {
                 // Only a probe that has `clients` is new enough for a comparison of all settings.

@@ -32,6 +32,15 @@ pub struct LoggedFailure {
     pub is_failover: bool,
 }
 
+/// What the logs show of a promotion that did not make a member the primary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FailedPromotion {
+    /// Its `pre_promote` script failed.
+    Cancelled,
+    /// The member was a replica again without having been the primary, and its log gives no reason.
+    Unexplained,
+}
+
 /// When and where something was logged.
 #[derive(Clone, Copy)]
 struct Sighting {

@@ -61,7 +61,7 @@ impl ClusterSnapshot {
         let is_known = given.patroni.is_some() || !list.standbys.is_empty() || !self.standby_lists().is_empty();
         let leader = self.leader().filter(|_| is_open && !is_known)?;
         let is_shown_elsewhere = |name: &str| {
-            self.members_with_logs.contains(name)
+            self.logged_streams.contains(name)
                 || self.probes.sql.contains_key(name)
                 || self.assumed.iter().any(|fact| fact.of_member(name).is_some_and(OfMember::tells_of_streaming))
         };

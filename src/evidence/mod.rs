@@ -264,14 +264,14 @@ pub struct ClusterSnapshot {
     pub gaps: Vec<coverage::CoverageGap>,
     /// The timeline of its logs, until they are searched for incidents.
     pub logs: Option<Box<Material>>,
-    /// The members that wrote those logs.
-    pub members_with_logs: BTreeSet<String>,
+    /// The standbys for which those logs show whether they stream.
+    pub logged_streams: BTreeSet<String>,
     /// The incidents in those logs that have not ended.
     pub ongoing_incidents: Vec<VoidedGuarantee>,
     /// All incidents in the logs that still do harm, also those that the state shows.
     pub logged_failures: Vec<logged_faults::LoggedFailure>,
-    /// The members whose last promotion in the logs was cancelled by their `pre_promote` script.
-    pub failed_promotions: BTreeSet<String>,
+    /// The members whose last promotion in the logs did not make them the primary.
+    pub failed_promotions: BTreeMap<String, logged_faults::FailedPromotion>,
     /// The releases that the repository pins, of a dynamic configuration by itself.
     pub pinned: pins::Pinned,
     /// What the resource of an operator states, if the cluster is described by one.

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::assessment::claims::{Claims, FailedTest, MissingTest, Standing};
 use crate::evidence::coverage::{CoverageGap, GapKind};
+use crate::evidence::logged_faults::FailedPromotion;
 use crate::input::source_map::one_line;
 use crate::model::claim::Claim;
 use crate::report::document::Cell;
@@ -78,7 +79,12 @@ impl Claims {
                     format!("the REST API of {member}"),
                     "it did not answer, and Patroni promotes only a member that does".to_owned(),
                 ),
-                FailedTest::Promotion { member } => (
+                FailedTest::Promotion { member, failure: FailedPromotion::Unexplained } => (
+                    format!("the last promotion of {member}"),
+                    "the logs do not show that it became the primary. Add the whole log, or test its pre_promote script"
+                        .to_owned(),
+                ),
+                FailedTest::Promotion { member, failure: FailedPromotion::Cancelled } => (
                     format!("the pre_promote script of {member}"),
                     "it cancelled the last promotion in the logs. Once you have repaired it, leave these logs out"
                         .to_owned(),
@@ -135,7 +141,10 @@ fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
         Standing::Failed(FailedTest::ReplicationLogin { .. }) => "the replication login failed".to_owned(),
         Standing::Failed(FailedTest::ClientLogin { address, .. }) => format!("the login at {address} failed"),
         Standing::Failed(FailedTest::RestApi { member }) => format!("the REST API of {member} did not answer"),
-        Standing::Failed(FailedTest::Promotion { member }) => format!("the last promotion of {member} failed"),
+        Standing::Failed(FailedTest::Promotion { member, failure }) => match failure {
+            FailedPromotion::Cancelled => format!("the last promotion of {member} failed"),
+            FailedPromotion::Unexplained => format!("the last promotion of {member} may have failed"),
+        },
         Standing::NotTried(missing) => match missing {
             MissingTest::Fact => "a fact is missing".to_owned(),
             MissingTest::ClientLogin => "needs --client-dsn, with haproxy.cfg or all hosts".to_owned(),

@@ -118,6 +118,10 @@ impl Plan {
         if let Some(Step { action, .. }) = steps.first().filter(|it| goal.members().contains(&it.action.subject)) {
             before.retain(|it| *it != Aspect::State.is(&action.subject, "up") || at_present.contains(it));
         }
+        // Neither must the member that replaces it.
+        if matches!(goal, Goal::Add(_)) {
+            before.retain(|it| *it != Aspect::State.is(&it.member, "up") || at_present.contains(it));
+        }
         (start.has_margins, start.is_rescue) = (true, goal.is_rescue() || obstacle.is_some());
         let again = steps.into_iter().try_for_each(|step| start.take(step.action));
         Self { goal: goal.clone(), obstacle: obstacle.or(again.err()), before, steps: start.steps, left_out }

@@ -1,11 +1,13 @@
 //! The role of each member over time, as far as the logs show it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnosis::history::returns::unlogged_returns;
 use crate::diagnosis::history::shutdowns::Shutdowns;
+use crate::evidence::logged_faults::FailedPromotion;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::{LogEvent, Timeline};
+use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 
 /// A member that logs nothing for longer may have lost the leader key, because `ttl` is at least 20 s.
@@ -80,17 +82,50 @@ pub(crate) fn has_failed_promotion(timeline: &Timeline, member: &str) -> bool {
         let own = timeline.events.iter().filter(|it| it.writer() == Some(member) && is_meant(it));
         own.map(|it| (it.span().map(|(_, last)| last), it.place)).max()
     };
-    last(|it| ["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"].iter().any(|id| it.has(id)))
-        < last(shows_failed_promotion)
+    last(shows_leading) < last(shows_failed_promotion)
 }
 
-/// The members for which [`has_failed_promotion`] holds.
-pub(crate) fn failed_promotions(timeline: &Timeline) -> Vec<String> {
+/// The members whose last promotion did not make them the primary.
+pub(crate) fn failed_promotions(timeline: &Timeline) -> BTreeMap<String, FailedPromotion> {
     let failures = timeline.events.iter().filter(|event| shows_failed_promotion(event));
     let mut members: Vec<&str> = failures.filter_map(LogEvent::writer).collect();
     members.sort_unstable();
     members.dedup();
-    members.into_iter().filter(|member| has_failed_promotion(timeline, member)).map(str::to_owned).collect()
+    members.retain(|member| has_failed_promotion(timeline, member));
+    let unexplained = unfinished_promotions(timeline).into_iter().map(|it| (it, FailedPromotion::Unexplained));
+    let cancelled = members.into_iter().map(|it| (it, FailedPromotion::Cancelled));
+    unexplained.chain(cancelled).map(|(member, failure)| (member.to_owned(), failure)).collect()
+}
+
+/// The members that follow another one right after their last promotion, although a primary has to stop before it can follow.
+fn unfinished_promotions(timeline: &Timeline) -> BTreeSet<&str> {
+    let (mut promoting, mut unfinished) = (BTreeSet::new(), BTreeSet::new());
+    for event in &timeline.events {
+        let Some(member) = event.writer() else { continue };
+        let has_moved_on = || {
+            role(event).is_some()
+                || event.has("postgres.promote_requested")
+                || event.program == Some(Program::Patroni) && event.class == EventClass::Failure
+        };
+        match event.id {
+            Some("patroni.promoted" | "patroni.promoted_with_lock") if role(event) == Some(LoggedRole::Primary) => {
+                promoting.insert(member);
+                unfinished.remove(member);
+            }
+            Some("patroni.follows" | "patroni.not_healthiest") => unfinished.extend(promoting.take(member)),
+            _ if shows_leading(event) => {
+                promoting.remove(member);
+                unfinished.remove(member);
+            }
+            _ if promoting.contains(member) && has_moved_on() => _ = promoting.remove(member),
+            _ => {}
+        }
+    }
+    unfinished
+}
+
+fn shows_leading(event: &LogEvent) -> bool {
+    ["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"].iter().any(|id| event.has(id))
 }
 
 /// Whether the `pre_promote` script has just failed.

@@ -129,6 +129,16 @@ fn runs(event: &LogEvent) -> Option<bool> {
     }
 }
 
+/// The members whose PostgreSQL has logged, as a standby, whether it streams. Patroni logs the same in both cases.
+pub(crate) fn logged_streams(timeline: &Timeline) -> Vec<String> {
+    let mut is_standby = BTreeMap::new();
+    for event in timeline.events.iter().filter(|event| streams(event).is_some()) {
+        let is_primary = matches!(event.id, Some("postgres.promote_requested" | "postgres.ready"));
+        is_standby.extend(event.writer().map(|member| (member, !is_primary)));
+    }
+    is_standby.into_iter().filter(|(_, is_standby)| *is_standby).map(|(member, _)| member.to_owned()).collect()
+}
+
 /// A primary needs no stream.
 pub(super) fn streams(event: &LogEvent) -> Option<bool> {
     match event.id? {

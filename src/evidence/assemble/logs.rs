@@ -20,7 +20,6 @@ use crate::logs::moment::Sync;
 use crate::logs::namesakes::common_folder;
 use crate::logs::options::LogOptions;
 use crate::logs::source::Source;
-use crate::logs::timeline::LogEvent;
 use crate::model::dcs_key::RawValue;
 use crate::model::disclosure::{self, Origin};
 use crate::parse::forms::content::{Content, LoggedText};
@@ -166,8 +165,6 @@ impl Assembly {
                 Some(index) => {
                     let cluster = &mut self.snapshot.clusters[index];
                     cluster.gaps.extend(cluster.logged_faults(&material));
-                    let writers = BTreeSet::from_iter(material.timeline.events.iter().filter_map(LogEvent::writer));
-                    cluster.members_with_logs.extend(writers.into_iter().map(str::to_owned));
                     cluster.logs = Some(Box::new(material));
                 }
                 None if self.snapshot.is_for_diagnosis => self.snapshot.logs.push(material),
