@@ -46,6 +46,7 @@ mod node_files;
 mod online;
 mod outside;
 mod parsers;
+mod partial_logs;
 mod pipelines;
 mod plans;
 mod predict;

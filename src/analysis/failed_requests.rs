@@ -47,7 +47,11 @@ pub(super) fn doubt(
     })?;
     let action = if request.action == Action::Failover { "failover" } else { "switchover" };
     let target = request.candidate.as_ref().map(|name| format!(" to {name}")).unwrap_or_default();
-    let reason = if lacks_response(request) {
+    let reason = if let (Outcome::Unknown, Some(winner), Some(candidate)) =
+        (request.outcome, &request.winner, &request.candidate)
+    {
+        format!("it does not show why {winner} led after the {action}{target}; add the log of {candidate}")
+    } else if lacks_response(request) {
         format!("it does not show how the {action}{target} ended; add the whole response, or leave the request out")
     } else {
         format!("it does not show why the {action}{target} failed; run patrolint diagnose on the same input")
@@ -61,10 +65,11 @@ fn may_have_failed(incident: &Incident) -> bool {
         && match incident.outcome {
             Outcome::Accepted => false,
             Outcome::Refused | Outcome::Failed => true,
-            Outcome::Unknown if lacks_response(incident) => {
+            Outcome::Unknown if lacks_response(incident) => match &incident.candidate {
+                Some(candidate) => incident.winner.as_ref() != Some(candidate),
                 // A failover without a candidate is one that Patroni began by itself.
-                incident.winner.is_none() && (incident.action == Action::Switchover || incident.candidate.is_some())
-            }
+                None => incident.winner.is_none() && incident.action == Action::Switchover,
+            },
             Outcome::Unknown => true,
         }
 }

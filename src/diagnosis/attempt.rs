@@ -53,6 +53,8 @@ pub struct Attempt<'m> {
     pub is_followed: bool,
     /// Whether it has done so at all. The REST API has then reported a success.
     pub has_followed: bool,
+    /// The first other member that anyone followed soon after the leader stepped down.
+    pub first_followed: Option<String>,
     /// When the leader was last seen with its key after it had begun to step down.
     pub held_key_until: Option<Stamp>,
     /// The leader in a table that was pasted after the request.
@@ -97,6 +99,14 @@ impl<'m> Attempt<'m> {
     /// Whether a member released the leader key again instead of promoting. Patroni logs a promotion before it runs it.
     pub fn has_failed_promotion(&self) -> bool {
         1 < self.lines.iter().filter(|line| line.sign == Sign::Released).count()
+            || self.lines.iter().any(|line| line.sign == Sign::Released && self.has_given_key_back(&line.node))
+    }
+
+    /// Whether the last that a member did with the leader key was to release it, after it had taken it.
+    fn has_given_key_back(&self, member: &Option<String>) -> bool {
+        let own = self.lines.iter().filter(|line| member.is_some() && line.node == *member).map(|line| line.sign);
+        let mut with_key = own.filter(|sign| matches!(sign, Sign::Fulfilled | Sign::Promoted | Sign::Released));
+        with_key.next_back() == Some(Sign::Released) && with_key.any(|sign| sign != Sign::Released)
     }
 
     /// The seconds between the first lines of two kinds.
@@ -138,7 +148,23 @@ impl<'m> Attempt<'m> {
     /// The member that became the leader.
     pub fn winner(&self) -> Option<&str> {
         let promoted = self.last_promotion().or_else(|| self.line(Sign::Fulfilled))?;
-        promoted.node.as_deref()
+        promoted.node.as_deref().filter(|_| !self.has_given_key_back(&promoted.node))
+    }
+
+    /// The member that took over, if the request names another one.
+    pub fn other_successor(&self) -> Option<&str> {
+        let candidate = self.request.candidate()?;
+        self.winner().or(self.first_followed.as_deref()).filter(|successor| *successor != candidate)
+    }
+
+    /// Notes whom a member follows. Without the candidate's log, only that shows who has taken over.
+    fn note_followed(&mut self, entry: &Entry, leader: Option<&str>) {
+        let last_time = self.lines.last().and_then(|line| line.time);
+        let is_soon =
+            last_time.zip(entry.time).is_none_or(|(then, now)| now.seconds() - then.seconds() <= MAX_DELAY_SECONDS);
+        if self.first_followed.is_none() && is_soon && leader != self.leader() && self.progress() == Progress::Done {
+            self.first_followed = leader.map(str::to_owned);
+        }
     }
 
     /// What the leader wrote as its reason: what was wrong, and its refusal.
@@ -303,6 +329,9 @@ impl<'m> Finder<'m> {
                     }
                 }
                 if entry.sign == Sign::Follows {
+                    // Before 2.1.0, only the line with the lock owner names the leader.
+                    let leader = fields.get(1).copied().filter(|it| !it.is_empty()).or(self.moment.leader.as_deref());
+                    self.found.last_mut().into_iter().for_each(|last| last.note_followed(entry, leader));
                     self.followed_until = entry.until;
                 } else {
                     self.loose.clear();

@@ -284,6 +284,11 @@ fn concluded(attempt: &Attempt<'_>, facts: &Facts<'_>) -> Incident {
         (None, Progress::Requested) if !attempt.lines.is_empty() => incident.unanswered(attempt, facts),
         _ => incident.without_result(attempt),
     }
+    // The candidate may have failed before or after its promotion. Only its own log shows which.
+    if let (Outcome::Accepted, Progress::Done, Some(other)) = (incident.outcome, progress, attempt.other_successor()) {
+        (incident.outcome, incident.winner) = (Outcome::Unknown, Some(other.to_owned()));
+        incident.ask_for_log_of_candidate();
+    }
     incident.reason = attempt.reason().or_else(|| incident.answer.clone());
     incident.nodes = nodes(&incident, attempt);
     incident

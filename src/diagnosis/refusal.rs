@@ -91,11 +91,12 @@ impl RefusedRequest {
             !self.ruled_out.contains(&it.kind)
                 && (!self.has_stepped_down || it.kind.follows_demotion() || it.kind == BlockerKind::LeaderBusy)
         });
+        let is_open = incident.outcome == Outcome::Unknown && incident.winner.is_none();
         if self.new_leader.is_some() && refusal.allows_demotion() && incident.outcome == Outcome::Refused {
             refusal.candidates.sort_by_key(|it| !it.kind.follows_demotion());
             refusal.ways.clear();
             (incident.outcome, incident.gate, incident.winner) = (Outcome::Failed, None, self.new_leader.clone());
-        } else if !refusal.causes.is_empty() && refusal.is_decided() && incident.outcome == Outcome::Unknown {
+        } else if !refusal.causes.is_empty() && refusal.is_decided() && is_open {
             (incident.outcome, incident.gate) = (Outcome::Refused, Some(refusal.gate));
         }
     }

@@ -417,7 +417,7 @@ fn leader_change(incident: &Incident, explanation: &Explanation) -> String {
         (Outcome::Accepted, _, Some(_)) if explanation.is_unconfirmed => "has an unknown result".to_owned(),
         (Outcome::Accepted, _, Some(_)) => "was completed".to_owned(),
         (Outcome::Accepted, _, None) => "was accepted".to_owned(),
-        (Outcome::Unknown, _, Some(leader)) if incident.http_status == Some(200) => {
+        (Outcome::Unknown, _, Some(leader)) if incident.http_status == Some(200) && incident.time.is_none() => {
             format!("was accepted, but a list further down shows {leader} as the leader")
         }
         (Outcome::Unknown, _, Some(leader)) => format!("was requested, and {leader} was promoted soon afterwards"),

@@ -160,11 +160,14 @@ impl<'p> Maker<'_, 'p> {
         let mut chain = self.ordered(nodes);
         self.demote_aftermath(&mut chain, &incident, node);
         let mut explanation = self.explanation(&chain, nodes);
-        let has_stepped_down = !incident.is_requested() || incident.winner.is_some();
+        // A request fails without a gate if the candidate gives the leader key back.
+        let was_given_back = incident.is_requested() && incident.outcome == Outcome::Failed && incident.gate.is_none();
+        let has_lost_key = incident.winner.is_some() || was_given_back;
+        let has_stepped_down = !incident.is_requested() || has_lost_key;
         // Patroni logs that it has promoted a member before it runs the promotion, which can fail.
         let has_no_primary =
             chain.iter().any(|(it, _)| it.is_ongoing() && it.page.front.incident == Some(Action::Failover));
-        if has_no_primary && incident.winner.is_some() {
+        if has_no_primary && has_lost_key {
             (incident.outcome, incident.winner) = (Outcome::Failed, None);
             explanation.impact.insert(0, "The logs show no member accepting writes.".to_owned());
         } else {
