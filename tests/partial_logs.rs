@@ -51,3 +51,21 @@ fn no_cut_after_the_candidate_took_the_key_is_an_all_clear() {
         }
     }
 }
+
+#[test]
+fn a_failover_goes_to_the_member_that_takes_over_after_a_cancelled_promotion() {
+    let (recording, _) = FAILED[0];
+    // Without the lines on the request, these are the logs of a failover.
+    let lines = |member: &str| {
+        let log = fs::read_to_string(format!("{recording}/{member}.log")).expect("a log");
+        let is_of_request = |line: &str| line.contains("failover key") || line.contains("switchover");
+        Vec::from_iter(log.split_inclusive('\n').filter(|line| !is_of_request(line)).map(str::to_owned))
+    };
+    let root = folder("partial-logs-failover");
+    let [second, third] = ["pg2", "pg3"].map(|member| file(&root, &format!("{member}.log"), lines(member).concat()));
+    for logs in [&[&second][..], &[&second, &third]] {
+        let answer = finish(program(&["diagnose", "-v"]).args(logs)).stdout;
+        assert!(answer.contains("Failover pg1 → pg3 was completed") && answer.contains("PTD451"), "{answer}");
+        assert!(answer.contains("Found 1 incident"), "{answer}");
+    }
+}

@@ -81,7 +81,7 @@ fn a_new_copy_of_another_member_repairs_nothing() {
         file(&root, &path.file_name().expect("a name").to_string_lossy(), Vec::from_iter(with_pg3).join("\n"));
     }
     let plan = |member| finish(program(&["plan", "reinit", member]).arg(&root)).stdout;
-    assert!(plan("pg2").starts_with("GO"), "{}", plan("pg2"));
+    assert!(plan("pg2").starts_with("GO") && !plan("pg2").contains("pg3.state=up"), "{}", plan("pg2"));
     assert!(plan("pg3").starts_with("UNDETERMINED"), "{}", plan("pg3"));
 }
 

@@ -6,6 +6,7 @@ use crate::decision::prediction::Gate;
 use crate::diagnosis::attempt::{Attempt, Progress};
 use crate::diagnosis::cause::{Cause, UNNAMED_MEMBER};
 use crate::diagnosis::facts::Facts;
+use crate::diagnosis::history::roles::is_cancelled_promotion;
 use crate::diagnosis::{Action, Check, Evidence, Incident, MAX_CAUSES, Open, Outcome, Possible, proofs};
 use crate::logs::material::{Entry, Material};
 use crate::logs::moment::Moment;
@@ -90,6 +91,8 @@ struct Watch<'m> {
     /// The members that have followed a leader since the last unrequested promotion.
     followers: BTreeSet<&'m Option<String>>,
     leader_before_race: Option<String>,
+    /// The failover in `found` whose promotion was cancelled, with that promotion, until another member takes over.
+    unfinished: Option<(usize, &'m Entry)>,
 }
 
 impl<'m> Watch<'m> {
@@ -108,6 +111,7 @@ impl<'m> Watch<'m> {
             last_winner: None,
             followers: BTreeSet::new(),
             leader_before_race: None,
+            unfinished: None,
         }
     }
 
@@ -116,7 +120,10 @@ impl<'m> Watch<'m> {
         match entry.sign {
             Sign::Promoted => self.promoted(entry),
             Sign::WatchdogFails | Sign::WatchdogRequired => _ = self.watchdogs.entry(&entry.node).or_insert(entry),
-            Sign::Leads | Sign::Follows => self.led(entry),
+            Sign::Leads | Sign::Follows => {
+                self.finish_by_unlogged_promotion(entry);
+                self.led(entry)
+            }
             Sign::Owner
                 if !matches!(entry.fields[0].as_str(), "None" | "")
                     && self.race.last().is_some_and(|(_, line)| line.sign == Sign::NotReady) =>
@@ -262,7 +269,11 @@ impl<'m> Watch<'m> {
         self.followers.clear();
         self.led(entry);
         let loss = std::mem::take(&mut self.loss);
-        if is_known {
+        let is_cancelled = is_cancelled_promotion(self.events, entry.event);
+        if self.unfinished.is_some() && !is_cancelled {
+            return self.finish(entry.node.clone(), entry);
+        }
+        if is_known || self.unfinished.is_some() {
             return;
         }
         let is_recent = |line: &&Entry| match line.until.zip(entry.time) {
@@ -295,7 +306,44 @@ impl<'m> Watch<'m> {
         incident.add(loss);
         incident.evidence.push(entry.into());
         incident.nodes.extend(entry.node.clone());
-        self.found.push(incident.settled());
+        let mut incident = incident.settled();
+        if is_cancelled {
+            (incident.outcome, incident.winner) = (Outcome::Failed, None);
+            self.unfinished = Some((self.found.len(), entry));
+        }
+        self.found.push(incident);
+    }
+
+    /// Ends the failover whose promotion was cancelled. It stays a failed one if the former leader is back.
+    fn finish(&mut self, winner: Option<String>, proof: &Entry) {
+        let Some(failover) = self.unfinished.take().map(|(index, _)| &mut self.found[index]) else { return };
+        if let Some(winner) = winner.filter(|name| failover.leader.as_ref() != Some(name)) {
+            if !failover.nodes.contains(&winner) {
+                failover.nodes.push(winner.clone());
+            }
+            failover.evidence.push(proof.into());
+            (failover.outcome, failover.winner) = (Outcome::Accepted, Some(winner));
+        }
+    }
+
+    /// Does the same if a healthy loop shows a leader whose promotion is not in the logs.
+    fn finish_by_unlogged_promotion(&mut self, entry: &Entry) {
+        let Some((index, cancelled)) = self.unfinished else { return };
+        if entry.sign == Sign::Leads {
+            return self.finish(entry.node.clone(), entry);
+        }
+        let leader = entry.fields.get(1).filter(|it| !it.is_empty()).or(self.moment.leader.as_ref()).cloned();
+        // A member follows the holder of the leader key, also while its `pre_promote` script runs.
+        let is_new = leader.is_some() && leader != cancelled.node && leader != self.found[index].leader;
+        if is_new && !entry.time.is_some_and(|now| self.is_promotion_near(now.seconds())) {
+            self.finish(leader, entry);
+        }
+    }
+
+    /// Whether a logged promotion follows shortly.
+    fn is_promotion_near(&self, now: f64) -> bool {
+        let next = self.promotions.get(self.promotions.partition_point(|time| *time < now));
+        next.is_some_and(|time| time - now <= RACE_SECONDS / 2.0)
     }
 
     /// A member that takes the key because the candidate is unfit shows a failed request, even if the log begins after that request.
@@ -385,9 +433,7 @@ impl<'m> Watch<'m> {
     /// Whether a member that has seen the loss of the leader follows one whose promotion is not in the logs.
     fn follows_unlogged_leader(&self, entry: &Entry) -> bool {
         let Some(now) = entry.time.map(Stamp::seconds).filter(|_| entry.sign == Sign::Follows) else { return false };
-        let next = self.promotions.get(self.promotions.partition_point(|time| *time < now));
-        self.loss.last().is_some_and(|(_, line)| line.node == entry.node)
-            && next.is_none_or(|time| RACE_SECONDS / 2.0 < time - now)
+        self.loss.last().is_some_and(|(_, line)| line.node == entry.node) && !self.is_promotion_near(now)
     }
 
     /// Nobody has taken over.

@@ -114,12 +114,10 @@ impl Plan {
         };
         let waits_first = steps.first().is_some_and(|first| first.action.verb == Verb::Wait);
         let mut before = if waits_first { Vec::new() } else { start.state.clone() };
-        // Only in the simulation does a failed member come back by itself. The work on it must not wait for that.
-        if let Some(Step { action, .. }) = steps.first().filter(|it| goal.members().contains(&it.action.subject)) {
-            before.retain(|it| *it != Aspect::State.is(&action.subject, "up") || at_present.contains(it));
-        }
-        // Neither must the member that replaces it.
-        if matches!(goal, Goal::Add(_)) {
+        // Only in the simulation does a failed member come back by itself. The work that repairs or replaces one must not wait for that.
+        let is_failed =
+            |name: &String| goal.members().contains(name) && !at_present.contains(&Aspect::State.is(name, "up"));
+        if matches!(goal, Goal::Add(_)) || steps.first().is_some_and(|first| is_failed(&first.action.subject)) {
             before.retain(|it| *it != Aspect::State.is(&it.member, "up") || at_present.contains(it));
         }
         (start.has_margins, start.is_rescue) = (true, goal.is_rescue() || obstacle.is_some());

@@ -124,6 +124,17 @@ fn unfinished_promotions(timeline: &Timeline) -> BTreeSet<&str> {
     unfinished
 }
 
+/// Whether the member that logged the promotion at `index` gave the leader key back before it had any role.
+pub(crate) fn is_cancelled_promotion(events: &[LogEvent], index: usize) -> bool {
+    const MAX_EVENTS: usize = 1000;
+    let Some([promotion, later @ ..]) = events.get(index..) else { return false };
+    let is_cancellation = |it: &LogEvent| shows_failed_promotion(it) || it.has("patroni.leader_key_released");
+    let is_decisive =
+        |it: &&LogEvent| is_cancellation(it) || role(it).is_some() || it.has("postgres.promote_requested");
+    let mut own = later.iter().take(MAX_EVENTS).filter(|it| it.writer() == promotion.writer());
+    promotion.writer().is_some() && own.find(is_decisive).is_some_and(is_cancellation)
+}
+
 fn shows_leading(event: &LogEvent) -> bool {
     ["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"].iter().any(|id| event.has(id))
 }

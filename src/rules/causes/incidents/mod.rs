@@ -160,8 +160,10 @@ impl<'p> Maker<'_, 'p> {
         let mut chain = self.ordered(nodes);
         self.demote_aftermath(&mut chain, &incident, node);
         let mut explanation = self.explanation(&chain, nodes);
-        // A request fails without a gate if the candidate gives the leader key back.
-        let was_given_back = incident.is_requested() && incident.outcome == Outcome::Failed && incident.gate.is_none();
+        // A change of leader fails without a gate if the candidate gives the leader key back.
+        let is_logged_change =
+            matches!(incident.action, Action::Switchover | Action::Failover) && incident.time.is_some();
+        let was_given_back = is_logged_change && incident.outcome == Outcome::Failed && incident.gate.is_none();
         let has_lost_key = incident.winner.is_some() || was_given_back;
         let has_stepped_down = !incident.is_requested() || has_lost_key;
         // Patroni logs that it has promoted a member before it runs the promotion, which can fail.
