@@ -197,7 +197,7 @@ class Work:
                 hook(self.lab, step['verb'], step['subject'], step['value'])
             self.shell(step['wait'] or ':')
         plan = self.planned(task) if changes else plan
-        assert plan['verdict'] == 'go', (plan['summary'], plan['depends_on'])
+        assert plan['verdict'] == 'go', (plan['summary'], plan['depends_on'], plan['coverage']['gaps'])
         with Writer(self.lab) as writer:
             times = self.execute()
         return ''.join(f'[no-go: {step["title"][:40]}] ' for step in changes) + self.judge(plan, writer, times)
@@ -206,7 +206,7 @@ class Work:
         """After a stop, the start is planned by the command that the last step names, once the member keys have expired."""
         before, plan = procedures.lasting_state(self.lab), self.planned(task)
         assert SECRET not in self.plan.read_text() + self.script.read_text()
-        assert plan['verdict'] == 'go', (plan['summary'], plan['depends_on'])
+        assert plan['verdict'] == 'go', (plan['summary'], plan['depends_on'], plan['coverage']['gaps'])
         with Writer(self.lab) as writer:
             times = self.execute(checks_every_step=True)
             if task == 'stop':
