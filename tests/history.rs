@@ -206,7 +206,7 @@ fn failing_statements_count_only_if_they_are_new() {
     let new = answer("history-new-statements", 70);
     assert!(new.contains("PTD630") && new.contains("Left open by the logs"), "{new}");
     let old = answer("history-usual-statements", 0);
-    assert!(!old.contains("PTD630") && old.contains("too short to show"), "{old}");
+    assert!(!old.contains("PTD630") && old.contains("begin too late"), "{old}");
 }
 
 #[test]

@@ -1,5 +1,6 @@
-//! No part of the logs of a switchover that failed says that it went well.
+//! No part of the logs says that a change of the leader went well if it failed, or that there was none.
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use crate::cli::{file, finish, folder, program};
@@ -11,19 +12,83 @@ const FAILED: [(&str, [&str; 3]); 3] = [
     ("fixtures/tickets/watchdog", ["pg2", "pg1", "pg3"]),
 ];
 
+/// Returns the answer of `diagnose` in one line, unless it is an all-clear or makes the candidate the new leader.
+fn answer_without_success(logs: &[String], candidate: &str, damage: &str) -> String {
+    let run = finish(program(&["diagnose", "-v"]).args(logs));
+    let words = Vec::from_iter(run.stdout.split_whitespace()).join(" ");
+    for claim in [format!("→ {candidate} was completed"), format!("{candidate} became the leader")] {
+        assert!(!words.contains(&claim), "{logs:?} {damage}: {}", run.stdout);
+    }
+    assert!(matches!(run.code, 1 | 3) && !words.starts_with("OK"), "{logs:?} {damage}: {}", run.output());
+    words
+}
+
+/// The message of a line that Patroni wrote, up to its first number.
+fn kind(line: &str) -> Option<&str> {
+    let (_, message) = ["INFO: ", "WARNING: ", "ERROR: "].iter().find_map(|level| line.split_once(level))?;
+    message.split(|it: char| it.is_ascii_digit()).next().filter(|_| !line.contains(" UTC ["))
+}
+
 #[test]
 fn no_set_of_logs_shows_the_candidate_as_the_new_leader() {
     for (recording, [former, candidate, winner]) in FAILED {
-        for members in [&[former][..], &[candidate], &[former, candidate], &[former, winner], &[candidate, winner]] {
+        let pairs = [[former, candidate], [former, winner], [candidate, winner]];
+        for members in [&[former][..], &[candidate], &[winner]].into_iter().chain(pairs.iter().map(|it| &it[..])) {
             let logs = Vec::from_iter(members.iter().map(|member| format!("{recording}/{member}.log")));
-            let answer = finish(program(&["diagnose", "-v"]).args(&logs)).stdout;
-            let words = Vec::from_iter(answer.split_whitespace()).join(" ");
-            for claim in [format!("→ {candidate} was completed"), format!("{candidate} became the leader")] {
-                assert!(!words.contains(&claim), "{logs:?}: {answer}");
-            }
-            assert!(words.contains("Switchover") && !answer.starts_with("OK"), "{logs:?}: {answer}");
+            let answer = answer_without_success(&logs, candidate, "");
+            // Only a member that has raced while the request was in the DCS logs anything about it.
+            let is_logged = logs.iter().any(|log| {
+                fs::read_to_string(log).is_ok_and(|log| log.contains("switchover") || log.contains("failover key"))
+            });
+            assert_eq!(answer.contains("Switchover"), is_logged, "{logs:?}: {answer}");
         }
     }
+}
+
+#[test]
+fn no_kind_of_line_turns_the_failure_into_a_success_if_it_is_missing_or_garbled() {
+    let root = folder("partial-logs-damage");
+    for (recording, members @ [_, candidate, _]) in FAILED {
+        for member in members {
+            let log = fs::read_to_string(format!("{recording}/{member}.log")).expect("a log");
+            let is_about_leader =
+                |kind: &&str| ["lead", "Lead", "ock", "promot", "switchover"].iter().any(|word| kind.contains(word));
+            let kinds = BTreeSet::from_iter(log.lines().filter_map(kind).filter(is_about_leader));
+            assert!(3 < kinds.len(), "{recording}/{member}.log: {kinds:?}");
+            for (damaged, is_garbled) in kinds.iter().flat_map(|it| [(*it, false), (*it, true)]) {
+                let lines = log.lines().filter_map(|line| match kind(line) == Some(damaged) {
+                    true => is_garbled.then(|| format!("{}?\n", &line[..line.len() - 4])),
+                    false => Some(format!("{line}\n")),
+                });
+                let part = file(&root, &format!("{member}.log"), String::from_iter(lines));
+                answer_without_success(&[part], candidate, &format!("{recording}, {damaged:?}, garbled: {is_garbled}"));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_member_that_follows_right_after_its_promotion_has_not_led() {
+    let (recording, [_, candidate, _]) = FAILED[0];
+    let log = fs::read_to_string(format!("{recording}/{candidate}.log")).expect("a log");
+    let shows_failure = |line: &str| ["key released", "pre_promote", "pre-promote"].iter().any(|it| line.contains(it));
+    let rest = String::from_iter(log.split_inclusive('\n').filter(|line| !shows_failure(line)));
+    let part = file(&folder("partial-logs-unexplained"), "pg2.log", rest);
+    let answer = answer_without_success(&[part], candidate, "");
+    assert!(answer.starts_with("FAILED Switchover"), "{answer}");
+}
+
+#[test]
+fn a_change_of_the_leader_in_the_log_of_another_member_is_no_all_clear() {
+    let line = |second: usize| {
+        let (time, leader) = (format!("05:{:02}:{:02}", second / 60, second % 60), if second < 100 { 1 } else { 2 });
+        format!("2026-12-28 {time},000 INFO: no action. I am (pg3), a secondary, and following a leader (pg{leader})\n")
+    };
+    let log = file(&folder("partial-logs-bystander"), "pg3.log", String::from_iter((0..300).step_by(10).map(line)));
+    let answer = finish(&mut program(&["diagnose", &log])).exits(3).stdout;
+    let words = Vec::from_iter(answer.split_whitespace()).join(" ");
+    assert!(words.contains("the leader changed from pg1 to pg2 by 2026-12-28 05:01:40"), "{answer}");
+    finish(&mut program(&["diagnose", "--since", "2026-12-28 05:03:00", &log])).exits(0);
 }
 
 #[test]
@@ -46,8 +111,24 @@ fn no_cut_after_the_candidate_took_the_key_is_an_all_clear() {
         let taken = lines.iter().position(|line| line.contains("after acquiring leader lock")).expect("a leader race");
         for last in taken..taken + 8 {
             let part = file(&folder("partial-logs-cut"), &format!("{candidate}.log"), lines[..=last].concat());
-            let answer = finish(&mut program(&["diagnose", &part])).stdout;
-            assert!(!answer.starts_with("OK"), "{recording}, up to {}{answer}", lines[last]);
+            answer_without_success(&[part], candidate, &format!("{recording}, up to {}", lines[last]));
+        }
+    }
+}
+
+#[test]
+fn logs_that_end_before_anyone_has_taken_over_are_no_all_clear() {
+    let (recording, members @ [_, candidate, _]) = FAILED[1];
+    let root = folder("partial-logs-vacancy");
+    // The leader key is free from 05:16:22 to 05:16:33.
+    for end in (23..=33).map(|second| format!("2026-12-28 05:16:{second}")) {
+        let logs = members.map(|member| {
+            let log = fs::read_to_string(format!("{recording}/{member}.log")).expect("a log");
+            let lines = log.split_inclusive('\n').filter(|line| kind(line).is_some() && *line < end.as_str());
+            file(&root, &format!("{member}.log"), String::from_iter(lines))
+        });
+        for part in [&logs[..], &logs[..1], &logs[2..]] {
+            answer_without_success(part, candidate, &format!("up to {end}"));
         }
     }
 }
@@ -68,4 +149,37 @@ fn a_failover_goes_to_the_member_that_takes_over_after_a_cancelled_promotion() {
         assert!(answer.contains("Failover pg1 → pg3 was completed") && answer.contains("PTD451"), "{answer}");
         assert!(answer.contains("Found 1 incident"), "{answer}");
     }
+}
+
+#[test]
+fn the_log_of_a_replica_alone_shows_that_it_was_down() {
+    let follows = |time: &str| {
+        format!("2026-12-28 {time},000 INFO: no action. I am (pg3), a secondary, and following a leader (pg1)\n")
+    };
+    let [before, after] = [["05:00:00", "05:00:10", "05:00:20"], ["05:05:10", "05:05:20", "05:05:30"]]
+        .map(|times| times.map(follows).concat());
+    let start = "2026-12-28 05:05:00,000 WARNING: Postgresql is not running.\n\
+                 2026-12-28 05:05:00,010 INFO: Lock owner: pg1; I am pg3\n\
+                 2026-12-28 05:05:00,020 INFO: starting as a secondary\n\
+                 2026-12-28 05:05:00,500 INFO: postmaster pid=817\n";
+    let root = folder("partial-logs-replica");
+    let crashed = file(&root, "crashed/pg3.log", format!("{before}{start}{after}"));
+    let answer = finish(&mut program(&["diagnose", &crashed])).exits(3).stdout;
+    assert!(answer.starts_with("RECOVERED") && answer.contains("PTD629"), "{answer}");
+    // Without the start, the lines in between can just have been left out.
+    finish(&mut program(&["diagnose", &file(&root, "excerpt/pg3.log", format!("{before}{after}"))])).exits(0);
+}
+
+#[test]
+fn a_flood_of_errors_at_the_start_of_a_log_is_no_all_clear_after_its_end() {
+    let lines = (0..60).map(|second| {
+        let time = format!("2026-12-28 05:00:{second:02}");
+        let error = format!("{time}.500 UTC [42] app@shop ERROR:  permission denied for table orders\n");
+        let errors = if second < 30 { error } else { String::new() };
+        format!("{time},000 INFO: no action. I am (pg1), the leader with the lock\n{errors}")
+    });
+    let log = file(&folder("partial-logs-flood"), "pg1.log", String::from_iter(lines));
+    let answer = finish(&mut program(&["diagnose", &log])).exits(3).stdout;
+    assert!(answer.contains("permission denied for table orders"), "{answer}");
+    finish(&mut program(&["diagnose", "--since", "2026-12-28 05:00:45", &log])).exits(0);
 }

@@ -156,7 +156,7 @@ fn a_replica_that_does_not_stream_leaves_something_to_recover() {
 fn a_table_does_not_show_that_a_member_comes_back_into_service() {
     for (fault, task, reason) in [
         ("disk-too-small-for-a-copy", "recover", "'creating replica'"),
-        ("disk-too-small-for-a-copy", "restart pg1", "another start"),
+        ("disk-too-small-for-a-copy", "restart pg1", "copying its data"),
         ("replication-password-wrong", "reboot pg2", "another start"),
         ("slot-invalidated", "recover", "waiting"),
         ("pre-promote-fails", "recover", "promoted"),
@@ -195,4 +195,11 @@ fn a_request_without_its_whole_response_prevents_a_go() {
         let plan = finish(&mut program(&["plan", "switchover", "--candidate", "pg2", &path])).stdout;
         assert!(plan.starts_with("UNDETERMINED") && plan.contains("does not show how"), "{plan}");
     }
+}
+
+#[test]
+fn a_member_cannot_be_restarted_while_it_copies_its_data() {
+    let table = format!("{FAULTS}/disk-too-small-for-a-copy/cluster.txt");
+    let plan = finish(&mut program(&["plan", "restart", "pg1", "--accept", "PTL418", &table])).stdout;
+    assert!(plan.starts_with("UNDETERMINED") && plan.contains("pg1 is copying its data"), "{plan}");
 }

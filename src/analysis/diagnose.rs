@@ -203,6 +203,7 @@ impl Analysis {
         let is_harmed = report.explained().any(|(_, it)| it.is_harming());
         report.coverage.add_gaps(doubts.newest.clone().or(doubts.open).or(doubts.departure.filter(|_| !is_harmed)));
         report.newest_doubt = doubts.newest;
+        report.coverage.add_gaps(doubts.past);
         if !is_harmed {
             report.coverage.add_gaps(state_failures::doubt(&report.diagnosis, snapshot, &passing, &problems));
         }

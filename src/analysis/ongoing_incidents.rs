@@ -6,7 +6,7 @@ use crate::analysis::failed_requests;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::facts::Facts;
-use crate::diagnosis::history::roles::failed_promotions;
+use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::history::service::logged_streams;
 use crate::diagnosis::session::Session;
 use crate::diagnosis::ticket::Ticket;
@@ -29,7 +29,7 @@ use crate::words::diagnosis::subject;
 pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePages>) {
     for cluster in &mut snapshot.clusters {
         let Some(logs) = &cluster.logs else { continue };
-        cluster.failed_promotions.extend(failed_promotions(&logs.timeline));
+        cluster.failed_promotions.extend(Promotions::of(&logs.timeline.events).failures());
         cluster.logged_streams.extend(logged_streams(&logs.timeline));
     }
     if snapshot.is_for_diagnosis {

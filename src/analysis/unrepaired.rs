@@ -66,6 +66,7 @@ pub(super) fn gaps(cluster: &ClusterSnapshot, plan: &Plan, problems: &[(&Problem
         let doubt = needless_copy(plan, &member).or_else(|| repeated_start(plan, &member));
         let doubt = doubt.or_else(|| same_failure(plan, &member)).or_else(|| awaited_return(plan, &member));
         let doubt = doubt.filter(|_| !is_repaired(name));
+        let doubt = restart_during_copy(plan, &member).or(doubt);
         doubt.or_else(|| unaided_start(plan, &member)).or_else(|| unaided_stream(cluster, plan, &member))
     };
     let doubts = cluster.member_names().into_iter().filter_map(unexplained).chain(overdue_promotion(cluster, plan));
@@ -159,6 +160,16 @@ fn repeated_start(plan: &Plan, member: &Member<'_>) -> Option<String> {
         _ => member.is_out_of_service(),
     };
     member.unknown_cause("another start may not help").filter(|_| starts && has_failed)
+}
+
+/// The doubt if a plan restarts a member that copies its data. Patroni runs one long action at a time, whatever the user accepts.
+///
+/// Source: patroni/ha.py, `Ha.restart`, 4.0.5.
+fn restart_during_copy(plan: &Plan, member: &Member<'_>) -> Option<String> {
+    let name = member.name;
+    let first = plan.steps.iter().find(|step| step.action.subject == name)?;
+    (first.action.verb == Verb::Restart && member.own.state == Some("creating replica"))
+        .then(|| format!("{name} is copying its data, and Patroni refuses a restart meanwhile; wait until it runs"))
 }
 
 /// The doubt if a member is added beside one that is out of service. They share the configuration and the leader.

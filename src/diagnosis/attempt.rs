@@ -3,10 +3,13 @@
 use crate::decision::api::{Kind, Request};
 use crate::decision::refusal::Response;
 use crate::diagnosis::Evidence;
+use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::session::{Tried, agree};
-use crate::logs::material::Entry;
+use crate::diagnosis::succession::Succession;
+use crate::logs::material::{Entry, Material};
 use crate::logs::moment::Moment;
 use crate::logs::sign::Sign;
+use crate::logs::timeline::LogEvent;
 use crate::model::dcs_key::RawValue;
 use crate::parse::log::Stamp;
 
@@ -53,8 +56,10 @@ pub struct Attempt<'m> {
     pub is_followed: bool,
     /// Whether it has done so at all. The REST API has then reported a success.
     pub has_followed: bool,
-    /// The first other member that anyone followed soon after the leader stepped down.
-    pub first_followed: Option<String>,
+    /// Who got the leader key after the leader had stepped down.
+    pub(crate) succession: Succession,
+    /// The lines in which a member takes the leader key or logs a promotion, without becoming the primary.
+    failed_promotions: Vec<usize>,
     /// When the leader was last seen with its key after it had begun to step down.
     pub held_key_until: Option<Stamp>,
     /// The leader in a table that was pasted after the request.
@@ -96,17 +101,9 @@ impl<'m> Attempt<'m> {
         self.lines.iter().copied().rfind(|line| line.sign == Sign::Promoted)
     }
 
-    /// Whether a member released the leader key again instead of promoting. Patroni logs a promotion before it runs it.
+    /// Whether a member took the leader key and did not become the primary. A second release of the key shows that, too.
     pub fn has_failed_promotion(&self) -> bool {
-        1 < self.lines.iter().filter(|line| line.sign == Sign::Released).count()
-            || self.lines.iter().any(|line| line.sign == Sign::Released && self.has_given_key_back(&line.node))
-    }
-
-    /// Whether the last that a member did with the leader key was to release it, after it had taken it.
-    fn has_given_key_back(&self, member: &Option<String>) -> bool {
-        let own = self.lines.iter().filter(|line| member.is_some() && line.node == *member).map(|line| line.sign);
-        let mut with_key = own.filter(|sign| matches!(sign, Sign::Fulfilled | Sign::Promoted | Sign::Released));
-        with_key.next_back() == Some(Sign::Released) && with_key.any(|sign| sign != Sign::Released)
+        !self.failed_promotions.is_empty() || 1 < self.lines.iter().filter(|line| line.sign == Sign::Released).count()
     }
 
     /// The seconds between the first lines of two kinds.
@@ -120,7 +117,7 @@ impl<'m> Attempt<'m> {
         let stepped_down = has(Sign::StepsDown) || has(Sign::Demotes);
         let promoted = self.last_promotion().map(|line| line.node.as_deref());
         match promoted {
-            Some(winner) if stepped_down && winner.is_some() && winner == self.leader() => Progress::TakenBack,
+            Some(winner) if stepped_down && self.winner().is_some() && winner == self.leader() => Progress::TakenBack,
             Some(_) if stepped_down || has(Sign::Fulfilled) => Progress::Done,
             _ if has(Sign::Fulfilled) || stepped_down && has(Sign::Released) => Progress::Done,
             _ if stepped_down => Progress::SteppingDown,
@@ -148,22 +145,42 @@ impl<'m> Attempt<'m> {
     /// The member that became the leader.
     pub fn winner(&self) -> Option<&str> {
         let promoted = self.last_promotion().or_else(|| self.line(Sign::Fulfilled))?;
-        promoted.node.as_deref().filter(|_| !self.has_given_key_back(&promoted.node))
+        promoted.node.as_deref().filter(|_| !self.failed_promotions.contains(&promoted.event))
     }
 
-    /// The member that took over, if the request names another one.
-    pub fn other_successor(&self) -> Option<&str> {
-        let candidate = self.request.candidate()?;
-        self.winner().or(self.first_followed.as_deref()).filter(|successor| *successor != candidate)
+    /// Whether the leader key went to another member than the candidate, or did not stay with the first one that took it.
+    pub(super) fn has_gone_astray(&self) -> bool {
+        let members = [self.request.candidate(), self.succession.first_holder.as_deref(), self.winner()];
+        let members = Vec::from_iter(members.into_iter().flatten());
+        self.progress() == Progress::Done
+            && (self.succession.has_moved_on || members.iter().any(|it| *it != members[0]))
     }
 
-    /// Notes whom a member follows. Without the candidate's log, only that shows who has taken over.
-    fn note_followed(&mut self, entry: &Entry, leader: Option<&str>) {
-        let last_time = self.lines.last().and_then(|line| line.time);
-        let is_soon =
-            last_time.zip(entry.time).is_none_or(|(then, now)| now.seconds() - then.seconds() <= MAX_DELAY_SECONDS);
-        if self.first_followed.is_none() && is_soon && leader != self.leader() && self.progress() == Progress::Done {
-            self.first_followed = leader.map(str::to_owned);
+    /// The member that has the leader key in the end, if a line shows more than that it took the key.
+    pub(super) fn successor(&self) -> Option<&str> {
+        let Succession { first_holder, has_moved_on, successor, .. } = &self.succession;
+        let is_replaced = |winner: &&str| *has_moved_on && first_holder.as_deref() == Some(*winner);
+        self.winner().filter(|winner| !is_replaced(winner)).or(successor.as_deref())
+    }
+
+    /// Whether the last promotion has failed, and no member has logged that it leads.
+    fn is_vacant(&self) -> bool {
+        !self.is_settled && !self.failed_promotions.is_empty() && self.winner().is_none()
+    }
+
+    /// Reads who got the leader key, in the lines before the event `end`.
+    fn read_succession(&mut self, events: &[LogEvent], end: usize) {
+        let is_step = |line: &&&Entry| matches!(line.sign, Sign::StepsDown | Sign::Demotes | Sign::Fulfilled);
+        let (Some(first), Some(last)) = (self.lines.iter().find(is_step), self.lines.last()) else { return };
+        let stepped_down = first.node.as_deref().filter(|_| first.sign != Sign::Fulfilled);
+        let Some(former) = stepped_down.or(self.leader()).filter(|_| self.progress() == Progress::Done) else { return };
+        let is_soon = |event: &&LogEvent| {
+            last.time.zip(event.time).is_none_or(|(then, now)| now.seconds() - then.seconds() <= MAX_DELAY_SECONDS)
+        };
+        let events = events.get(first.event..end).unwrap_or_default();
+        self.succession = Succession::of(former, &events[..events.iter().take_while(is_soon).count()]);
+        if !self.has_whole_request && self.request.candidate.is_none() {
+            self.request.candidate.clone_from(&self.succession.candidate);
         }
     }
 
@@ -193,6 +210,8 @@ impl<'m> Attempt<'m> {
                     Sign::Promoted if self.is_followed && entry.node.as_deref() == self.leader() => false,
                     // The former leader has long followed its successor, whose own log is missing.
                     Sign::Promoted if self.is_followed && pause > Some(SAME_SECONDS) => false,
+                    // After a failed promotion, its member skips the leader race for `ttl` seconds.
+                    Sign::Promoted if self.is_vacant() && pause.is_some_and(|it| it <= MAX_DELAY_SECONDS) => true,
                     Sign::Promoted => self.last_promotion().is_none() || is_changing && self.has_failed_promotion(),
                     Sign::Released | Sign::WatchdogRequired => is_changing && entry.node.as_deref() != self.leader(),
                     // A leader that still has its key after the shutdown looks at the same request again.
@@ -238,11 +257,27 @@ fn is_about_request(sign: Sign) -> bool {
 }
 
 /// Finds the attempts in logs and sessions.
-pub fn find(entries: &[Entry], tried: Vec<Tried>) -> Vec<Attempt<'_>> {
+pub(super) fn find<'m>(material: &'m Material, promotions: &Promotions, tried: Vec<Tried>) -> Vec<Attempt<'m>> {
+    let (entries, events) = (&material.entries, &material.timeline.events);
     let mut finder = Finder::default();
     for entry in entries {
         finder.take(entry);
         finder.moment.advance(entry);
+        if matches!(entry.sign, Sign::Fulfilled | Sign::Promoted)
+            && let Some(last) = finder.found.last_mut()
+            && last.lines.last().is_some_and(|line| line.event == entry.event)
+            && promotions.has_failed_at(events, entry.event)
+        {
+            last.failed_promotions.push(entry.event);
+        }
+    }
+    let mut end = events.len();
+    for attempt in finder.found.iter_mut().rev() {
+        attempt.read_succession(events, end);
+        // A request that the leader never took up does not end the change before it.
+        if Progress::SteppingDown <= attempt.progress() {
+            end = attempt.lines.first().map_or(end, |line| line.event);
+        }
     }
     let mut attempts = joined(finder.found, tried);
     if let [only] = attempts.as_mut_slice() {
@@ -329,9 +364,6 @@ impl<'m> Finder<'m> {
                     }
                 }
                 if entry.sign == Sign::Follows {
-                    // Before 2.1.0, only the line with the lock owner names the leader.
-                    let leader = fields.get(1).copied().filter(|it| !it.is_empty()).or(self.moment.leader.as_deref());
-                    self.found.last_mut().into_iter().for_each(|last| last.note_followed(entry, leader));
                     self.followed_until = entry.until;
                 } else {
                     self.loose.clear();

@@ -17,6 +17,8 @@ pub struct Explanation {
     pub is_ongoing: bool,
     /// Whether the logs go on, but show neither that it lasts nor that it has ended.
     pub(crate) is_unconfirmed: bool,
+    /// Whether nothing shows the end of the winner's promotion, which can still fail.
+    pub(crate) is_promoting: bool,
     /// For how long no member accepted writes.
     pub(crate) writes_down: Option<WritesDown>,
     /// Whether a leader was replaced because somebody stopped it, which is no failure.

@@ -6,7 +6,8 @@ use crate::decision::prediction::Gate;
 use crate::diagnosis::attempt::{Attempt, Progress};
 use crate::diagnosis::cause::{Cause, UNNAMED_MEMBER};
 use crate::diagnosis::facts::Facts;
-use crate::diagnosis::history::roles::is_cancelled_promotion;
+use crate::diagnosis::history::promotions::Promotions;
+use crate::diagnosis::succession::is_followed_briefly;
 use crate::diagnosis::{Action, Check, Evidence, Incident, MAX_CAUSES, Open, Outcome, Possible, proofs};
 use crate::logs::material::{Entry, Material};
 use crate::logs::moment::Moment;
@@ -38,7 +39,12 @@ const CANDIDATE_EVENTS: [&str; 2] = ["patroni.member_not_reachable", "patroni.ca
 const COMPARES_BEFORE_CHECKPOINT: PatroniVersion = PatroniVersion::new(2, 1, 0);
 
 /// Finds what happened to the leader outside of `attempts`.
-pub fn incidents(material: &Material, attempts: &[Attempt<'_>], facts: &Facts<'_>) -> Vec<Incident> {
+pub(super) fn incidents(
+    material: &Material,
+    attempts: &[Attempt<'_>],
+    promotions: &Promotions,
+    facts: &Facts<'_>,
+) -> Vec<Incident> {
     // All lines of a JSON export can have one place.
     let requested: BTreeSet<*const Entry> =
         attempts.iter().flat_map(|it| &it.lines).map(|line| std::ptr::from_ref(*line)).collect();
@@ -48,9 +54,10 @@ pub fn incidents(material: &Material, attempts: &[Attempt<'_>], facts: &Facts<'_
         last = last.max(it.lines.last()?.time?.seconds());
         Some(RequestedChange { begun: it.time()?.seconds(), last, winner: it.winner(), is_followed: it.is_followed })
     });
-    let mut watch = Watch { events: &material.timeline.events, changes: changes.collect(), ..Watch::new(facts) };
-    let promotions = material.entries.iter().filter(|entry| entry.sign == Sign::Promoted);
-    watch.promotions = promotions.filter_map(|entry| entry.time).map(Stamp::seconds).collect();
+    let mut watch =
+        Watch { events: &material.timeline.events, changes: changes.collect(), ..Watch::new(facts, promotions) };
+    let promoted = material.entries.iter().filter(|entry| entry.sign == Sign::Promoted);
+    watch.promotion_times = promoted.filter_map(|entry| entry.time).map(Stamp::seconds).collect();
     for entry in &material.entries {
         if !requested.contains(&std::ptr::from_ref(entry)) {
             watch.take(entry);
@@ -75,6 +82,7 @@ struct RequestedChange<'m> {
 struct Watch<'m> {
     facts: &'m Facts<'m>,
     events: &'m [LogEvent],
+    promotions: &'m Promotions,
     found: Vec<Incident>,
     moment: Moment,
     changes: Vec<RequestedChange<'m>>,
@@ -85,7 +93,7 @@ struct Watch<'m> {
     /// Why the watchdog of each node does not work.
     watchdogs: BTreeMap<&'m Option<String>, &'m Entry>,
     /// The times of all logged promotions, in order.
-    promotions: Vec<f64>,
+    promotion_times: Vec<f64>,
     promoted: Option<Stamp>,
     last_winner: Option<String>,
     /// The members that have followed a leader since the last unrequested promotion.
@@ -96,17 +104,18 @@ struct Watch<'m> {
 }
 
 impl<'m> Watch<'m> {
-    fn new(facts: &'m Facts<'m>) -> Self {
+    fn new(facts: &'m Facts<'m>, promotions: &'m Promotions) -> Self {
         Self {
             facts,
             events: &[],
+            promotions,
             found: Vec::new(),
             moment: Moment::default(),
             changes: Vec::new(),
             loss: Vec::new(),
             race: Vec::new(),
             watchdogs: BTreeMap::new(),
-            promotions: Vec::new(),
+            promotion_times: Vec::new(),
             promoted: None,
             last_winner: None,
             followers: BTreeSet::new(),
@@ -269,12 +278,19 @@ impl<'m> Watch<'m> {
         self.followers.clear();
         self.led(entry);
         let loss = std::mem::take(&mut self.loss);
-        let is_cancelled = is_cancelled_promotion(self.events, entry.event);
+        let is_cancelled = self.promotions.has_failed_at(self.events, entry.event);
         if self.unfinished.is_some() && !is_cancelled {
             return self.finish(entry.node.clone(), entry);
         }
         if is_known || self.unfinished.is_some() {
             return;
+        }
+        let is_loss_logged = loss.iter().any(|(cause, _)| !matches!(cause, Cause::LeaderSilent(_)));
+        if !is_cancelled
+            && !is_loss_logged
+            && let Some(request) = self.request_for_other(entry)
+        {
+            return self.found.push(request);
         }
         let is_recent = |line: &&Entry| match line.until.zip(entry.time) {
             Some((lost, now)) => now.seconds() - lost.seconds() < LOSS_SECONDS,
@@ -334,7 +350,8 @@ impl<'m> Watch<'m> {
         }
         let leader = entry.fields.get(1).filter(|it| !it.is_empty()).or(self.moment.leader.as_ref()).cloned();
         // A member follows the holder of the leader key, also while its `pre_promote` script runs.
-        let is_new = leader.is_some() && leader != cancelled.node && leader != self.found[index].leader;
+        let lasts = leader.as_ref().is_some_and(|name| !is_followed_briefly(name, &self.events[entry.event..]));
+        let is_new = lasts && leader != cancelled.node && leader != self.found[index].leader;
         if is_new && !entry.time.is_some_and(|now| self.is_promotion_near(now.seconds())) {
             self.finish(leader, entry);
         }
@@ -342,7 +359,7 @@ impl<'m> Watch<'m> {
 
     /// Whether a logged promotion follows shortly.
     fn is_promotion_near(&self, now: f64) -> bool {
-        let next = self.promotions.get(self.promotions.partition_point(|time| *time < now));
+        let next = self.promotion_times.get(self.promotion_times.partition_point(|time| *time < now));
         next.is_some_and(|time| time - now <= RACE_SECONDS / 2.0)
     }
 
@@ -365,6 +382,40 @@ impl<'m> Watch<'m> {
             reason: Some(unfit.text.clone()),
             evidence: vec![line, promotion.into()],
             nodes: promotion.node.iter().cloned().collect(),
+            ..Incident::failed(Action::Switchover, leader)
+        })
+    }
+
+    /// A member that leaves the leader key to the candidate of a request, and is promoted next, shows that request.
+    /// The candidate may have failed before or after its promotion. Only its own log shows which.
+    fn request_for_other(&self, promotion: &Entry) -> Option<Incident> {
+        let before = self.events[..promotion.event].iter().rev().take(MAX_EVENTS);
+        let own = before.filter(|it| promotion.node.is_some() && it.writer() == promotion.node.as_deref());
+        let is_named = |it: &&LogEvent| it.has("patroni.other_candidate_named");
+        let loops = Vec::from_iter(own.filter(|it| is_named(it) || it.has("patroni.follows")));
+        let (followed, earlier) = loops.split_at(loops.iter().position(is_named)?);
+        let named = earlier.iter().copied().take_while(is_named).last()?;
+        let (candidate, then, now) =
+            (named.field("candidate")?, earlier[0].until?.seconds(), promotion.time?.seconds());
+        // A member follows the candidate while that runs `pre_promote`. The key of a leader that crashed lasts longer.
+        let max_seconds = if followed.is_empty() { RACE_SECONDS } else { RACE_SECONDS / 2.0 };
+        let is_next = now - then < max_seconds && followed.iter().all(|it| it.field("leader") == Some(candidate));
+        // A manual failover follows the loss of the leader, which is the incident then.
+        if !is_next || named.field("action") != Some("switchover") || self.requested_change(then).is_some() {
+            return None;
+        }
+        let leader = earlier.iter().find_map(|it| it.field("leader")).filter(|name| !name.is_empty());
+        let (leader, candidate) = (leader.map(str::to_owned), Some(candidate.to_owned()));
+        let line =
+            Evidence { place: named.place, time: named.time, node: promotion.node.clone(), text: named.text.clone() };
+        Some(Incident {
+            time: named.time,
+            winner: promotion.node.clone(),
+            outcome: Outcome::Unknown,
+            open: vec![Open { cause: Possible::Origin, check: Check::Log { node: candidate.clone(), at: named.time } }],
+            evidence: vec![line, promotion.into()],
+            nodes: [&leader, &candidate, &promotion.node].into_iter().flatten().cloned().collect(),
+            candidate,
             ..Incident::failed(Action::Switchover, leader)
         })
     }

@@ -21,6 +21,7 @@ pub mod released_causes;
 pub mod rest_api;
 pub mod session;
 pub mod state;
+mod succession;
 pub mod ticket;
 
 use std::collections::BTreeSet;
@@ -32,6 +33,7 @@ use crate::diagnosis::attempt::{Attempt, Progress};
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::facts::Facts;
+use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::refusal::RefusedRequest;
 use crate::diagnosis::session::Session;
 use crate::input::bounds::MAX_INCIDENTS;
@@ -212,17 +214,18 @@ pub struct Diagnosis {
 impl Diagnosis {
     /// Finds the incidents in the logs and in the pasted `session`, and the refused requests among them.
     pub(crate) fn of(material: Material, session: Session, facts: &Facts<'_>) -> (Self, Vec<RefusedRequest>) {
-        let attempts = attempt::find(&material.entries, session.tried);
+        let promotions = Promotions::of(&material.timeline.events);
+        let attempts = attempt::find(&material, &promotions, session.tried);
         let mut incidents: Vec<Incident> = attempts.iter().map(|attempt| concluded(attempt, facts)).collect();
         let refused =
             attempts.iter().zip(&incidents).filter_map(|(attempt, it)| RefusedRequest::of(attempt, it)).collect();
-        incidents.extend(leadership::incidents(&material, &attempts, facts));
+        incidents.extend(leadership::incidents(&material, &attempts, &promotions, facts));
         incidents.sort_by_key(|incident| incident.evidence.first().map(|line| line.place));
         let incidents = in_order_of_time(incidents, |incident| incident.time);
         let mut last = Moment::default();
         material.entries.iter().for_each(|entry| last.advance(entry));
         let leader = last.leader.or_else(|| facts.leader().map(str::to_owned));
-        let leader = leader.filter(|name| !history::roles::has_failed_promotion(&material.timeline, name));
+        let leader = leader.filter(|name| !promotions.has_last_failed(name));
         let scope = facts.scope().map(str::to_owned);
         (Self { incidents, leader, scope, material }, refused)
     }
@@ -285,9 +288,11 @@ fn concluded(attempt: &Attempt<'_>, facts: &Facts<'_>) -> Incident {
         _ => incident.without_result(attempt),
     }
     // The candidate may have failed before or after its promotion. Only its own log shows which.
-    if let (Outcome::Accepted, Progress::Done, Some(other)) = (incident.outcome, progress, attempt.other_successor()) {
-        (incident.outcome, incident.winner) = (Outcome::Unknown, Some(other.to_owned()));
-        incident.ask_for_log_of_candidate();
+    if incident.outcome == Outcome::Accepted && attempt.has_gone_astray() {
+        incident.outcome = Outcome::Unknown;
+        incident.winner = attempt.successor().map(str::to_owned);
+        let node = incident.candidate.clone().or_else(|| attempt.succession.first_holder.clone());
+        incident.open.push(Open { cause: Possible::Origin, check: Check::Log { node, at: incident.time } });
     }
     incident.reason = attempt.reason().or_else(|| incident.answer.clone());
     incident.nodes = nodes(&incident, attempt);

@@ -102,7 +102,7 @@ pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {
         _ if explanation.is_unconfirmed => UNKNOWN_OUTCOME,
         Outcome::Accepted if !incident.is_requested() && !explanation.is_routine => "UNPLANNED",
         Outcome::Accepted if !explanation.chain.is_empty() && !explanation.is_routine => "RECOVERED",
-        Outcome::Accepted if incident.winner.is_some() => "DONE",
+        Outcome::Accepted if incident.winner.is_some() && !explanation.is_promoting => "DONE",
         Outcome::Accepted => "ACCEPTED",
         Outcome::Refused => "REFUSED",
         Outcome::Failed if incident.is_requested() => "FAILED",
@@ -415,6 +415,9 @@ fn leader_change(incident: &Incident, explanation: &Explanation) -> String {
     let scheduled = if is_scheduled { " (scheduled)" } else { "" };
     let result = match (incident.outcome, incident.gate, &incident.winner) {
         (Outcome::Accepted, _, Some(_)) if explanation.is_unconfirmed => "has an unknown result".to_owned(),
+        (Outcome::Accepted, _, Some(_)) if explanation.is_promoting => {
+            "began, but the logs do not show the end of the promotion".to_owned()
+        }
         (Outcome::Accepted, _, Some(_)) => "was completed".to_owned(),
         (Outcome::Accepted, _, None) => "was accepted".to_owned(),
         (Outcome::Unknown, _, Some(leader)) if incident.http_status == Some(200) && incident.time.is_none() => {

@@ -38,7 +38,7 @@ def arguments() -> argparse.Namespace:
 def examine(program: Path, cut: Cut) -> list[Answer]:
     with tempfile.TemporaryDirectory() as folder:  # Its name gives nothing away.
         cut.write(Path(folder))
-        one_member = cut.subset in cut.now.members
+        one_member = cut.subset.removeprefix("change-") in cut.now.members
         return [ask(program, command, Path(folder), one_member) for command in ("diagnose", "report")]
 
 

@@ -13,8 +13,8 @@ use crate::logs::timeline::{LogEvent, Place};
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program};
 
-/// The steps of a stop, a start, a copy or a promotion. Patroni logs a promotion before it runs it.
-const STEPS: [&str; 24] = [
+/// The steps of a stop, a start, a copy or a change of the leader. Patroni logs a promotion before it runs it.
+const STEPS: [&str; 25] = [
     "postgres.shutting_down",
     "postgres.reinitializing",
     "postgres.starting",
@@ -36,6 +36,7 @@ const STEPS: [&str; 24] = [
     "patroni.rewind_started",
     "patroni.rewind_in_progress",
     "patroni.paused_data_directory_empty",
+    "patroni.other_candidate_named",
     "patroni.request_fulfilled",
     "patroni.promoted",
     "patroni.promoted_with_lock",

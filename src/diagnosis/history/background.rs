@@ -141,15 +141,15 @@ pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
     all.into_iter().map(|(_, it)| ErrorSeries { has_ended: it.longest_pause() < history.end - it.last, ..it }).collect()
 }
 
-/// A flood of failed statements that lasts to the end of a short log, and begins too early in it to be known as new.
-pub(super) fn early_flood<'e>(events: &'e [LogEvent], history: &History) -> Option<&'e LogEvent> {
+/// A flood of failed statements that begins too early in a log to be known as new, and is too short to be known as usual.
+pub(super) fn early_flood<'e>(events: &'e [LogEvent], history: &History, has_ended: bool) -> Option<&'e LogEvent> {
     let mut starts = HashMap::new();
     events.iter().filter(|event| event.program == Some(Program::Postgres)).find(|event| {
         let Some((first, last)) = event.span() else { return false };
         let start = *starts.entry(event.writer()).or_insert(first);
         is_failed_statement(event)
             && is_flood(event.count, last - first)
-            && history.end - last <= MIN_PAUSE_MICROS
+            && has_ended == (MIN_PAUSE_MICROS < history.end - last)
             && last - start < USUAL_FLOOD_MICROS
             && first - start < 3 * MIN_PAUSE_MICROS.max(history.loops.loop_micros)
     })

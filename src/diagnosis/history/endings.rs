@@ -22,6 +22,8 @@ pub(crate) struct Doubts {
     pub departure: Option<CoverageGap>,
     /// It is open, a line shows it, and the cluster was healthy between the last incident and that line.
     pub newest: Option<CoverageGap>,
+    /// It is over, but may have been an incident. That leaves the history open, and not the present.
+    pub past: Option<CoverageGap>,
 }
 
 /// What the input shows of the cluster beside its logs.
@@ -59,7 +61,7 @@ impl ListedState {
 /// Finds the doubts that the state does not end.
 ///
 /// `unended` are the members and events of the failures without an end that no incident tells of.
-/// If the logs end in an incident, that incident tells what became of the leader. `last_incident` is when any was last seen.
+/// If the logs end in an incident that is no success, that incident tells what became of the leader. `last_incident` is when any was last seen.
 pub(crate) fn doubts<'h>(
     history: &'h History,
     material: &'h Material,
@@ -73,13 +75,15 @@ pub(crate) fn doubts<'h>(
         .chain(open_shutdowns(history))
         .chain(open_starts(history, events))
         .chain(absent(events, &history.loops).map(absent_member))
-        .chain(early_flood(events, history).map(failing_statements))
+        .chain(early_flood(events, history, false).map(failing_statements))
         .chain(sporadic_fatal(events, history).map(lost_sessions))
         .chain(unended.iter().map(|(member, event)| unended_failure(member, &events[*event])));
     // A log that was copied earlier than the others gives these, too.
     let unlogged =
         (unseen(material, history.loops.ttl()).into_iter().map(unseen_member)).chain(unlisted_members(history, state));
-    let mut found = Doubts::default();
+    let past = early_flood(events, history, true).filter(|flood| !material.window.begins_after(flood.until));
+    let past = past.map(|flood| CoverageGap::new("the logs", GapKind::Unexplained, failing_statements(flood).reason));
+    let mut found = Doubts { past, ..Doubts::default() };
     for (doubt, is_logged) in logged.map(|it| (it, true)).chain(unlogged.map(|it| (it, false))) {
         let Doubt { member, time, needs_session, reason } = doubt;
         // A name without healthy loops can be that of a host.
@@ -198,7 +202,7 @@ fn absent_member<'h>((member, last): (&'h str, &LogEvent)) -> Doubt<'h> {
 fn failing_statements(flood: &LogEvent) -> Doubt<'_> {
     let (member, count, text) = (flood.writer().unwrap_or_default(), flood.count, &flood.text);
     let reason = format!(
-        "they are too short to show whether it is usual that {count} statements failed with \"{text}\"; add the earlier log"
+        "they begin too late to show whether it is usual that {count} statements failed with \"{text}\"; add the earlier log"
     );
     Doubt::new(member, flood.last_micros(), reason)
 }

@@ -95,8 +95,8 @@ impl HealthyLoops {
         self.healthy.get(member).is_some_and(|runs| !runs.is_empty())
     }
 
-    /// The times in which a replica's Patroni logged nothing for `ttl` or longer, while that of the leader went on.
-    /// Each is its start, and the index of the next line.
+    /// The times in which a replica's Patroni logged nothing for `ttl` or longer, while that of the leader went on,
+    /// or until it found its PostgreSQL stopped. Each is its start, and the index of the next line.
     pub(crate) fn past_silences(&self, events: &[LogEvent]) -> Vec<(i64, usize)> {
         let (mut found, mut last_of) = (Vec::new(), BTreeMap::<&str, (usize, i64)>::new());
         for (index, event) in events.iter().enumerate().filter(|(_, it)| it.program == Some(Program::Patroni)) {
@@ -106,8 +106,9 @@ impl HealthyLoops {
                 .field("leader")
                 .filter(|_| events[before].has("patroni.follows") && events[before].count > 1);
             let gap = Interval { from, until: run.from };
+            let has_gone_on = |leader| self.healthy.get(leader).and_then(|it| self.first_within(it, gap)).is_some();
             if ttl(self.loop_micros) <= run.from - from
-                && leader.and_then(|it| self.first_within(self.healthy.get(it)?, gap)).is_some()
+                && leader.is_some_and(|leader| has_gone_on(leader) || finds_postgres_stopped(&events[index..]))
             {
                 found.push((from, index));
             }
@@ -225,4 +226,12 @@ fn calm(logs: &BTreeMap<&str, MemberLog<'_>>, loop_micros: i64) -> Vec<Interval>
         }
     }
     calm
+}
+
+/// Whether the writer of the first line finds its PostgreSQL stopped, before its next healthy loop.
+fn finds_postgres_stopped(events: &[LogEvent]) -> bool {
+    const MAX_EVENTS: usize = 200;
+    let writer = events.first().and_then(LogEvent::writer);
+    let own = events.iter().take(MAX_EVENTS).filter(|event| event.writer() == writer);
+    own.take_while(|event| !is_healthy_loop(event)).any(|event| event.has("patroni.postgres_not_running"))
 }

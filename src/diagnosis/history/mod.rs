@@ -3,7 +3,7 @@
 //! `loops` has the healthy times, `outages` the times without writes, and `service` the times in which a member was out of service.
 //! `standbys` and `stalls` find the standbys that timed out, `returns` the starts that only Patroni's loops show,
 //! `shutdowns` the stops that those loops hide, `absences` the members that are not in service at the end, and `presence` those that nothing shows to be.
-//! `restarts` has the settings that wait for a restart. `background` tells new messages from the usual ones, and `endings` finds what the last lines leave in doubt.
+//! `promotions` tells what became of each promotion, and `restarts` has the settings that wait for a restart. `background` tells new messages from the usual ones, and `endings` finds what the last lines leave in doubt.
 //! `commit_waits` finds the commits that waited without a timeout, and `line_times` tells when a host was silent. All times are microseconds since 1970.
 
 mod absences;
@@ -15,6 +15,7 @@ pub(crate) mod loops;
 pub(crate) mod outages;
 pub(crate) mod partitions;
 mod presence;
+pub(crate) mod promotions;
 pub(crate) mod restarts;
 mod returns;
 pub(crate) mod roles;
@@ -25,6 +26,7 @@ pub(crate) mod standbys;
 
 use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::outages::Outages;
+use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::history::service::Service;
 use crate::diagnosis::history::shutdowns::{Shutdown, Shutdowns, unfinished_without_times};
 use crate::diagnosis::history::stalls::Stall;
@@ -35,6 +37,7 @@ use crate::logs::timeline::Timeline;
 pub(crate) struct History {
     pub loops: HealthyLoops,
     pub outages: Outages,
+    pub promotions: Promotions,
     pub service: Service,
     pub dropped_standbys: Vec<DroppedStandbys>,
     pub stalls: Vec<Stall>,
@@ -52,8 +55,10 @@ impl History {
         let timeouts = stalls.iter().map(|it| (it.member.as_str(), it.time, it.event));
         let shutdowns = Shutdowns::of(events);
         let unfinished = shutdowns.unfinished().chain(unfinished_without_times(events));
+        let promotions = Promotions::of(events);
         Self {
-            outages: Outages::of(events, &loops),
+            outages: Outages::of(events, &loops, &promotions),
+            promotions,
             service: Service::of(timeline, &dropped_standbys, timeouts),
             end: events.iter().filter_map(|event| Some(event.span()?.1)).max().unwrap_or_default(),
             open_shutdowns: unfinished.map(|(member, it)| (member.to_owned(), it)).collect(),

@@ -4,8 +4,8 @@ use std::collections::HashMap;
 
 use crate::diagnosis::history::line_times::LineTimes;
 use crate::diagnosis::history::loops::HealthyLoops;
+use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::history::returns::unlogged_returns;
-use crate::diagnosis::history::roles::cancels_promotion;
 use crate::diagnosis::history::roles::role;
 use crate::diagnosis::history::service::streams;
 use crate::diagnosis::history::shutdowns::Shutdowns;
@@ -38,6 +38,8 @@ pub(crate) struct Outage {
     pub resumed: Option<i64>,
     /// Whether no line shows the end itself, which can then have been earlier.
     pub is_end_inferred: bool,
+    /// Whether it ends with the line in which the successor's Patroni promotes it.
+    pub has_logged_promotion: bool,
     /// When the former primary stopped, if it still ran beside its successor.
     pub split_brain_until: Option<i64>,
     /// Whether its PostgreSQL logged anything while its Patroni stalled. Otherwise the whole host can have been frozen.
@@ -102,9 +104,9 @@ impl Outage {
 }
 
 impl Outages {
-    pub(super) fn of(events: &[LogEvent], loops: &HealthyLoops) -> Self {
+    pub(super) fn of(events: &[LogEvent], loops: &HealthyLoops, promotions: &Promotions) -> Self {
         let mut tracker = Tracker::default();
-        for point in points(events) {
+        for point in points(events, promotions) {
             match point.sign {
                 // A leader's own log says more than what the others see of its key.
                 Sign::Follows(leader) | Sign::KeyIsHeldBy(leader) if loops.has_log(leader, point.time) => {
@@ -206,16 +208,12 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
     })
 }
 
-fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
-    // Patroni logs a promotion before it runs `pre_promote`, which can prevent it.
-    let (mut points, mut is_cancelled) = (Vec::new(), HashMap::new());
-    for (index, event) in events.iter().enumerate().rev() {
+fn points<'e>(events: &'e [LogEvent], promotions: &Promotions) -> Vec<Point<'e>> {
+    let mut points = Vec::new();
+    for (index, event) in events.iter().enumerate() {
         let member = event.writer().unwrap_or_default();
-        if cancels_promotion(event) || event.id == Some("patroni.leads") {
-            is_cancelled.insert(member, cancels_promotion(event));
-        }
         let (Some(sign), Some((first, last))) = (sign(event), event.span()) else { continue };
-        if sign != Sign::Promoted || is_cancelled.get(member) != Some(&true) {
+        if sign != Sign::Promoted || !promotions.has_failed_at(events, index) {
             let has_lost_dcs = event.has("patroni.demoted_without_dcs")
                 || event.has("patroni.demotes") && matches!(event.field("mode"), Some("offline" | "immediate-nolock"));
             let point = |time| Point { time, event: index, member, sign, has_lost_dcs };
@@ -352,6 +350,7 @@ impl<'e> Tracker<'e> {
         self.found.all.extend(self.open.take().map(|outage| Outage {
             successor: leader.to_owned(),
             resumed: Some(point.time),
+            has_logged_promotion: point.sign == Sign::Promoted,
             promoted: matches!(point.sign, Sign::AcceptsWrites | Sign::Leads(_)).then_some(point.time),
             // A routine loop of the successor does not show since when it has led.
             is_end_inferred: own_until.is_none()

@@ -1,13 +1,11 @@
 //! The role of each member over time, as far as the logs show it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::diagnosis::history::returns::unlogged_returns;
 use crate::diagnosis::history::shutdowns::Shutdowns;
-use crate::evidence::logged_faults::FailedPromotion;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::{LogEvent, Timeline};
-use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 
 /// A member that logs nothing for longer may have lost the leader key, because `ttl` is at least 20 s.
@@ -74,82 +72,12 @@ pub fn role_changes(timeline: &Timeline) -> BTreeMap<&str, RoleChanges> {
     all.into_iter().map(|(member, sightings)| (member, changes(sightings))).collect()
 }
 
-/// Whether a promotion of this member was cancelled, and its log never shows it as a primary afterwards.
-///
-/// Patroni takes the leader key and logs the promotion before it runs `pre_promote`, so neither proves that a member has led.
-pub(crate) fn has_failed_promotion(timeline: &Timeline, member: &str) -> bool {
-    let last = |is_meant: fn(&LogEvent) -> bool| {
-        let own = timeline.events.iter().filter(|it| it.writer() == Some(member) && is_meant(it));
-        own.map(|it| (it.span().map(|(_, last)| last), it.place)).max()
-    };
-    last(shows_leading) < last(shows_failed_promotion)
-}
-
-/// The members whose last promotion did not make them the primary.
-pub(crate) fn failed_promotions(timeline: &Timeline) -> BTreeMap<String, FailedPromotion> {
-    let failures = timeline.events.iter().filter(|event| shows_failed_promotion(event));
-    let mut members: Vec<&str> = failures.filter_map(LogEvent::writer).collect();
-    members.sort_unstable();
-    members.dedup();
-    members.retain(|member| has_failed_promotion(timeline, member));
-    let unexplained = unfinished_promotions(timeline).into_iter().map(|it| (it, FailedPromotion::Unexplained));
-    let cancelled = members.into_iter().map(|it| (it, FailedPromotion::Cancelled));
-    unexplained.chain(cancelled).map(|(member, failure)| (member.to_owned(), failure)).collect()
-}
-
-/// The members that follow another one right after their last promotion, although a primary has to stop before it can follow.
-fn unfinished_promotions(timeline: &Timeline) -> BTreeSet<&str> {
-    let (mut promoting, mut unfinished) = (BTreeSet::new(), BTreeSet::new());
-    for event in &timeline.events {
-        let Some(member) = event.writer() else { continue };
-        let has_moved_on = || {
-            role(event).is_some()
-                || event.has("postgres.promote_requested")
-                || event.program == Some(Program::Patroni) && event.class == EventClass::Failure
-        };
-        match event.id {
-            Some("patroni.promoted" | "patroni.promoted_with_lock") if role(event) == Some(LoggedRole::Primary) => {
-                promoting.insert(member);
-                unfinished.remove(member);
-            }
-            Some("patroni.follows" | "patroni.not_healthiest") => unfinished.extend(promoting.take(member)),
-            _ if shows_leading(event) => {
-                promoting.remove(member);
-                unfinished.remove(member);
-            }
-            _ if promoting.contains(member) && has_moved_on() => _ = promoting.remove(member),
-            _ => {}
-        }
-    }
-    unfinished
-}
-
-/// Whether the member that logged the promotion at `index` gave the leader key back before it had any role.
-pub(crate) fn is_cancelled_promotion(events: &[LogEvent], index: usize) -> bool {
-    const MAX_EVENTS: usize = 1000;
-    let Some([promotion, later @ ..]) = events.get(index..) else { return false };
-    let is_cancellation = |it: &LogEvent| shows_failed_promotion(it) || it.has("patroni.leader_key_released");
-    let is_decisive =
-        |it: &&LogEvent| is_cancellation(it) || role(it).is_some() || it.has("postgres.promote_requested");
-    let mut own = later.iter().take(MAX_EVENTS).filter(|it| it.writer() == promotion.writer());
-    promotion.writer().is_some() && own.find(is_decisive).is_some_and(is_cancellation)
-}
-
-fn shows_leading(event: &LogEvent) -> bool {
-    ["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"].iter().any(|id| event.has(id))
-}
-
 /// Whether the `pre_promote` script has just failed.
 ///
 /// Source: patroni/postgresql/__init__.py, `Postgresql._pre_promote`, 4.0.5.
 pub(super) fn cancels_promotion(event: &LogEvent) -> bool {
     event.has("patroni.pre_promote_failed")
         || event.has("patroni.pre_promote_finished") && event.field("code").is_some_and(|code| code != "0")
-}
-
-/// After such a failure, and only then, the member skips the leader race for `ttl` seconds.
-fn shows_failed_promotion(event: &LogEvent) -> bool {
-    cancels_promotion(event) || event.has("patroni.race_skipped")
 }
 
 pub(super) fn role(event: &LogEvent) -> Option<LoggedRole> {

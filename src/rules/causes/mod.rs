@@ -10,6 +10,7 @@ pub(crate) mod decisions;
 mod downtime;
 mod incidents;
 mod intervals;
+mod leader_changes;
 mod leads;
 mod linking;
 mod observations;
@@ -24,10 +25,10 @@ mod window;
 
 use std::sync::Arc;
 
-use crate::diagnosis::Diagnosis;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::history::endings::{self, Doubts};
 use crate::diagnosis::ticket::Ticket;
+use crate::diagnosis::{Diagnosis, Outcome};
 use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
 use crate::rules::causes::context::Context;
@@ -62,9 +63,11 @@ pub fn explain(
     let occurrences = occurrences::find(pages, &observations, &context);
     let graph = Graph::of(pages, occurrences, &diagnosis.incidents, &observations);
     let mut explanations = incidents::make(diagnosis, &graph, pages, &observations, &context, ticket);
+    let leader_changes = leader_changes::gap(diagnosis, &observations);
     window::select(diagnosis, &mut explanations, &observations);
     let is_told = |it: &Explanation| (it.is_ongoing || it.is_unconfirmed) && !it.is_advisory();
-    let ends_in_incident = explanations.iter().any(|it| it.is_latest);
+    let mut incidents = diagnosis.incidents.iter().zip(&explanations);
+    let ends_in_incident = incidents.any(|(incident, it)| it.is_latest && incident.outcome != Outcome::Accepted);
     let Observations { history, state, unended, .. } = &*observations;
     let last_incident = diagnosis.incidents.iter().filter_map(|it| Some(Period::of_incident(it).micros()?.1)).max();
     let mut doubts = endings::doubts(history, &diagnosis.material, state, unended, ends_in_incident, last_incident);
@@ -72,6 +75,7 @@ pub fn explain(
         // The other doubts can be that incident itself.
         doubts = Doubts { newest: doubts.newest, ..Doubts::default() };
     }
+    doubts.past = leader_changes.or(doubts.past);
     diagnosis.material.trim_to_window();
     Explained { explanations, faults: context.into_faults(), doubts }
 }

@@ -66,6 +66,17 @@ def cuts(recording: Recording, seed: int) -> Iterator[Cut]:
         yield replace(whole, subset="patroni", logs=tuple(log for log in whole.logs if log.endswith("patroni.log")))
         if earlier := [it.time for it in chosen if it.time < now.time - recording.ttl]:
             yield replace(whole, subset="late", since=rng.choice(earlier[-3:]))
+    yield from leader_changes(recording)
+
+
+def leader_changes(recording: Recording) -> Iterator[Cut]:
+    """Each log of Patroni alone, from shortly before an event that changed the leader until shortly after it."""
+    margin = 4 * recording.loop
+    for event in recording.events:
+        if any(it.old != it.new and recording.event_at(it.time) == event for it in recording.promotions):
+            now, since = recording.at(event.end + margin), event.start - margin
+            for log in (log for log in recording.logs if log.endswith("patroni.log")):
+                yield Cut(recording, now, (log,), f"change-{Path(log).parent}", since, shows_now=False)
 
 
 def random_parts(recording: Recording, seed: int, count: int) -> Iterator[Cut]:

@@ -1,5 +1,6 @@
 """The false statements in one answer, each as its kind and a detail."""
 
+import re
 from collections.abc import Iterator
 from datetime import datetime, timezone
 
@@ -10,6 +11,7 @@ from .visible import failure_is_visible
 
 Falsehoods = Iterator[tuple[str, str]]
 UNNOTICED_SECONDS = 2  # The observer may miss an outage as short as this.
+LEADER = re.compile(rb"following a leader \((\w+)\)|I am \((\w+)\),? the leader")
 
 
 def clock(time: float) -> str:
@@ -80,12 +82,29 @@ def about_incident(cut: Cut, incident: Incident, event: Event | None) -> Falseho
             yield "cause from another event", f"root {code} is from {other.kind} at {clock(time)}"
 
 
+def leaders_in(cut: Cut, log: str, start: float, end: float) -> set[str]:
+    return {b"".join(names).decode() for names in LEADER.findall(cut.recording.text(log, start, end))}
+
+
+def about_omissions(cut: Cut, answer: Answer) -> Falsehoods:
+    """A log with healthy loops under the old and then under the new leader shows the change, whoever wrote it."""
+    told = [cut.recording.event_at(it.time) for it in answer.incidents if it.time]
+    for it in cut.recording.promotions:
+        if it.old == it.new or not cut.since < it.time < cut.now.time or cut.recording.event_at(it.time) in told:
+            continue
+        for log in cut.logs:
+            if it.old in leaders_in(cut, log, cut.since, it.time) and it.new in leaders_in(cut, log, it.time, cut.now.time):
+                yield "all-clear despite a leader change", f"{it.old} to {it.new} at {clock(it.time)}"
+
+
 def falsehoods(cut: Cut, answer: Answer) -> Falsehoods:
     if answer.error:
         yield "no answer", answer.error
         return
     if cut.shows_now:
         yield from about_now(cut, answer)
+    if answer.command == "diagnose" and answer.code == 0:
+        yield from about_omissions(cut, answer)
     for incident in answer.incidents:
         time = incident.time or incident.last_seen or cut.now.time
         if time >= cut.recording.ready:  # Nobody observed the bootstrap.

@@ -202,6 +202,9 @@ impl<'p> Maker<'_, 'p> {
                 self.date_demotion(&mut incident, &chain);
             }
         }
+        let Observations { history, state, .. } = self.observations;
+        let is_open = |winner| history.promotions.is_open_since(winner, incident.time.map(|time| time.micros()));
+        explanation.is_promoting = state.members.is_empty() && incident.winner.as_deref().is_some_and(is_open);
         explanation.is_routine = incident.outcome == Outcome::Accepted
             && chain.first().is_some_and(|(root, _)| root.is_harmless && root.page.is_always_harmless())
             && !chain.iter().any(|(it, _)| it.is_failure());

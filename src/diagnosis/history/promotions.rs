@@ -1,0 +1,191 @@
+//! What became of each promotion.
+//!
+//! Patroni takes the leader key and logs the promotion before it runs `pre_promote`, so neither proves that a member has led.
+//! Source: patroni/ha.py, `Ha.enforce_primary_role`, and patroni/postgresql/__init__.py, `Postgresql.promote`, 4.0.5.
+
+use std::collections::{BTreeMap, HashMap};
+
+use crate::diagnosis::history::roles::{LoggedRole, cancels_promotion, role};
+use crate::evidence::logged_faults::FailedPromotion;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::timeline::LogEvent;
+use crate::parse::log::Program;
+use crate::parse::log::stamp::SECOND;
+
+/// After a longer pause, an excerpt of a log can have left out a whole term as the leader.
+const MAX_PAUSE_MICROS: i64 = 60 * SECOND;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Ending {
+    /// The member's log ends during the promotion.
+    Open,
+    /// The member has led, or PostgreSQL has accepted writes.
+    Completed,
+    /// The member has stopped, or lines are missing. It may have been the primary meanwhile.
+    Interrupted,
+    /// The `pre_promote` script has failed.
+    Cancelled,
+    /// The member released the leader key or followed another one, although PostgreSQL never got the request to promote.
+    GivenUp,
+}
+
+#[derive(Clone, Debug)]
+struct Promotion {
+    /// The first line, as its index and its time.
+    event: usize,
+    time: Option<i64>,
+    /// The time of its last line.
+    seen_until: Option<i64>,
+    ending: Ending,
+    /// Whether it has passed the steps at which Patroni can still cancel it.
+    is_under_way: bool,
+    /// Whether Patroni has logged a failure meanwhile.
+    has_failure: bool,
+    /// Whether another member has followed this one meanwhile.
+    is_followed: bool,
+}
+
+/// The promotions of each member, in order. A member without a known name is `""`.
+#[derive(Debug, Default)]
+pub(crate) struct Promotions(HashMap<String, Vec<Promotion>>);
+
+impl Promotions {
+    pub(crate) fn of(events: &[LogEvent]) -> Self {
+        let mut promotions = Self::default();
+        for (index, event) in events.iter().enumerate() {
+            promotions.take(index, event);
+        }
+        promotions
+    }
+
+    fn take(&mut self, index: usize, event: &LogEvent) {
+        if event.has("patroni.follows")
+            && let Some(followed) = event.field("leader").and_then(|leader| self.last_mut(leader))
+        {
+            followed.is_followed |= followed.ending == Ending::Open;
+        }
+        let member = event.writer().unwrap_or_default();
+        let is_new = match self.last_mut(member).map(|last| (last.ending, last.is_recent_at(event))) {
+            Some((Ending::Open, is_recent)) => takes_key(event) && !is_recent,
+            _ if takes_key(event) => true,
+            Some((Ending::Interrupted | Ending::GivenUp, true)) => false,
+            // The lines with the start of these promotions are missing.
+            None | Some((Ending::Completed | Ending::Interrupted, _)) => shows_cancellation(event),
+            Some((Ending::Cancelled | Ending::GivenUp, _)) => shows_leading(event),
+        };
+        if is_new {
+            self.0.entry(member.to_owned()).or_default().push(Promotion::begin(index, event));
+        }
+        if let Some(last) = self.last_mut(member) {
+            last.take(event);
+        }
+    }
+
+    fn last_mut(&mut self, member: &str) -> Option<&mut Promotion> {
+        self.0.get_mut(member)?.last_mut()
+    }
+
+    /// Whether the promotion that the line at `index` belongs to never made its member the primary.
+    pub(crate) fn has_failed_at(&self, events: &[LogEvent], index: usize) -> bool {
+        let own = events.get(index).and_then(|event| self.0.get(event.writer().unwrap_or_default()));
+        own.and_then(|own| own[..own.partition_point(|it| it.event <= index)].last()).is_some_and(Promotion::has_failed)
+    }
+
+    /// Whether no line shows the end of the member's first promotion since this time, or that anyone follows it.
+    pub(crate) fn is_open_since(&self, member: &str, time: Option<i64>) -> bool {
+        let first = self.0.get(member).and_then(|own| own.get(own.partition_point(|it| it.time < time)));
+        first.is_some_and(|it| it.ending == Ending::Open && !it.is_followed)
+    }
+
+    /// The last promotion of a member whose result is known.
+    fn last_decided(&self, member: &str) -> Option<&Promotion> {
+        self.0.get(member)?.iter().rfind(|it| it.ending == Ending::Completed || it.has_failed())
+    }
+
+    /// Whether a promotion of this member has failed, and its log never shows it as a primary afterwards.
+    pub(crate) fn has_last_failed(&self, member: &str) -> bool {
+        self.last_decided(member).is_some_and(Promotion::has_failed)
+    }
+
+    /// The members whose last promotion has failed, unless Patroni has logged a reason that other checks cover, such as the watchdog.
+    pub(crate) fn failures(&self) -> BTreeMap<String, FailedPromotion> {
+        let failure = |(member, own): (&String, &Vec<Promotion>)| {
+            let mut recent = own.iter().rev().take_while(|it| it.ending != Ending::Completed);
+            if recent.any(|it| it.ending == Ending::Cancelled) {
+                return Some((member.clone(), FailedPromotion::Cancelled));
+            }
+            let last = self.last_decided(member)?;
+            (last.has_failed() && !last.has_failure).then(|| (member.clone(), FailedPromotion::Unexplained))
+        };
+        self.0.iter().filter(|(member, _)| !member.is_empty()).filter_map(failure).collect()
+    }
+}
+
+impl Promotion {
+    fn begin(index: usize, event: &LogEvent) -> Self {
+        Self {
+            event: index,
+            time: event.span().map(|(first, _)| first),
+            seen_until: None,
+            ending: Ending::Open,
+            is_under_way: false,
+            has_failure: false,
+            is_followed: false,
+        }
+    }
+
+    fn has_failed(&self) -> bool {
+        matches!(self.ending, Ending::Cancelled | Ending::GivenUp)
+    }
+
+    fn is_recent_at(&self, event: &LogEvent) -> bool {
+        self.seen_until.zip(event.span()).is_none_or(|(last, (now, _))| now - last <= MAX_PAUSE_MICROS)
+    }
+
+    /// Takes the member's next line into account.
+    fn take(&mut self, event: &LogEvent) {
+        match self.ending {
+            Ending::Completed | Ending::Cancelled => {}
+            _ if shows_cancellation(event) => self.ending = Ending::Cancelled,
+            _ if shows_leading(event) => self.ending = Ending::Completed,
+            Ending::Open => {
+                self.ending = self.ending_at(event);
+                // A standby leader runs no `pre_promote` script.
+                self.is_under_way |=
+                    event.has("postgres.promote_requested") || role(event) == Some(LoggedRole::StandbyLeader);
+                self.has_failure |= event.program == Some(Program::Patroni) && event.class == EventClass::Failure;
+                self.seen_until = self.seen_until.max(event.last_micros());
+            }
+            Ending::Interrupted | Ending::GivenUp => {}
+        }
+    }
+
+    fn ending_at(&self, event: &LogEvent) -> Ending {
+        // Lines without a name can be those of several members.
+        let can_give_up = self.is_recent_at(event) && !self.is_under_way && event.writer().is_some();
+        // A primary has to stop before it can follow. After a failure, that can be in a log which is missing.
+        let follows = event.has("patroni.follows") || event.has("patroni.not_healthiest");
+        let releases_key = event.has("patroni.leader_key_released");
+        if can_give_up && (releases_key || event.has("patroni.own_watchdog_unusable") || follows && !self.has_failure) {
+            Ending::GivenUp
+        } else if releases_key || role(event).is_some() && !takes_key(event) {
+            Ending::Interrupted
+        } else {
+            Ending::Open
+        }
+    }
+}
+
+/// Whether the writer of this line has just taken the leader key, or begins its promotion with it.
+pub(crate) fn takes_key(event: &LogEvent) -> bool {
+    matches!(event.id, Some("patroni.request_fulfilled" | "patroni.promoted" | "patroni.promoted_with_lock"))
+}
+
+fn shows_leading(event: &LogEvent) -> bool {
+    ["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"].iter().any(|id| event.has(id))
+}
+
+/// After a failure of `pre_promote`, and only then, the member skips the leader race for `ttl` seconds.
+fn shows_cancellation(event: &LogEvent) -> bool {
+    cancels_promotion(event) || event.has("patroni.race_skipped")
+}

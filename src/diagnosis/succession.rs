@@ -1,0 +1,70 @@
+//! Who got the leader key after a leader had stepped down on request. The log of any member shows that.
+
+use crate::diagnosis::history::promotions::takes_key;
+use crate::logs::timeline::LogEvent;
+use crate::parse::log::stamp::SECOND;
+
+/// The key of a leader that crashed lasts longer, because `ttl` is at least 20 s. So a shorter term ends with its release.
+const BRIEF_MICROS: i64 = 15 * SECOND;
+
+/// So many later events are searched for the end of a brief term.
+const MAX_EVENTS: usize = 500;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Succession {
+    /// The candidate, if a member has left the leader key to it. That line does not need the log with the request.
+    pub candidate: Option<String>,
+    /// The first other member that had the leader key.
+    pub first_holder: Option<String>,
+    /// Whether a further member had it after that one.
+    pub has_moved_on: bool,
+    /// The first other member that has led in a healthy loop, or was followed for more than a moment.
+    pub successor: Option<String>,
+}
+
+impl Succession {
+    /// Reads the lines from the demotion of `former` on, up to the first healthy loop with another leader.
+    pub(super) fn of(former: &str, events: &[LogEvent]) -> Self {
+        let (mut found, mut holder) = (Self::default(), None);
+        for (index, event) in events.iter().enumerate() {
+            let (member, is_healthy) = match event.id {
+                Some("patroni.other_candidate_named") => {
+                    found.candidate = found.candidate.or(event.field("candidate").map(str::to_owned));
+                    continue;
+                }
+                Some("patroni.lock_owner") => (event.field("leader"), false),
+                // Before 2.1.0, only the line with the lock owner names the leader.
+                Some("patroni.follows") => (event.field("leader").filter(|it| !it.is_empty()).or(holder), true),
+                Some("patroni.leads" | "patroni.leads_standby_cluster") => (event.member.as_deref(), true),
+                _ if takes_key(event) => (event.member.as_deref(), false),
+                _ => continue,
+            };
+            holder = member.filter(|name| !["", "None", former].contains(name));
+            let Some(holder) = holder else { continue };
+            found.has_moved_on |= found.first_holder.get_or_insert_with(|| holder.to_owned()) != holder;
+            if is_healthy && !(event.has("patroni.follows") && is_followed_briefly(holder, &events[index..])) {
+                found.successor = Some(holder.to_owned());
+                break;
+            }
+        }
+        found
+    }
+}
+
+/// Whether the member that follows `leader` in the first line soon sees it without the leader key.
+///
+/// Patroni follows whoever has the key, also while that member runs a `pre_promote` script which then fails.
+pub(super) fn is_followed_briefly(leader: &str, events: &[LogEvent]) -> bool {
+    let Some((follows, (since, _))) = events.first().and_then(|first| Some((first, first.span()?))) else {
+        return false;
+    };
+    let is_soon = |event: &&LogEvent| event.span().is_none_or(|(time, _)| time - since <= BRIEF_MICROS);
+    let mut own = events.iter().take(MAX_EVENTS).take_while(is_soon).filter(|it| it.writer() == follows.writer());
+    own.any(|event| match event.id {
+        Some("patroni.lock_owner" | "patroni.follows") => {
+            event.field("leader").is_some_and(|name| !name.is_empty() && name != leader)
+        }
+        Some("patroni.not_healthiest" | "patroni.race_skipped") => true,
+        _ => takes_key(event),
+    })
+}
