@@ -350,7 +350,7 @@ impl<'m> Watch<'m> {
         }
         let leader = entry.fields.get(1).filter(|it| !it.is_empty()).or(self.moment.leader.as_ref()).cloned();
         // A member follows the holder of the leader key, also while its `pre_promote` script runs.
-        let lasts = leader.as_ref().is_some_and(|name| !is_followed_briefly(name, &self.events[entry.event..]));
+        let lasts = leader.as_ref().is_some_and(|name| !is_followed_briefly(name, self.events, entry.event));
         let is_new = lasts && leader != cancelled.node && leader != self.found[index].leader;
         if is_new && !entry.time.is_some_and(|now| self.is_promotion_near(now.seconds())) {
             self.finish(leader, entry);

@@ -294,6 +294,10 @@ fn concluded(attempt: &Attempt<'_>, facts: &Facts<'_>) -> Incident {
         let node = incident.candidate.clone().or_else(|| attempt.succession.first_holder.clone());
         incident.open.push(Open { cause: Possible::Origin, check: Check::Log { node, at: incident.time } });
     }
+    // After several failed promotions, the evidence has no room for the last ones.
+    let end = attempt.lines.last().and_then(|line| line.time).filter(|_| attempt.has_failed_promotion());
+    incident.until =
+        end.filter(|end| incident.evidence.iter().filter_map(|line| line.time).all(|it| it.micros() < end.micros()));
     incident.reason = attempt.reason().or_else(|| incident.answer.clone());
     incident.nodes = nodes(&incident, attempt);
     incident

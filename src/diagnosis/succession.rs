@@ -7,7 +7,7 @@ use crate::parse::log::stamp::SECOND;
 /// The key of a leader that crashed lasts longer, because `ttl` is at least 20 s. So a shorter term ends with its release.
 const BRIEF_MICROS: i64 = 15 * SECOND;
 
-/// So many later events are searched for the end of a brief term.
+/// So many events on each side are searched for the end of a brief term.
 const MAX_EVENTS: usize = 500;
 
 #[derive(Clone, Debug, Default)]
@@ -42,7 +42,7 @@ impl Succession {
             holder = member.filter(|name| !["", "None", former].contains(name));
             let Some(holder) = holder else { continue };
             found.has_moved_on |= found.first_holder.get_or_insert_with(|| holder.to_owned()) != holder;
-            if is_healthy && !(event.has("patroni.follows") && is_followed_briefly(holder, &events[index..])) {
+            if is_healthy && !(event.has("patroni.follows") && is_followed_briefly(holder, events, index)) {
                 found.successor = Some(holder.to_owned());
                 break;
             }
@@ -51,20 +51,24 @@ impl Succession {
     }
 }
 
-/// Whether the member that follows `leader` in the first line soon sees it without the leader key.
+/// Whether the member that follows `leader` in the line at `index` soon sees it without the leader key.
 ///
 /// Patroni follows whoever has the key, also while that member runs a `pre_promote` script which then fails.
-pub(super) fn is_followed_briefly(leader: &str, events: &[LogEvent]) -> bool {
-    let Some((follows, (since, _))) = events.first().and_then(|first| Some((first, first.span()?))) else {
+pub(super) fn is_followed_briefly(leader: &str, events: &[LogEvent], index: usize) -> bool {
+    let (earlier, later) = events.split_at(index.min(events.len()));
+    let Some((follows, (since, _))) = later.first().and_then(|first| Some((first, first.span()?))) else {
         return false;
     };
+    let is_own = |event: &&LogEvent| event.writer() == follows.writer();
     let is_soon = |event: &&LogEvent| event.span().is_none_or(|(time, _)| time - since <= BRIEF_MICROS);
-    let mut own = events.iter().take(MAX_EVENTS).take_while(is_soon).filter(|it| it.writer() == follows.writer());
-    own.any(|event| match event.id {
-        Some("patroni.lock_owner" | "patroni.follows") => {
-            event.field("leader").is_some_and(|name| !name.is_empty() && name != leader)
-        }
-        Some("patroni.not_healthiest" | "patroni.race_skipped") => true,
-        _ => takes_key(event),
-    })
+    let is_of_race = |event: &LogEvent| matches!(event.id, Some("patroni.not_healthiest" | "patroni.race_skipped"));
+    let names_other = |event: &LogEvent| {
+        matches!(event.id, Some("patroni.lock_owner" | "patroni.follows"))
+            && event.field("leader").is_some_and(|name| !name.is_empty() && name != leader)
+    };
+    // The lines of a race that goes on are folded into its first one.
+    let mut runs = earlier.iter().rev().take(MAX_EVENTS).filter(is_own);
+    let mut soon = later.iter().take(MAX_EVENTS).take_while(is_soon).filter(is_own);
+    runs.any(|run| is_of_race(run) && Some(since) < run.last_micros())
+        || soon.any(|event| is_of_race(event) || names_other(event) || takes_key(event))
 }

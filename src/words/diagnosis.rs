@@ -434,6 +434,9 @@ fn leader_change(incident: &Incident, explanation: &Explanation) -> String {
         (_, Some(Gate::Leader), _) if allows_demotion(explanation) => "was probably refused by the leader".to_owned(),
         (_, Some(by), _) if by != Gate::Race => format!("was refused {}", gate(by)),
         (Outcome::Refused, ..) => "was refused".to_owned(),
+        (Outcome::Failed, _, Some(winner)) if explanation.is_promoting => {
+            format!("ran into problems, and the logs do not show the end of the promotion of {winner}")
+        }
         (Outcome::Failed, _, Some(winner)) => format!("ran into problems, and {winner} became the leader"),
         (Outcome::Failed, _, None) => "failed".to_owned(),
     };

@@ -14,7 +14,7 @@ use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program};
 
 /// The steps of a stop, a start, a copy or a change of the leader. Patroni logs a promotion before it runs it.
-const STEPS: [&str; 25] = [
+const STEPS: [&str; 26] = [
     "postgres.shutting_down",
     "postgres.reinitializing",
     "postgres.starting",
@@ -37,6 +37,7 @@ const STEPS: [&str; 25] = [
     "patroni.rewind_in_progress",
     "patroni.paused_data_directory_empty",
     "patroni.other_candidate_named",
+    "patroni.race_skipped",
     "patroni.request_fulfilled",
     "patroni.promoted",
     "patroni.promoted_with_lock",

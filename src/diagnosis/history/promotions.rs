@@ -91,9 +91,13 @@ impl Promotions {
         own.and_then(|own| own[..own.partition_point(|it| it.event <= index)].last()).is_some_and(Promotion::has_failed)
     }
 
-    /// Whether no line shows the end of the member's first promotion since this time, or that anyone follows it.
+    /// Whether no line shows the end of the member's first promotion since this time that has not failed,
+    /// or that anyone follows it.
     pub(crate) fn is_open_since(&self, member: &str, time: Option<i64>) -> bool {
-        let first = self.0.get(member).and_then(|own| own.get(own.partition_point(|it| it.time < time)));
+        let first = self
+            .0
+            .get(member)
+            .and_then(|own| own[own.partition_point(|it| it.time < time)..].iter().find(|it| !it.has_failed()));
         first.is_some_and(|it| it.ending == Ending::Open && !it.is_followed)
     }
 
