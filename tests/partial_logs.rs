@@ -134,6 +134,28 @@ fn logs_that_end_before_anyone_has_taken_over_are_no_all_clear() {
 }
 
 #[test]
+fn a_member_that_has_the_key_for_a_moment_does_not_end_the_outage() {
+    let line = |time: &str, message: &str| format!("2026-12-28 05:00:{time} INFO: {message}\n");
+    let follows =
+        |time, leader| line(time, &format!("no action. I am (pg2), a secondary, and following a leader ({leader})"));
+    let loses = |time| line(time, "following a different leader because i am not the healthiest node");
+    let log = [
+        follows("00,000", "pg1"),
+        follows("03,000", "pg1"),
+        line("06,000", "promoted self to leader by acquiring session lock"),
+        line("06,010", "pre_promote script `/srv/fence.sh` exited with 1"),
+        line("06,200", "Leader key released"),
+        ["06,400", "09,400", "12,400", "15,400", "18,400"].map(loses).concat(),
+        line("19,000", "Lock owner: pg3; I am pg2"),
+        follows("19,100", "pg3"),
+        loses("19,400"),
+    ];
+    let log = file(&folder("partial-logs-brief"), "pg2.log", log.concat());
+    let answer = answer_without_success(&[log], "pg3", "");
+    assert!(answer.starts_with("ONGOING"), "{answer}");
+}
+
+#[test]
 fn a_failover_goes_to_the_member_that_takes_over_after_a_cancelled_promotion() {
     let (recording, _) = FAILED[0];
     // Without the lines on the request, these are the logs of a failover.

@@ -9,6 +9,7 @@ use crate::diagnosis::history::returns::unlogged_returns;
 use crate::diagnosis::history::roles::role;
 use crate::diagnosis::history::service::streams;
 use crate::diagnosis::history::shutdowns::Shutdowns;
+use crate::diagnosis::succession::is_followed_briefly;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
@@ -112,6 +113,9 @@ impl Outages {
                 Sign::Follows(leader) | Sign::KeyIsHeldBy(leader) if loops.has_log(leader, point.time) => {
                     tracker.primary.get_or_insert(leader);
                 }
+                // Whoever takes a free key and gives it back at once has not ended the outage.
+                Sign::Follows(leader) | Sign::KeyIsHeldBy(leader)
+                    if tracker.was_free && !leader.is_empty() && is_followed_briefly(leader, events, point.event) => {}
                 _ => tracker.take(point),
             }
         }
