@@ -24,6 +24,7 @@ def arguments() -> argparse.Namespace:
     kinds = parser.add_mutually_exclusive_group()
     kinds.add_argument("--rare", action="store_true", help="play the faults of rare_events.py instead of the usual ones")
     kinds.add_argument("--mistakes", action="store_true", help="play those of mistakes.py")
+    kinds.add_argument("--changes", action="store_true", help="play those of leader_changes.py")
     kinds.add_argument("--events", metavar="NAME,...", help="play these faults in this order; a name can repeat")
     parser.add_argument("--minutes", type=float, default=12, help="default: %(default)s")
     parser.add_argument("out", type=Path, help="a new folder for the recording")

@@ -53,6 +53,11 @@ def about_downtime(cut: Cut, claim: Downtime, event: Event | None) -> Falsehoods
         yield "invented outage", said
 
 
+def has_succeeded(request: Event) -> bool:
+    """Patroni reports a success as soon as the candidate has the leader key, even if `pre_promote` then fails."""
+    return request.answer.startswith(("Successfully", "Switchover scheduled")) and "failing_script" not in request.kind
+
+
 def about_leader(cut: Cut, incident: Incident, event: Event | None) -> Falsehoods:
     promotions = [it for it in cut.recording.promotions if cut.recording.event_at(it.time) == event]
     promotions = [it for it in promotions if it.time <= cut.now.time]
@@ -66,7 +71,7 @@ def about_leader(cut: Cut, incident: Incident, event: Event | None) -> Falsehood
     elif incident.action in ("failover", "demotion") and incident.outcome != "unknown" and not promotions and not outages_of(cut, event):
         yield "invented leader change", "the leader never stopped"
     if incident.action == "switchover" and incident.outcome in ("failed", "refused"):
-        is_invented = not event or "switchover" not in event.kind or event.answer.startswith("Successfully")
+        is_invented = not event or "switchover" not in event.kind or has_succeeded(event)
         if is_invented:
             yield "invented failed switchover", incident.outcome
 
@@ -80,6 +85,15 @@ def about_incident(cut: Cut, incident: Incident, event: Event | None) -> Falseho
     for code, time in incident.roots:
         if (other := cut.recording.event_at(time)) and other != event:
             yield "cause from another event", f"root {code} is from {other.kind} at {clock(time)}"
+
+
+def about_incidents(cut: Cut, answer: Answer) -> Falsehoods:
+    for incident in answer.incidents:
+        time = incident.time or incident.last_seen or cut.now.time
+        if time >= cut.recording.ready:  # Nobody observed the bootstrap.
+            event = cut.recording.event_at(time)
+            for kind, detail in about_incident(cut, incident, event):
+                yield kind, f"{incident.action} at {clock(time)} ({event.kind if event else 'no event'}): {detail}"
 
 
 def leaders_in(cut: Cut, log: str, start: float, end: float) -> set[str]:
@@ -105,9 +119,4 @@ def falsehoods(cut: Cut, answer: Answer) -> Falsehoods:
         yield from about_now(cut, answer)
     if answer.command == "diagnose" and answer.code == 0:
         yield from about_omissions(cut, answer)
-    for incident in answer.incidents:
-        time = incident.time or incident.last_seen or cut.now.time
-        if time >= cut.recording.ready:  # Nobody observed the bootstrap.
-            event = cut.recording.event_at(time)
-            for kind, detail in about_incident(cut, incident, event):
-                yield kind, f"{incident.action} at {clock(time)} ({event.kind if event else 'no event'}): {detail}"
+    yield from about_incidents(cut, answer)

@@ -11,7 +11,7 @@ from typing import Any
 from harness.cluster import Cluster
 from harness.servers import SECRET
 
-from . import mistakes, noise, output, rare_events
+from . import leader_changes, mistakes, noise, output, rare_events
 from .clients import sql
 from .events import KINDS, Scene, Steps
 from .observer import Observer
@@ -46,12 +46,12 @@ def run(args: Namespace) -> None:
 
 def schedule(args: Namespace, rng: random.Random) -> list[Callable[[Scene], Steps]]:
     if args.events:
-        known = {kind.__name__: kind for kind in [*KINDS, *rare_events.KINDS, *mistakes.KINDS]}
+        known = {kind.__name__: kind for kind in [*KINDS, *rare_events.KINDS, *mistakes.KINDS, *leader_changes.KINDS]}
         try:
             return [known[name] for name in args.events.split(",")]
         except KeyError as name:
             raise SystemExit(f"there is no event {name}; choose from {', '.join(known)}") from None
-    kinds = rare_events.KINDS if args.rare else mistakes.KINDS if args.mistakes else KINDS
+    kinds = rare_events.KINDS if args.rare else mistakes.KINDS if args.mistakes else leader_changes.KINDS if args.changes else KINDS
     return rng.sample(kinds, len(kinds))
 
 

@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+"""Damages the logs around each change of the leader, and checks that `diagnose` neither clears a failure nor invents one."""
+
+import argparse
+import os
+import random
+import re
+import sys
+import tempfile
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+from judging.answers import ask
+from judging.cuts import Cut
+from judging.falsehoods import about_incidents
+from judging.truth import Event, Recording
+
+HEAD = re.compile(r"^\d{4}-\d\d-\d\d [\d:.,]+ (?:UTC \[\d+\] \S* ?)?(?=[A-Z]+: )")
+KEY_HOLDER = re.compile(r"following a leader \((\w+)\)|I am \((\w+)\),? the leader|Lock owner: (?!None)(\w+);")
+# A cluster with a steady leader never logs these.
+CHANGE = re.compile(
+    r"Lock owner: None|following (a different|new) leader|leader race|promoted self|during promote|[Dd]emot(ing|ed) (my)?self"
+    r"|demote in progress|Leader key released|acquiring leader lock|received promote request|selected new timeline|new target timeline"
+)
+FAILURE = re.compile(r"pre.promote script (.* exited with 1|fail)|doing crash recovery|not properly shut down")
+START = re.compile(r"Postgresql is not running|starting as a secondary|postmaster pid=")
+REQUESTS = ("switchover", "manual_failover")
+CLEAN_STOPS = ("restart", "stopped_cluster", "failing_archive", "smart_shutdown")
+
+
+@dataclass(frozen=True)
+class Excerpt:
+    cut: Cut
+    event: Event
+    texts: dict[str, str]
+    intact: str  # The lines that are not garbled.
+    has_times: bool
+
+    def write(self, folder: Path) -> None:
+        for log, text in self.texts.items():
+            (folder / log).parent.mkdir(parents=True, exist_ok=True)
+            (folder / log).write_text(text)
+
+
+def kind(line: str) -> str:
+    """The first words of a message, without its numbers."""
+    return " ".join(re.sub(r"\d+", "", HEAD.sub("", line)).split()[:5])
+
+
+def damaged(cut: Cut, event: Event, rng: random.Random) -> Excerpt:
+    """Drops and garbles whole kinds of line, as a filter does, and sometimes removes the times."""
+    lines = {log: cut.recording.text(log, cut.since, cut.now.time).decode().splitlines() for log in cut.logs}
+    share, has_times = rng.choice([0, 0.2, 0.5, 0.8, 0.95]), rng.random() < 0.8
+    kinds = sorted({kind(line) for own in lines.values() for line in own})
+    # Without healthy loops there is no all-clear, so these mostly stay.
+    dropped = {it for it in kinds if rng.random() < (share / 8 if "no action" in it else share)}
+    garbled = {it for it in kinds if rng.random() < share / 10}
+    texts, intact = {}, []
+    for log, own in lines.items():
+        kept = [line for line in own if kind(line) not in dropped]
+        intact += [line for line in kept if kind(line) not in garbled]
+        kept = [f"{line[:-4]}?" if kind(line) in garbled else line for line in kept]
+        texts[log] = "".join(f"{line if has_times else HEAD.sub('', line)}\n" for line in kept)
+    return Excerpt(cut, event, {log: text for log, text in texts.items() if text}, "\n".join(intact), has_times)
+
+
+def excerpts(recording: Recording, seed: int, count: int) -> Iterator[Excerpt]:
+    rng = random.Random(f"{seed} {recording.ready} damage")
+    margin = 4 * recording.loop
+    for number in range(count if recording.promotions else 0):
+        promotion = rng.choice(recording.promotions)
+        event = recording.event_at(promotion.time)
+        assert event
+        since = rng.choice([event.start - margin] * 3 + [rng.uniform(event.start, promotion.time)])
+        now = recording.at(rng.choice([event.end + margin] * 2 + [rng.uniform(max(since, event.start), promotion.time + 2)]))
+        members = rng.sample(sorted(now.members), rng.choice([1, 1, 1, 2, 3]))
+        programs = rng.choice([["patroni"]] * 3 + [["postgresql"], ["patroni", "postgresql"]])
+        logs = tuple(f"{member}/{program}.log" for member in members for program in programs)
+        excerpt = damaged(Cut(recording, now, logs, f"damage{number}", since, shows_now=False), event, rng)
+        # The observer notices a promotion up to a second after it is logged.
+        if excerpt.texts and not any(0 < it.time - now.time < 1 for it in recording.promotions):
+            yield excerpt
+
+
+def proof_against_all_clear(excerpt: Excerpt) -> str | None:
+    """What is left in the lines that a healthy cluster, or one after an intended change, cannot have logged."""
+    holders = {"".join(names) for names in KEY_HOLDER.findall(excerpt.intact)}
+    line = CHANGE.search(excerpt.intact)
+    change = f"the leaders {', '.join(sorted(holders))}" if len(holders) > 1 else line and line[0]
+    if failure := FAILURE.search(excerpt.intact):
+        return failure[0]
+    # A cluster that was stopped on purpose also begins with a leader race.
+    beginnings = [text.partition("no action")[0] for log, text in excerpt.texts.items() if log.endswith("patroni.log")]
+    if len(holders) < 2 and beginnings and all(map(START.search, beginnings)):
+        return None
+    if len(holders) > 2 or not any(word in excerpt.event.kind for word in (*REQUESTS, *CLEAN_STOPS)):
+        return change
+    # The other members follow a candidate as soon as it has the key.
+    return change if not excerpt.cut.now.primaries and len(holders) < 2 else None
+
+
+def violations(program: Path, keep: Path | None, excerpt: Excerpt) -> list[str]:
+    with tempfile.TemporaryDirectory() as folder:
+        excerpt.write(Path(folder))
+        answer = ask(program, "diagnose", Path(folder), one_member=True)
+    found = [f"{what}: {detail}" for what, detail in about_incidents(excerpt.cut, answer) if excerpt.has_times]
+    # Too few lines can be left to recognise a log.
+    if answer.error and "exit 2" not in answer.error:
+        found.append(answer.error)
+    if (answer.code == 0 or answer.word == "OK") and (proof := proof_against_all_clear(excerpt)):
+        found.append(f"all-clear despite {proof}")
+    if found and keep:
+        excerpt.write(keep / excerpt.cut.name)
+    return [f"{excerpt.cut.name}: {it}" for it in found]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("patrolint", type=Path)
+    parser.add_argument("recordings", type=Path, nargs="+")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--count", type=int, default=150, help="how many excerpts of each recording are tried")
+    parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep the inputs with a false answer")
+    options = parser.parse_args()
+    tried = [it for folder in options.recordings for it in excerpts(Recording(folder), options.seed, options.count)]
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        false = [it for it in pool.map(partial(violations, options.patrolint.resolve(), options.keep), tried) if it]
+    print(*(line for lines in false for line in lines), f"false {len(false)} of {len(tried)} answers", sep="\n")
+    return 1 if false or not tried else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

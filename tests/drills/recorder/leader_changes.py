@@ -1,0 +1,79 @@
+"""The less common ways in which the leader changes. The events have the form of those in `events`."""
+
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from datetime import datetime, timedelta, timezone
+
+from harness.cluster import Member
+
+from .events import PAST_TTL, Scene, Steps, await_loop, reload
+
+
+def candidate_of(scene: Scene) -> Member:
+    return (scene.synchronous or scene.replicas)[0]
+
+
+@contextmanager
+def pre_promote(members: list[Member], body: str) -> Iterator[None]:
+    for member in members:
+        reload(member, {"postgresql.pre_promote": member.script("fence.sh", body)})
+    await_loop()
+    yield
+    for member in members:
+        reload(member, {"postgresql.pre_promote": None})
+
+
+def switchover_with_failing_script(scene: Scene) -> Steps:
+    with pre_promote([candidate_of(scene)], f"sleep {scene.rng.choice([0, 4])}; exit 1"):
+        scene.switch_to(candidate_of(scene))
+        yield [scene.leader, candidate_of(scene)], 20
+
+
+def switchover_with_slow_script(scene: Scene) -> Steps:
+    with pre_promote([candidate_of(scene)], "sleep 7"):
+        scene.switch_to(candidate_of(scene))
+        yield [scene.leader], 8
+
+
+def crash_with_failing_scripts(scene: Scene) -> Steps:
+    with pre_promote(scene.replicas, "exit 1"):
+        scene.leader.kill()
+        yield [scene.leader], PAST_TTL
+    scene.power_on(scene.leader)
+
+
+def switchover_through_replica(scene: Scene) -> Steps:
+    """The request names no candidate, and is not in the leader's log."""
+    _, scene.answer = scene.replicas[0].ask("POST", "/switchover", {"leader": scene.leader.name}, seconds=25)
+    yield [scene.leader], 0
+
+
+def scheduled_switchover(scene: Scene) -> Steps:
+    due = datetime.now(timezone.utc) + timedelta(seconds=10)
+    body = {"leader": scene.leader.name, "candidate": candidate_of(scene).name, "scheduled_at": due.isoformat()}
+    _, scene.answer = scene.leader.ask("POST", "/switchover", body, seconds=25)
+    yield [scene.leader], 14
+
+
+def manual_failover(scene: Scene) -> Steps:
+    _, scene.answer = scene.leader.ask("POST", "/failover", {"candidate": candidate_of(scene).name}, seconds=25)
+    yield [scene.leader], 0
+
+
+def restarted_leader(scene: Scene) -> Steps:
+    scene.leader.stop()
+    time.sleep(scene.rng.choice([0, 5]))
+    scene.leader.start()
+    yield [scene.leader], 0
+
+
+KINDS: list[Callable[[Scene], Steps]] = [
+    switchover_with_failing_script,
+    switchover_with_slow_script,
+    crash_with_failing_scripts,
+    switchover_through_replica,
+    scheduled_switchover,
+    manual_failover,
+    restarted_leader,
+]
