@@ -46,6 +46,8 @@ pub fn possible_answers(attempt: &Attempt<'_>, releases: &[PatroniVersion], know
             }
         }
     }
+    // Patroni logs a time that it cannot read. Source: patroni/api.py, `RestApiHandler.parse_schedule`, 4.0.5.
+    found.retain(|(_, body)| !body.starts_with("Unable to parse") || attempt.line(Sign::TimeUnreadable).is_some());
     found
 }
 
