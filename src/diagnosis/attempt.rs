@@ -50,6 +50,8 @@ pub struct Attempt<'m> {
     pub leader_went_on: bool,
     /// Whether it did so for several loops, so that the request cannot have reached the DCS.
     pub was_passed_over: bool,
+    /// Whether the leader key has moved, although no line shows that the leader took the request up.
+    is_overtaken: bool,
     /// Whether a member has logged that it leads since the leader stepped down.
     pub is_settled: bool,
     /// Whether the former leader has followed another member since, so that its next promotion is another change.
@@ -192,6 +194,25 @@ impl<'m> Attempt<'m> {
         (!texts.is_empty()).then(|| texts.join("; "))
     }
 
+    /// Takes an HA loop into account that follows a request which no line shows the leader to have taken up.
+    fn take_loop(&mut self, entry: &Entry) {
+        let begun = self.time();
+        let since = |time: Option<Stamp>| Some(time?.seconds() - begun?.seconds());
+        let holder = if entry.sign == Sign::Follows { entry.fields.get(1) } else { entry.fields.first() };
+        let is_other = |(holder, leader): (&String, &String)| !holder.is_empty() && holder != leader;
+        // The lines on the demotion can be missing, so a new leader is no sign of a refusal.
+        if holder.zip(self.moment.leader.as_ref()).is_some_and(is_other) {
+            self.is_overtaken = true;
+            self.leader_went_on &= self.was_passed_over || since(entry.time) > Some(SAME_SECONDS);
+        } else if entry.sign == Sign::Leads && !self.is_overtaken {
+            self.leader_went_on = true;
+            self.was_passed_over |= entry.time != entry.until && since(entry.until) > Some(SAME_SECONDS / 2.0);
+        }
+        if since(entry.time).is_some_and(|seconds| seconds < SAME_SECONDS) {
+            self.moment.complete(entry);
+        }
+    }
+
     /// Whether a line of this time can be the leader's answer.
     fn takes(&self, entry: &Entry) -> bool {
         let progress = self.progress();
@@ -331,7 +352,6 @@ impl<'m> Finder<'m> {
             }
             (sign, _) if is_about_request(sign) => self.take_line(entry),
             (Sign::Leads | Sign::Owner | Sign::Follows, _) => {
-                let is_leader = entry.node.is_some() && entry.node == self.moment.leader || entry.sign == Sign::Leads;
                 if let Some(last) = self.found.last_mut().filter(|last| last.progress() == Progress::SteppingDown)
                     && entry.sign == Sign::Owner
                     && fields.first().copied() == last.leader()
@@ -354,14 +374,7 @@ impl<'m> Finder<'m> {
                 let waiting = self.found.iter_mut().rev().take(MAX_WAITING);
                 for attempt in waiting.take_while(|it| it.progress() == Progress::Requested) {
                     // Of requests that come one upon the other the leader would have taken up the last one.
-                    attempt.leader_went_on |= is_leader && entry.sign != Sign::Follows;
-                    let led = attempt.time().zip(entry.until).map(|(begun, last)| last.seconds() - begun.seconds());
-                    attempt.was_passed_over |=
-                        entry.sign == Sign::Leads && entry.time != entry.until && led > Some(SAME_SECONDS / 2.0);
-                    let since = attempt.time().zip(entry.time).map(|(begun, now)| now.seconds() - begun.seconds());
-                    if since.is_some_and(|seconds| seconds < SAME_SECONDS) {
-                        attempt.moment.complete(entry);
-                    }
+                    attempt.take_loop(entry);
                 }
                 if entry.sign == Sign::Follows {
                     self.followed_until = entry.until;
