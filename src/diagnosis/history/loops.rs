@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::diagnosis::history::promotions::takes_key;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
@@ -99,6 +100,7 @@ impl HealthyLoops {
     /// or until it found its PostgreSQL stopped. Each is its start, and the index of the next line.
     pub(crate) fn past_silences(&self, events: &[LogEvent]) -> Vec<(i64, usize)> {
         let (mut found, mut last_of) = (Vec::new(), BTreeMap::<&str, (usize, i64)>::new());
+        let mut followed_until = BTreeMap::<&str, i64>::new();
         for (index, event) in events.iter().enumerate().filter(|(_, it)| it.program == Some(Program::Patroni)) {
             let (Some(member), Some(run)) = (event.writer(), interval(event)) else { continue };
             let (before, from) = *last_of.entry(member).or_insert((index, run.until));
@@ -107,10 +109,17 @@ impl HealthyLoops {
                 .filter(|_| events[before].has("patroni.follows") && events[before].count > 1);
             let gap = Interval { from, until: run.from };
             let has_gone_on = |leader| self.healthy.get(leader).and_then(|it| self.first_within(it, gap)).is_some();
-            if ttl(self.loop_micros) <= run.from - from
-                && leader.is_some_and(|leader| has_gone_on(leader) || finds_postgres_stopped(&events[index..]))
+            // A replica can log other lines between its last healthy loop and its stop.
+            let was_replica = followed_until.get(member).is_some_and(|until| from - until < self.ttl());
+            if self.ttl() <= run.from - from
+                && (leader.is_some_and(has_gone_on) || was_replica && finds_postgres_stopped(&events[index..]))
             {
                 found.push((from, index));
+            }
+            if event.has("patroni.follows") {
+                followed_until.insert(member, run.until);
+            } else if is_healthy_loop(event) || takes_key(event) {
+                followed_until.remove(member);
             }
             let until = if is_healthy_loop(event) { run.until } else { run.from };
             if from <= until {
