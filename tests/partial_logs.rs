@@ -205,3 +205,143 @@ fn a_flood_of_errors_at_the_start_of_a_log_is_no_all_clear_after_its_end() {
     assert!(answer.contains("permission denied for table orders"), "{answer}");
     finish(&mut program(&["diagnose", "--since", "2026-12-28 05:00:45", &log])).exits(0);
 }
+
+/// The answer on one log with this text, in one line.
+fn answer_on(name: &str, log: &str, code: i32) -> String {
+    let answer = finish(&mut program(&["diagnose", &file(&folder(name), "patroni.log", log)])).exits(code).stdout;
+    Vec::from_iter(answer.split_whitespace()).join(" ")
+}
+
+/// A log with one message every two seconds.
+fn log_of(messages: &[&str]) -> String {
+    let line = |(message, step): (&&str, usize)| {
+        format!("2026-12-28 05:{:02}:{:02},000 INFO: {message}\n", step / 30, step % 30 * 2)
+    };
+    messages.iter().zip(0..).map(line).collect()
+}
+
+const LEADS: &str = "no action. I am (pg1), the leader with the lock";
+const FOLLOWS: &str = "no action. I am (pg1), a secondary, and following a leader (pg2)";
+
+#[test]
+fn the_healthy_loops_alone_show_a_change_even_if_they_are_damaged() {
+    let (recording, members) = FAILED[0];
+    for member in members {
+        let log = fs::read_to_string(format!("{recording}/{member}.log")).expect("a log");
+        let loops = Vec::from_iter(log.split_inclusive('\n').filter(|line| line.contains("no action")));
+        let without_times = String::from_iter(loops.iter().map(|line| &line[24..]));
+        let answer = answer_on("partial-logs-loops", &without_times, 3);
+        assert!(answer.contains("the leader changed from pg1 to pg3"), "{answer}");
+        let garbled = loops.concat().replace("leader (pg1)", "leader (?").replace("(pg1), the leader with", "(pg1), ?");
+        assert!(answer_on("partial-logs-loops", &garbled, 3).contains("which is cut off"));
+    }
+}
+
+#[test]
+fn no_two_missing_kinds_of_line_hide_that_nobody_leads() {
+    let (recording, [former, candidate, _]) = FAILED[1];
+    let log = fs::read_to_string(format!("{recording}/{former}.log")).expect("a log");
+    let lines =
+        Vec::from_iter(log.split_inclusive('\n').filter(|it| kind(it).is_some() && *it < "2026-12-28 05:16:30"));
+    let kinds = ["Demoting self", "switchover: to", "Lock owner", "following a different", "Leader key", "received"];
+    for (index, one) in kinds.iter().enumerate() {
+        for other in &kinds[..index] {
+            let rest = String::from_iter(lines.iter().copied().filter(|it| !it.contains(one) && !it.contains(other)));
+            let part = file(&folder("partial-logs-pairs"), "pg1.log", rest);
+            answer_without_success(&[part], candidate, &format!("without {one:?} and {other:?}"));
+        }
+    }
+}
+
+#[test]
+fn one_line_of_a_change_among_healthy_loops_is_no_all_clear() {
+    for (steady, line) in [
+        (FOLLOWS, "Lock owner: None; I am pg1"),
+        (FOLLOWS, "Lock owner: pg3; I am pg1"),
+        (FOLLOWS, "following new leader after trying and failing to obtain lock"),
+        (FOLLOWS, "updated leader lock during promote"),
+        (FOLLOWS, "doing crash recovery in a single user mode"),
+        (LEADS, "switchover: demote in progress"),
+        (LEADS, "acquired session lock as a leader"),
+    ] {
+        let answer = answer_on("partial-logs-line", &log_of(&[steady, steady, line, steady, steady]), 3);
+        assert!(answer.contains(line), "{answer}");
+    }
+}
+
+#[test]
+fn ordinary_times_without_a_leader_are_all_clear() {
+    let (free, paused) = ("Lock owner: None; I am pg1", format!("PAUSE: {LEADS}"));
+    let standby = "no action. I am (pg1), the standby leader with the lock";
+    for messages in [
+        [free, "trying to bootstrap a new cluster", "initialized a new cluster", LEADS, LEADS],
+        [
+            free,
+            "starting as a secondary",
+            "postmaster pid=7",
+            "promoted self to leader by acquiring session lock",
+            LEADS,
+        ],
+        [&paused, free, "PAUSE: acquired session lock as a leader", &paused, LEADS],
+        [standby, standby, "promoted self to leader because I had the session lock", LEADS, LEADS],
+        [FOLLOWS, FOLLOWS, FOLLOWS, FOLLOWS, &FOLLOWS[..40]],
+    ] {
+        answer_on("partial-logs-ordinary", &log_of(&messages), 0);
+    }
+}
+
+#[test]
+fn a_switchover_is_all_clear_only_if_its_candidate_is_known() {
+    let request = "received switchover request with leader=pg1 candidate=pg2 scheduled_at=None";
+    let log = |first| log_of(&[LEADS, first, "switchover: demoting myself", "Leader key released", FOLLOWS, FOLLOWS]);
+    answer_on("partial-logs-candidate", &log(request), 0);
+    assert!(answer_on("partial-logs-candidate", &log(LEADS), 3).contains("do not show the candidate"));
+    // A new leader is no sign that the request was refused.
+    let answer = answer_on("partial-logs-candidate", &log_of(&[LEADS, request, LEADS, FOLLOWS, FOLLOWS]), 3);
+    assert!(answer.contains("does not show the result"), "{answer}");
+}
+
+#[test]
+fn a_later_term_does_not_complete_a_cancelled_failover() {
+    let cancelled = [
+        FOLLOWS,
+        "promoted self to leader by acquiring session lock",
+        "pre_promote script `/srv/fence.sh` exited with 1",
+        "Leader key released",
+    ];
+    let answer = answer_on("partial-logs-term", &log_of(&[&cancelled[..], &[FOLLOWS; 20], &[LEADS; 3]].concat()), 1);
+    assert!(!answer.contains("was completed"), "{answer}");
+}
+
+#[test]
+fn a_failed_switchover_lasts_until_its_last_promotion() {
+    // The script on pg3 fails twice, and its third promotion succeeds.
+    let logs = ["pg1", "pg2", "pg3"].map(|member| format!("fixtures/drills/4.0.5-on-changes2/{member}/patroni.log.gz"));
+    let answer = finish(program(&["diagnose", "--until", "2027-01-01 01:54:55"]).args(logs)).stdout;
+    assert!(answer.contains("2027-01-01 01:53:59 to 01:54:43"), "{answer}");
+}
+
+#[test]
+fn a_slow_switchover_shows_its_downtime() {
+    let logs = ["pg1", "pg2", "pg3"].map(|member| format!("fixtures/tickets/slow-shutdown/{member}.log"));
+    let answer = finish(program(&["diagnose"]).args(logs)).stdout;
+    assert!(answer.contains("Writes were down for 26 s."), "{answer}");
+}
+
+#[test]
+fn a_promotion_that_only_postgresql_shows_is_no_all_clear() {
+    let promotion = "2026-12-28 05:01:00.000 UTC [42] LOG:  selected new timeline ID: 2\n\
+                     2026-12-28 05:01:00.100 UTC [41] LOG:  database system is ready to accept connections\n";
+    for before in [String::new(), log_of(&[LEADS; 30])] {
+        let answer = answer_on("partial-logs-timeline", &(before + promotion), 3);
+        assert!(answer.contains("selected new timeline ID: 2"), "{answer}");
+    }
+}
+
+#[test]
+fn other_lines_before_its_stop_do_not_hide_that_a_replica_was_down() {
+    let stop = log_of(&[FOLLOWS, FOLLOWS, FOLLOWS, "Waiting for primary to release us from synchronous standby"]);
+    let start = log_of(&["Postgresql is not running.", "starting as a secondary", FOLLOWS, FOLLOWS, FOLLOWS, FOLLOWS]);
+    let answer = answer_on("partial-logs-stop", &(stop + &start.replace(" 05:00:", " 05:03:")), 3);
+    assert!(answer.contains("PTD629"), "{answer}");
+}

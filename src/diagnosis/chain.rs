@@ -1,8 +1,8 @@
 //! The causal chain of an incident, from its root cause to what the user saw, with its impact and what to do.
 
 use crate::decision::refusal::Refusal;
-use crate::diagnosis::Evidence;
 use crate::diagnosis::cause::Cause;
+use crate::diagnosis::{Evidence, Incident, Outcome};
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
@@ -248,4 +248,10 @@ impl Advice {
     pub(crate) fn in_one_line(&self) -> String {
         self.run.as_ref().map_or_else(|| self.text.clone(), |run| format!("{} Run: {run}", self.text))
     }
+}
+
+/// Whether the leader changed as somebody wanted, and nothing went wrong.
+pub(crate) fn is_success(incident: &Incident, explanation: &Explanation) -> bool {
+    incident.outcome == Outcome::Accepted
+        && (explanation.is_routine || incident.is_requested() && explanation.chain.is_empty())
 }

@@ -7,8 +7,9 @@ use crate::diagnosis::attempt::{Attempt, Progress};
 use crate::diagnosis::cause::{Cause, UNNAMED_MEMBER};
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::history::promotions::Promotions;
-use crate::diagnosis::succession::is_followed_briefly;
-use crate::diagnosis::{Action, Check, Evidence, Incident, MAX_CAUSES, Open, Outcome, Possible, proofs};
+use crate::diagnosis::succession::{has_only_held_key, is_followed_briefly};
+use crate::diagnosis::unlogged_request::UnloggedRequest;
+use crate::diagnosis::{Action, Check, Evidence, Incident, MAX_CAUSES, Open, Outcome, Possible, RACE_SECONDS, proofs};
 use crate::logs::material::{Entry, Material};
 use crate::logs::moment::Moment;
 use crate::logs::sign::Sign;
@@ -16,9 +17,6 @@ use crate::logs::timeline::LogEvent;
 use crate::model::cluster::Limitation;
 use crate::model::version::PatroniVersion;
 use crate::parse::log::Stamp;
-
-/// A race is over after so many seconds; what follows a promotion in this time belongs to it.
-const RACE_SECONDS: f64 = 30.0;
 
 /// A member that loses the race more often than this in a row shows that nobody wins it.
 const RACE_LOOPS: usize = 2;
@@ -61,6 +59,9 @@ pub(super) fn incidents(
     for entry in &material.entries {
         if !requested.contains(&std::ptr::from_ref(entry)) {
             watch.take(entry);
+        } else if matches!(entry.sign, Sign::StepsDown | Sign::Promoted) {
+            // The winner of a request does not complete an earlier failover.
+            watch.unfinished = None;
         }
         watch.moment.advance(entry);
     }
@@ -288,7 +289,7 @@ impl<'m> Watch<'m> {
         let is_loss_logged = loss.iter().any(|(cause, _)| !matches!(cause, Cause::LeaderSilent(_)));
         if !is_cancelled
             && !is_loss_logged
-            && let Some(request) = self.request_for_other(entry)
+            && let Some(request) = self.unless_known(UnloggedRequest::for_other_member(self.events, entry))
         {
             return self.found.push(request);
         }
@@ -308,15 +309,17 @@ impl<'m> Watch<'m> {
         let leader =
             leader.or_else(|| self.moment.former_leader.clone().filter(|name| is_former(name) && !has_kept_key));
         if is_back || has_kept_key && leader.is_none() {
-            self.found.extend(self.failed_switchover(entry, leader.filter(|_| is_back)));
+            let request = UnloggedRequest::for_unfit_member(self.events, entry, leader.filter(|_| is_back));
+            self.found.extend(self.unless_known(request));
             self.loss = loss;
             return self.end_loss();
         }
         // If all members were stopped, the first one that starts is promoted.
         if leader.is_none() && loss.is_empty() && self.has_just_started(entry) {
-            self.found.extend(self.failed_switchover(entry, None));
+            self.found.extend(self.unless_known(UnloggedRequest::for_unfit_member(self.events, entry, None)));
             return;
         }
+        let leader = leader.filter(|name| !has_only_held_key(name, &self.events[..=entry.event]));
         let mut incident = incident(Action::Failover, loss.first().map_or(entry, |(_, line)| line), leader);
         (incident.outcome, incident.winner) = (Outcome::Accepted, entry.node.clone());
         incident.add(loss);
@@ -351,7 +354,9 @@ impl<'m> Watch<'m> {
         let leader = entry.fields.get(1).filter(|it| !it.is_empty()).or(self.moment.leader.as_ref()).cloned();
         // A member follows the holder of the leader key, also while its `pre_promote` script runs.
         let lasts = leader.as_ref().is_some_and(|name| !is_followed_briefly(name, self.events, entry.event));
-        let is_new = lasts && leader != cancelled.node && leader != self.found[index].leader;
+        // The former leader can be back. Another member's line can also be from before its key expired.
+        let can_be_stale = leader == self.found[index].leader && entry.node != cancelled.node;
+        let is_new = lasts && leader != cancelled.node && !can_be_stale;
         if is_new && !entry.time.is_some_and(|now| self.is_promotion_near(now.seconds())) {
             self.finish(leader, entry);
         }
@@ -363,61 +368,10 @@ impl<'m> Watch<'m> {
         next.is_some_and(|time| time - now <= RACE_SECONDS / 2.0)
     }
 
-    /// A member that takes the key because the candidate is unfit shows a failed request, even if the log begins after that request.
-    fn failed_switchover(&self, promotion: &Entry, leader: Option<String>) -> Option<Incident> {
-        let is_recent = |it: &&LogEvent| {
-            it.until.zip(promotion.time).is_none_or(|(then, now)| now.seconds() - then.seconds() < RACE_SECONDS)
-        };
-        let mut before = self.events[..promotion.event].iter().rev().take(MAX_EVENTS).filter(is_recent);
-        let unfit = before.find(|it| it.has("patroni.candidate_unfit") && it.writer() == promotion.node.as_deref())?;
-        if unfit.time.is_some_and(|time| self.requested_change(time.seconds()).is_some()) {
-            return None;
-        }
-        let line =
-            Evidence { place: unfit.place, time: unfit.time, node: promotion.node.clone(), text: unfit.text.clone() };
-        Some(Incident {
-            time: unfit.time,
-            candidate: unfit.field("candidate").map(str::to_owned),
-            winner: promotion.node.clone(),
-            reason: Some(unfit.text.clone()),
-            evidence: vec![line, promotion.into()],
-            nodes: promotion.node.iter().cloned().collect(),
-            ..Incident::failed(Action::Switchover, leader)
-        })
-    }
-
-    /// A member that leaves the leader key to the candidate of a request, and is promoted next, shows that request.
-    /// The candidate may have failed before or after its promotion. Only its own log shows which.
-    fn request_for_other(&self, promotion: &Entry) -> Option<Incident> {
-        let before = self.events[..promotion.event].iter().rev().take(MAX_EVENTS);
-        let own = before.filter(|it| promotion.node.is_some() && it.writer() == promotion.node.as_deref());
-        let is_named = |it: &&LogEvent| it.has("patroni.other_candidate_named");
-        let loops = Vec::from_iter(own.filter(|it| is_named(it) || it.has("patroni.follows")));
-        let (followed, earlier) = loops.split_at(loops.iter().position(is_named)?);
-        let named = earlier.iter().copied().take_while(is_named).last()?;
-        let (candidate, then, now) =
-            (named.field("candidate")?, earlier[0].until?.seconds(), promotion.time?.seconds());
-        // A member follows the candidate while that runs `pre_promote`. The key of a leader that crashed lasts longer.
-        let max_seconds = if followed.is_empty() { RACE_SECONDS } else { RACE_SECONDS / 2.0 };
-        let is_next = now - then < max_seconds && followed.iter().all(|it| it.field("leader") == Some(candidate));
-        // A manual failover follows the loss of the leader, which is the incident then.
-        if !is_next || named.field("action") != Some("switchover") || self.requested_change(then).is_some() {
-            return None;
-        }
-        let leader = earlier.iter().find_map(|it| it.field("leader")).filter(|name| !name.is_empty());
-        let (leader, candidate) = (leader.map(str::to_owned), Some(candidate.to_owned()));
-        let line =
-            Evidence { place: named.place, time: named.time, node: promotion.node.clone(), text: named.text.clone() };
-        Some(Incident {
-            time: named.time,
-            winner: promotion.node.clone(),
-            outcome: Outcome::Unknown,
-            open: vec![Open { cause: Possible::Origin, check: Check::Log { node: candidate.clone(), at: named.time } }],
-            evidence: vec![line, promotion.into()],
-            nodes: [&leader, &candidate, &promotion.node].into_iter().flatten().cloned().collect(),
-            candidate,
-            ..Incident::failed(Action::Switchover, leader)
-        })
+    /// The incident of a request that only a leader race shows, unless it is one of the known attempts.
+    fn unless_known(&self, request: Option<UnloggedRequest>) -> Option<Incident> {
+        let is_known = |time: Stamp| self.requested_change(time.seconds()).is_some();
+        request.filter(|it| !it.seen.is_some_and(is_known)).map(|it| it.incident)
     }
 
     /// Any member can be silent in a leader race. Its silence shows that it led only if nothing points to another member.

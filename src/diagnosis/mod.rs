@@ -23,6 +23,7 @@ pub mod session;
 pub mod state;
 mod succession;
 pub mod ticket;
+mod unlogged_request;
 
 use std::collections::BTreeSet;
 
@@ -42,6 +43,9 @@ use crate::logs::moment::Moment;
 use crate::logs::sign::Sign;
 use crate::model::config::global::DEFAULT_LOOP_WAIT;
 use crate::parse::log::Stamp;
+
+/// A race is over after so many seconds; what follows a promotion in this time belongs to it.
+const RACE_SECONDS: f64 = 30.0;
 
 /// So many lines prove an incident; more are left out.
 const MAX_PROOFS: usize = 12;

@@ -72,3 +72,26 @@ pub(super) fn is_followed_briefly(leader: &str, events: &[LogEvent], index: usiz
     runs.any(|run| is_of_race(run) && Some(since) < run.last_micros())
         || soon.any(|event| is_of_race(event) || names_other(event) || takes_key(event))
 }
+
+/// Whether `member` got the leader key just before the last of these lines, and none of them shows it as the leader in a healthy loop.
+/// Its promotion can then have failed.
+pub(super) fn has_only_held_key(member: &str, events: &[LogEvent]) -> bool {
+    let Some((now, _)) = events.last().and_then(LogEvent::span) else { return false };
+    let mut has_held = false;
+    for event in events.iter().rev().take(MAX_EVENTS) {
+        let (holder, has_led) = match event.id {
+            Some("patroni.leads" | "patroni.leads_standby_cluster") => (event.member.as_deref(), true),
+            Some("patroni.follows" | "patroni.lock_owner") => (event.field("leader"), false),
+            _ if takes_key(event) => (event.member.as_deref(), false),
+            _ => continue,
+        };
+        let is_recent = event.span().is_some_and(|(first, _)| now - first <= BRIEF_MICROS);
+        match holder.filter(|name| !["", "None"].contains(name)) {
+            Some(name) if name == member && (has_led || !is_recent) => return false,
+            Some(name) if name == member => has_held = true,
+            Some(_) if has_held => return true,
+            _ => {}
+        }
+    }
+    false
+}

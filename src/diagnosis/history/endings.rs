@@ -75,6 +75,7 @@ pub(crate) fn doubts<'h>(
         .chain(open_shutdowns(history))
         .chain(open_starts(history, events))
         .chain(absent(events, &history.loops).map(absent_member))
+        .chain(open_handovers(history, events).filter(|_| !ends_in_incident))
         .chain(early_flood(events, history, false).map(failing_statements))
         .chain(sporadic_fatal(events, history).map(lost_sessions))
         .chain(unended.iter().map(|(member, event)| unended_failure(member, &events[*event])));
@@ -125,6 +126,17 @@ fn stopped_leader(history: &History) -> Option<Doubt<'_>> {
     let leader = if last.former.is_empty() { "the leader" } else { &last.former };
     let reason = format!("they end after {leader} stopped, and show no new leader; add the later logs of all members");
     Some(Doubt::new("", last.stopped, reason))
+}
+
+fn open_handovers<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iterator<Item = Doubt<'h>> {
+    history.handovers.iter().filter(|it| it.is_open).map(|handover| {
+        let first = &events[handover.event];
+        let (member, text) = (named(first.writer().unwrap_or_default()), &first.text);
+        let reason = format!(
+            "{member} logged \"{text}\", and they show no steady leader since; add the later logs of all members"
+        );
+        Doubt::new("", handover.span.map(|(_, last)| last), reason)
+    })
 }
 
 /// Such a log can have been copied earlier, but that of a dead Patroni looks the same.

@@ -1,6 +1,7 @@
 //! What happened to one cluster over time. It is read off the timeline without any cause page, and silence counts as unknown.
 //!
 //! `loops` has the healthy times, `outages` the times without writes, and `service` the times in which a member was out of service.
+//! `handovers` has the stretches of each log without a steady leader.
 //! `standbys` and `stalls` find the standbys that timed out, `returns` the starts that only Patroni's loops show,
 //! `shutdowns` the stops that those loops hide, `absences` the members that are not in service at the end, and `presence` those that nothing shows to be.
 //! `promotions` tells what became of each promotion, and `restarts` has the settings that wait for a restart. `background` tells new messages from the usual ones, and `endings` finds what the last lines leave in doubt.
@@ -10,6 +11,7 @@ mod absences;
 pub(crate) mod background;
 pub(crate) mod commit_waits;
 pub(crate) mod endings;
+pub(crate) mod handovers;
 pub(crate) mod line_times;
 pub(crate) mod loops;
 pub(crate) mod outages;
@@ -24,6 +26,7 @@ mod shutdowns;
 pub(crate) mod stalls;
 pub(crate) mod standbys;
 
+use crate::diagnosis::history::handovers::Handover;
 use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::outages::Outages;
 use crate::diagnosis::history::promotions::Promotions;
@@ -37,6 +40,7 @@ use crate::logs::timeline::Timeline;
 pub(crate) struct History {
     pub loops: HealthyLoops,
     pub outages: Outages,
+    pub handovers: Vec<Handover>,
     pub promotions: Promotions,
     pub service: Service,
     pub dropped_standbys: Vec<DroppedStandbys>,
@@ -58,6 +62,7 @@ impl History {
         let promotions = Promotions::of(events);
         Self {
             outages: Outages::of(events, &loops, &promotions),
+            handovers: handovers::of(events),
             promotions,
             service: Service::of(timeline, &dropped_standbys, timeouts),
             end: events.iter().filter_map(|event| Some(event.span()?.1)).max().unwrap_or_default(),

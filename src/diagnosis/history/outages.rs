@@ -39,8 +39,6 @@ pub(crate) struct Outage {
     pub resumed: Option<i64>,
     /// Whether no line shows the end itself, which can then have been earlier.
     pub is_end_inferred: bool,
-    /// Whether it ends with the line in which the successor's Patroni promotes it.
-    pub has_logged_promotion: bool,
     /// When the former primary stopped, if it still ran beside its successor.
     pub split_brain_until: Option<i64>,
     /// Whether its PostgreSQL logged anything while its Patroni stalled. Otherwise the whole host can have been frozen.
@@ -115,7 +113,7 @@ impl Outages {
                 }
                 // Whoever takes a free key and gives it back at once has not ended the outage.
                 Sign::Follows(leader) | Sign::KeyIsHeldBy(leader)
-                    if tracker.was_free && !leader.is_empty() && is_followed_briefly(leader, events, point.event) => {}
+                    if tracker.can_be_in_race(leader) && is_followed_briefly(leader, events, point.event) => {}
                 _ => tracker.take(point),
             }
         }
@@ -306,6 +304,12 @@ impl<'e> Tracker<'e> {
         }
     }
 
+    /// Whether this member can have got the leader key in a race, and not from a leader that has just stepped down for it.
+    fn can_be_in_race(&self, holder: &str) -> bool {
+        let has_stopped = self.open.as_ref().is_some_and(|it| it.stopped.is_some());
+        !holder.is_empty() && (self.was_free || !has_stopped && self.primary.is_some_and(|it| it != holder))
+    }
+
     fn follow_promotion(&mut self, Point { time, member, sign, .. }: Point<'e>) {
         let is_pending = |it: &&mut Outage| it.successor == member && it.promoted.is_none() && self.open.is_none();
         let Some(outage) = self.found.all.last_mut().filter(is_pending) else { return };
@@ -354,7 +358,6 @@ impl<'e> Tracker<'e> {
         self.found.all.extend(self.open.take().map(|outage| Outage {
             successor: leader.to_owned(),
             resumed: Some(point.time),
-            has_logged_promotion: point.sign == Sign::Promoted,
             promoted: matches!(point.sign, Sign::AcceptsWrites | Sign::Leads(_)).then_some(point.time),
             // A routine loop of the successor does not show since when it has led.
             is_end_inferred: own_until.is_none()

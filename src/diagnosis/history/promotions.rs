@@ -41,8 +41,8 @@ struct Promotion {
     is_under_way: bool,
     /// Whether Patroni has logged a failure meanwhile.
     has_failure: bool,
-    /// Whether another member has followed this one meanwhile.
-    is_followed: bool,
+    /// Until when another member has followed this one meanwhile.
+    followed_until: Option<i64>,
 }
 
 /// The promotions of each member, in order. A member without a known name is `""`.
@@ -61,8 +61,9 @@ impl Promotions {
     fn take(&mut self, index: usize, event: &LogEvent) {
         if event.has("patroni.follows")
             && let Some(followed) = event.field("leader").and_then(|leader| self.last_mut(leader))
+            && followed.ending == Ending::Open
         {
-            followed.is_followed |= followed.ending == Ending::Open;
+            followed.followed_until = followed.followed_until.max(event.last_micros());
         }
         let member = event.writer().unwrap_or_default();
         let is_new = match self.last_mut(member).map(|last| (last.ending, last.is_recent_at(event))) {
@@ -91,14 +92,13 @@ impl Promotions {
         own.and_then(|own| own[..own.partition_point(|it| it.event <= index)].last()).is_some_and(Promotion::has_failed)
     }
 
-    /// Whether no line shows the end of the member's first promotion since this time that has not failed,
-    /// or that anyone follows it.
+    /// Whether no line shows the end of the member's first promotion since this time that has not failed.
     pub(crate) fn is_open_since(&self, member: &str, time: Option<i64>) -> bool {
         let first = self
             .0
             .get(member)
             .and_then(|own| own[own.partition_point(|it| it.time < time)..].iter().find(|it| !it.has_failed()));
-        first.is_some_and(|it| it.ending == Ending::Open && !it.is_followed)
+        first.is_some_and(|it| it.ending == Ending::Open && !it.is_followed_beyond_its_log())
     }
 
     /// The last promotion of a member whose result is known.
@@ -134,12 +134,17 @@ impl Promotion {
             ending: Ending::Open,
             is_under_way: false,
             has_failure: false,
-            is_followed: false,
+            followed_until: None,
         }
     }
 
     fn has_failed(&self) -> bool {
         matches!(self.ending, Ending::Cancelled | Ending::GivenUp)
+    }
+
+    /// The others follow a member while its `pre_promote` script runs, so that counts only long after its own log has ended.
+    fn is_followed_beyond_its_log(&self) -> bool {
+        self.seen_until.zip(self.followed_until).is_some_and(|(seen, followed)| MAX_PAUSE_MICROS < followed - seen)
     }
 
     fn is_recent_at(&self, event: &LogEvent) -> bool {

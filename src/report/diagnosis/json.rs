@@ -147,6 +147,8 @@ struct IncidentDocument<'a> {
     refusal: Option<RefusalDocument<'a>>,
     reasons: Vec<BlockerDocument<'a>>,
     ongoing: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    promoting: bool,
     chain: Vec<LinkDocument<'a>>,
     impact: &'a [String],
     writes_down: Option<WritesDown>,
@@ -355,6 +357,7 @@ fn incident_document<'a>(
             .map(|(kind, member)| BlockerDocument { kind, member })
             .collect(),
         ongoing: explanation.is_ongoing,
+        promoting: explanation.is_promoting,
         chain: explanation.chain.iter().map(link).collect(),
         impact: &explanation.impact,
         cluster: scope,

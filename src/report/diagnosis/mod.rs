@@ -13,7 +13,7 @@ use std::sync::LazyLock;
 use crate::assessment::{Answer, IncidentFacts};
 use crate::decision::prediction::KnownBug;
 use crate::diagnosis::cause::Cause;
-use crate::diagnosis::chain::{Advice, ClusterName, Explanation};
+use crate::diagnosis::chain::{Advice, ClusterName, Explanation, is_success};
 use crate::diagnosis::{Action, Diagnosis, Incident, Outcome};
 use crate::evidence::Snapshot;
 use crate::evidence::assumed::Assumed;
@@ -262,12 +262,6 @@ impl Report {
     fn bug_of(&self, incident: &Incident) -> Option<&(KnownBug, BugRule)> {
         self.bug.as_ref().filter(|_| is_quorum_bug(incident))
     }
-}
-
-/// Whether the leader changed as somebody wanted, and nothing went wrong.
-fn is_success(incident: &Incident, explanation: &Explanation) -> bool {
-    incident.outcome == Outcome::Accepted
-        && (explanation.is_routine || incident.is_requested() && explanation.chain.is_empty())
 }
 
 /// Whether no log shows it, but only a rule on the state of the cluster.

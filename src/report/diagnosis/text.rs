@@ -24,6 +24,9 @@ const USUAL_LINES: usize = 5;
 /// With more failures than this, those of the past get one line each.
 const MAX_OPEN_FAILURES: usize = 2;
 
+/// A successful change of the leader that stops writes for longer is shown with its impact.
+const USUAL_DOWNTIME_SECONDS: i64 = 10;
+
 type Explained<'r> = (&'r Incident, &'r Explanation);
 
 /// The diagnosis for people.
@@ -155,6 +158,7 @@ impl Text<'_> {
             && is_success(incident, explanation)
             && incident.causes.is_empty()
             && incident.open.is_empty()
+            && explanation.writes_down.is_none_or(|it| it.min_seconds <= USUAL_DOWNTIME_SECONDS)
     }
 
     fn past_incidents(&mut self, past: &[&[RankedFailure<'_>]]) {

@@ -78,7 +78,9 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
     }
     let promoting_until =
         outage.promoting_until.filter(|until| outage.promoted.is_none() || PROMOTION_MICROS < until - resumed);
-    let (resumed, latest) = promoting_until.map_or((resumed, Some(resumed)), |until| (until, outage.promoted));
+    // Patroni runs its next loop as soon as the promotion ends, so a late loop can mean a slow promotion.
+    let ended = outage.promoted.filter(|time| DELAY_MICROS < time - resumed).unwrap_or(resumed);
+    let (resumed, latest) = promoting_until.map_or((resumed, Some(ended)), |until| (until, outage.promoted));
     let Some(latest) = latest else {
         return Some(at_least(resumed - outage.stopped.or(outage.found_down)?));
     };

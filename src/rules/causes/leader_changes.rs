@@ -1,58 +1,175 @@
-//! The changes of the leader that only the other members' loops show. They do not tell a switchover from a failover.
+//! Checks that the incidents account for every handover in the history. One that is left over prevents an all-clear.
+//!
+//! A failure accounts for what happened around it. A success accounts only for the one direct handover that it stands for.
 
 use std::collections::HashSet;
 
-use crate::diagnosis::history::outages::Outage;
+use crate::diagnosis::chain::{Explanation, is_success};
+use crate::diagnosis::history::History;
+use crate::diagnosis::history::handovers::{Handover, Strength};
 use crate::diagnosis::{Action, Diagnosis, Incident, Outcome};
+use crate::logs::timeline::LogEvent;
 use crate::model::gap::{CoverageGap, GapKind};
+use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
-use crate::rules::causes::observations::{Observations, Period};
+use crate::rules::causes::observations::Period;
 
-/// The incident and the change that it leads to are at most this far apart.
+/// An incident and the handover that it leads to are at most this far apart.
 const NEARBY_MICROS: i64 = 60 * SECOND;
 
-/// So many incidents before the end of a change are searched.
-const MAX_INCIDENTS: usize = 20;
+/// The members log one handover within this time of each other.
+const SAME_MICROS: i64 = 5 * SECOND;
 
-/// The gap for the changes that no incident tells of. It names the last one.
-pub(super) fn gap(diagnosis: &Diagnosis, observations: &Observations) -> Option<CoverageGap> {
+/// So many incidents are compared with one handover.
+const MAX_INCIDENTS: usize = 200;
+
+/// These show that a request had no candidate, or that its winner was the first to take the leader key.
+const REQUEST_IDS: [&str; 2] = ["patroni.change_requested", "patroni.request_fulfilled"];
+
+/// An incident that can account for handovers.
+struct Account<'d> {
+    incident: &'d Incident,
+    is_success: bool,
+    /// The time that it covers, which is any time if it has none.
+    span: (i64, i64),
+    /// The members in whose logs it has accounted for a move of the leader key.
+    used_by: HashSet<Option<&'d str>>,
+    /// The new timeline that it has accounted for.
+    timeline: Option<&'d str>,
+}
+
+/// The gap for what has happened to the leader, if no incident tells of it.
+pub(super) fn gap(diagnosis: &Diagnosis, explanations: &[Explanation], history: &History) -> Option<CoverageGap> {
     let events = &diagnosis.material.timeline.events;
-    // A log of PostgreSQL can go by the name of its host.
-    let loops = events.iter().filter(|event| event.id.is_some_and(|id| id.starts_with("patroni.")));
-    let members: HashSet<&str> =
-        loops.flat_map(|event| [event.field("leader"), event.field("self")]).flatten().collect();
-    let is_member = |name: &str| !name.is_empty() && members.contains(name);
-    let is_change = |it: &&Incident| {
-        matches!(it.action, Action::Switchover | Action::Failover | Action::Demotion) && it.outcome != Outcome::Refused
-    };
-    let spans = |it| Some((Period::of_incident(it).micros()?, it));
-    let mut incidents = Vec::from_iter(diagnosis.incidents.iter().filter(is_change).filter_map(spans));
-    incidents.sort_by_key(|(span, _)| *span);
-    let is_told = |change: &Outage, end: i64| {
-        let begun = &incidents[..incidents.partition_point(|((first, _), _)| *first <= end + NEARBY_MICROS)];
-        let mut recent = begun.iter().rev().take(MAX_INCIDENTS);
-        recent.any(|((_, last), incident)| change.onset() <= last + NEARBY_MICROS && tells_of(incident, change))
-    };
-    let since = diagnosis.material.window.since.map(|time| time.micros());
-    let untold = Vec::from_iter(observations.history.outages.all.iter().filter(|it| {
-        let is_unlogged = it.former != it.successor && !it.has_logged_promotion;
-        is_unlogged
-            && is_member(&it.former)
-            && is_member(&it.successor)
-            && it.resumed.is_some_and(|end| since <= Some(end) && !is_told(it, end))
+    let since = diagnosis.material.window.since.map_or(i64::MIN, |time| time.micros());
+    let mut accounts =
+        Vec::from_iter(diagnosis.incidents.iter().zip(explanations).filter_map(|it| Account::of(it, since)));
+    accounts.sort_by_key(|account| account.span);
+    let untold = Vec::from_iter(history.handovers.iter().filter(|handover| {
+        let (from, until) = handover.span.unwrap_or((i64::MIN, i64::MAX));
+        let begun = accounts.partition_point(|it| it.span.0 <= until);
+        let mut nearby = accounts[begun.saturating_sub(MAX_INCIDENTS)..begun].iter_mut().filter(|it| from <= it.span.1);
+        let is_told = nearby.any(|account| account.takes(handover, &events[handover.event]));
+        !is_told && since <= until && !is_restart(handover, history)
     }));
-    let Outage { former, successor, event, resumed, .. } = untold.last()?;
-    let time = events[*event].time?.moved_to((*resumed)?);
-    let what = match untold.len() {
-        1 => format!("the leader changed from {former} to {successor} by {time}"),
-        count => format!("the leader changed {count} times, last from {former} to {successor} by {time}"),
-    };
-    let reason = format!("they show only that {what}; add the whole logs of {former} and {successor}");
+    let reason = (named_changes(&untold, events).or_else(|| Some(quoted(untold.last()?, events))))
+        .or_else(|| untold_crash(&accounts, events, since))
+        .or_else(|| unknown_candidate(&accounts, events, since))?;
     Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
 }
 
-fn tells_of(incident: &Incident, change: &Outage) -> bool {
-    let successor = incident.winner.as_ref().or(incident.candidate.as_ref());
-    incident.leader.as_ref() == Some(&change.former)
-        || successor.map_or(incident.leader.is_none(), |name| *name == change.successor)
+impl<'d> Account<'d> {
+    fn of((incident, explanation): (&'d Incident, &Explanation), since: i64) -> Option<Self> {
+        let span = Period::of_incident(incident).micros().map_or((i64::MIN, i64::MAX), |(first, last)| {
+            let end = if explanation.is_ongoing || explanation.is_unconfirmed {
+                i64::MAX
+            } else if last < since {
+                // `--since` hides this incident, so it must not hide anything newer.
+                last + SAME_MICROS
+            } else {
+                last + NEARBY_MICROS
+            };
+            (first - NEARBY_MICROS, end)
+        });
+        // A request that was refused, or only scheduled, has changed nothing.
+        let has_acted = incident.outcome != Outcome::Refused && incident.http_status != Some(202);
+        has_acted.then(|| Self {
+            incident,
+            is_success: is_success(incident, explanation),
+            span,
+            used_by: HashSet::new(),
+            timeline: None,
+        })
+    }
+
+    fn successor(&self) -> Option<&'d str> {
+        self.incident.winner.as_deref().or(self.incident.candidate.as_deref())
+    }
+
+    /// Whether it accounts for the handover that begins with this line.
+    fn takes(&mut self, handover: &Handover, line: &'d LogEvent) -> bool {
+        if self.is_success {
+            let timeline = line.field("timeline").filter(|_| line.program == Some(Program::Postgres));
+            return self.is_direct(handover)
+                && timeline.is_none_or(|number| *self.timeline.get_or_insert(number) == number)
+                && (handover.change().is_none() || self.used_by.insert(line.writer()));
+        }
+        let Some((former, successor)) = handover.change() else { return true };
+        let Incident { action, leader, .. } = self.incident;
+        // Each member whose promotion fails has the leader key for a moment.
+        let end = Period::of_incident(self.incident).micros().zip(handover.span);
+        let is_within = end.is_some_and(|((first, last), (_, end))| (first..last + SAME_MICROS).contains(&end));
+        let has_names =
+            leader.as_deref() == Some(former) || self.successor().map_or(leader.is_none(), |it| it == successor);
+        matches!(action, Action::Switchover | Action::Failover | Action::Demotion) && (is_within || has_names)
+    }
+
+    /// Whether the leader key went from the leader to its successor, and nowhere else. It can be free in between.
+    fn is_direct(&self, handover: &Handover) -> bool {
+        let leader = self.incident.leader.as_deref().or(handover.former.as_deref());
+        let mut holders = handover.holders.iter().map(Option::as_deref).peekable();
+        holders.next_if(|holder| *holder == leader);
+        holders.next_if(Option::is_none);
+        holders.next_if(|holder| *holder != leader && self.successor().is_none_or(|it| Some(it) == *holder));
+        holders.next().is_none()
+    }
+}
+
+/// Whether the leader was stopped and came back. `intervals` makes an incident of that, unless it was quick.
+fn is_restart(handover: &Handover, history: &History) -> bool {
+    let Some((from, until)) = handover.span else { return false };
+    history.outages.since(from).first().is_some_and(|outage| {
+        let is_measured = outage.stopped.is_some_and(|time| time <= until) && !outage.is_end_inferred;
+        let mut leaders = handover.holders.iter().flatten().chain([&outage.successor]);
+        is_measured && outage.resumed.is_some() && leaders.all(|name| *name == outage.former)
+    })
+}
+
+fn named_changes(untold: &[&Handover], events: &[LogEvent]) -> Option<String> {
+    let mut changes = Vec::from_iter(untold.iter().filter_map(|it| Some((it.change()?, *it))));
+    // Each member logs the same change.
+    changes.dedup_by_key(|(names, _)| *names);
+    let ((former, successor), last) = changes.last()?;
+    let time = events[last.event].time.zip(last.span).map(|(clock, (_, end))| format!(" by {}", clock.moved_to(end)));
+    // A member that had the key for a moment need not have been promoted.
+    let what = if changes.len() > 1 { "the leader key moved more than once, last" } else { "the leader changed" };
+    let what = format!("{what} from {former} to {successor}{}", time.unwrap_or_default());
+    Some(format!("they show only that {what}; add the whole logs of {former} and {successor}"))
+}
+
+fn quoted(handover: &Handover, events: &[LogEvent]) -> String {
+    let doubt = match handover.evidence {
+        Strength::Unreadable => "which is cut off",
+        _ => "and nothing shows what happened to the leader",
+    };
+    format!("{}, {doubt}; add the whole Patroni logs of all members", logged(&events[handover.event]))
+}
+
+fn logged(line: &LogEvent) -> String {
+    let time = line.time.map(|time| format!(" at {time}")).unwrap_or_default();
+    format!("{} logged \"{}\"{time}", line.writer().unwrap_or("a member"), line.text)
+}
+
+/// Only a primary that has crashed needs crash recovery. It can be started again long after the failure.
+fn untold_crash(accounts: &[Account<'_>], events: &[LogEvent], since: i64) -> Option<String> {
+    let line = events.iter().rfind(|it| matches!(it.id, Some("patroni.crash_recovery" | "postgres.crash_recovery")))?;
+    let time = line.last_micros().unwrap_or(i64::MAX);
+    let is_told = accounts.iter().any(|it| !it.is_success && it.span.0 <= time && since <= it.span.1);
+    (since <= time && !is_told)
+        .then(|| format!("{}, and they do not show the crash; add the earlier logs", logged(line)))
+}
+
+/// Without its request, a switchover whose candidate has failed looks like one to the member that took over instead.
+fn unknown_candidate(accounts: &[Account<'_>], events: &[LogEvent], since: i64) -> Option<String> {
+    let requests = events.iter().filter(|event| event.id.is_some_and(|id| REQUEST_IDS.contains(&id)));
+    let mut times = Vec::from_iter(requests.map(|event| event.last_micros().unwrap_or(i64::MIN)));
+    times.sort_unstable();
+    let Account { incident, .. } =
+        accounts.iter().rfind(|Account { incident, is_success, span: (from, until), .. }| {
+            let has_request = times.get(times.partition_point(|time| time < from)).is_some_and(|time| time <= until);
+            let is_named = incident.candidate.is_some() || incident.http_status.is_some();
+            *is_success && incident.is_requested() && since <= *until && !is_named && !has_request
+        })?;
+    let time = incident.time.map(|time| format!(" at {time}")).unwrap_or_default();
+    Some(format!("they do not show the candidate of the switchover{time}; add the whole Patroni logs of all members"))
 }

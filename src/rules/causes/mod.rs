@@ -63,7 +63,7 @@ pub fn explain(
     let occurrences = occurrences::find(pages, &observations, &context);
     let graph = Graph::of(pages, occurrences, &diagnosis.incidents, &observations);
     let mut explanations = incidents::make(diagnosis, &graph, pages, &observations, &context, ticket);
-    let leader_changes = leader_changes::gap(diagnosis, &observations);
+    let leader_changes = leader_changes::gap(diagnosis, &explanations, &observations.history);
     window::select(diagnosis, &mut explanations, &observations);
     let is_told = |it: &Explanation| (it.is_ongoing || it.is_unconfirmed) && !it.is_advisory();
     let mut incidents = diagnosis.incidents.iter().zip(&explanations);

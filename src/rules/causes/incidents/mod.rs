@@ -173,9 +173,13 @@ impl<'p> Maker<'_, 'p> {
             (incident.outcome, incident.winner) = (Outcome::Failed, None);
             explanation.impact.insert(0, "The logs show no member accepting writes.".to_owned());
         } else {
+            let Observations { history, state, .. } = self.observations;
+            let is_open = |winner| history.promotions.is_open_since(winner, incident.time.map(|time| time.micros()));
+            explanation.is_promoting = state.members.is_empty() && incident.winner.as_deref().is_some_and(is_open);
             let outage = downtime::outage_of(&incident, self.observations)
                 .filter(|it| has_stepped_down && (it.resumed.is_some() || incident.outcome == Outcome::Failed));
-            if let Some((outage, clock)) = outage.zip(incident.time) {
+            if let Some((mut outage, clock)) = outage.zip(incident.time) {
+                outage.promoting_until = outage.promoting_until.or(outage.resumed.filter(|_| explanation.is_promoting));
                 explanation.add_downtime(downtime::impact(&outage, clock));
                 explanation.has_split_brain =
                     outage.split_brain_micros().is_some() && outage.kept_running || outage.still_runs.is_some();
@@ -202,14 +206,12 @@ impl<'p> Maker<'_, 'p> {
                 self.date_demotion(&mut incident, &chain);
             }
         }
-        let Observations { history, state, .. } = self.observations;
-        let is_open = |winner| history.promotions.is_open_since(winner, incident.time.map(|time| time.micros()));
-        explanation.is_promoting = state.members.is_empty() && incident.winner.as_deref().is_some_and(is_open);
         explanation.is_routine = incident.outcome == Outcome::Accepted
             && chain.first().is_some_and(|(root, _)| root.is_harmless && root.page.is_always_harmless())
             && !chain.iter().any(|(it, _)| it.is_failure());
         if incident.is_requested()
             && incident.outcome == Outcome::Accepted
+            && !explanation.is_promoting
             && self.leaves_cluster_broken(&incident, &chain)
         {
             incident.outcome = Outcome::Failed;

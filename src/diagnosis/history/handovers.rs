@@ -1,0 +1,300 @@
+//! The stretches of each member's log in which the cluster has no steady leader.
+//!
+//! Any one line of a demotion, a leader race or a promotion begins one, and so does another name for the leader.
+//! That needs neither times nor complete logs, so it also finds the changes of which too little is left for an incident.
+
+use std::collections::BTreeMap;
+
+use crate::diagnosis::history::promotions::takes_key;
+use crate::logs::timeline::LogEvent;
+use crate::parse::log::stamp::SECOND;
+
+/// A member whose log pauses for this long can have missed a change.
+const PAUSE_MICROS: i64 = 15 * SECOND;
+
+/// The last runs of healthy loops are searched for so many members.
+const MAX_MEMBERS: usize = 10;
+
+/// What one member has logged between two healthy loops. The leader can be the same in both.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Handover {
+    /// The first line that shows it.
+    pub event: usize,
+    /// The leaders in those two loops, if they are named.
+    pub former: Option<String>,
+    pub successor: Option<String>,
+    /// Who had the leader key, in order and including those two. `None` stands for nobody.
+    pub holders: Vec<Option<String>>,
+    /// From the healthy loop before it to its last line.
+    pub span: Option<(i64, i64)>,
+    /// Whether neither this member nor a leader has logged a healthy loop since.
+    pub is_open: bool,
+    pub evidence: Strength,
+}
+
+/// The most that the lines of a handover show.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Strength {
+    /// The result of a loop is damaged, so it could name any leader.
+    #[default]
+    Unreadable,
+    /// The leader key was free, or has moved.
+    Key,
+    Promotion,
+    Demotion,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sign<'e> {
+    Leads,
+    Follows(Option<&'e str>),
+    KeyIsHeldBy(&'e str),
+    KeyIsFree,
+    LosesRace,
+    Promotes,
+    Demotes,
+    Starts,
+    Unreadable,
+    /// PostgreSQL is promoted, or follows a server that was.
+    NewTimeline,
+}
+
+/// Source: patroni/ha.py, `Ha.process_unhealthy_cluster`, `Ha.enforce_primary_role` and `Ha.demote`, 4.0.5.
+fn sign(event: &LogEvent) -> Option<Sign<'_>> {
+    let leader = || event.field("leader").filter(|name| !matches!(*name, "" | "None"));
+    Some(match event.id?.split_once('.')? {
+        ("postgres", "promote_requested" | "timeline_selected" | "timeline_followed") => Sign::NewTimeline,
+        ("patroni", name) => match name {
+            "leads" | "leads_standby_cluster" => Sign::Leads,
+            "follows" => Sign::Follows(leader()),
+            "lock_owner" => leader().map_or(Sign::KeyIsFree, Sign::KeyIsHeldBy),
+            // These wordings are also the beginnings of the other results.
+            "paused_without_leader" if event.text.contains("),") => Sign::Unreadable,
+            "no_action" if event.text.starts_with("no action. ") => Sign::Unreadable,
+            "not_healthiest" | "not_allowed_to_promote" | "not_ready_for_race" | "race_skipped" => Sign::KeyIsFree,
+            "own_lag" | "own_timeline_behind" | "own_timeline_unknown" | "other_ahead" => Sign::KeyIsFree,
+            "primary_alive" | "former_leader_ignored" | "other_preferred" | "quorum_vote" => Sign::KeyIsFree,
+            "other_candidate_named" | "candidate_unfit" | "key_acquired" => Sign::KeyIsFree,
+            "race_lost" | "key_taken" => Sign::LosesRace,
+            "promote_in_progress" | "pre_promote_finished" | "promote_postponed" => Sign::Promotes,
+            _ if takes_key(event) => Sign::Promotes,
+            "steps_down" | "leader_key_released" | "stopped_for_failover" | "promote_cancelled" => Sign::Demotes,
+            _ if name.starts_with("demote") || name.starts_with("key_released") => Sign::Demotes,
+            "postgres_not_running" | "starts_as_replica" | "postmaster_started" | "leader_awaited" => Sign::Starts,
+            "bootstrap_started" | "initialized" | "initialize_key_taken" | "clone_started" => Sign::Starts,
+            _ => return None,
+        },
+        _ => return None,
+    })
+}
+
+#[derive(Clone, Copy)]
+struct Point<'e> {
+    time: Option<i64>,
+    index: usize,
+    event: &'e LogEvent,
+    sign: Sign<'e>,
+}
+
+/// A run of healthy loops.
+#[derive(Clone, Copy)]
+struct Steady<'e> {
+    leader: Option<&'e str>,
+    run: &'e LogEvent,
+}
+
+#[derive(Default)]
+struct MemberLog<'e> {
+    steady: Option<Steady<'e>>,
+    /// Before 2.1.0, only the line with the lock owner names the leader.
+    lock_owner: Option<&'e str>,
+    has_started: bool,
+    open: Option<Handover>,
+}
+
+/// The handovers in all logs, in the order of their first lines.
+pub(super) fn of(events: &[LogEvent]) -> Vec<Handover> {
+    let (of_postgres, of_patroni): (Vec<_>, Vec<_>) =
+        points(events).into_iter().partition(|point| point.sign == Sign::NewTimeline);
+    let mut found = new_timelines(&of_postgres, &of_patroni);
+    let mut logs = BTreeMap::<Option<&str>, MemberLog<'_>>::new();
+    let (mut newest, mut led_until) = (None, None);
+    for point in of_patroni {
+        let log = logs.entry(point.event.writer()).or_default();
+        log.catch_up(point, newest);
+        found.extend(log.take(point));
+        if let Some(steady) = log.steady.filter(|it| std::ptr::eq(it.run, point.event)) {
+            newest = Some(steady);
+            led_until = led_until.max(point.event.last_micros().filter(|_| point.sign == Sign::Leads));
+            // Where the lines of several members are mixed, only the results of their loops have a name.
+            found.extend(logs.get_mut(&None).and_then(|unnamed| unnamed.end_unnamed(steady)));
+        }
+    }
+    for last in logs.into_values().filter_map(|log| log.open) {
+        // A log that is copied while Patroni writes can end in the middle of a line.
+        let is_cut = last.evidence == Strength::Unreadable && last.former.is_some() && events[last.event].count == 1;
+        let is_open = last.span.is_none_or(|(_, end)| led_until <= Some(end));
+        found.extend((!is_cut).then_some(Handover { is_open, ..last }));
+    }
+    found.sort_by_key(|handover| handover.event);
+    found
+}
+
+/// PostgreSQL names no leader, so each of its lines on a promotion stands alone.
+fn new_timelines(of_postgres: &[Point<'_>], of_patroni: &[Point<'_>]) -> Vec<Handover> {
+    let is_loop = |point: &&Point<'_>| matches!(point.sign, Sign::Leads | Sign::Follows(_));
+    let loops = Vec::from_iter(of_patroni.iter().filter(is_loop));
+    let start = of_patroni.iter().take_while(|point| !is_loop(point)).find(|point| point.sign == Sign::Starts);
+    let is_ordinary = |point: &Point<'_>| {
+        let earlier = &loops[..loops.partition_point(|it| it.index < point.index)];
+        let steady_for = earlier.first().and_then(|first| Some(point.time? - first.time?));
+        let is_early = steady_for.is_none_or(|micros| micros <= PAUSE_MICROS);
+        let is_first_election = is_early && start.is_some_and(|start| start.index < point.index);
+        // A standby cluster gets a new timeline from its source, or from its own promotion.
+        let is_standby_cluster =
+            earlier.iter().rev().take(MAX_MEMBERS).any(|it| it.event.text.contains("standby leader"));
+        // A delayed or restored replica gets there much later, and Patroni's loops would show a change at this time.
+        is_first_election || is_standby_cluster || !is_early && point.event.has("postgres.timeline_followed")
+    };
+    let handover = |point: &Point<'_>| Handover {
+        event: point.index,
+        span: point.time.map(|time| (time - PAUSE_MICROS, time)),
+        evidence: Strength::Promotion,
+        ..Handover::default()
+    };
+    of_postgres.iter().filter(|point| !is_ordinary(point)).map(handover).collect()
+}
+
+/// The first line of each run. The repetitions of a race can reach beyond a healthy loop, so its last line counts too.
+fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
+    let (mut points, mut clock) = (Vec::new(), i64::MIN);
+    for (index, event) in events.iter().enumerate() {
+        let Some(sign) = sign(event) else { continue };
+        let (first, last) = event.span().unzip();
+        clock = first.unwrap_or(clock);
+        points.push((clock, Point { time: first, index, event, sign }));
+        let repeated = last.filter(|last| clock < *last && matches!(sign, Sign::KeyIsFree | Sign::NewTimeline));
+        points.extend(repeated.map(|time| (time, Point { time: last, index, event, sign })));
+    }
+    points.sort_by_key(|(time, _)| *time);
+    points.into_iter().map(|(_, point)| point).collect()
+}
+
+impl<'e> Point<'e> {
+    /// The member that has the leader key, if the line names it.
+    fn holder(&self) -> Option<&'e str> {
+        match self.sign {
+            Sign::Leads | Sign::Promotes => self.event.member.as_deref(),
+            Sign::Follows(leader) => leader,
+            Sign::KeyIsHeldBy(leader) => Some(leader),
+            _ => None,
+        }
+    }
+}
+
+impl<'e> MemberLog<'e> {
+    /// At the start of a log and after a pause, the leader is the one that the other logs have shown last.
+    fn catch_up(&mut self, point: Point<'e>, newest: Option<Steady<'e>>) {
+        let Some((began, _)) = newest.and_then(|it| it.run.span()) else { return };
+        let is_behind = |own: Steady<'e>| {
+            own.leader != point.holder() && own.run.last_micros().is_some_and(|last| last + PAUSE_MICROS < began)
+        };
+        if self.open.is_none() && self.steady.is_none_or(is_behind) {
+            self.steady = newest;
+        }
+    }
+
+    /// Returns the handover that this line ends.
+    fn take(&mut self, point: Point<'e>) -> Option<Handover> {
+        let (holder, former) = (point.holder(), self.steady.and_then(|it| it.leader));
+        let has_moved = |holder: Option<&str>| holder.zip(former).is_some_and(|(holder, former)| holder != former);
+        let own = self.steady.filter(|it| it.run.writer().is_some() && it.run.writer() == point.event.writer());
+        match point.sign {
+            Sign::Leads | Sign::Follows(_) => {
+                let leader = holder.or(self.lock_owner.filter(|name| Some(*name) != point.event.writer()));
+                let has_new_role = own.is_some_and(|it| it.run.has("patroni.follows") == (point.sign == Sign::Leads));
+                if has_moved(leader) || has_new_role {
+                    self.add(point, Strength::Key);
+                }
+                return self.end(Steady { leader, run: point.event }, point.time);
+            }
+            Sign::KeyIsHeldBy(_) => {
+                self.lock_owner = holder;
+                if has_moved(holder) || self.open.as_ref().is_some_and(|it| Strength::Unreadable < it.evidence) {
+                    self.add(point, Strength::Key);
+                }
+            }
+            // A standby cluster is promoted by a change of its configuration, and keeps its leader.
+            Sign::Promotes if own.is_some_and(|it| it.run.has("patroni.leads_standby_cluster")) => {}
+            Sign::Promotes => self.add(point, Strength::Promotion),
+            Sign::Demotes => self.add(point, Strength::Demotion),
+            Sign::KeyIsFree | Sign::LosesRace => self.add(point, Strength::Key),
+            Sign::Unreadable => self.add(point, Strength::Unreadable),
+            Sign::Starts | Sign::NewTimeline => {}
+        }
+        self.has_started |= point.sign == Sign::Starts || point.event.has("patroni.key_acquired");
+        // A repeated message does not interrupt a run of healthy loops.
+        let around = own.filter(|it| point.time.is_some() && point.time < it.run.last_micros())?;
+        self.end(around, point.time)
+    }
+
+    fn add(&mut self, point: Point<'e>, strength: Strength) {
+        let handover = self.open.get_or_insert_with(|| {
+            let former = self.steady.and_then(|it| it.leader).map(str::to_owned);
+            let healthy_until = self.steady.and_then(|it| it.run.last_micros());
+            Handover {
+                event: point.index,
+                holders: Vec::from_iter(former.clone().map(Some)),
+                former,
+                span: point.time.map(|now| (healthy_until.map_or(now, |it| it.min(now)), now)),
+                ..Handover::default()
+            }
+        });
+        handover.evidence = handover.evidence.max(strength);
+        handover.extend_to(point.time);
+        if point.holder().is_some() || point.sign == Sign::KeyIsFree {
+            handover.pass_key_to(point.holder());
+        }
+    }
+
+    fn end(&mut self, after: Steady<'e>, time: Option<i64>) -> Option<Handover> {
+        let before = self.steady.replace(after);
+        let mut handover = self.open.take()?;
+        handover.extend_to(time);
+        handover.successor = after.leader.map(str::to_owned);
+        after.leader.into_iter().for_each(|leader| handover.pass_key_to(Some(leader)));
+        let has_one_holder = handover.holders.iter().flatten().all(|name| Some(name.as_str()) == after.leader);
+        let is_first_election = before.is_none() && self.has_started;
+        let is_ordinary = match handover.evidence {
+            Strength::Unreadable => before.is_some(),
+            // In a pause, PostgreSQL keeps running while Patroni is restarted and its key expires.
+            Strength::Key => is_first_election || after.run.is_paused && before.is_none_or(|it| it.leader.is_some()),
+            Strength::Promotion => is_first_election,
+            Strength::Demotion => false,
+        };
+        (!(is_ordinary && has_one_holder)).then_some(handover)
+    }
+
+    /// The loop can be that of another member, so it does not show who got the leader key.
+    fn end_unnamed(&mut self, steady: Steady<'e>) -> Option<Handover> {
+        let is_first_election = self.steady.replace(steady).is_none() && self.has_started;
+        self.open.take().filter(|_| !is_first_election).map(|it| Handover { holders: Vec::new(), ..it })
+    }
+}
+
+impl Handover {
+    /// The former leader and its successor, if both are named and differ.
+    pub(crate) fn change(&self) -> Option<(&str, &str)> {
+        self.former.as_deref().zip(self.successor.as_deref()).filter(|(former, successor)| former != successor)
+    }
+
+    fn extend_to(&mut self, time: Option<i64>) {
+        self.span = self.span.map(|(from, until)| (from, time.map_or(until, |time| time.max(until))));
+    }
+
+    fn pass_key_to(&mut self, holder: Option<&str>) {
+        if self.holders.last().is_none_or(|last| last.as_deref() != holder) {
+            self.holders.push(holder.map(str::to_owned));
+        }
+    }
+}
