@@ -345,3 +345,14 @@ fn other_lines_before_its_stop_do_not_hide_that_a_replica_was_down() {
     let answer = answer_on("partial-logs-stop", &(stop + &start.replace(" 05:00:", " 05:03:")), 3);
     assert!(answer.contains("PTD629"), "{answer}");
 }
+
+#[test]
+fn the_candidate_is_not_the_former_leader_if_another_member_sees_its_key_first() {
+    let root = folder("partial-logs-owner");
+    let taken = "Cleaning up failover key after acquiring leader lock...";
+    let candidate = log_of(&[FOLLOWS, FOLLOWS, taken, "promoted self to leader by acquiring session lock", LEADS]);
+    let other = "2026-12-28 05:00:03,999 INFO: Lock owner: pg1; I am pg3\n";
+    let logs = [file(&root, "pg1.log", candidate), file(&root, "pg3.log", other)];
+    let answer = finish(program(&["diagnose"]).args(logs)).stdout;
+    assert!(answer.contains("Switchover pg2 → pg1"), "{answer}");
+}

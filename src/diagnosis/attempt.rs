@@ -400,7 +400,10 @@ impl<'m> Finder<'m> {
             let lines = std::mem::take(&mut self.loose);
             self.begin(None, Request::default(), lines);
             let moment = self.found.last_mut().map(|attempt| &mut attempt.moment);
-            return moment.into_iter().for_each(|it| it.leader = it.leader.take().or(it.former_leader.clone()));
+            // Another member can log the new owner of the key before the owner itself does.
+            let is_other = |name: &String| Some(name) != entry.node.as_ref();
+            let former = |it: &Moment| it.leader.iter().chain(&it.former_leader).find(|name| is_other(name)).cloned();
+            return moment.into_iter().for_each(|it| it.leader = former(it));
         }
         let is_begun = refuses(entry.sign) || entry.sign == Sign::StepsDown;
         let was_just_done = self.found.last().is_some_and(|last| Progress::Done <= last.progress());

@@ -405,7 +405,8 @@ fn present_failure(incident: &Incident, finding: &str) -> String {
 /// `Switchover pg1 → pg2 was refused by the leader.`
 fn leader_change(incident: &Incident, explanation: &Explanation) -> String {
     let kind = if incident.action == Action::Switchover { "Switchover" } else { "Failover" };
-    let change = match (&incident.leader, incident.candidate.as_ref().or(incident.winner.as_ref())) {
+    let successor = incident.winner.as_ref().filter(|_| incident.winner != incident.leader);
+    let change = match (&incident.leader, incident.candidate.as_ref().or(successor)) {
         (Some(from), Some(to)) => format!("{kind} {from} → {to}"),
         (Some(from), None) => format!("{kind} from {from}"),
         (None, Some(to)) => format!("{kind} to {to}"),
