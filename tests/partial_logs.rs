@@ -356,3 +356,11 @@ fn the_candidate_is_not_the_former_leader_if_another_member_sees_its_key_first()
     let answer = finish(program(&["diagnose"]).args(logs)).stdout;
     assert!(answer.contains("Switchover pg2 → pg1"), "{answer}");
 }
+
+#[test]
+fn a_key_holder_that_answers_as_a_replica_is_not_named_as_the_former_leader() {
+    let response = r#"Got response from pg2 http://pg2:8008/patroni: {"state": "running", "role": "replica"}"#;
+    let log = log_of(&[FOLLOWS, response, "promoted self to leader by acquiring session lock", LEADS]);
+    let answer = answer_on("partial-logs-holder", &log, 3);
+    assert!(answer.contains("Failover to pg1"), "{answer}");
+}

@@ -1,6 +1,7 @@
 //! Who got the leader key after a leader had stepped down on request. The log of any member shows that.
 
 use crate::diagnosis::history::promotions::takes_key;
+use crate::diagnosis::history::roles::cancels_promotion;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 
@@ -77,15 +78,22 @@ pub(super) fn is_followed_briefly(leader: &str, events: &[LogEvent], index: usiz
 /// Its promotion can then have failed.
 pub(super) fn has_only_held_key(member: &str, events: &[LogEvent]) -> bool {
     let Some((now, _)) = events.last().and_then(LogEvent::span) else { return false };
-    let mut has_held = false;
+    let (mut has_held, mut is_replica) = (false, false);
     for event in events.iter().rev().take(MAX_EVENTS) {
+        let is_recent = event.span().is_some_and(|(first, _)| now - first <= BRIEF_MICROS);
+        let is_own = event.writer() == Some(member);
+        if is_own && event.id.is_some_and(|id| id.starts_with("patroni.demote")) {
+            return false;
+        }
+        let answer = event.field("answer").filter(|_| event.field("member") == Some(member));
+        is_replica |=
+            is_recent && (is_own && cancels_promotion(event) || answer.is_some_and(|it| it.contains("\"replica\"")));
         let (holder, has_led) = match event.id {
             Some("patroni.leads" | "patroni.leads_standby_cluster") => (event.member.as_deref(), true),
             Some("patroni.follows" | "patroni.lock_owner") => (event.field("leader"), false),
             _ if takes_key(event) => (event.member.as_deref(), false),
             _ => continue,
         };
-        let is_recent = event.span().is_some_and(|(first, _)| now - first <= BRIEF_MICROS);
         match holder.filter(|name| !["", "None"].contains(name)) {
             Some(name) if name == member && (has_led || !is_recent) => return false,
             Some(name) if name == member => has_held = true,
@@ -93,5 +101,6 @@ pub(super) fn has_only_held_key(member: &str, events: &[LogEvent]) -> bool {
             _ => {}
         }
     }
-    false
+    // The logs begin after it took the key. If it is a replica so soon, it need never have been the primary.
+    is_replica
 }

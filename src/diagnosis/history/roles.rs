@@ -75,7 +75,7 @@ pub fn role_changes(timeline: &Timeline) -> BTreeMap<&str, RoleChanges> {
 /// Whether the `pre_promote` script has just failed.
 ///
 /// Source: patroni/postgresql/__init__.py, `Postgresql._pre_promote`, 4.0.5.
-pub(super) fn cancels_promotion(event: &LogEvent) -> bool {
+pub(crate) fn cancels_promotion(event: &LogEvent) -> bool {
     event.has("patroni.pre_promote_failed")
         || event.has("patroni.pre_promote_finished") && event.field("code").is_some_and(|code| code != "0")
 }
