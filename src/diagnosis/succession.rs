@@ -1,6 +1,6 @@
 //! Who got the leader key after a leader had stepped down on request. The log of any member shows that.
 
-use crate::diagnosis::history::promotions::takes_key;
+use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::roles::cancels_promotion;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::diagnosis::history::promotions::takes_key;
+use crate::diagnosis::history::loops::takes_key;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 

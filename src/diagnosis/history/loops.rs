@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::diagnosis::history::promotions::takes_key;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
@@ -166,6 +165,11 @@ fn interval(event: &LogEvent) -> Option<Interval> {
 
 pub(super) fn is_healthy_loop(event: &LogEvent) -> bool {
     matches!(event.id, Some("patroni.leads" | "patroni.leads_standby_cluster" | "patroni.follows"))
+}
+
+/// Whether the writer of this line has just taken the leader key, or begins its promotion with it.
+pub(crate) fn takes_key(event: &LogEvent) -> bool {
+    matches!(event.id, Some("patroni.request_fulfilled" | "patroni.promoted" | "patroni.promoted_with_lock"))
 }
 
 /// `loop_wait`, as the longest run of healthy loops shows it.

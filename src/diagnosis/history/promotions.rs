@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::roles::{LoggedRole, cancels_promotion, role};
 use crate::evidence::logged_faults::FailedPromotion;
 use crate::logs::message::catalogue::EventClass;
@@ -183,11 +184,6 @@ impl Promotion {
             Ending::Open
         }
     }
-}
-
-/// Whether the writer of this line has just taken the leader key, or begins its promotion with it.
-pub(crate) fn takes_key(event: &LogEvent) -> bool {
-    matches!(event.id, Some("patroni.request_fulfilled" | "patroni.promoted" | "patroni.promoted_with_lock"))
 }
 
 fn shows_leading(event: &LogEvent) -> bool {
