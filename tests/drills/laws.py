@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+from judging.answers import instant
 from judging.cuts import ALL, Cut, cuts, random_parts
 from judging.truth import Recording
 
@@ -96,6 +97,12 @@ def ended_by_a_list(patrolint: Path, recording: Recording, seed: int, count: int
                 yield f"{part.name}: an earlier list of members ends what the logs leave open"
 
 
+def is_about_earlier_change(reason: str, start: float) -> bool:
+    """Whether a doubt only asks why the leader changed or crashed before this time. That is over, like a past incident."""
+    dated = re.search(r" (?:at|by) (\d{4}-\d\d-\d\d [\d:]{8}).*; add the (?:whole|earlier) ", reason)
+    return dated is not None and instant(dated[1]) < start
+
+
 def changed_by_a_window(patrolint: Path, recording: Recording, seed: int, count: int) -> Iterator[str]:
     """`--since` only selects among the incidents that are over."""
     rng = random.Random(seed)
@@ -107,6 +114,8 @@ def changed_by_a_window(patrolint: Path, recording: Recording, seed: int, count:
         name, shown = f"{part.name}: --since {since}", set(map(facts, window["incidents"]))
         yield from (f"{name} invents {it}" for it in sorted(shown - set(map(facts, whole["incidents"]))))
         yield from (f"{name} drops {facts(it)}" for it in whole["incidents"] if it["ongoing"] and facts(it) not in shown)
+        start = part.now.time - int(since.removesuffix("s"))
+        whole["coverage"]["gaps"] = [it for it in whole["coverage"]["gaps"] if not is_about_earlier_change(it["reason"], start)]
         if "the logs" in left_open(whole) and not left_open(window):
             yield f"{name} ends what the logs leave open"
 
