@@ -233,7 +233,7 @@ fn the_healthy_loops_alone_show_a_change_even_if_they_are_damaged() {
         let answer = answer_on("partial-logs-loops", &without_times, 3);
         assert!(answer.contains("the leader changed from pg1 to pg3"), "{answer}");
         let garbled = loops.concat().replace("leader (pg1)", "leader (?").replace("(pg1), the leader with", "(pg1), ?");
-        assert!(answer_on("partial-logs-loops", &garbled, 3).contains("which is cut off"));
+        assert!(answer_on("partial-logs-loops", &garbled, 3).contains("patroni.log:1 is damaged"));
     }
 }
 

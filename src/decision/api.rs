@@ -125,7 +125,7 @@ impl ApiOutcome {
 }
 
 /// The body for a `scheduled_at` that is no time.
-const UNREADABLE_SCHEDULE: &str =
+pub(crate) const UNREADABLE_SCHEDULE: &str =
     "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601";
 
 /// Decides about a request.

@@ -2,6 +2,7 @@
 //!
 //! Every state of the cluster that the lines allow is given to the decision of each release in question; what all come to is the answer.
 
+use crate::decision::api::UNREADABLE_SCHEDULE;
 use crate::decision::api::{ApiOutcome, Kind, do_post_failover};
 use crate::decision::view::View;
 use crate::diagnosis::attempt::Attempt;
@@ -47,7 +48,7 @@ pub fn possible_answers(attempt: &Attempt<'_>, releases: &[PatroniVersion], know
         }
     }
     // Patroni logs a time that it cannot read. Source: patroni/api.py, `RestApiHandler.parse_schedule`, 4.0.5.
-    found.retain(|(_, body)| !body.starts_with("Unable to parse") || attempt.line(Sign::TimeUnreadable).is_some());
+    found.retain(|(_, body)| body != UNREADABLE_SCHEDULE || attempt.line(Sign::TimeUnreadable).is_some());
     found
 }
 

@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 
 use crate::logs::attribution::origin;
 use crate::logs::file::Stream;
-use crate::logs::message::catalogue::EventClass;
-use crate::logs::run::{Kind, Run, is_overdue};
-use crate::parse::log::{Line, Program, Stamp};
+use crate::logs::run::{Run, is_overdue};
+use crate::parse::log::{Program, Stamp};
 use crate::parse::secrets::prose;
 
-const MARKER: Kind = Kind { id: None, class: EventClass::Routine, key: 0 };
+const MARKER: u64 = 0;
 
 /// How far such a log reaches.
 #[derive(Clone, Debug)]
@@ -25,7 +24,7 @@ impl LogExtent {
     /// Reads one of the [`markers`].
     pub(super) fn of(run: &Run, until: Option<Stamp>) -> Option<Self> {
         let host = run.line.host.as_ref().filter(|host| host.is_certain).map(|host| &host.name);
-        (run.kind == MARKER).then(|| Self {
+        run.is_marker(MARKER).then(|| Self {
             file: run.file,
             writer: run.member.as_ref().or(host).map(|name| prose::mask_named(name)),
             end: run.time.map(|time| time.micros().min(until.map_or(i64::MAX, Stamp::micros))),
@@ -43,18 +42,8 @@ pub(super) fn markers(runs: &[Run], streams: &[Stream], files: &[String]) -> Vec
         Some(_) => is_overdue(stream.last_known, stream.end.time),
         None => !of_known_programs.contains(&stream.file) && names.fit(&files[stream.file], stream),
     };
-    let marker = |(index, stream): (usize, &Stream)| Run {
-        line: Line::default(),
-        message: None,
-        kind: MARKER,
-        file: stream.file,
-        stream: index,
-        clock: stream.end.clock,
-        time: stream.end.time,
-        until: stream.end.time,
-        count: 0,
-        member: None,
-    };
+    let marker =
+        |(index, stream): (usize, &Stream)| Run { file: stream.file, ..Run::marker(MARKER, index, stream.end) };
     streams.iter().enumerate().filter(|(_, stream)| reaches_further(stream)).map(marker).collect()
 }
 

@@ -18,7 +18,8 @@ use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::options::{LogOptions, Side};
 use crate::logs::run::{Kind, Run, SAME_END_OF_WAL, SLOW_STATEMENT, cut};
 use crate::logs::unknown_lines;
-use crate::parse::log::{self, Host, Line, Obstacles, Program, Stamp};
+use crate::logs::unreadable::{Legibility, Tracker};
+use crate::parse::log::{self, Host, Line, LogLevel, Obstacles, Program, Stamp};
 use crate::parse::wrapping::prints_file;
 use crate::parse::{columns, encoding};
 
@@ -53,6 +54,10 @@ pub struct FileLog {
     /// How many lines of runs had no room.
     pub(super) dropped: usize,
     pub(super) logged_lines: usize,
+    /// One for each host. The first is that of the lines without one.
+    pub(super) trackers: Vec<Tracker>,
+    /// The number of the first unknown line of Patroni or PostgreSQL that is no error, and how many there are.
+    unknown_lines: Option<(usize, usize)>,
     /// Whether there is text that is no output of a logging program.
     has_prose: bool,
     has_messages: bool,
@@ -76,6 +81,7 @@ pub(super) struct Stream {
     /// The postmasters that Patroni started, or that logged their start or their being ready.
     pub postmasters: BTreeSet<u32>,
     writer_changes: usize,
+    tracker: usize,
     open: OpenRuns,
     /// The hash of the last line with its time, to tell a copy from a repetition.
     last_line: Option<(u64, i64)>,
@@ -95,6 +101,7 @@ struct Recognised {
     kind: Option<Kind>,
     own_name: Option<SmolStr>,
     program: Option<Program>,
+    is_damaged: bool,
 }
 
 struct Reader {
@@ -103,9 +110,14 @@ struct Reader {
     /// The stream of each host in the present section.
     current: HashMap<Option<Host>, usize>,
     last_stream: Option<usize>,
+    trackers: HashMap<SmolStr, usize>,
+    /// The tracker and the time of the last logged line.
+    last_logged: (usize, Reading),
     section: usize,
     heading: Option<String>,
     follows_blank: bool,
+    /// Whether a command, a table or a heading has come since the last logged line.
+    is_in_output: bool,
     remembered: foldhash::HashMap<u64, Recognised>,
     /// The last text of PostgreSQL, with a zero for each digit.
     shape: Vec<u8>,
@@ -155,6 +167,12 @@ impl FileLog {
         self.has_messages
     }
 
+    /// The first of the unknown lines and their number, unless the file is known to be the log of another program.
+    pub(super) fn unknown_lines(&self) -> Option<(usize, usize)> {
+        let is_ours = |run: &Run| matches!(run.program(), Some(Program::Patroni | Program::Postgres));
+        self.unknown_lines.filter(|_| self.has_log() && (self.runs.is_empty() || self.runs.iter().any(is_ours)))
+    }
+
     /// The unknown lines after the last logged one.
     pub(crate) fn appended_text(&self) -> String {
         let appended = self.other_lines.iter().filter(|(number, _)| self.last_logged_line < *number);
@@ -193,13 +211,16 @@ impl std::fmt::Debug for FileLog {
 impl Reader {
     fn new(name: &str, options: LogOptions) -> Self {
         Self {
-            log: FileLog { name: name.to_owned(), ..FileLog::default() },
+            log: FileLog { name: name.to_owned(), trackers: vec![Tracker::default()], ..FileLog::default() },
             options,
             current: HashMap::new(),
             last_stream: None,
+            trackers: HashMap::new(),
+            last_logged: (0, Reading::default()),
             section: 0,
             heading: None,
             follows_blank: true,
+            is_in_output: false,
             remembered: HashMap::default(),
             shape: Vec::new(),
             hasher: RandomState::default(),
@@ -221,10 +242,10 @@ impl Reader {
             (recognised, message) = self.recognise(hash, &line);
         }
         if !line.is_logged() && recognised.kind.is_none() {
-            return;
+            return self.track_text(&line);
         }
         self.log.has_messages |= line.level.is_some() || recognised.program.is_some();
-        self.follows_blank = false;
+        (self.follows_blank, self.is_in_output) = (false, false);
         self.log.last_logged_line = line.number;
         self.log.logged_lines += usize::from(line.is_logged());
         let mut stream = self.stream(&line.host);
@@ -234,6 +255,7 @@ impl Reader {
             self.log.clocks.read(&line, stream);
         }
         stream = self.name_writer(stream, &recognised);
+        self.track(&line, &recognised, stream, reading);
         let Stream { last_known, end, has_other_format, .. } = &mut self.log.streams[stream];
         (*end, *has_other_format) = (reading, *has_other_format || !line.has_patroni_format);
         if recognised.program == Some(Program::Patroni) {
@@ -265,6 +287,35 @@ impl Reader {
         }
     }
 
+    /// Notes whether a logged line was understood. An unknown error is reported as such.
+    fn track(&mut self, line: &Line, recognised: &Recognised, stream: usize, reading: Reading) {
+        self.last_logged = (self.log.streams[stream].tracker, reading);
+        let tracker = &mut self.log.trackers[self.last_logged.0];
+        if recognised.is_damaged {
+            tracker.set_stream(stream);
+            tracker.take_unknown(Legibility::UnknownMessage, line, reading);
+        } else if recognised.program == Some(Program::Patroni) {
+            return tracker.take_known(Legibility::of_known(recognised.kind), line, stream, reading);
+        } else if recognised.program.is_some() || recognised.kind.is_some_and(|it| it.class != EventClass::Notice) {
+            return;
+        } else if line.level.is_some() || !is_layout(&line.text) {
+            tracker.take_unknown(Legibility::of_unknown(line), line, reading);
+        }
+        let is_ours = line.has_patroni_format || matches!(line.program, None | Some(Program::Postgres));
+        if is_ours && line.supplement.is_none() && line.process.is_none() && line.level != Some(LogLevel::Debug) {
+            self.log.unknown_lines.get_or_insert((line.number, 0)).1 += 1;
+        }
+    }
+
+    /// The same for a line without a head. In a ticket, that is left to the readers of pasted text.
+    fn track_text(&mut self, line: &Line) {
+        if (self.log.name.contains(".log") || !self.log.has_prose) && !is_layout(&line.text) && !self.is_in_output {
+            self.log.trackers[self.last_logged.0].take_unknown(Legibility::UnknownText, line, self.last_logged.1);
+            self.log.unknown_lines.get_or_insert((line.number, 0)).1 += 1;
+        }
+        self.is_in_output |= is_marked(line.text.trim());
+    }
+
     fn hash(&self, line: &Line) -> u64 {
         let Line { text, details, exceptions, level, has_statement, .. } = line;
         let others = (!details.is_empty() || !exceptions.is_empty()).then_some((details, exceptions));
@@ -282,10 +333,12 @@ impl Reader {
             return (known.clone(), None);
         }
         let message = KnownMessage::of_line(line);
+        let is_damaged = message.as_ref().is_some_and(KnownMessage::is_damaged_loop);
         let own_name =
             message.as_ref().and_then(|it| it.field("self")).filter(|name| (1..=MAX_NAME_BYTES).contains(&name.len()));
         let recognised = Recognised {
-            kind: Kind::of(line, message.as_ref()),
+            kind: if is_damaged { Some(Kind::UNREADABLE) } else { Kind::of(line, message.as_ref()) },
+            is_damaged,
             own_name: own_name.map(SmolStr::from),
             program: message.as_ref().map(|it| it.entry.program),
         };
@@ -309,18 +362,12 @@ impl Reader {
             self.heading = Some(cut(text));
             return;
         }
-        let is_ellipsis = text.len() < 12 && (text.contains("...") || text.contains('…'));
-        let is_marked = text.starts_with(['`', '$', '#', '|', '+', '='])
-            || text.ends_with([':', '{'])
-            || text.contains("$ ")
-            || text.contains("# ")
-            || columns::is_header(text);
         let is_ansible = line.host.is_some() && text.contains("rc=") && text.ends_with(">>");
         if !line.is_logged()
             && !is_known
             && !text.is_empty()
-            && !is_ellipsis
-            && (self.follows_blank || is_marked || is_ansible)
+            && !is_ellipsis(text)
+            && (self.follows_blank || is_marked(text) || is_ansible)
         {
             self.log.has_prose = true;
             // A fence directly after a heading keeps it.
@@ -362,7 +409,11 @@ impl Reader {
         if let Some(former) = self.current.insert(host.clone(), streams.len()) {
             streams[former].open.close_all();
         }
+        let name = host.as_ref().filter(|host| host.is_certain).map(|host| host.name.clone());
+        let tracker = name.map_or(0, |name| *self.trackers.entry(name).or_insert(self.log.trackers.len()));
+        self.log.trackers.resize_with(1 + self.trackers.len(), Tracker::default);
         streams.push(Stream {
+            tracker,
             host,
             section: self.section,
             heading: self.heading.clone(),
@@ -464,6 +515,24 @@ impl Reader {
             self.runs_bytes = self.log.runs.iter().map(Run::bytes).sum();
         }
     }
+}
+
+fn is_ellipsis(text: &str) -> bool {
+    text.len() < 12 && (text.contains("...") || text.contains('…'))
+}
+
+/// Whether a line is a command, a heading or a part of a table.
+fn is_marked(text: &str) -> bool {
+    text.starts_with(['`', '$', '#', '|', '+', '='])
+        || text.ends_with([':', '{'])
+        || text.contains("$ ")
+        || text.contains("# ")
+        || columns::is_header(text)
+}
+
+/// Whether a line is blank, continues another one, or separates lines as journalctl, grep and people do.
+fn is_layout(text: &str) -> bool {
+    text.is_empty() || text.starts_with([' ', '\t']) || text.starts_with("--") || is_ellipsis(text) || is_marked(text)
 }
 
 /// The message of a failure or an obstacle that a sentence quotes whole. A person may have begun it with a capital letter.

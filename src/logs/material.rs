@@ -13,6 +13,7 @@ use crate::logs::sign::{self, Sign};
 use crate::logs::source::Source;
 use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
 use crate::logs::unexplained::{lasting_refusals, warns_of_member};
+use crate::logs::unreadable::UnreadableStretch;
 use crate::model::gap::{CoverageGap, GapKind};
 use crate::parse::log::{LogLevel, Program, Stamp};
 
@@ -90,6 +91,10 @@ pub struct Material {
     pub(crate) is_from_kubernetes: bool,
     /// The logs of Patroni that reach further than their events.
     pub(crate) extents: Vec<LogExtent>,
+    /// Where unknown lines stand in place of Patroni's own.
+    pub(crate) unreadable: Vec<UnreadableStretch>,
+    /// The first line in the logs of Patroni and PostgreSQL that is unknown and no error, and how many there are.
+    pub(crate) unknown_lines: Option<(Place, usize)>,
     /// The time that the user has asked about.
     pub(crate) window: Window,
     /// What could not be read.
@@ -139,6 +144,9 @@ impl Material {
             reasons.into_iter().flatten().map(|reason| CoverageGap::new(&log.name, GapKind::LimitReached, reason)),
         );
         self.is_from_kubernetes |= log.is_from_kubectl();
+        if let Some((line, count)) = log.unknown_lines() {
+            self.unknown_lines.get_or_insert((Place { file: self.files.len(), line }, 0)).1 += count;
+        }
         self.files.push(log.name.clone());
         self.merger.add(log);
     }
@@ -157,6 +165,7 @@ impl Material {
         Self {
             files: self.files.clone(),
             obstacles: self.obstacles.clone(),
+            unknown_lines: self.unknown_lines,
             is_from_kubernetes: self.is_from_kubernetes,
             merger: self.merger.part(sources),
             ..Self::default()
@@ -172,6 +181,7 @@ impl Material {
         self.unexplained.extend(other.unexplained.iter().map(|index| index + offset));
         self.notices.extend(other.notices.iter().map(|index| index + offset));
         self.unrelated_errors += other.unrelated_errors;
+        self.unknown_lines = self.unknown_lines.or(other.unknown_lines);
         self.errors.extend(other.errors);
         // A duration counts back from the end of each cluster's logs. This is the time that all windows share.
         self.window.since = self.window.since.into_iter().chain(other.window.since).max_by_key(|it| it.micros());
@@ -194,7 +204,7 @@ impl Material {
         self.members.extend(context.members.names.iter().cloned());
         self.dropped += merger.dropped;
         let has_window = context.options.since.is_some() || context.options.until.is_some();
-        let Merged { timeline, reported, answers, damaged_answers, extents, window } =
+        let Merged { timeline, reported, answers, damaged_answers, extents, unreadable, window } =
             merger.finish(&self.files, context);
         if has_window && timeline.events.iter().all(|event| window.begins_after(event.until)) {
             self.obstacles.push(CoverageGap::new(
@@ -204,7 +214,7 @@ impl Material {
             ));
         }
         (self.timeline, self.answers, self.extents, self.window) = (timeline, answers, extents, window);
-        self.damaged_answers = damaged_answers;
+        (self.damaged_answers, self.unreadable) = (damaged_answers, unreadable);
         for (index, reported) in reported.into_iter().enumerate() {
             let event = &self.timeline.events[index];
             if let Some((sign, fields)) = sign::of_event(&self.timeline.events, index) {

@@ -16,6 +16,7 @@ use crate::logs::options::{LogOptions, Window};
 use crate::logs::run::{Run, cut};
 use crate::logs::source::{self, Source};
 use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
+use crate::logs::unreadable::{Tracker, UnreadableStretch};
 use crate::logs::{copies, folding};
 use crate::model::dcs_key::RawValue;
 use crate::parse::log::{LogLevel, Program, Stamp};
@@ -53,6 +54,7 @@ pub(super) struct Merged {
     pub answers: BTreeMap<String, LoggedAnswer>,
     pub damaged_answers: Vec<DamagedAnswer>,
     pub extents: Vec<LogExtent>,
+    pub unreadable: Vec<UnreadableStretch>,
     /// The timeline ends with it, and still has the events before it.
     pub window: Window,
 }
@@ -84,7 +86,8 @@ impl Merger {
         self.votes.extend(votes.map(|((clock, other, quarters), count)| {
             ((clock + first_clock, other.map(|it| it + first_clock), quarters), count)
         }));
-        for run in log.runs.into_iter().chain(log.answers.into_runs()) {
+        let markers = log.trackers.into_iter().flat_map(Tracker::into_markers);
+        for run in log.runs.into_iter().chain(log.answers.into_runs()).chain(markers) {
             self.runs_bytes += run.bytes();
             self.runs.push(Run {
                 file,
@@ -131,6 +134,7 @@ impl Merger {
         let end = runs.iter().filter_map(|run| run.until).max_by_key(|time| time.micros());
         let window = end.map(|end| context.options.window(end)).unwrap_or_default();
         let extents = uncounted.iter().filter_map(|run| LogExtent::of(run, window.until)).collect();
+        let unreadable = uncounted.iter().filter_map(|run| UnreadableStretch::of(run, window.until)).collect();
         if let Some(until) = window.until {
             runs.retain_mut(|run| run.cut_at(until));
             uncounted.retain_mut(|run| run.cut_at(until));
@@ -139,7 +143,15 @@ impl Merger {
         let damaged_answers = uncounted.iter().filter_map(DamagedAnswer::of).collect();
         let reported: Vec<Option<Reported>> = runs.iter().map(|run| Reported::read(run.field("answer")?)).collect();
         let events = events(runs, &reported, context);
-        Merged { timeline: Timeline { events, clock_notes }, reported, answers, damaged_answers, extents, window }
+        Merged {
+            timeline: Timeline { events, clock_notes },
+            reported,
+            answers,
+            damaged_answers,
+            extents,
+            unreadable,
+            window,
+        }
     }
 
     /// The runs without copies, and those that count no line, each in order of time.
@@ -263,11 +275,12 @@ fn event(run: &Run, parts: &[MessageParts], masker: &Masker, redaction: Redactio
         let text = if own.is_empty() { exception.clone() } else { own.clone() };
         Box::new([text, line.details.join(" "), exception].map(RawValue))
     });
+    let is_named = run.message.as_ref().is_some_and(|it| it.definition().is_some()) || run.kind.id.is_some();
     LogEvent {
         unmasked,
         id: run.kind.id,
         kind: run.kind.key,
-        quoted_ids: parts.iter().flat_map(|parts| &parts.ids).skip(run.kind.id.iter().count()).copied().collect(),
+        quoted_ids: parts.iter().flat_map(|parts| &parts.ids).skip(usize::from(is_named)).copied().collect(),
         is_known: run.message.is_some(),
         class: run.kind.class,
         level: line.level,

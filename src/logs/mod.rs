@@ -1,6 +1,6 @@
 //! Reads the logs of all members and programs into one timeline. `parse::log` has split them into lines.
 //!
-//! `message` recognises a line. `file` reads each file into runs, with `folding` and `floods`. `merging` makes the `timeline` of all runs, with `attribution`, `clocks` and `copies`.
+//! `message` recognises a line. `file` reads each file into runs, with `folding`, `floods` and `unreadable`. `merging` makes the `timeline` of all runs, with `attribution`, `clocks` and `copies`.
 //! `material` holds it with the events that `sign` selects for the episodes, and `moment` is the cluster as these show it.
 
 #![deny(clippy::disallowed_methods)]
@@ -26,3 +26,4 @@ pub(crate) mod source;
 pub mod timeline;
 pub mod unexplained;
 pub(crate) mod unknown_lines;
+pub(crate) mod unreadable;

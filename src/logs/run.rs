@@ -4,6 +4,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use smol_str::SmolStr;
 
+use crate::logs::clocks::reading::Reading;
 use crate::logs::message::application::{is_raised_by_function, masked_message};
 use crate::logs::message::catalogue::{EntryOrigin, EventClass};
 use crate::logs::message::matcher::KnownMessage;
@@ -59,6 +60,16 @@ pub(super) struct Kind {
 }
 
 impl Run {
+    /// A run that counts no line, and only marks a time in a stream.
+    pub(super) fn marker(key: u64, stream: usize, Reading { time, clock, .. }: Reading) -> Self {
+        let (line, kind) = (Line::default(), Kind { id: None, class: EventClass::Routine, key });
+        Self { line, message: None, kind, file: 0, stream, clock, time, until: time, count: 0, member: None }
+    }
+
+    pub(super) fn is_marker(&self, key: u64) -> bool {
+        self.count == 0 && self.kind == Kind { id: None, class: EventClass::Routine, key }
+    }
+
     pub(super) fn place(&self) -> Place {
         Place { file: self.file, line: self.line.number }
     }
@@ -108,6 +119,9 @@ impl Run {
 }
 
 impl Kind {
+    /// A line of Patroni that only shows that it runs.
+    pub(super) const UNREADABLE: Self = Self { id: None, class: EventClass::Routine, key: UNKNOWN_INFO };
+
     /// `None`: the line says nothing that a diagnosis needs.
     pub(super) fn of(line: &Line, message: Option<&KnownMessage>) -> Option<Self> {
         let definition = message.and_then(KnownMessage::definition);
@@ -149,8 +163,8 @@ impl Kind {
 
     /// The kind of a line that only shows that Patroni goes on without a known result of its loops.
     pub(super) fn of_unknown(line: &Line, last_known: Option<Stamp>, now: Option<Stamp>) -> Option<Self> {
-        let kind = Self { id: None, class: EventClass::Routine, key: UNKNOWN_INFO };
-        (is_overdue(last_known, now) && line.has_patroni_format && line.level == Some(LogLevel::Info)).then_some(kind)
+        (is_overdue(last_known, now) && line.has_patroni_format && line.level == Some(LogLevel::Info))
+            .then_some(Self::UNREADABLE)
     }
 }
 

@@ -7,7 +7,7 @@ import random
 import re
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
@@ -29,6 +29,15 @@ FAILURE = re.compile(r"pre.promote script (.* exited with 1|fail)|doing crash re
 START = re.compile(r"Postgresql is not running|starting as a secondary|postmaster pid=")
 REQUESTS = ("switchover", "manual_failover")
 CLEAN_STOPS = ("restart", "stopped_cluster", "failing_archive", "smart_shutdown")
+GARBLES: list[Callable[[str], str]] = [
+    lambda line: f"{line[:-4]}?",
+    lambda line: line[:60],
+    lambda line: line.replace("o", "?"),
+    lambda line: re.sub("[A-Z]", "_", line),
+    lambda line: re.sub(r"\(\w+\)$", "()", line),
+    lambda line: re.sub(": .*", ": ein Ergebnis", line),
+    lambda line: "x" * len(line),
+]
 
 
 @dataclass(frozen=True)
@@ -37,6 +46,7 @@ class Excerpt:
     event: Event
     texts: dict[str, str]
     intact: str  # The lines that are not garbled.
+    original: str  # All lines, as they were before that.
     has_times: bool
 
     def write(self, folder: Path) -> None:
@@ -51,20 +61,23 @@ def kind(line: str) -> str:
 
 
 def damaged(cut: Cut, event: Event, rng: random.Random) -> Excerpt:
-    """Drops and garbles whole kinds of line, as a filter does, and sometimes removes the times."""
+    """Drops and garbles whole kinds of line, as a filter does. Sometimes it garbles a stretch of lines, or removes the times."""
     lines = {log: cut.recording.text(log, cut.since, cut.now.time).decode().splitlines() for log in cut.logs}
     share, has_times = rng.choice([0, 0.2, 0.5, 0.8, 0.95]), rng.random() < 0.8
     kinds = sorted({kind(line) for own in lines.values() for line in own})
     # Without healthy loops there is no all-clear, so these mostly stay.
     dropped = {it for it in kinds if rng.random() < (share / 8 if "no action" in it else share)}
     garbled = {it for it in kinds if rng.random() < share / 10}
-    texts, intact = {}, []
+    texts, intact, original, garble = {}, [], [], rng.choice(GARBLES)
     for log, own in lines.items():
         kept = [line for line in own if kind(line) not in dropped]
-        intact += [line for line in kept if kind(line) not in garbled]
-        kept = [f"{line[:-4]}?" if kind(line) in garbled else line for line in kept]
-        texts[log] = "".join(f"{line if has_times else HEAD.sub('', line)}\n" for line in kept)
-    return Excerpt(cut, event, {log: text for log, text in texts.items() if text}, "\n".join(intact), has_times)
+        one, other = sorted(rng.randint(0, len(kept)) for _ in range(2))
+        stretch = rng.choice([range(0)] * 3 + [range(other), range(one, other), range(one, len(kept))])
+        changed = [garble(line) if kind(line) in garbled or index in stretch else line for index, line in enumerate(kept)]
+        intact += [line for line, new in zip(kept, changed, strict=True) if line == new]
+        original += kept
+        texts[log] = "".join(f"{line if has_times else HEAD.sub('', line)}\n" for line in changed)
+    return Excerpt(cut, event, {log: text for log, text in texts.items() if text}, "\n".join(intact), "\n".join(original), has_times)
 
 
 def excerpts(recording: Recording, seed: int, count: int) -> Iterator[Excerpt]:
@@ -85,12 +98,12 @@ def excerpts(recording: Recording, seed: int, count: int) -> Iterator[Excerpt]:
             yield excerpt
 
 
-def proof_against_all_clear(excerpt: Excerpt) -> str | None:
+def proof_against_all_clear(excerpt: Excerpt, lines: str) -> str | None:
     """What is left in the lines that a healthy cluster, or one after an intended change, cannot have logged."""
-    holders = {"".join(names) for names in KEY_HOLDER.findall(excerpt.intact)}
-    line = CHANGE.search(excerpt.intact)
+    holders = {"".join(names) for names in KEY_HOLDER.findall(lines)}
+    line = CHANGE.search(lines)
     change = f"the leaders {', '.join(sorted(holders))}" if len(holders) > 1 else line and line[0]
-    if failure := FAILURE.search(excerpt.intact):
+    if failure := FAILURE.search(lines):
         return failure[0]
     # A cluster that was stopped on purpose also begins with a leader race.
     beginnings = [text.partition("no action")[0] for log, text in excerpt.texts.items() if log.endswith("patroni.log")]
@@ -110,7 +123,9 @@ def violations(program: Path, keep: Path | None, excerpt: Excerpt) -> list[str]:
     # Too few lines can be left to recognise a log.
     if answer.error and "exit 2" not in answer.error:
         found.append(answer.error)
-    if (answer.code == 0 or answer.word == "OK") and (proof := proof_against_all_clear(excerpt)):
+    # Garbled lines can look like the output of a script. An all-clear then has to say that it has skipped them.
+    lines = excerpt.intact if "unknown line" in answer.text else excerpt.original
+    if (answer.code == 0 or answer.word == "OK") and (proof := proof_against_all_clear(excerpt, lines)):
         found.append(f"all-clear despite {proof}")
     if found and keep:
         excerpt.write(keep / excerpt.cut.name)

@@ -8,7 +8,9 @@ use crate::diagnosis::history::background::{early_flood, sporadic_fatal};
 use crate::diagnosis::history::presence::{LogOwner, MissingSign, UnseenMember, unseen};
 use crate::logs::material::Material;
 use crate::logs::timeline::LogEvent;
+use crate::logs::unreadable::{Position, UnreadableStretch};
 use crate::model::gap::{CoverageGap, GapKind};
+use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
 
 const UNLISTED: &str = ", because it is not in the list of members";
@@ -71,19 +73,23 @@ pub(crate) fn doubts<'h>(
     last_incident: Option<i64>,
 ) -> Doubts {
     let events = &material.timeline.events;
+    let (unreadable_ends, unreadable_past) = unreadable(history, material);
     let logged = (stopped_leader(history).filter(|_| !ends_in_incident).into_iter())
         .chain(open_shutdowns(history))
         .chain(open_starts(history, events))
         .chain(absent(events, &history.loops).map(absent_member))
         .chain(open_handovers(history, events).filter(|_| !ends_in_incident))
-        .chain(early_flood(events, history, false).map(failing_statements))
+        .chain(early_flood(events, history, false).map(|flood| failing_statements(flood, None)))
         .chain(sporadic_fatal(events, history).map(lost_sessions))
         .chain(unended.iter().map(|(member, event)| unended_failure(member, &events[*event])));
     // A log that was copied earlier than the others gives these, too.
-    let unlogged =
-        (unseen(material, history.loops.ttl()).into_iter().map(unseen_member)).chain(unlisted_members(history, state));
+    let unlogged = (unreadable_ends.into_iter().map(|stretch| unreadable_lines(stretch, material)))
+        .chain(unseen(material, history.loops.ttl()).into_iter().map(unseen_member))
+        .chain(unlisted_members(history, state));
     let past = early_flood(events, history, true).filter(|flood| !material.window.begins_after(flood.until));
-    let past = past.map(|flood| CoverageGap::new("the logs", GapKind::Unexplained, failing_statements(flood).reason));
+    let past = past.map(|flood| failing_statements(flood, flood.until));
+    let past = past.or_else(|| Some(unreadable_lines(unreadable_past.last()?, material)));
+    let past = past.map(|doubt| CoverageGap::new("the logs", GapKind::Unexplained, doubt.reason));
     let mut found = Doubts { past, ..Doubts::default() };
     for (doubt, is_logged) in logged.map(|it| (it, true)).chain(unlogged.map(|it| (it, false))) {
         let Doubt { member, time, needs_session, reason } = doubt;
@@ -211,10 +217,39 @@ fn absent_member<'h>((member, last): (&'h str, &LogEvent)) -> Doubt<'h> {
     Doubt::new(member, last.last_micros(), reason)
 }
 
-fn failing_statements(flood: &LogEvent) -> Doubt<'_> {
+/// The stretches that have room for a loop of Patroni: those at the end of a member's logs, and the earlier ones.
+fn unreadable<'m>(
+    history: &History,
+    material: &'m Material,
+) -> (Vec<&'m UnreadableStretch>, Vec<&'m UnreadableStretch>) {
+    let on_time = 0..=history.loops.loop_micros + SECOND;
+    let has_room = |it: &&UnreadableStretch| {
+        it.position != Position::Middle
+            || it.span.is_none_or(|(from, until)| !on_time.contains(&(until.micros() - from.micros())))
+    };
+    let last_healthy = BTreeMap::from_iter(history.loops.last_healthy());
+    let (ends, mut past): (Vec<_>, Vec<_>) = material.unreadable.iter().filter(has_room).partition(|it| {
+        let healthy = it.member.as_deref().and_then(|member| last_healthy.get(member));
+        it.position == Position::End && healthy.zip(it.span).is_none_or(|(last, (_, until))| *last <= until.micros())
+    });
+    past.retain(|it| !material.window.begins_after(it.span.map(|(_, until)| until)));
+    past.retain(|it| ends.first().is_none_or(|end| end.first != it.first));
+    (ends, past)
+}
+
+fn unreadable_lines<'m>(stretch: &'m UnreadableStretch, material: &Material) -> Doubt<'m> {
+    let (file, line) = (&material.files[stretch.first.file], stretch.first.line);
+    let reason = format!(
+        "{file}:{line} is damaged or unknown, and could hide what Patroni did then; check that part of the log"
+    );
+    Doubt::new(stretch.member.as_deref().unwrap_or_default(), stretch.span.map(|(_, until)| until.micros()), reason)
+}
+
+fn failing_statements(flood: &LogEvent, ended: Option<Stamp>) -> Doubt<'_> {
+    let end = ended.map(|time| format!(", last at {time}")).unwrap_or_default();
     let (member, count, text) = (flood.writer().unwrap_or_default(), flood.count, &flood.text);
     let reason = format!(
-        "they begin too late to show whether it is usual that {count} statements failed with \"{text}\"; add the earlier log"
+        "they begin too late to show whether it is usual that {count} statements failed with \"{text}\"{end}; add the earlier log"
     );
     Doubt::new(member, flood.last_micros(), reason)
 }

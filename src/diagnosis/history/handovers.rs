@@ -29,16 +29,14 @@ pub(crate) struct Handover {
     pub span: Option<(i64, i64)>,
     /// Whether neither this member nor a leader has logged a healthy loop since.
     pub is_open: bool,
-    pub evidence: Strength,
+    evidence: Strength,
 }
 
 /// The most that the lines of a handover show.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Strength {
-    /// The result of a loop is damaged, so it could name any leader.
-    #[default]
-    Unreadable,
+enum Strength {
     /// The leader key was free, or has moved.
+    #[default]
     Key,
     Promotion,
     Demotion,
@@ -54,7 +52,6 @@ enum Sign<'e> {
     Promotes,
     Demotes,
     Starts,
-    Unreadable,
     /// PostgreSQL is promoted, or follows a server that was.
     NewTimeline,
 }
@@ -68,9 +65,6 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
             "leads" | "leads_standby_cluster" => Sign::Leads,
             "follows" => Sign::Follows(leader()),
             "lock_owner" => leader().map_or(Sign::KeyIsFree, Sign::KeyIsHeldBy),
-            // These wordings are also the beginnings of the other results.
-            "paused_without_leader" if event.text.contains("),") => Sign::Unreadable,
-            "no_action" if event.text.starts_with("no action. ") => Sign::Unreadable,
             "not_healthiest" | "not_allowed_to_promote" | "not_ready_for_race" | "race_skipped" => Sign::KeyIsFree,
             "own_lag" | "own_timeline_behind" | "own_timeline_unknown" | "other_ahead" => Sign::KeyIsFree,
             "primary_alive" | "former_leader_ignored" | "other_preferred" | "quorum_vote" => Sign::KeyIsFree,
@@ -131,10 +125,8 @@ pub(super) fn of(events: &[LogEvent]) -> Vec<Handover> {
         }
     }
     for last in logs.into_values().filter_map(|log| log.open) {
-        // A log that is copied while Patroni writes can end in the middle of a line.
-        let is_cut = last.evidence == Strength::Unreadable && last.former.is_some() && events[last.event].count == 1;
         let is_open = last.span.is_none_or(|(_, end)| led_until <= Some(end));
-        found.extend((!is_cut).then_some(Handover { is_open, ..last }));
+        found.push(Handover { is_open, ..last });
     }
     found.sort_by_key(|handover| handover.event);
     found
@@ -220,7 +212,7 @@ impl<'e> MemberLog<'e> {
             }
             Sign::KeyIsHeldBy(_) => {
                 self.lock_owner = holder;
-                if has_moved(holder) || self.open.as_ref().is_some_and(|it| Strength::Unreadable < it.evidence) {
+                if has_moved(holder) || self.open.is_some() {
                     self.add(point, Strength::Key);
                 }
             }
@@ -229,7 +221,6 @@ impl<'e> MemberLog<'e> {
             Sign::Promotes => self.add(point, Strength::Promotion),
             Sign::Demotes => self.add(point, Strength::Demotion),
             Sign::KeyIsFree | Sign::LosesRace => self.add(point, Strength::Key),
-            Sign::Unreadable => self.add(point, Strength::Unreadable),
             Sign::Starts | Sign::NewTimeline => {}
         }
         self.has_started |= point.sign == Sign::Starts || point.event.has("patroni.key_acquired");
@@ -266,7 +257,6 @@ impl<'e> MemberLog<'e> {
         let has_one_holder = handover.holders.iter().flatten().all(|name| Some(name.as_str()) == after.leader);
         let is_first_election = before.is_none() && self.has_started;
         let is_ordinary = match handover.evidence {
-            Strength::Unreadable => before.is_some(),
             // In a pause, PostgreSQL keeps running while Patroni is restarted and its key expires.
             Strength::Key => is_first_election || after.run.is_paused && before.is_none_or(|it| it.leader.is_some()),
             Strength::Promotion => is_first_election,

@@ -137,6 +137,19 @@ impl KnownMessage {
         &self.text[self.filling.end..]
     }
 
+    /// Whether it is the result of a healthy HA loop that has lost its end or a name. The shortest results are the beginnings of the others.
+    pub(crate) fn is_damaged_loop(&self) -> bool {
+        match self.definition().map(|it| it.id) {
+            Some("patroni.no_action") => self.rest().starts_with('.'),
+            Some("patroni.paused_without_leader") if self.rest().starts_with(',') || !self.is_paused => true,
+            Some("patroni.lock_owner") => self.field("self") == Some(""),
+            _ if self.definition().is_some_and(|it| it.class == EventClass::State) => {
+                self.fields().any(|(_, name)| matches!(name, "" | "None") || name.contains(['?', '\u{fffd}']))
+            }
+            _ => false,
+        }
+    }
+
     /// The same message as it was recorded from the source, with its place there.
     pub fn recorded(&self) -> impl Iterator<Item = &'static CatalogueEntry> {
         let is_wanted = |entry: &CatalogueEntry| Writer::Program(self.entry.program).can_write(entry);

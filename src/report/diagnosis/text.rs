@@ -419,7 +419,13 @@ impl Text<'_> {
             report.notices().for_each(|notice| self.event(notice));
             self.out.gap();
         }
-        let count = report.diagnosis.material.unrelated_errors;
+        let material = &report.diagnosis.material;
+        let is_all_clear = !report.has_failure() && report.coverage.is_complete();
+        if let Some((first, count)) = material.unknown_lines.filter(|_| is_all_clear) {
+            let (lines, file) = (counted(count, "unknown line"), &material.files[first.file]);
+            self.out.paragraph(0, 0, format!("Skipped {lines}, first at {file}:{}.", first.line));
+        }
+        let count = material.unrelated_errors;
         if 0 < count {
             let errors = counted(count, "error");
             self.out.paragraph(

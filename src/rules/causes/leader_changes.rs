@@ -6,7 +6,7 @@ use std::collections::HashSet;
 
 use crate::diagnosis::chain::{Explanation, is_success};
 use crate::diagnosis::history::History;
-use crate::diagnosis::history::handovers::{Handover, Strength};
+use crate::diagnosis::history::handovers::Handover;
 use crate::diagnosis::{Action, Diagnosis, Incident, Outcome};
 use crate::logs::timeline::LogEvent;
 use crate::model::gap::{CoverageGap, GapKind};
@@ -138,11 +138,8 @@ fn named_changes(untold: &[&Handover], events: &[LogEvent]) -> Option<String> {
 }
 
 fn quoted(handover: &Handover, events: &[LogEvent]) -> String {
-    let doubt = match handover.evidence {
-        Strength::Unreadable => "which is cut off",
-        _ => "and nothing shows what happened to the leader",
-    };
-    format!("{}, {doubt}; add the whole Patroni logs of all members", logged(&events[handover.event]))
+    let line = logged(&events[handover.event]);
+    format!("{line}, and nothing shows what happened to the leader; add the whole Patroni logs of all members")
 }
 
 fn logged(line: &LogEvent) -> String {

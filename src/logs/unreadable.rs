@@ -1,0 +1,213 @@
+//! Finds the unknown lines in Patroni's log that can be damaged lines of Patroni itself.
+//!
+//! Scripts and libraries write into the same log. Their output comes between loops that are on time, or with a step such as a start.
+//! Unknown lines anywhere else can hide a failure, whatever they look like.
+
+use crate::logs::clocks::reading::Reading;
+use crate::logs::message::catalogue::EventClass;
+use crate::logs::run::{Kind, Run};
+use crate::logs::timeline::Place;
+use crate::parse::log::{Line, LogLevel, Program, Stamp};
+use crate::parse::secrets::prose;
+
+/// So many stretches of one log are kept.
+const MAX_STRETCHES: usize = 64;
+
+/// The length of the time and the level in Patroni's default format.
+const HEAD_BYTES: usize = 30;
+
+/// Where unknown lines stand among the known ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Position {
+    Start = 1,
+    Middle,
+    End,
+}
+
+/// Unknown lines, and the time in which they can hide something.
+#[derive(Clone, Debug)]
+pub(crate) struct UnreadableStretch {
+    pub first: Place,
+    pub member: Option<String>,
+    pub position: Position,
+    pub span: Option<(Stamp, Stamp)>,
+}
+
+/// What a line is for this purpose.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Legibility {
+    HealthyLoop,
+    /// Patroni does something for which it can run a callback.
+    Step,
+    Routine,
+    /// An unknown line with a level, in Patroni's default format or without a time.
+    UnknownMessage,
+    /// An unknown line with any other head. It can be Patroni's if `log.format` is set.
+    UnknownFormat,
+    /// An unknown line without a level.
+    UnknownText,
+    Irrelevant,
+}
+
+/// Some unknown lines of one kind.
+#[derive(Clone, Copy, Debug)]
+struct Lines {
+    number: usize,
+    from: Reading,
+    until: Option<Stamp>,
+    /// Whether it is one line that the start or the end of a copy can have cut.
+    can_be_cut: bool,
+}
+
+/// What was logged since the last healthy loop.
+#[derive(Clone, Copy, Debug, Default)]
+struct Pending {
+    messages: Option<Lines>,
+    formats: Option<Lines>,
+    texts: Option<Lines>,
+    has_step: bool,
+    has_routine: bool,
+}
+
+/// Follows the lines of one host in one file.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Tracker {
+    /// The stream of Patroni's last line.
+    stream: Option<usize>,
+    has_default_format: bool,
+    last_loop: Option<Reading>,
+    pending: Pending,
+    /// The unknown messages since the last known one.
+    in_a_row: Option<Lines>,
+    found: Vec<(Position, usize, Lines)>,
+}
+
+impl Legibility {
+    pub(super) fn of_known(kind: Option<Kind>) -> Self {
+        match kind.map(|it| (it.class, it.id)) {
+            None | Some((_, Some("patroni.lock_owner" | "patroni.no_lock"))) => Self::Irrelevant,
+            Some((EventClass::State, _)) => Self::HealthyLoop,
+            Some((EventClass::Routine, _)) => Self::Routine,
+            Some(_) => Self::Step,
+        }
+    }
+
+    pub(super) fn of_unknown(line: &Line) -> Self {
+        let is_of_other_process =
+            line.process.as_deref().is_some_and(|name| !name.contains("patroni") && !name.starts_with("python"));
+        match line.level {
+            _ if line.program.is_some_and(|it| it != Program::Patroni) || is_of_other_process => Self::Irrelevant,
+            Some(LogLevel::Debug) => Self::Irrelevant,
+            Some(_) if line.has_patroni_format || line.time.is_none() => Self::UnknownMessage,
+            Some(_) => Self::UnknownFormat,
+            None => Self::UnknownText,
+        }
+    }
+}
+
+impl Tracker {
+    /// Takes a known line of Patroni.
+    pub(super) fn take_known(&mut self, legibility: Legibility, line: &Line, stream: usize, now: Reading) {
+        self.stream = Some(stream);
+        match legibility {
+            Legibility::HealthyLoop => {
+                self.has_default_format = line.has_patroni_format;
+                match (self.take_suspects(), self.last_loop.replace(now).filter(|_| !now.goes_back)) {
+                    (Some(lines), Some(from)) => self.add(Position::Middle, Lines { from, until: now.time, ..lines }),
+                    (Some(lines), None) if !lines.can_be_cut => {
+                        let from = if lines.from.time.is_some() { lines.from } else { now };
+                        self.add(Position::Start, Lines { from, until: now.time, ..lines });
+                    }
+                    _ => {}
+                }
+            }
+            Legibility::Step => self.pending.has_step = true,
+            Legibility::Routine => self.pending.has_routine = true,
+            _ => return,
+        }
+        self.end_row();
+    }
+
+    /// A line without a time has that of the line before it.
+    pub(super) fn take_unknown(&mut self, legibility: Legibility, line: &Line, now: Reading) {
+        let can_be_cut = match (self.last_loop, line.level) {
+            (None, level) => level.is_none(),
+            (Some(_), None) => line.text.len() < HEAD_BYTES,
+            (Some(_), Some(_)) => "no action".starts_with(&line.text) || line.text.starts_with("no action"),
+        };
+        let extend = |known: &mut Option<Lines>| {
+            let first = Lines { number: line.number, from: now, until: now.time, can_be_cut };
+            *known = Some(known.map_or(first, |it| Lines { until: now.time, can_be_cut: false, ..it }));
+        };
+        match legibility {
+            Legibility::UnknownMessage => [&mut self.pending.messages, &mut self.in_a_row].into_iter().for_each(extend),
+            Legibility::UnknownFormat => extend(&mut self.pending.formats),
+            Legibility::UnknownText => extend(&mut self.pending.texts),
+            _ => {}
+        }
+    }
+
+    /// Notes that Patroni writes into this stream, although its line cannot be read.
+    pub(super) fn set_stream(&mut self, stream: usize) {
+        self.stream = Some(stream);
+    }
+
+    /// A run for each stretch. It counts no line, and gets its member and its corrected time like all others.
+    pub(super) fn into_markers(mut self) -> impl Iterator<Item = Run> {
+        if let Some(lines) = self.take_suspects().filter(|it| !it.can_be_cut) {
+            self.add(Position::End, lines);
+        }
+        self.end_row();
+        self.found.into_iter().map(|(position, stream, lines)| Run {
+            line: Line { number: lines.number, ..Line::default() },
+            until: lines.until.filter(|_| lines.from.time.is_some()),
+            ..Run::marker(position as u64, stream, lines.from)
+        })
+    }
+
+    /// The unknown lines since the last healthy loop that nothing accounts for.
+    fn take_suspects(&mut self) -> Option<Lines> {
+        let Pending { messages, formats, texts, has_step, has_routine } = std::mem::take(&mut self.pending);
+        // The scripts of a container write before Patroni's first line.
+        let is_start = has_routine && self.last_loop.is_none();
+        let others = formats.filter(|_| !self.has_default_format).or(texts).filter(|_| !is_start);
+        messages.into_iter().chain(others).filter(|_| !has_step).min_by_key(|it| (it.can_be_cut, it.number))
+    }
+
+    /// Even during a step, Patroni logs a known line in each loop.
+    fn end_row(&mut self) {
+        if let Some(row) = self.in_a_row.take().filter(|it| it.micros() > Some(0)) {
+            self.add(Position::Middle, row);
+        }
+    }
+
+    fn add(&mut self, position: Position, lines: Lines) {
+        if self.found.len() == MAX_STRETCHES {
+            let older = self.found[..MAX_STRETCHES / 2].iter().enumerate().skip(1);
+            let shortest = older.min_by_key(|(_, (.., lines))| lines.micros()).map_or(0, |(index, _)| index);
+            self.found.remove(shortest);
+        }
+        self.found.extend(self.stream.map(|stream| (position, stream, lines)));
+    }
+}
+
+impl Lines {
+    fn micros(&self) -> Option<i64> {
+        Some(self.until?.micros() - self.from.time?.micros())
+    }
+}
+
+impl UnreadableStretch {
+    /// Reads a marker, as far as it lies before `end`.
+    pub(super) fn of(run: &Run, end: Option<Stamp>) -> Option<Self> {
+        let mut positions = [Position::Start, Position::Middle, Position::End].into_iter();
+        let position = positions.find(|it| run.is_marker(*it as u64))?;
+        let is_later = |time: &Stamp| end.is_some_and(|end| end.micros() < time.micros());
+        (!run.time.as_ref().is_some_and(is_later)).then(|| Self {
+            first: run.place(),
+            member: run.member.as_deref().map(prose::mask_named),
+            position,
+            span: run.time.zip(run.until.filter(|it| !is_later(it)).or(end)),
+        })
+    }
+}
