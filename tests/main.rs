@@ -71,6 +71,7 @@ mod states;
 mod status;
 mod tickets;
 mod timeline;
+mod unreadable_logs;
 mod unrepaired;
 mod validate_config;
 mod verdicts;

@@ -207,21 +207,21 @@ fn a_flood_of_errors_at_the_start_of_a_log_is_no_all_clear_after_its_end() {
 }
 
 /// The answer on one log with this text, in one line.
-fn answer_on(name: &str, log: &str, code: i32) -> String {
+pub(crate) fn answer_on(name: &str, log: &str, code: i32) -> String {
     let answer = finish(&mut program(&["diagnose", &file(&folder(name), "patroni.log", log)])).exits(code).stdout;
     Vec::from_iter(answer.split_whitespace()).join(" ")
 }
 
 /// A log with one message every two seconds.
-fn log_of(messages: &[&str]) -> String {
+pub(crate) fn log_of(messages: &[&str]) -> String {
     let line = |(message, step): (&&str, usize)| {
         format!("2026-12-28 05:{:02}:{:02},000 INFO: {message}\n", step / 30, step % 30 * 2)
     };
     messages.iter().zip(0..).map(line).collect()
 }
 
-const LEADS: &str = "no action. I am (pg1), the leader with the lock";
-const FOLLOWS: &str = "no action. I am (pg1), a secondary, and following a leader (pg2)";
+pub(crate) const LEADS: &str = "no action. I am (pg1), the leader with the lock";
+pub(crate) const FOLLOWS: &str = "no action. I am (pg1), a secondary, and following a leader (pg2)";
 
 #[test]
 fn the_healthy_loops_alone_show_a_change_even_if_they_are_damaged() {
@@ -363,4 +363,13 @@ fn a_key_holder_that_answers_as_a_replica_is_not_named_as_the_former_leader() {
     let log = log_of(&[FOLLOWS, response, "promoted self to leader by acquiring session lock", LEADS]);
     let answer = answer_on("partial-logs-holder", &log, 3);
     assert!(answer.contains("Failover to pg1"), "{answer}");
+}
+
+#[test]
+fn a_key_holder_is_named_as_the_former_leader_only_if_it_was_followed_for_some_time() {
+    let takeover = ["promoted self to leader by acquiring session lock", LEADS];
+    for (loops, title) in [(2, "Failover to pg1"), (12, "Failover pg2 → pg1")] {
+        let answer = answer_on("partial-logs-brief", &log_of(&[&vec![FOLLOWS; loops][..], &takeover].concat()), 3);
+        assert!(answer.contains(title), "{answer}");
+    }
 }

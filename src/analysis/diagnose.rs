@@ -234,7 +234,7 @@ impl Analysis {
     }
 }
 
-/// Somebody describes a problem, or a log is of Patroni or has warnings. That no incident is found is then no all-clear, unless the input shows a cluster that runs.
+/// Somebody describes a problem, or a log is of Patroni or has warnings or unknown lines. That no incident is found is then no all-clear, unless the input shows a cluster that runs.
 fn unanswered(
     report: &diagnosis::Report,
     ticket: &Ticket,
@@ -246,15 +246,12 @@ fn unanswered(
         event.program == Some(Program::Patroni)
             || event.class != EventClass::Routine && Some(LogLevel::Warning) <= event.level
     };
-    let asks = ticket.has_prose || diagnosis.material.timeline.events.iter().any(needs_end);
+    let events = &diagnosis.material.timeline.events;
+    let is_unread = diagnosis.material.unknown_lines.is_some() || events.is_empty() && snapshot.has_no_facts();
+    let asks = ticket.has_prose || is_unread || events.iter().any(needs_end);
     (asks && !report.has_failure() && report.coverage.is_complete()).then_some(())?;
     let runs = !diagnosis.incidents.is_empty()
-        || diagnosis
-            .material
-            .timeline
-            .events
-            .iter()
-            .any(|event| event.class == EventClass::State && !event.has("patroni.lock_owner"))
+        || events.iter().any(|event| event.class == EventClass::State && !event.has("patroni.lock_owner"))
         || snapshot.clusters.iter().any(|cluster| cluster.leader().is_some());
     let reason = match (runs, report.findings.is_empty()) {
         (true, true) if is_described && diagnosis.incidents.is_empty() => {

@@ -75,8 +75,8 @@ pub(super) fn is_followed_briefly(leader: &str, events: &[LogEvent], index: usiz
 }
 
 /// Whether `member` got the leader key just before the last of these lines, and none of them shows it as the leader in a healthy loop.
-/// Its promotion can then have failed.
-pub(super) fn has_only_held_key(member: &str, events: &[LogEvent]) -> bool {
+/// Its promotion can then have failed. `has_failed` says whether a line shows how it lost the key.
+pub(super) fn has_only_held_key(member: &str, events: &[LogEvent], has_failed: bool) -> bool {
     let Some((now, _)) = events.last().and_then(LogEvent::span) else { return false };
     let (mut has_held, mut is_replica) = (false, false);
     for event in events.iter().rev().take(MAX_EVENTS) {
@@ -101,6 +101,6 @@ pub(super) fn has_only_held_key(member: &str, events: &[LogEvent]) -> bool {
             _ => {}
         }
     }
-    // The logs begin after it took the key. If it is a replica so soon, it need never have been the primary.
-    is_replica
+    // The logs begin after it took the key. Those that follow it for a moment do not show that it was the primary.
+    is_replica || has_held && !has_failed
 }

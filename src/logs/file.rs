@@ -19,7 +19,7 @@ use crate::logs::options::{LogOptions, Side};
 use crate::logs::run::{Kind, Run, SAME_END_OF_WAL, SLOW_STATEMENT, cut};
 use crate::logs::unknown_lines;
 use crate::logs::unreadable::{Legibility, Tracker};
-use crate::parse::log::{self, Host, Line, LogLevel, Obstacles, Program, Stamp};
+use crate::parse::log::{self, Host, Line, Obstacles, Program, Stamp};
 use crate::parse::wrapping::prints_file;
 use crate::parse::{columns, encoding};
 
@@ -170,7 +170,8 @@ impl FileLog {
     /// The first of the unknown lines and their number, unless the file is known to be the log of another program.
     pub(super) fn unknown_lines(&self) -> Option<(usize, usize)> {
         let is_ours = |run: &Run| matches!(run.program(), Some(Program::Patroni | Program::Postgres));
-        self.unknown_lines.filter(|_| self.has_log() && (self.runs.is_empty() || self.runs.iter().any(is_ours)))
+        let is_log = self.has_log() || self.name.contains(".log");
+        self.unknown_lines.filter(|_| is_log && (self.runs.is_empty() || self.runs.iter().any(is_ours)))
     }
 
     /// The unknown lines after the last logged one.
@@ -291,18 +292,19 @@ impl Reader {
     fn track(&mut self, line: &Line, recognised: &Recognised, stream: usize, reading: Reading) {
         self.last_logged = (self.log.streams[stream].tracker, reading);
         let tracker = &mut self.log.trackers[self.last_logged.0];
-        if recognised.is_damaged {
-            tracker.set_stream(stream);
-            tracker.take_unknown(Legibility::UnknownMessage, line, reading);
-        } else if recognised.program == Some(Program::Patroni) {
-            return tracker.take_known(Legibility::of_known(recognised.kind), line, stream, reading);
-        } else if recognised.program.is_some() || recognised.kind.is_some_and(|it| it.class != EventClass::Notice) {
-            return;
-        } else if line.level.is_some() || !is_layout(&line.text) {
-            tracker.take_unknown(Legibility::of_unknown(line), line, reading);
-        }
-        let is_ours = line.has_patroni_format || matches!(line.program, None | Some(Program::Postgres));
-        if is_ours && line.supplement.is_none() && line.process.is_none() && line.level != Some(LogLevel::Debug) {
+        let legibility = match recognised.program {
+            _ if recognised.is_damaged => {
+                tracker.set_stream(stream);
+                Legibility::UnknownMessage
+            }
+            Some(Program::Patroni) => {
+                return tracker.take_known(Legibility::of_known(recognised.kind), line, stream, reading);
+            }
+            None if recognised.kind.is_none_or(|it| it.class == EventClass::Notice) => Legibility::of_unknown(line),
+            _ => return,
+        };
+        tracker.take_unknown(legibility, line, reading);
+        if legibility != Legibility::Irrelevant {
             self.log.unknown_lines.get_or_insert((line.number, 0)).1 += 1;
         }
     }
@@ -530,9 +532,14 @@ fn is_marked(text: &str) -> bool {
         || columns::is_header(text)
 }
 
-/// Whether a line is blank, continues another one, or separates lines as journalctl, grep and people do.
+/// Whether a line is blank or a prompt, continues another one, or separates lines as journalctl, grep and people do.
 fn is_layout(text: &str) -> bool {
-    text.is_empty() || text.starts_with([' ', '\t']) || text.starts_with("--") || is_ellipsis(text) || is_marked(text)
+    text.is_empty()
+        || text.starts_with([' ', '\t'])
+        || text.starts_with("--")
+        || is_ellipsis(text)
+        || is_marked(text)
+        || text.ends_with(['$', '#'])
 }
 
 /// The message of a failure or an obstacle that a sentence quotes whole. A person may have begun it with a capital letter.

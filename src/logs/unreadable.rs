@@ -46,6 +46,8 @@ pub(super) enum Legibility {
     UnknownFormat,
     /// An unknown line without a level.
     UnknownText,
+    /// PostgreSQL has no loops by which to judge its unknown lines, so they are only counted.
+    UnknownOfPostgres,
     Irrelevant,
 }
 
@@ -76,6 +78,7 @@ pub(super) struct Tracker {
     stream: Option<usize>,
     has_default_format: bool,
     last_loop: Option<Reading>,
+    last_result: String,
     pending: Pending,
     /// The unknown messages since the last known one.
     in_a_row: Option<Lines>,
@@ -96,8 +99,12 @@ impl Legibility {
         let is_of_other_process =
             line.process.as_deref().is_some_and(|name| !name.contains("patroni") && !name.starts_with("python"));
         match line.level {
-            _ if line.program.is_some_and(|it| it != Program::Patroni) || is_of_other_process => Self::Irrelevant,
             Some(LogLevel::Debug) => Self::Irrelevant,
+            None if line.supplement.is_some() || line.text.is_empty() || line.text.starts_with([' ', '\t']) => {
+                Self::Irrelevant
+            }
+            _ if line.program == Some(Program::Postgres) => Self::UnknownOfPostgres,
+            _ if line.program.is_some_and(|it| it != Program::Patroni) || is_of_other_process => Self::Irrelevant,
             Some(_) if line.has_patroni_format || line.time.is_none() => Self::UnknownMessage,
             Some(_) => Self::UnknownFormat,
             None => Self::UnknownText,
@@ -111,6 +118,7 @@ impl Tracker {
         self.stream = Some(stream);
         match legibility {
             Legibility::HealthyLoop => {
+                self.last_result.clone_from(&line.text);
                 self.has_default_format = line.has_patroni_format;
                 match (self.take_suspects(), self.last_loop.replace(now).filter(|_| !now.goes_back)) {
                     (Some(lines), Some(from)) => self.add(Position::Middle, Lines { from, until: now.time, ..lines }),
@@ -133,7 +141,7 @@ impl Tracker {
         let can_be_cut = match (self.last_loop, line.level) {
             (None, level) => level.is_none(),
             (Some(_), None) => line.text.len() < HEAD_BYTES,
-            (Some(_), Some(_)) => "no action".starts_with(&line.text) || line.text.starts_with("no action"),
+            (Some(_), Some(_)) => self.last_result.starts_with(&line.text),
         };
         let extend = |known: &mut Option<Lines>| {
             let first = Lines { number: line.number, from: now, until: now.time, can_be_cut };
@@ -154,7 +162,9 @@ impl Tracker {
 
     /// A run for each stretch. It counts no line, and gets its member and its corrected time like all others.
     pub(super) fn into_markers(mut self) -> impl Iterator<Item = Run> {
-        if let Some(lines) = self.take_suspects().filter(|it| !it.can_be_cut) {
+        // No later loop shows that the last step went well.
+        let last_messages = self.pending.messages.filter(|_| self.last_loop.is_some());
+        if let Some(lines) = self.take_suspects().or(last_messages).filter(|it| !it.can_be_cut) {
             self.add(Position::End, lines);
         }
         self.end_row();

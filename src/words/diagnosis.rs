@@ -282,7 +282,7 @@ fn possible(open: &Open, explanation: &Explanation) -> String {
              reach the candidate's REST API."
         }
         Possible::LeaderLost => {
-            "The input does not show why the former leader went down. It can be its host, its network, PostgreSQL or Patroni."
+            "The input does not show why the former leader lost the key. It can be its host, its network, PostgreSQL or Patroni."
         }
         Possible::NobodyRaces => {
             "The input does not show why no member was promoted. It can be lag, an old timeline, a tag, the DCS key /sync, or \

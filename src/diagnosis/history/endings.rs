@@ -82,9 +82,13 @@ pub(crate) fn doubts<'h>(
         .chain(early_flood(events, history, false).map(|flood| failing_statements(flood, None)))
         .chain(sporadic_fatal(events, history).map(lost_sessions))
         .chain(unended.iter().map(|(member, event)| unended_failure(member, &events[*event])));
+    // If a log has no loop because it is unreadable, that says more.
+    let (without_loop, stale): (Vec<_>, Vec<_>) =
+        unseen(material, history.loops.ttl()).into_iter().partition(|it| matches!(it.sign, MissingSign::NoLoop));
     // A log that was copied earlier than the others gives these, too.
-    let unlogged = (unreadable_ends.into_iter().map(|stretch| unreadable_lines(stretch, material)))
-        .chain(unseen(material, history.loops.ttl()).into_iter().map(unseen_member))
+    let unlogged = (stale.into_iter().map(unseen_member))
+        .chain(unreadable_ends.into_iter().map(|stretch| unreadable_lines(stretch, material)))
+        .chain(without_loop.into_iter().map(unseen_member))
         .chain(unlisted_members(history, state));
     let past = early_flood(events, history, true).filter(|flood| !material.window.begins_after(flood.until));
     let past = past.map(|flood| failing_statements(flood, flood.until));

@@ -6,7 +6,7 @@ use crate::logs::message::catalogue::{
     Catalogue, CatalogueEntry, EntryOrigin, EventClass, EventDefinition, NAMED, RECORDED, TRANSLATED,
 };
 use crate::logs::message::wording::{Blank, FieldType, Filling};
-use crate::parse::log::{Line, Program};
+use crate::parse::log::{Line, LogLevel, Program};
 
 /// Of a message so much is matched, in bytes.
 const MAX_MESSAGE_BYTES: usize = 64 << 10;
@@ -137,16 +137,21 @@ impl KnownMessage {
         &self.text[self.filling.end..]
     }
 
-    /// Whether it is the result of a healthy HA loop that has lost its end or a name. The shortest results are the beginnings of the others.
+    /// Whether it is a line of a healthy HA loop that has lost its end, a name, or the break before the next line.
     pub(crate) fn is_damaged_loop(&self) -> bool {
-        match self.definition().map(|it| it.id) {
-            Some("patroni.no_action") => self.rest().starts_with('.'),
-            Some("patroni.paused_without_leader") if self.rest().starts_with(',') || !self.is_paused => true,
-            Some("patroni.lock_owner") => self.field("self") == Some(""),
-            _ if self.definition().is_some_and(|it| it.class == EventClass::State) => {
-                self.fields().any(|(_, name)| matches!(name, "" | "None") || name.contains(['?', '\u{fffd}']))
-            }
-            _ => false,
+        let Some(definition) = self.definition().filter(|_| self.entry.program == Program::Patroni) else {
+            return false;
+        };
+        let is_level = |word: &str| word.strip_suffix(':').and_then(LogLevel::named).is_some();
+        let is_lost = |name: &str| matches!(name, "" | "None") || name.contains(['?', char::REPLACEMENT_CHARACTER]);
+        match definition.id {
+            // These two wordings are also the beginnings of the other results.
+            "patroni.no_action" => self.rest().starts_with('.'),
+            "patroni.paused_without_leader" if self.rest().starts_with(',') || !self.is_paused => true,
+            _ if definition.class != EventClass::State => false,
+            _ if self.rest().split(' ').any(is_level) => true,
+            "patroni.lock_owner" => self.field("self").is_some_and(is_lost),
+            _ => self.fields().any(|(_, name)| is_lost(name)),
         }
     }
 

@@ -44,6 +44,7 @@ pub fn write(report: &Report, out: &mut impl Write) -> io::Result<()> {
             .collect(),
         unexplained: report.unexplained().map(|event| event_document(material, event)).collect(),
         notices: report.notices().map(|event| event_document(material, event)).collect(),
+        unknown_lines: material.unknown_lines.map(|(_, count)| count),
         findings: report
             .findings
             .iter()
@@ -72,6 +73,8 @@ struct Document<'a> {
     incidents: Vec<IncidentDocument<'a>>,
     unexplained: Vec<EventDocument<'a>>,
     notices: Vec<EventDocument<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unknown_lines: Option<usize>,
     findings: Vec<FindingDocument<'a>>,
     errors: Vec<ErrorDocument<'a>>,
     clocks: Vec<String>,

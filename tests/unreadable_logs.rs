@@ -1,0 +1,92 @@
+//! Lines that cannot be read prevent an all-clear if they stand in place of Patroni's own. Any others are named.
+
+use crate::cli::{file, finish, folder, program};
+use crate::partial_logs::{FOLLOWS, LEADS, answer_on, log_of};
+
+const DAMAGES: [fn(&str) -> String; 7] = [
+    |line| line.replace("no action", "n? acti?n"),
+    |line| line.replace("INFO", "IN?O"),
+    |line| line.replace("INFO: no", "WARNING: kein"),
+    |line| line.replace("(pg2)", "()"),
+    |line| line[..line.len() - 12].to_owned(),
+    |line| "x".repeat(line.len()),
+    |line| "\0".repeat(line.len()),
+];
+
+/// Twelve healthy loops, of which three are damaged from this index on.
+fn damaged_from(first: usize, damage: fn(&str) -> String) -> String {
+    let line = |(index, line): (usize, &str)| if (first..first + 3).contains(&index) { damage(line) } else { line.to_owned() } + "\n";
+    log_of(&[FOLLOWS; 12]).lines().enumerate().map(line).collect()
+}
+
+#[test]
+fn damaged_loops_are_named_at_the_start_in_the_middle_and_at_the_end() {
+    for damage in DAMAGES {
+        for first in [0, 5, 9] {
+            let answer = answer_on("unreadable-places", &damaged_from(first, damage), 3);
+            assert!(answer.contains(&format!("patroni.log:{} is damaged or unknown", first + 1)), "{answer}");
+        }
+    }
+}
+
+#[test]
+fn a_lost_name_does_not_mean_that_nobody_leads() {
+    for name in ["()", "(None)", "(???)"] {
+        let answer = answer_on("unreadable-name", &log_of(&[FOLLOWS; 5]).replace("(pg2)", name), 3);
+        assert!(answer.starts_with("UNDETERMINED") && !answer.contains("leader"), "{answer}");
+    }
+}
+
+#[test]
+fn a_window_leaves_out_the_damage_outside_it() {
+    for (first, option, time, code) in [
+        (0, "--since", 12, 0),
+        (0, "--until", 12, 3),
+        (9, "--since", 12, 3),
+        (9, "--until", 12, 0),
+        (5, "--until", 9, 0),
+    ] {
+        let log = file(&folder("unreadable-window"), "pg1.log", damaged_from(first, DAMAGES[0]));
+        finish(&mut program(&["diagnose", option, &format!("2026-12-28 05:00:{time:02}"), &log])).exits(code);
+    }
+}
+
+#[test]
+fn other_output_between_loops_on_time_is_only_counted() {
+    for output in [
+        "2026-12-28 05:00:05,000 INFO: Uploaded the metrics",
+        "2026-12-28 05:00:05.000 UTC [7] LOG:  the extension has filled its cache",
+        "backup of the day is done",
+    ] {
+        let next = "2026-12-28 05:00:06";
+        let answer =
+            answer_on("unreadable-output", &log_of(&[LEADS; 8]).replace(next, &format!("{output}\n{next}")), 0);
+        assert!(answer.contains("Skipped 1 unknown line") && answer.contains("patroni.log:4"), "{answer}");
+    }
+}
+
+#[test]
+fn the_start_of_a_container_or_of_a_copy_is_no_damage() {
+    let start = log_of(&["No PostgreSQL configuration items changed, nothing to reload.", LEADS, LEADS]);
+    answer_on("unreadable-start", &format!("decompressing image\nwriting files\n{start}"), 0);
+    answer_on("unreadable-start", &log_of(&[LEADS; 4])[65..], 0);
+}
+
+#[test]
+fn a_file_without_any_known_line_is_no_all_clear() {
+    for name in ["postgresql.log", "notes"] {
+        let junk = file(&folder("unreadable-junk"), name, "xxxxxxxx\nxxxxxxxx\nxxxxxxxx\n");
+        let run = finish(&mut program(&["diagnose", &junk]));
+        assert!(matches!(run.code, 2 | 3), "{}", run.output());
+    }
+}
+
+#[test]
+fn one_last_line_is_damage_unless_it_begins_like_the_loop_before_it() {
+    let joined = format!("{LEADS} 2026-12-28 05:00:09,000 INFO: Demoting self (immediate)");
+    for (last, code) in [(&LEADS[..30], 0), (&FOLLOWS[..40], 3), ("Dem?ting self (immediate)", 3), (&joined, 3)] {
+        for before in [LEADS, "Reloading PostgreSQL configuration."] {
+            answer_on("unreadable-last", &log_of(&[LEADS, LEADS, before, last]), code);
+        }
+    }
+}
