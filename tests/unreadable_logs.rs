@@ -56,7 +56,7 @@ fn other_output_between_loops_on_time_is_only_counted() {
     for output in [
         "2026-12-28 05:00:05,000 INFO: Uploaded the metrics",
         "2026-12-28 05:00:05.000 UTC [7] LOG:  the extension has filled its cache",
-        "backup of the day is done",
+        "Backup 4711",
     ] {
         let next = "2026-12-28 05:00:06";
         let answer =
@@ -89,4 +89,20 @@ fn one_last_line_is_damage_unless_it_begins_like_the_loop_before_it() {
             answer_on("unreadable-last", &log_of(&[LEADS, LEADS, before, last]), code);
         }
     }
+}
+
+#[test]
+fn text_that_looks_like_the_rest_of_a_wrapped_loop_is_not_lost() {
+    let (log, next, text) = (log_of(&[LEADS; 8]), "2026-12-28 05:00:06", "backup of the day is done\n");
+    let answer = answer_on("unreadable-wrapped", &log.replace(next, &format!("{text}{next}")), 0);
+    assert!(answer.contains("Skipped 1 unknown line"), "{answer}");
+    answer_on("unreadable-wrapped", &(log + text), 3);
+}
+
+#[test]
+fn an_outage_that_ends_in_unreadable_lines_has_no_exact_length() {
+    let demotion = ["demoting self because DCS is not accessible and I was a leader", "Demoting self (offline)"];
+    let log = log_of(&[&[LEADS; 4][..], &demotion, &["ein Ergebnis"; 8], &[LEADS; 4]].concat());
+    let answer = finish(&mut program(&["diagnose", &file(&folder("unreadable-outage"), "pg1.log", log)])).stdout;
+    assert!(answer.contains("Writes were down for up to"), "{answer}");
 }

@@ -319,7 +319,8 @@ impl<'m> Watch<'m> {
             self.found.extend(self.unless_known(UnloggedRequest::for_unfit_member(self.events, entry, None)));
             return;
         }
-        let leader = leader.filter(|name| !has_only_held_key(name, &self.events[..=entry.event], !loss.is_empty()));
+        let leader = leader
+            .filter(|name| !has_only_held_key(name, &self.events[..=entry.event], is_cancelled || !loss.is_empty()));
         let mut incident = incident(Action::Failover, loss.first().map_or(entry, |(_, line)| line), leader);
         (incident.outcome, incident.winner) = (Outcome::Accepted, entry.node.clone());
         incident.add(loss);

@@ -75,7 +75,7 @@ pub(super) fn is_followed_briefly(leader: &str, events: &[LogEvent], index: usiz
 }
 
 /// Whether `member` got the leader key just before the last of these lines, and none of them shows it as the leader in a healthy loop.
-/// Its promotion can then have failed. `has_failed` says whether a line shows how it lost the key.
+/// Its promotion can then have failed. `has_failed` says whether a line shows what went wrong in this change.
 pub(super) fn has_only_held_key(member: &str, events: &[LogEvent], has_failed: bool) -> bool {
     let Some((now, _)) = events.last().and_then(LogEvent::span) else { return false };
     let (mut has_held, mut is_replica) = (false, false);

@@ -102,6 +102,7 @@ struct Recognised {
     own_name: Option<SmolStr>,
     program: Option<Program>,
     is_damaged: bool,
+    has_more_text: bool,
 }
 
 struct Reader {
@@ -298,7 +299,8 @@ impl Reader {
                 Legibility::UnknownMessage
             }
             Some(Program::Patroni) => {
-                return tracker.take_known(Legibility::of_known(recognised.kind), line, stream, reading);
+                tracker.take_known(Legibility::of_known(recognised.kind), line, stream, reading);
+                if recognised.has_more_text { Legibility::UnknownText } else { return }
             }
             None if recognised.kind.is_none_or(|it| it.class == EventClass::Notice) => Legibility::of_unknown(line),
             _ => return,
@@ -311,7 +313,9 @@ impl Reader {
 
     /// The same for a line without a head. In a ticket, that is left to the readers of pasted text.
     fn track_text(&mut self, line: &Line) {
-        if (self.log.name.contains(".log") || !self.log.has_prose) && !is_layout(&line.text) && !self.is_in_output {
+        let begins_like_date = line.text.get(..4).is_some_and(|year| year.parse::<u16>().is_ok());
+        let is_text = !self.is_in_output && (begins_like_date || !is_layout(&line.text));
+        if is_text && (self.log.name.contains(".log") || !self.log.has_prose) {
             self.log.trackers[self.last_logged.0].take_unknown(Legibility::UnknownText, line, self.last_logged.1);
             self.log.unknown_lines.get_or_insert((line.number, 0)).1 += 1;
         }
@@ -341,6 +345,7 @@ impl Reader {
         let recognised = Recognised {
             kind: if is_damaged { Some(Kind::UNREADABLE) } else { Kind::of(line, message.as_ref()) },
             is_damaged,
+            has_more_text: message.as_ref().is_some_and(KnownMessage::has_text_after_loop),
             own_name: own_name.map(SmolStr::from),
             program: message.as_ref().map(|it| it.entry.program),
         };

@@ -141,7 +141,7 @@ impl Tracker {
         let can_be_cut = match (self.last_loop, line.level) {
             (None, level) => level.is_none(),
             (Some(_), None) => line.text.len() < HEAD_BYTES,
-            (Some(_), Some(_)) => self.last_result.starts_with(&line.text),
+            (Some(_), Some(_)) => self.last_result.starts_with(&line.text) && self.last_result != line.text,
         };
         let extend = |known: &mut Option<Lines>| {
             let first = Lines { number: line.number, from: now, until: now.time, can_be_cut };

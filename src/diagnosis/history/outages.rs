@@ -39,6 +39,8 @@ pub(crate) struct Outage {
     pub resumed: Option<i64>,
     /// Whether no line shows the end itself, which can then have been earlier.
     pub is_end_inferred: bool,
+    /// Whether a promotion or a loop is missing before the healthy loop that ends it. Its length is then an upper bound.
+    pub has_gap_before_end: bool,
     /// When the former primary stopped, if it still ran beside its successor.
     pub split_brain_until: Option<i64>,
     /// Whether its PostgreSQL logged anything while its Patroni stalled. Otherwise the whole host can have been frozen.
@@ -88,6 +90,8 @@ struct Point<'e> {
     member: &'e str,
     sign: Sign<'e>,
     has_lost_dcs: bool,
+    /// Whether a loop of its Patroni is missing before it.
+    follows_gap: bool,
 }
 
 impl Outage {
@@ -105,7 +109,7 @@ impl Outage {
 impl Outages {
     pub(super) fn of(events: &[LogEvent], loops: &HealthyLoops, promotions: &Promotions) -> Self {
         let mut tracker = Tracker::default();
-        for point in points(events, promotions) {
+        for point in points(events, loops, promotions) {
             match point.sign {
                 // A leader's own log says more than what the others see of its key.
                 Sign::Follows(leader) | Sign::KeyIsHeldBy(leader) if loops.has_log(leader, point.time) => {
@@ -210,15 +214,28 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
     })
 }
 
-fn points<'e>(events: &'e [LogEvent], promotions: &Promotions) -> Vec<Point<'e>> {
-    let mut points = Vec::new();
+fn points<'e>(events: &'e [LogEvent], loops: &HealthyLoops, promotions: &Promotions) -> Vec<Point<'e>> {
+    let (mut points, mut logged_until) = (Vec::new(), HashMap::new());
     for (index, event) in events.iter().enumerate() {
         let member = event.writer().unwrap_or_default();
-        let (Some(sign), Some((first, last))) = (sign(event), event.span()) else { continue };
+        let Some((first, last)) = event.span() else { continue };
+        let mut follows_gap = false;
+        if event.program == Some(Program::Patroni) && event.id.is_some_and(|id| id != "patroni.lock_owner") {
+            let until = logged_until.entry(member).or_insert(last);
+            (follows_gap, *until) = (*until + loops.loop_micros + SECOND < first, last.max(*until));
+        }
+        let Some(sign) = sign(event) else { continue };
         if sign != Sign::Promoted || !promotions.has_failed_at(events, index) {
             let has_lost_dcs = event.has("patroni.demoted_without_dcs")
                 || event.has("patroni.demotes") && matches!(event.field("mode"), Some("offline" | "immediate-nolock"));
-            let point = |time| Point { time, event: index, member, sign, has_lost_dcs };
+            let point = |time| Point {
+                time,
+                event: index,
+                member,
+                sign,
+                has_lost_dcs,
+                follows_gap: follows_gap && time == first,
+            };
             points.extend(
                 (first < last && matches!(sign, Sign::Leads(_) | Sign::KeyIsFree | Sign::Promoting))
                     .then(|| point(last)),
@@ -229,7 +246,7 @@ fn points<'e>(events: &'e [LogEvent], promotions: &Promotions) -> Vec<Point<'e>>
     for (event, time) in unlogged_returns(events) {
         let (member, sign) = (events[event].writer().unwrap_or_default(), sign(&events[event]));
         let leads = sign.filter(|it| matches!(it, Sign::Leads(_)));
-        points.extend(leads.map(|sign| Point { time, event, member, sign, has_lost_dcs: false }));
+        points.extend(leads.map(|sign| Point { time, event, member, sign, has_lost_dcs: false, follows_gap: false }));
     }
     let shutdowns = Shutdowns::of(events);
     for point in points.iter_mut().filter(|point| matches!(point.sign, Sign::Leads(_))) {
@@ -239,7 +256,7 @@ fn points<'e>(events: &'e [LogEvent], promotions: &Promotions) -> Vec<Point<'e>>
     }
     for (member, shutdown) in shutdowns.lasting() {
         let (time, event) = (shutdown.from, shutdown.event);
-        points.push(Point { time, event, member, sign: Sign::FoundDown, has_lost_dcs: false });
+        points.push(Point { time, event, member, sign: Sign::FoundDown, has_lost_dcs: false, follows_gap: false });
     }
     points.sort_by_key(|point| (point.time, point.event));
     points
@@ -362,6 +379,7 @@ impl<'e> Tracker<'e> {
             // A routine loop of the successor does not show since when it has led.
             is_end_inferred: own_until.is_none()
                 || matches!(point.sign, Sign::Leads(_)) && outage.former != leader && outage.stopped.is_some(),
+            has_gap_before_end: matches!(point.sign, Sign::Leads(_)) && (outage.has_lost_dcs || point.follows_gap),
             ..outage
         }));
         self.found.led.push((point.time, own_until.unwrap_or(point.time)));

@@ -155,6 +155,15 @@ impl KnownMessage {
         }
     }
 
+    /// Whether a sentence follows the result of a loop. That is a line of its own which looked like the rest of a wrapped one.
+    pub(crate) fn has_text_after_loop(&self) -> bool {
+        /// A field of `log.format` is shorter, or has signs around it.
+        const MIN_BYTES: usize = 20;
+        let rest = self.rest().trim_start();
+        let is_text = MIN_BYTES <= rest.len() && rest.starts_with(char::is_alphabetic) && !rest.contains('=');
+        is_text && self.definition().is_some_and(|it| it.class == EventClass::State)
+    }
+
     /// The same message as it was recorded from the source, with its place there.
     pub fn recorded(&self) -> impl Iterator<Item = &'static CatalogueEntry> {
         let is_wanted = |entry: &CatalogueEntry| Writer::Program(self.entry.program).can_write(entry);

@@ -86,10 +86,10 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
     };
     let longest = outage.standby_returned.unwrap_or(latest)
         - outage.stopped.filter(|_| !outage.is_end_inferred).or(outage.last_led).or(outage.stopped)?;
-    let shortest =
-        outage.stopped.or(outage.found_down).filter(|_| !outage.is_end_inferred).map_or(0, |it| resumed - it);
+    let is_end_known = !outage.is_end_inferred && !outage.has_gap_before_end;
+    let shortest = outage.stopped.or(outage.found_down).filter(|_| is_end_known).map_or(0, |it| resumed - it);
     if outage.has_lost_dcs && outage.successor != outage.former {
-        if !outage.is_end_inferred {
+        if is_end_known {
             return Some(of_isolated_primary(outage, shortest, resumed));
         }
         // No key expires that soon, so it was replaced at some time before it noticed that.
