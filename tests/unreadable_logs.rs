@@ -106,3 +106,21 @@ fn an_outage_that_ends_in_unreadable_lines_has_no_exact_length() {
     let answer = finish(&mut program(&["diagnose", &file(&folder("unreadable-outage"), "pg1.log", log)])).stdout;
     assert!(answer.contains("Writes were down for up to"), "{answer}");
 }
+
+#[test]
+fn a_step_does_not_account_for_missing_loops() {
+    for first in [5, 9] {
+        let last = format!("{:02},000 INFO: ", 2 * (first - 1));
+        let reload = format!("{last}Reloading PostgreSQL configuration.");
+        let log = damaged_from(first, |line| "?".repeat(line.len())).replace(&format!("{last}{FOLLOWS}"), &reload);
+        assert!(log.contains(&reload) && answer_on("unreadable-step", &log, 3).contains("is damaged or unknown"));
+    }
+}
+
+#[test]
+fn times_without_their_messages_are_damage() {
+    for first in [0, 5, 9] {
+        let answer = answer_on("unreadable-times", &damaged_from(first, |line| line[..23].to_owned()), 3);
+        assert!(answer.contains("is damaged or unknown"), "{answer}");
+    }
+}

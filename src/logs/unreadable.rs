@@ -82,6 +82,9 @@ pub(super) struct Tracker {
     pending: Pending,
     /// The unknown messages since the last known one.
     in_a_row: Option<Lines>,
+    /// The time of the last known line, and the first unknown line of any kind after it.
+    last_known: Reading,
+    next_unknown: Option<usize>,
     found: Vec<(Position, usize, Lines)>,
 }
 
@@ -100,7 +103,10 @@ impl Legibility {
             line.process.as_deref().is_some_and(|name| !name.contains("patroni") && !name.starts_with("python"));
         match line.level {
             Some(LogLevel::Debug) => Self::Irrelevant,
-            None if line.supplement.is_some() || line.text.is_empty() || line.text.starts_with([' ', '\t']) => {
+            None if line.supplement.is_some()
+                || line.text.is_empty() && line.host.is_some()
+                || line.text.starts_with([' ', '\t']) =>
+            {
                 Self::Irrelevant
             }
             _ if line.program == Some(Program::Postgres) => Self::UnknownOfPostgres,
@@ -126,6 +132,7 @@ impl Tracker {
                         let from = if lines.from.time.is_some() { lines.from } else { now };
                         self.add(Position::Start, Lines { from, until: now.time, ..lines });
                     }
+                    (None, Some(_)) => self.end_step(now),
                     _ => {}
                 }
             }
@@ -133,6 +140,7 @@ impl Tracker {
             Legibility::Routine => self.pending.has_routine = true,
             _ => return,
         }
+        (self.last_known, self.next_unknown) = (now, None);
         self.end_row();
     }
 
@@ -151,7 +159,10 @@ impl Tracker {
             Legibility::UnknownMessage => [&mut self.pending.messages, &mut self.in_a_row].into_iter().for_each(extend),
             Legibility::UnknownFormat => extend(&mut self.pending.formats),
             Legibility::UnknownText => extend(&mut self.pending.texts),
-            _ => {}
+            _ => return,
+        }
+        if legibility != Legibility::UnknownFormat || !self.has_default_format {
+            self.next_unknown.get_or_insert(line.number);
         }
     }
 
@@ -163,7 +174,8 @@ impl Tracker {
     /// A run for each stretch. It counts no line, and gets its member and its corrected time like all others.
     pub(super) fn into_markers(mut self) -> impl Iterator<Item = Run> {
         // No later loop shows that the last step went well.
-        let last_messages = self.pending.messages.filter(|_| self.last_loop.is_some());
+        let texts = self.pending.texts.filter(|_| self.next_unknown.is_some());
+        let last_messages = self.pending.messages.or(texts).filter(|_| self.last_loop.is_some());
         if let Some(lines) = self.take_suspects().or(last_messages).filter(|it| !it.can_be_cut) {
             self.add(Position::End, lines);
         }
@@ -182,6 +194,13 @@ impl Tracker {
         let is_start = has_routine && self.last_loop.is_none();
         let others = formats.filter(|_| !self.has_default_format).or(texts).filter(|_| !is_start);
         messages.into_iter().chain(others).filter(|_| !has_step).min_by_key(|it| (it.can_be_cut, it.number))
+    }
+
+    /// A step accounts for the unknown lines after it only until the next loop is due.
+    fn end_step(&mut self, now: Reading) {
+        if let Some(number) = self.next_unknown.filter(|_| now.time.is_some()) {
+            self.add(Position::Middle, Lines { number, from: self.last_known, until: now.time, can_be_cut: false });
+        }
     }
 
     /// Even during a step, Patroni logs a known line in each loop.

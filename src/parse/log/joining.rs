@@ -20,6 +20,7 @@ const MAX_STRAY_LINES: u8 = 2;
 #[derive(Debug, Default)]
 pub(super) struct Joiner {
     open: Vec<OpenMessage>,
+    follows_bare_time: bool,
 }
 
 #[derive(Debug)]
@@ -45,8 +46,9 @@ enum Part {
 
 impl Joiner {
     pub(super) fn push(&mut self, mut line: Line, out: &mut dyn FnMut(Line)) {
-        // Copied from Grafana, each line has its time on a line before it.
-        if line.time.is_some() && line.text.is_empty() && line.level.is_none() && line.host.is_none() {
+        // Copied from Grafana, each line has its time on a line before it. Two times in a row have lost a message.
+        let is_bare_time = line.time.is_some() && line.text.is_empty() && line.level.is_none() && line.host.is_none();
+        if !std::mem::replace(&mut self.follows_bare_time, is_bare_time) && is_bare_time {
             return;
         }
         // Most messages of a long log are one line with a head, and follow one like it.
