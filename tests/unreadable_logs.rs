@@ -124,3 +124,22 @@ fn times_without_their_messages_are_damage() {
         assert!(answer.contains("is damaged or unknown"), "{answer}");
     }
 }
+
+#[test]
+fn the_beginning_of_a_success_is_no_refusal() {
+    let request = "received switchover request with leader=pg2 candidate=pg1 scheduled_at=None";
+    let log = log_of(&[FOLLOWS, request, "Cleaning up failover key after acquiring leader lo", LEADS, LEADS]);
+    let answer = answer_on("unreadable-success", &log, 3);
+    assert!(!answer.contains("REFUSED"), "{answer}");
+}
+
+#[test]
+fn the_first_readable_loop_of_a_successor_is_not_the_end_of_the_outage() {
+    let root = folder("unreadable-successor");
+    let former = log_of(&[&[LEADS; 4][..], &["Postgresql is not running."], &[FOLLOWS; 15]].concat());
+    let successor =
+        ["establishing a new patroni restapi connection to postgres", "ein Ergebnis", &LEADS.replace("pg1", "pg2")];
+    let successor = log_of(&[&successor[..1], &[successor[1]; 15], &[successor[2]; 4]].concat());
+    let run = finish(&mut program(&["diagnose", &file(&root, "pg1.log", former), &file(&root, "pg2.log", successor)]));
+    assert!(matches!(run.code, 1 | 3) && !run.stdout.contains("PTD620"), "{}", run.stdout);
+}

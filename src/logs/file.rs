@@ -339,7 +339,7 @@ impl Reader {
             return (known.clone(), None);
         }
         let message = KnownMessage::of_line(line);
-        let is_damaged = message.as_ref().is_some_and(KnownMessage::is_damaged_loop);
+        let is_damaged = message.as_ref().is_some_and(KnownMessage::is_damaged);
         let own_name =
             message.as_ref().and_then(|it| it.field("self")).filter(|name| (1..=MAX_NAME_BYTES).contains(&name.len()));
         let recognised = Recognised {

@@ -378,7 +378,9 @@ impl<'e> Tracker<'e> {
             promoted: matches!(point.sign, Sign::AcceptsWrites | Sign::Leads(_)).then_some(point.time),
             // A routine loop of the successor does not show since when it has led.
             is_end_inferred: own_until.is_none()
-                || matches!(point.sign, Sign::Leads(_)) && outage.former != leader && outage.stopped.is_some(),
+                || matches!(point.sign, Sign::Leads(_))
+                    && outage.former != leader
+                    && outage.stopped.or(outage.found_down).is_some(),
             has_gap_before_end: matches!(point.sign, Sign::Leads(_)) && (outage.has_lost_dcs || point.follows_gap),
             ..outage
         }));

@@ -137,8 +137,9 @@ impl KnownMessage {
         &self.text[self.filling.end..]
     }
 
-    /// Whether it is a line of a healthy HA loop that has lost its end, a name, or the break before the next line.
-    pub(crate) fn is_damaged_loop(&self) -> bool {
+    /// Whether it is a line of a healthy HA loop that has lost its end, a name, or the break before the next line,
+    /// or only the beginning of a milestone.
+    pub(crate) fn is_damaged(&self) -> bool {
         let Some(definition) = self.definition().filter(|_| self.entry.program == Program::Patroni) else {
             return false;
         };
@@ -148,11 +149,22 @@ impl KnownMessage {
             // These two wordings are also the beginnings of the other results.
             "patroni.no_action" => self.rest().starts_with('.'),
             "patroni.paused_without_leader" if self.rest().starts_with(',') || !self.is_paused => true,
-            _ if definition.class != EventClass::State => false,
+            _ if definition.class != EventClass::State => self.begins_milestone(),
             _ if self.rest().split(' ').any(is_level) => true,
             "patroni.lock_owner" => self.field("self").is_some_and(is_lost),
             _ => self.fields().any(|(_, name)| is_lost(name)),
         }
+    }
+
+    /// `Cleaning up failover key` is a refusal, and a longer message with that beginning is a success.
+    fn begins_milestone(&self) -> bool {
+        let goes_on = self.rest().strip_prefix(' ').is_some_and(|rest| !rest.starts_with(['(', '[', '{', '|', '-']));
+        let is_longer = |entry: &CatalogueEntry| {
+            let id = self.definition().map(|it| it.id);
+            entry.definition().is_some_and(|it| it.class == EventClass::Milestone && Some(it.id) != id)
+                && entry.wording.source.starts_with(self.entry.wording.source)
+        };
+        goes_on && NAMED.beginning_like(&self.text).any(is_longer)
     }
 
     /// Whether a sentence follows the result of a loop. That is a line of its own which looked like the rest of a wrapped one.
