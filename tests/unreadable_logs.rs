@@ -143,3 +143,10 @@ fn the_first_readable_loop_of_a_successor_is_not_the_end_of_the_outage() {
     let run = finish(&mut program(&["diagnose", &file(&root, "pg1.log", former), &file(&root, "pg2.log", successor)]));
     assert!(matches!(run.code, 1 | 3) && !run.stdout.contains("PTD620"), "{}", run.stdout);
 }
+
+#[test]
+fn the_traceback_of_a_failed_request_is_no_damage() {
+    let logs = "fixtures/drills/3.3.11-on-seed2/db2/patroni.log.gz";
+    let answer = finish(&mut program(&["diagnose", "--json", "--since", "2026-12-27 13:34:40", logs])).stdout;
+    assert!(answer.contains("incidents") && !answer.contains("is damaged or unknown"), "{answer}");
+}

@@ -103,6 +103,8 @@ impl Legibility {
             line.process.as_deref().is_some_and(|name| !name.contains("patroni") && !name.starts_with("python"));
         match line.level {
             Some(LogLevel::Debug) => Self::Irrelevant,
+            // Patroni logs the traceback of a failed request without a message.
+            Some(_) if line.text.is_empty() && !line.exceptions.is_empty() => Self::Irrelevant,
             None if line.supplement.is_some()
                 || line.text.is_empty() && line.host.is_some()
                 || line.text.starts_with([' ', '\t']) =>
