@@ -3,12 +3,13 @@
 use crate::cli::{file, finish, folder, program};
 use crate::partial_logs::{FOLLOWS, LEADS, answer_on, log_of};
 
-const DAMAGES: [fn(&str) -> String; 7] = [
+const DAMAGES: [fn(&str) -> String; 8] = [
     |line| line.replace("no action", "n? acti?n"),
     |line| line.replace("INFO", "IN?O"),
     |line| line.replace("INFO: no", "WARNING: kein"),
     |line| line.replace("(pg2)", "()"),
     |line| line[..line.len() - 12].to_owned(),
+    |line| format!("  ??{}", &line[40..]),
     |line| "x".repeat(line.len()),
     |line| "\0".repeat(line.len()),
 ];
@@ -26,6 +27,56 @@ fn damaged_loops_are_named_at_the_start_in_the_middle_and_at_the_end() {
             let answer = answer_on("unreadable-places", &damaged_from(first, damage), 3);
             assert!(answer.contains(&format!("patroni.log:{} is damaged or unknown", first + 1)), "{answer}");
         }
+    }
+}
+
+#[test]
+fn rows_of_signs_are_damage_whatever_the_file_is_called() {
+    let rows: [fn(&str) -> String; 3] = [|_| "#".repeat(90), |_| "x".repeat(90), |_| "-".repeat(90)];
+    for (row, first) in rows.into_iter().flat_map(|row| [0, 5, 9].map(|first| (row, first))) {
+        for name in ["pg1.log", "pg1.txt"] {
+            let log = file(&folder("unreadable-rows"), name, damaged_from(first, row));
+            finish(&mut program(&["diagnose", &log])).exits(3);
+        }
+    }
+}
+
+#[test]
+fn no_sign_makes_lines_vanish_from_an_all_clear() {
+    let log = log_of(&[FOLLOWS; 12]);
+    let mut silent = Vec::new();
+    for sign in ('!'..='~').filter(char::is_ascii_punctuation).chain([' ', '\t', 'x', '0']) {
+        let texts = [sign.to_string().repeat(60), format!("{sign} lost words {sign}")];
+        for text in texts.iter().filter(|text| !text.trim().is_empty()) {
+            let junk = format!("{text}\n").repeat(3);
+            for (name, content) in [("pg1.txt", format!("{junk}{log}")), ("pg1.log", format!("{log}{junk}"))] {
+                let run = finish(&mut program(&["diagnose", &file(&folder("unreadable-signs"), name, content)]));
+                silent.extend((run.code == 0 && !run.stdout.contains("unknown line")).then(|| (name, text.clone())));
+            }
+        }
+    }
+    assert_eq!(silent, []);
+}
+
+#[test]
+fn every_command_names_the_lines_that_it_has_skipped() {
+    let root = folder("unreadable-commands");
+    let table = "\
++ Cluster: demo ----+---------+-----------+----+-----------+
+| Member | Host     | Role    | State     | TL | Lag in MB |
++--------+----------+---------+-----------+----+-----------+
+| pg1    | 10.0.0.1 | Replica | streaming |  1 |         0 |
+| pg2    | 10.0.0.2 | Leader  | running   |  1 |           |
++--------+----------+---------+-----------+----+-----------+
+";
+    let unknown = "2026-12-28 05:00:15.000 UTC [9] LOG:  rec?very has p?used\n";
+    for (line, command) in
+        [unknown, ""].into_iter().flat_map(|it| ["diagnose", "status", "report", "check"].map(|command| (it, command)))
+    {
+        let (log, table) = (file(&root, "pg1.log", log_of(&[FOLLOWS; 8]) + line), file(&root, "list.txt", table));
+        let answer = Vec::from_iter(finish(&mut program(&[command, &log, &table])).stdout.split_whitespace()).join(" ");
+        let is_named = answer.contains("1 unknown line") && answer.contains("pg1.log:9");
+        assert_eq!(is_named, line == unknown, "{command}: {answer}");
     }
 }
 
@@ -136,10 +187,18 @@ fn the_beginning_of_a_success_is_no_refusal() {
 #[test]
 fn the_first_readable_loop_of_a_successor_is_not_the_end_of_the_outage() {
     let root = folder("unreadable-successor");
-    let former = log_of(&[&[LEADS; 4][..], &["Postgresql is not running."], &[FOLLOWS; 15]].concat());
-    let successor =
-        ["establishing a new patroni restapi connection to postgres", "ein Ergebnis", &LEADS.replace("pg1", "pg2")];
-    let successor = log_of(&[&successor[..1], &[successor[1]; 15], &[successor[2]; 4]].concat());
+    let start = [
+        "No PostgreSQL configuration items changed, nothing to reload.",
+        "Postgresql is not running.",
+        "Lock owner: pg2; I am pg1",
+    ];
+    let former =
+        log_of(&[&[LEADS; 4][..], &start, &[FOLLOWS; 13]].concat()).replace("INFO: Postgresql", "WARNING: Postgresql");
+    let successor = log_of(&[&["ein Ergebnis"; 16][..], &[LEADS; 4]].concat()).replace("pg1", "pg2").replacen(
+        "INFO: ein Ergebnis",
+        "WARNING: Request failed t? pg1",
+        1,
+    );
     let run = finish(&mut program(&["diagnose", &file(&root, "pg1.log", former), &file(&root, "pg2.log", successor)]));
     assert!(matches!(run.code, 1 | 3) && !run.stdout.contains("PTD620"), "{}", run.stdout);
 }

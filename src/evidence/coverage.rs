@@ -109,21 +109,25 @@ impl Coverage {
         ];
         let mut servers = clusters().filter_map(|cluster| cluster.dcs.as_ref()).flat_map(|dcs| &dcs.servers);
         let lacks_dcs_health = servers.any(|server| server.not_checked.is_some() && server.error.is_none());
+        let mut assumptions = InputAssumption::of_snapshot(snapshot);
+        let can_be_clear = gaps.is_empty() && clusters().all(|cluster| cluster.logged_failures.is_empty());
+        assumptions.extend(snapshot.skipped_lines.clone().filter(|_| can_be_clear));
         Self {
             inputs_used: snapshot.read.len(),
             inputs_ignored: snapshot.skipped.len(),
             gaps,
             layers,
             lacks_dcs_health,
-            assumptions: InputAssumption::of_snapshot(snapshot),
+            assumptions,
         }
     }
 
     /// Adds what predictions on the only cluster take for granted, beyond what rules do.
     pub(crate) fn cover_predictions(&mut self, snapshot: &Snapshot) {
         if let [cluster] = snapshot.clusters.as_slice() {
-            self.assumptions = InputAssumption::of_predictions(cluster);
-            self.assumptions.extend(InputAssumption::of_logs(snapshot));
+            self.assumptions.retain(|it| matches!(it, InputAssumption::HarmlessLines { .. }));
+            let others = InputAssumption::of_predictions(cluster).into_iter().chain(InputAssumption::of_logs(snapshot));
+            self.assumptions.splice(..0, others);
         }
     }
 
@@ -132,7 +136,8 @@ impl Coverage {
         self.cover_predictions(snapshot);
         let has_defaults = self.assumptions.contains(&InputAssumption::DefaultSettings);
         self.assumptions.retain(|assumption| match assumption {
-            InputAssumption::DefaultSettings => false,
+            // A diagnosis names skipped lines in its account of the logs.
+            InputAssumption::DefaultSettings | InputAssumption::HarmlessLines { .. } => false,
             InputAssumption::SteadyQuorum(_) => explains_refusal && !has_defaults,
             InputAssumption::Releases(_) => explains_refusal,
             InputAssumption::OneCluster(_) => true,

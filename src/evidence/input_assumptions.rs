@@ -14,6 +14,15 @@ pub enum InputAssumption {
     Releases(InferredReleases),
     /// These folders or files have the logs of one cluster.
     OneCluster(Vec<String>),
+    /// The lines of the logs that were skipped hide no failure.
+    HarmlessLines {
+        /// The file with the first of them.
+        file: String,
+        /// The number of that line.
+        first: usize,
+        /// How many there are in all files.
+        count: usize,
+    },
 }
 
 impl InputAssumption {

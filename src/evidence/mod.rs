@@ -133,6 +133,8 @@ pub struct Snapshot {
     pub kubernetes_context: Option<String>,
     /// Folders of logs that are taken for one cluster only because their members have the same names.
     pub(crate) joined_folders: Vec<String>,
+    /// What an all-clear takes for granted if the logs have unknown lines.
+    pub(crate) skipped_lines: Option<input_assumptions::InputAssumption>,
 }
 
 impl Snapshot {

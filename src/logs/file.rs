@@ -16,12 +16,13 @@ use crate::logs::message::application;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::options::{LogOptions, Side};
+use crate::logs::pasted_text::{PastedText, TextRole, is_ellipsis, is_marked};
 use crate::logs::run::{Kind, Run, SAME_END_OF_WAL, SLOW_STATEMENT, cut};
 use crate::logs::unknown_lines;
 use crate::logs::unreadable::{Legibility, Tracker};
+use crate::parse::encoding;
 use crate::parse::log::{self, Host, Line, Obstacles, Program, Stamp};
 use crate::parse::wrapping::prints_file;
-use crate::parse::{columns, encoding};
 
 /// The runs of one file, and those of all files, may take this much memory.
 pub(super) const MAX_RUNS_BYTES: usize = 48 << 20;
@@ -117,8 +118,7 @@ struct Reader {
     section: usize,
     heading: Option<String>,
     follows_blank: bool,
-    /// Whether a command, a table or a heading has come since the last logged line.
-    is_in_output: bool,
+    pasted: PastedText,
     remembered: foldhash::HashMap<u64, Recognised>,
     /// The last text of PostgreSQL, with a zero for each digit.
     shape: Vec<u8>,
@@ -171,7 +171,8 @@ impl FileLog {
     /// The first of the unknown lines and their number, unless the file is known to be the log of another program.
     pub(super) fn unknown_lines(&self) -> Option<(usize, usize)> {
         let is_ours = |run: &Run| matches!(run.program(), Some(Program::Patroni | Program::Postgres));
-        let is_log = self.has_log() || self.name.contains(".log");
+        let has_loops = || self.runs.iter().any(|run| run.kind.class == EventClass::State);
+        let is_log = self.has_log() || has_loops() || self.name.contains(".log");
         self.unknown_lines.filter(|_| is_log && (self.runs.is_empty() || self.runs.iter().any(is_ours)))
     }
 
@@ -222,7 +223,7 @@ impl Reader {
             section: 0,
             heading: None,
             follows_blank: true,
-            is_in_output: false,
+            pasted: PastedText::of_file(name),
             remembered: HashMap::default(),
             shape: Vec::new(),
             hasher: RandomState::default(),
@@ -247,7 +248,10 @@ impl Reader {
             return self.track_text(&line);
         }
         self.log.has_messages |= line.level.is_some() || recognised.program.is_some();
-        (self.follows_blank, self.is_in_output) = (false, false);
+        self.follows_blank = false;
+        if let Some((first, count)) = self.pasted.take_message(line.is_logged()) {
+            self.count_unknown(first, count);
+        }
         self.log.last_logged_line = line.number;
         self.log.logged_lines += usize::from(line.is_logged());
         let mut stream = self.stream(&line.host);
@@ -258,6 +262,7 @@ impl Reader {
         }
         stream = self.name_writer(stream, &recognised);
         self.track(&line, &recognised, stream, reading);
+        self.count_unknown(line.number + 1, line.guessed_lines);
         let Stream { last_known, end, has_other_format, .. } = &mut self.log.streams[stream];
         (*end, *has_other_format) = (reading, *has_other_format || !line.has_patroni_format);
         if recognised.program == Some(Program::Patroni) {
@@ -307,19 +312,23 @@ impl Reader {
         };
         tracker.take_unknown(legibility, line, reading);
         if legibility != Legibility::Irrelevant {
-            self.log.unknown_lines.get_or_insert((line.number, 0)).1 += 1;
+            self.count_unknown(line.number, 1);
         }
     }
 
-    /// The same for a line without a head. In a ticket, that is left to the readers of pasted text.
+    /// The same for a line without a head.
     fn track_text(&mut self, line: &Line) {
-        let begins_like_date = line.text.get(..4).is_some_and(|year| year.parse::<u16>().is_ok());
-        let is_text = !self.is_in_output && (begins_like_date || !is_layout(&line.text));
-        if is_text && (self.log.name.contains(".log") || !self.log.has_prose) {
+        let role = self.pasted.take(line.number, &line.text);
+        if role == TextRole::Unknown {
             self.log.trackers[self.last_logged.0].take_unknown(Legibility::UnknownText, line, self.last_logged.1);
-            self.log.unknown_lines.get_or_insert((line.number, 0)).1 += 1;
         }
-        self.is_in_output |= is_marked(line.text.trim());
+        self.count_unknown(line.number, usize::from(role != TextRole::Foreign));
+    }
+
+    fn count_unknown(&mut self, first: usize, count: usize) {
+        if 0 < count {
+            self.log.unknown_lines.get_or_insert((first, 0)).1 += count;
+        }
     }
 
     fn hash(&self, line: &Line) -> u64 {
@@ -522,29 +531,6 @@ impl Reader {
             self.runs_bytes = self.log.runs.iter().map(Run::bytes).sum();
         }
     }
-}
-
-fn is_ellipsis(text: &str) -> bool {
-    text.len() < 12 && (text.contains("...") || text.contains('…'))
-}
-
-/// Whether a line is a command, a heading or a part of a table.
-fn is_marked(text: &str) -> bool {
-    text.starts_with(['`', '$', '#', '|', '+', '='])
-        || text.ends_with([':', '{'])
-        || text.contains("$ ")
-        || text.contains("# ")
-        || columns::is_header(text)
-}
-
-/// Whether a line is blank or a prompt, continues another one, or separates lines as journalctl, grep and people do.
-fn is_layout(text: &str) -> bool {
-    text.is_empty()
-        || text.starts_with([' ', '\t'])
-        || text.starts_with("--")
-        || is_ellipsis(text)
-        || is_marked(text)
-        || text.ends_with(['$', '#'])
 }
 
 /// The message of a failure or an obstacle that a sentence quotes whole. A person may have begun it with a capital letter.

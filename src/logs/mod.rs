@@ -20,6 +20,7 @@ pub mod message;
 pub mod moment;
 pub(crate) mod namesakes;
 pub mod options;
+mod pasted_text;
 pub(crate) mod run;
 pub mod sign;
 pub(crate) mod source;

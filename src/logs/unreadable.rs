@@ -105,12 +105,7 @@ impl Legibility {
             Some(LogLevel::Debug) => Self::Irrelevant,
             // Patroni logs the traceback of a failed request without a message.
             Some(_) if line.text.is_empty() && !line.exceptions.is_empty() => Self::Irrelevant,
-            None if line.supplement.is_some()
-                || line.text.is_empty() && line.host.is_some()
-                || line.text.starts_with([' ', '\t']) =>
-            {
-                Self::Irrelevant
-            }
+            None if line.supplement.is_some() || line.text.is_empty() && line.host.is_some() => Self::Irrelevant,
             _ if line.program == Some(Program::Postgres) => Self::UnknownOfPostgres,
             _ if line.program.is_some_and(|it| it != Program::Patroni) || is_of_other_process => Self::Irrelevant,
             Some(_) if line.has_patroni_format || line.time.is_none() => Self::UnknownMessage,

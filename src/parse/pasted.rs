@@ -64,12 +64,15 @@ fn jira_mark(text: &str) -> Option<usize> {
 
 /// How many bytes at the beginning of a line are marks of quoting, as in mails.
 fn quoting(line: &str) -> usize {
+    /// A longer row of these signs is content.
+    const MAX_DEPTH: usize = 32;
     let mut length = 0;
-    loop {
+    for _ in 0..MAX_DEPTH {
         let rest = line[length..].trim_start_matches([' ', '\t']);
         let Some(behind) = rest.strip_prefix('>').or_else(|| rest.strip_prefix("&gt;")) else { return length };
         length = line.len() - behind.len();
     }
+    0
 }
 
 /// Appends a line with what each mark stands for, which is never longer.

@@ -59,7 +59,7 @@ fn content(text: &str, name: FileName<'_>) -> Option<String> {
     let (above, rest) = text.split_at(header + above);
     let is_log = !is_document && !rest.starts_with(['{', '[']) && has_timed_lines(rest.as_bytes());
     let names_member = above.lines().any(prints_file) && (is_log || !is_document && above.contains('@'));
-    if above.trim().is_empty() || names_member {
+    if above.trim().is_empty() || names_member || 1 < above.matches("```").count() {
         return None;
     }
     let below: usize = rest.split_inclusive('\n').rev().take_while(|line| is_frame(line)).map(str::len).sum();

@@ -53,6 +53,11 @@ pub fn assumption(assumption: &InputAssumption) -> String {
             "The logs in {} are of one cluster, because their members have the same names. If they are not, pass each by itself.",
             one_line(&crate::words::phrase::listed(folders))
         ),
+        InputAssumption::HarmlessLines { file, first, count } => format!(
+            "No failure is hidden in {} of the logs, first at {}:{first}.",
+            crate::words::phrase::counted(*count, "unknown line"),
+            one_line(file)
+        ),
         InputAssumption::Releases(InferredReleases { possible, source, .. }) => {
             let releases = ranges(possible);
             match source {

@@ -37,6 +37,8 @@ GARBLES: list[Callable[[str], str]] = [
     lambda line: re.sub(r"\(\w+\)$", "()", line),
     lambda line: re.sub(": .*", ": ein Ergebnis", line),
     lambda line: "x" * len(line),
+    lambda line: "#" * len(line),
+    lambda line: f"  ??{line[40:]}",
 ]
 
 

@@ -6,6 +6,7 @@ use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
 use crate::evidence::assemble::{Assembly, DEFAULT_NAMESPACE};
 use crate::evidence::coverage::GapKind;
+use crate::evidence::input_assumptions::InputAssumption;
 use crate::evidence::log_ending::Ending;
 use crate::evidence::{ClusterSnapshot, ReadFile};
 use crate::input::RawFile;
@@ -133,6 +134,11 @@ impl Assembly {
 
     /// Makes one timeline for each cluster.
     fn add_by_cluster(&mut self, mut all: Material, context: &LogContext, logged: &mut HashMap<usize, Sync>) {
+        self.snapshot.skipped_lines = all.unknown_lines.map(|(first, count)| InputAssumption::HarmlessLines {
+            file: all.files[first.file].clone(),
+            first: first.line,
+            count,
+        });
         let sources = all.sources();
         let mut groups = self.by_cluster(&sources, &all.files);
         if groups.is_empty() {

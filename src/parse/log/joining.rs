@@ -63,7 +63,9 @@ impl Joiner {
         let has_no_prefix = line.host.is_none() && line.time.is_none();
         let of_host = self.open.iter().rposition(|open| has_no_prefix || open.line.host == line.host);
         if let Some(index) = of_host {
-            if self.open[index].take(&line) {
+            let open = &mut self.open[index];
+            if open.take(&line) {
+                open.line.guessed_lines += usize::from(open.is_guess(&line));
                 return;
             }
             inherit_interleaved_head(&self.open[index].line, &mut line);
@@ -161,6 +163,7 @@ impl OpenMessage {
             }
             Part::Text if frame(text).is_some() && self.can_have_traceback() => self.take_traceback_line(text, true, 0),
             _ if !is_indented || self.line.level.is_none() && self.line.supplement.is_none() => false,
+            Part::Text if self.is_one_line() => false,
             Part::Text if self.line.program.is_some() => append(Some(&mut self.line.text), text),
             Part::Text => {
                 self.part = Part::Detail;
@@ -170,6 +173,24 @@ impl OpenMessage {
             Part::Hidden => true,
             Part::AfterException => false,
         }
+    }
+
+    /// At the level INFO, Patroni goes on in further lines only to quote a program: `pg_controldata:`, `stderr=…`.
+    fn is_one_line(&self) -> bool {
+        let Line { level, program, text, .. } = &self.line;
+        *level == Some(LogLevel::Info)
+            && matches!(program, None | Some(Program::Patroni))
+            && !text.ends_with(':')
+            && !["pg_controldata:", "stdout=", "stderr="].iter().any(|start| text.trim_start().starts_with(start))
+    }
+
+    /// Whether nothing but blanks has joined a line to this message. PostgreSQL and libpq indent with a tab.
+    fn is_guess(&self, taken: &Line) -> bool {
+        taken.text.starts_with(' ')
+            && !taken.text.trim_start_matches(' ').starts_with('\t')
+            && taken.supplement.is_none()
+            && !matches!(self.part, Part::Frames { .. })
+            && !(self.line.text.starts_with("pg_controldata:") && taken.text.contains(": "))
     }
 
     fn can_have_traceback(&self) -> bool {

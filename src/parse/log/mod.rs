@@ -70,6 +70,8 @@ pub struct Line {
     pub text: String,
     /// DETAIL, HINT and CONTEXT, or the indented lines below it.
     pub details: Vec<String>,
+    /// How many lines below it are taken as its rest only because they begin with a blank.
+    pub(crate) guessed_lines: usize,
     /// Whether PostgreSQL logged an SQL statement with it.
     pub has_statement: bool,
     /// The exceptions of its traceback, the root of the chain first.
