@@ -87,7 +87,7 @@ fn a_change_of_the_leader_in_the_log_of_another_member_is_no_all_clear() {
     let log = file(&folder("partial-logs-bystander"), "pg3.log", String::from_iter((0..300).step_by(10).map(line)));
     let answer = finish(&mut program(&["diagnose", &log])).exits(3).stdout;
     let words = Vec::from_iter(answer.split_whitespace()).join(" ");
-    assert!(words.contains("the leader changed from pg1 to pg2 by 2026-12-28 05:01:40"), "{answer}");
+    assert!(words.contains("the leader key moved from pg1 to pg2 by 2026-12-28 05:01:40"), "{answer}");
     finish(&mut program(&["diagnose", "--since", "2026-12-28 05:03:00", &log])).exits(0);
 }
 
@@ -231,7 +231,7 @@ fn the_healthy_loops_alone_show_a_change_even_if_they_are_damaged() {
         let loops = Vec::from_iter(log.split_inclusive('\n').filter(|line| line.contains("no action")));
         let without_times = String::from_iter(loops.iter().map(|line| &line[24..]));
         let answer = answer_on("partial-logs-loops", &without_times, 3);
-        assert!(answer.contains("the leader changed from pg1 to pg3"), "{answer}");
+        assert!(answer.contains("the leader key moved from pg1 to pg3"), "{answer}");
         let garbled = loops.concat().replace("leader (pg1)", "leader (?").replace("(pg1), the leader with", "(pg1), ?");
         assert!(answer_on("partial-logs-loops", &garbled, 3).contains("patroni.log:1 is damaged"));
     }
@@ -371,5 +371,23 @@ fn a_key_holder_is_named_as_the_former_leader_only_if_it_was_followed_for_some_t
     for (loops, title) in [(2, "Failover to pg1"), (12, "Failover pg2 → pg1")] {
         let answer = answer_on("partial-logs-brief", &log_of(&[&vec![FOLLOWS; loops][..], &takeover].concat()), 3);
         assert!(answer.contains(title), "{answer}");
+    }
+}
+
+#[test]
+fn a_member_whose_script_fails_slowly_is_neither_a_winner_nor_a_former_leader() {
+    // In this recording pg1 is the only primary until 09:15:21, while pg2 and pg3 hold the key for 18 to 34 s.
+    for members in [&["pg1", "pg2", "pg3"][..], &["pg1"], &["pg2"], &["pg3"]] {
+        let logs = members.iter().map(|member| format!("fixtures/drills/4.1.5-off-events11/{member}/patroni.log.gz"));
+        let answer = finish(program(&["diagnose", "--json"]).args(logs)).stdout;
+        let answer: serde_json::Value = serde_json::from_str(&answer).unwrap();
+        let incidents = answer["incidents"].as_array().unwrap();
+        let changes = Vec::from_iter(incidents.iter().filter(|it| it["winner"].is_string()));
+        assert!(!changes.is_empty() || members == ["pg2"], "{members:?}: {answer}");
+        for change in changes {
+            let is_last = change["time"].as_str().unwrap().contains("09:14:4");
+            assert_eq!(change["winner"], if is_last { "pg3" } else { "pg1" }, "{members:?}: {change}");
+            assert!(change["leader"].is_null() || change["leader"] == "pg1", "{members:?}: {change}");
+        }
     }
 }

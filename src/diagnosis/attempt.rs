@@ -4,6 +4,7 @@ use crate::decision::api::{Kind, Request};
 use crate::decision::refusal::Response;
 use crate::diagnosis::Evidence;
 use crate::diagnosis::history::promotions::Promotions;
+use crate::diagnosis::history::terms::Tenure;
 use crate::diagnosis::session::{Tried, agree};
 use crate::diagnosis::succession::Succession;
 use crate::logs::material::{Entry, Material};
@@ -62,6 +63,10 @@ pub struct Attempt<'m> {
     pub(crate) succession: Succession,
     /// The lines in which a member takes the leader key or logs a promotion, without becoming the primary.
     failed_promotions: Vec<usize>,
+    /// When a member last had the leader key without becoming the primary.
+    vacant_until: Option<Stamp>,
+    /// Whether any member has followed a primary since the leader stepped down.
+    has_primary: bool,
     /// When the leader was last seen with its key after it had begun to step down.
     pub held_key_until: Option<Stamp>,
     /// The leader in a table that was pasted after the request.
@@ -87,6 +92,33 @@ impl<'m> Attempt<'m> {
     /// When it began.
     pub fn time(&self) -> Option<Stamp> {
         self.lines.iter().find_map(|line| line.time)
+    }
+
+    /// When it was last seen to go on.
+    pub(super) fn last_time(&self) -> Option<Stamp> {
+        self.vacant_until.into_iter().chain([self.lines.last()?.time?]).max_by_key(|time| time.micros())
+    }
+
+    /// Takes a loop that names the holder of the leader key. Returns whether the change goes on, because that member stayed a replica.
+    fn take_holder(&mut self, entry: &Entry, tenure: Option<Tenure>) -> bool {
+        if self.is_settled || self.is_followed || self.has_primary || self.progress() != Progress::Done {
+            return false;
+        }
+        let pause = |time: Option<Stamp>| Some(time?.seconds() - self.last_time()?.seconds());
+        if tenure != Some(Tenure::NeverPromoted) {
+            // Several short terms of one member can be folded into one run. Its own log shows when it leads.
+            let has_own_log = self.last_promotion().is_some_and(|line| line.node.as_ref() == entry.fields.get(1));
+            self.has_primary = entry.sign == Sign::Follows
+                && !has_own_log
+                && Some(SAME_SECONDS) < pause(entry.until)
+                && (tenure.is_none() || entry.time != entry.until);
+            return false;
+        }
+        let is_own = pause(entry.time).is_some_and(|seconds| seconds <= MAX_DELAY_SECONDS);
+        if is_own {
+            self.vacant_until = self.vacant_until.into_iter().chain(entry.until).max_by_key(|time| time.micros());
+        }
+        is_own
     }
 
     /// Who led, by the request, by the log, or by what patronictl showed.
@@ -167,20 +199,23 @@ impl<'m> Attempt<'m> {
 
     /// Whether the last promotion has failed, and no member has logged that it leads.
     fn is_vacant(&self) -> bool {
-        !self.is_settled && !self.failed_promotions.is_empty() && self.winner().is_none()
+        !self.is_settled && !self.has_primary && !self.failed_promotions.is_empty() && self.winner().is_none()
     }
 
     /// Reads who got the leader key, in the lines before the event `end`.
-    fn read_succession(&mut self, events: &[LogEvent], end: usize) {
+    fn read_succession(&mut self, events: &[LogEvent], end: usize, promotions: &Promotions) {
         let is_step = |line: &&&Entry| matches!(line.sign, Sign::StepsDown | Sign::Demotes | Sign::Fulfilled);
-        let (Some(first), Some(last)) = (self.lines.iter().find(is_step), self.lines.last()) else { return };
+        let Some(first) = self.lines.iter().find(is_step) else { return };
         let stepped_down = first.node.as_deref().filter(|_| first.sign != Sign::Fulfilled);
         let Some(former) = stepped_down.or(self.leader()).filter(|_| self.progress() == Progress::Done) else { return };
         let is_soon = |event: &&LogEvent| {
-            last.time.zip(event.time).is_none_or(|(then, now)| now.seconds() - then.seconds() <= MAX_DELAY_SECONDS)
+            self.last_time()
+                .zip(event.time)
+                .is_none_or(|(then, now)| now.seconds() - then.seconds() <= MAX_DELAY_SECONDS)
         };
         let events = events.get(first.event..end).unwrap_or_default();
-        self.succession = Succession::of(former, &events[..events.iter().take_while(is_soon).count()]);
+        self.succession =
+            Succession::of(former, &events[..events.iter().take_while(is_soon).count()], first.event, promotions);
         if !self.has_whole_request && self.request.candidate.is_none() {
             self.request.candidate.clone_from(&self.succession.candidate);
         }
@@ -224,8 +259,7 @@ impl<'m> Attempt<'m> {
             Progress::Refused => matches!(entry.sign, Sign::Dropped) && self.line(Sign::Dropped).is_none(),
             Progress::SteppingDown => true,
             Progress::Done => {
-                let last = self.lines.last();
-                let pause = last.and_then(|last| Some(entry.time?.seconds() - last.time?.seconds()));
+                let pause = self.last_time().zip(entry.time).map(|(last, now)| now.seconds() - last.seconds());
                 let is_changing = !self.is_settled && pause.is_some_and(|seconds| seconds <= SAME_SECONDS);
                 match entry.sign {
                     Sign::Promoted if self.is_followed && entry.node.as_deref() == self.leader() => false,
@@ -282,7 +316,7 @@ pub(super) fn find<'m>(material: &'m Material, promotions: &Promotions, tried: V
     let (entries, events) = (&material.entries, &material.timeline.events);
     let mut finder = Finder::default();
     for entry in entries {
-        finder.take(entry);
+        finder.take(entry, promotions.tenure_at(entry.event));
         finder.moment.advance(entry);
         if matches!(entry.sign, Sign::Fulfilled | Sign::Promoted)
             && let Some(last) = finder.found.last_mut()
@@ -294,7 +328,7 @@ pub(super) fn find<'m>(material: &'m Material, promotions: &Promotions, tried: V
     }
     let mut end = events.len();
     for attempt in finder.found.iter_mut().rev() {
-        attempt.read_succession(events, end);
+        attempt.read_succession(events, end, promotions);
         // A request that the leader never took up does not end the change before it.
         if Progress::SteppingDown <= attempt.progress() {
             end = attempt.lines.first().map_or(end, |line| line.event);
@@ -335,7 +369,7 @@ struct Finder<'m> {
 }
 
 impl<'m> Finder<'m> {
-    fn take(&mut self, entry: &'m Entry) {
+    fn take(&mut self, entry: &'m Entry, tenure: Option<Tenure>) {
         let fields: Vec<&str> = entry.fields.iter().map(String::as_str).collect();
         match (entry.sign, fields.as_slice()) {
             (Sign::Requested, [action, leader, candidate, scheduled_at]) => {
@@ -352,6 +386,7 @@ impl<'m> Finder<'m> {
             }
             (sign, _) if is_about_request(sign) => self.take_line(entry),
             (Sign::Leads | Sign::Owner | Sign::Follows, _) => {
+                let is_vacant = self.found.last_mut().is_some_and(|last| last.take_holder(entry, tenure));
                 if let Some(last) = self.found.last_mut().filter(|last| last.progress() == Progress::SteppingDown)
                     && entry.sign == Sign::Owner
                     && fields.first().copied() == last.leader()
@@ -369,7 +404,7 @@ impl<'m> Finder<'m> {
                     let seconds =
                         entry.time.zip(entry.until).map_or(0.0, |(first, last)| last.seconds() - first.seconds());
                     last.has_followed |= last.progress() == Progress::Done;
-                    last.is_followed |= last.progress() == Progress::Done && SAME_SECONDS < seconds;
+                    last.is_followed |= last.progress() == Progress::Done && SAME_SECONDS < seconds && !is_vacant;
                 }
                 let waiting = self.found.iter_mut().rev().take(MAX_WAITING);
                 for attempt in waiting.take_while(|it| it.progress() == Progress::Requested) {

@@ -7,6 +7,7 @@ use crate::diagnosis::attempt::{Attempt, Progress};
 use crate::diagnosis::cause::{Cause, UNNAMED_MEMBER};
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::history::promotions::Promotions;
+use crate::diagnosis::history::terms::Tenure;
 use crate::diagnosis::succession::{has_only_held_key, is_followed_briefly};
 use crate::diagnosis::unlogged_request::UnloggedRequest;
 use crate::diagnosis::{Action, Check, Evidence, Incident, MAX_CAUSES, Open, Outcome, Possible, RACE_SECONDS, proofs};
@@ -31,7 +32,8 @@ const LOSS_SECONDS: f64 = 300.0;
 const MAX_EVENTS: usize = 200;
 
 /// Patroni logs these only about a member that could be promoted.
-const CANDIDATE_EVENTS: [&str; 2] = ["patroni.member_not_reachable", "patroni.candidate_unfit"];
+const CANDIDATE_EVENTS: [&str; 3] =
+    ["patroni.member_not_reachable", "patroni.candidate_not_synchronous", "patroni.candidate_unfit"];
 
 /// Since this release the position before the shutdown checkpoint counts.
 const COMPARES_BEFORE_CHECKPOINT: PatroniVersion = PatroniVersion::new(2, 1, 0);
@@ -49,7 +51,7 @@ pub(super) fn incidents(
     let done = attempts.iter().filter(|it| Progress::SteppingDown <= it.progress());
     let mut last = f64::MIN;
     let changes = done.filter_map(|it| {
-        last = last.max(it.lines.last()?.time?.seconds());
+        last = last.max(it.last_time()?.seconds());
         Some(RequestedChange { begun: it.time()?.seconds(), last, winner: it.winner(), is_followed: it.is_followed })
     });
     let mut watch =
@@ -149,6 +151,9 @@ impl<'m> Watch<'m> {
                     if self.race.is_empty() {
                         self.leader_before_race =
                             self.moment.leader.clone().or_else(|| self.moment.former_leader.clone());
+                        self.leader_before_race.take_if(|name| {
+                            has_only_held_key(name, &self.events[..=entry.event], self.promotions, true)
+                        });
                     }
                     self.race.push((cause, entry));
                 }
@@ -289,7 +294,8 @@ impl<'m> Watch<'m> {
         let is_loss_logged = loss.iter().any(|(cause, _)| !matches!(cause, Cause::LeaderSilent(_)));
         if !is_cancelled
             && !is_loss_logged
-            && let Some(request) = self.unless_known(UnloggedRequest::for_other_member(self.events, entry))
+            && let Some(request) =
+                self.unless_known(UnloggedRequest::for_other_member(self.events, entry, self.promotions))
         {
             return self.found.push(request);
         }
@@ -319,8 +325,9 @@ impl<'m> Watch<'m> {
             self.found.extend(self.unless_known(UnloggedRequest::for_unfit_member(self.events, entry, None)));
             return;
         }
-        let leader = leader
-            .filter(|name| !has_only_held_key(name, &self.events[..=entry.event], is_cancelled || !loss.is_empty()));
+        let leader = leader.filter(|name| {
+            !has_only_held_key(name, &self.events[..=entry.event], self.promotions, is_cancelled || !loss.is_empty())
+        });
         let mut incident = incident(Action::Failover, loss.first().map_or(entry, |(_, line)| line), leader);
         (incident.outcome, incident.winner) = (Outcome::Accepted, entry.node.clone());
         incident.add(loss);
@@ -359,7 +366,12 @@ impl<'m> Watch<'m> {
         let can_be_stale = leader == self.found[index].leader && entry.node != cancelled.node;
         let is_new = lasts && leader != cancelled.node && !can_be_stale;
         if is_new && !entry.time.is_some_and(|now| self.is_promotion_near(now.seconds())) {
-            self.finish(leader, entry);
+            match self.promotions.tenure_at(entry.event) {
+                None => self.finish(leader, entry),
+                Some(Tenure::NeverPromoted) => {}
+                // The same script can fail on that member, too, so it is not named as the winner.
+                Some(Tenure::Unconfirmed) => self.finish(None, entry),
+            }
         }
     }
 

@@ -1,7 +1,11 @@
 //! Who got the leader key after a leader had stepped down on request. The log of any member shows that.
 
+use std::collections::HashSet;
+
 use crate::diagnosis::history::loops::takes_key;
+use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::history::roles::cancels_promotion;
+use crate::diagnosis::history::terms::Tenure;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 
@@ -24,9 +28,9 @@ pub(crate) struct Succession {
 }
 
 impl Succession {
-    /// Reads the lines from the demotion of `former` on, up to the first healthy loop with another leader.
-    pub(super) fn of(former: &str, events: &[LogEvent]) -> Self {
-        let (mut found, mut holder) = (Self::default(), None);
+    /// Reads the lines from the demotion of `former` at the index `start` on, up to the first healthy loop with another leader.
+    pub(super) fn of(former: &str, events: &[LogEvent], start: usize, promotions: &Promotions) -> Self {
+        let (mut found, mut holder, mut witnesses) = (Self::default(), None, HashSet::new());
         for (index, event) in events.iter().enumerate() {
             let (member, is_healthy) = match event.id {
                 Some("patroni.other_candidate_named") => {
@@ -40,10 +44,18 @@ impl Succession {
                 _ if takes_key(event) => (event.member.as_deref(), false),
                 _ => continue,
             };
+            // The former leader is back, so whatever follows is another change.
+            if is_healthy && member == Some(former) && witnesses.contains(&event.writer()) {
+                break;
+            }
             holder = member.filter(|name| !["", "None", former].contains(name));
             let Some(holder) = holder else { continue };
+            witnesses.insert(event.writer());
             found.has_moved_on |= found.first_holder.get_or_insert_with(|| holder.to_owned()) != holder;
-            if is_healthy && !(event.has("patroni.follows") && is_followed_briefly(holder, events, index)) {
+            if is_healthy
+                && !promotions.is_vacant_at(start + index)
+                && !(event.has("patroni.follows") && is_followed_briefly(holder, events, index))
+            {
                 found.successor = Some(holder.to_owned());
                 break;
             }
@@ -76,15 +88,16 @@ pub(super) fn is_followed_briefly(leader: &str, events: &[LogEvent], index: usiz
 
 /// Whether `member` got the leader key just before the last of these lines, and none of them shows it as the leader in a healthy loop.
 /// Its promotion can then have failed. `has_failed` says whether a line shows what went wrong in this change.
-pub(super) fn has_only_held_key(member: &str, events: &[LogEvent], has_failed: bool) -> bool {
+pub(super) fn has_only_held_key(member: &str, events: &[LogEvent], promotions: &Promotions, has_failed: bool) -> bool {
     let Some((now, _)) = events.last().and_then(LogEvent::span) else { return false };
-    let (mut has_held, mut is_replica) = (false, false);
-    for event in events.iter().rev().take(MAX_EVENTS) {
+    let (mut has_held, mut is_replica, mut is_silent) = (false, false, false);
+    for (index, event) in events.iter().enumerate().rev().take(MAX_EVENTS) {
         let is_recent = event.span().is_some_and(|(first, _)| now - first <= BRIEF_MICROS);
         let is_own = event.writer() == Some(member);
         if is_own && event.id.is_some_and(|id| id.starts_with("patroni.demote")) {
             return false;
         }
+        is_silent |= event.has("patroni.member_silent") && event.field("member") == Some(member);
         let answer = event.field("answer").filter(|_| event.field("member") == Some(member));
         is_replica |=
             is_recent && (is_own && cancels_promotion(event) || answer.is_some_and(|it| it.contains("\"replica\"")));
@@ -94,7 +107,9 @@ pub(super) fn has_only_held_key(member: &str, events: &[LogEvent], has_failed: b
             _ if takes_key(event) => (event.member.as_deref(), false),
             _ => continue,
         };
+        let is_in_doubt = promotions.tenure_at(index).is_some_and(|it| it == Tenure::NeverPromoted || !is_silent);
         match holder.filter(|name| !["", "None"].contains(name)) {
+            Some(name) if name == member && is_in_doubt => return true,
             Some(name) if name == member && (has_led || !is_recent) => return false,
             Some(name) if name == member => has_held = true,
             Some(_) if has_held => return true,

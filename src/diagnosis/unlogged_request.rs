@@ -1,5 +1,6 @@
 //! A switchover whose request is in no log. The member that was promoted instead of the candidate names it in the leader race.
 
+use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::{Action, Check, Evidence, Incident, Open, Outcome, Possible, RACE_SECONDS};
 use crate::logs::material::Entry;
 use crate::logs::timeline::LogEvent;
@@ -27,7 +28,7 @@ impl UnloggedRequest {
 
     /// The member left the leader key to the candidate, and was promoted next.
     /// The candidate may have failed before or after its promotion. Only its own log shows which.
-    pub(super) fn for_other_member(events: &[LogEvent], promotion: &Entry) -> Option<Self> {
+    pub(super) fn for_other_member(events: &[LogEvent], promotion: &Entry, promotions: &Promotions) -> Option<Self> {
         promotion.node.as_ref()?;
         let is_named = |it: &&LogEvent| it.has("patroni.other_candidate_named");
         let loops =
@@ -37,7 +38,10 @@ impl UnloggedRequest {
         let (candidate, seen) = (named.field("candidate")?, earlier[0].until);
         // A member follows the candidate while that runs `pre_promote`. The key of a leader that crashed lasts longer.
         let max_seconds = if followed.is_empty() { RACE_SECONDS } else { RACE_SECONDS / 2.0 };
-        let is_next = promotion.time?.seconds() - seen?.seconds() < max_seconds
+        let index =
+            followed.first().and_then(|last| events[..promotion.event].iter().rposition(|it| std::ptr::eq(it, *last)));
+        let vacant_until = index.filter(|it| promotions.is_vacant_at(*it)).and_then(|it| events[it].until);
+        let is_next = promotion.time?.seconds() - vacant_until.or(seen)?.seconds() < max_seconds
             && followed.iter().all(|it| it.field("leader") == Some(candidate));
         // A manual failover follows the loss of the leader, which is the incident then.
         if !is_next || named.field("action") != Some("switchover") {

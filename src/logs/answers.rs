@@ -148,6 +148,15 @@ impl Reported {
     }
 }
 
+/// Whether a replica has replayed a commit from after its own start. A primary that has just restarted to step down has not.
+pub(super) fn is_of_lasting_replica(body: &str) -> bool {
+    // Syslog can have cut the end of the document.
+    let text = |name: &str| Some(body.split_once(&format!("\"{name}\": \""))?.1.split_once('"')?.0);
+    let time = |name: &str| Some(Stamp::read(text(name)?)?.0.micros());
+    let times = time("postmaster_start_time").zip(time("replayed_timestamp"));
+    text("role") == Some("replica") && times.is_some_and(|(started, replayed)| started < replayed)
+}
+
 /// What counts in an answer, as it stands there; `…` stands for the rest.
 pub(super) fn essence(body: &str, is_of_member: bool) -> String {
     const PARTS: [&str; 8] =

@@ -77,6 +77,8 @@ pub struct LogEvent {
     pub(crate) functions: Vec<smol_str::SmolStr>,
     /// Equal for messages that differ only in numbers.
     pub(crate) kind: u64,
+    /// Whether it quotes the response of a replica that has replayed a commit from after its own start.
+    pub(crate) is_of_lasting_replica: bool,
     /// Whether Patroni wrote it while the cluster was paused.
     pub is_paused: bool,
     /// What it means, if that is written down.
@@ -173,6 +175,7 @@ impl LogEvent {
             unmasked: None,
             functions: Vec::new(),
             kind: 0,
+            is_of_lasting_replica: false,
             is_paused: false,
             meaning: None,
         }

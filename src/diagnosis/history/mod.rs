@@ -25,6 +25,7 @@ pub(crate) mod service;
 mod shutdowns;
 pub(crate) mod stalls;
 pub(crate) mod standbys;
+pub(crate) mod terms;
 
 use crate::diagnosis::history::handovers::Handover;
 use crate::diagnosis::history::loops::HealthyLoops;

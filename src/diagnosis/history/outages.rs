@@ -108,9 +108,14 @@ impl Outage {
 
 impl Outages {
     pub(super) fn of(events: &[LogEvent], loops: &HealthyLoops, promotions: &Promotions) -> Self {
-        let mut tracker = Tracker::default();
+        let (mut tracker, mut last_vacancy) = (Tracker::default(), None);
         for point in points(events, loops, promotions) {
             match point.sign {
+                // For clients, a key whose holder stays a replica is as good as free.
+                Sign::Follows(_) | Sign::KeyIsHeldBy(_) | Sign::Promoted if promotions.is_vacant_at(point.event) => {
+                    tracker.take(Point { sign: Sign::KeyIsFree, ..point });
+                    last_vacancy = events[point.event].last_micros().map(|time| time + CHANGE_MICROS);
+                }
                 // A leader's own log says more than what the others see of its key.
                 Sign::Follows(leader) | Sign::KeyIsHeldBy(leader) if loops.has_log(leader, point.time) => {
                     tracker.primary.get_or_insert(leader);
@@ -118,6 +123,13 @@ impl Outages {
                 // Whoever takes a free key and gives it back at once has not ended the outage.
                 Sign::Follows(leader) | Sign::KeyIsHeldBy(leader)
                     if tracker.can_be_in_race(leader) && is_followed_briefly(leader, events, point.event) => {}
+                // After one failed promotion, the next holder of the key does not show that writes are back.
+                Sign::Follows(_) | Sign::KeyIsHeldBy(_) if promotions.tenure_at(point.event).is_some() => {
+                    if let Some(open) = tracker.open.as_mut().filter(|it| Some(it.onset()) <= last_vacancy) {
+                        open.promoting_until = Some(point.time);
+                    }
+                    tracker.take(point);
+                }
                 _ => tracker.take(point),
             }
         }
@@ -225,7 +237,7 @@ fn points<'e>(events: &'e [LogEvent], loops: &HealthyLoops, promotions: &Promoti
             (follows_gap, *until) = (*until + loops.loop_micros + SECOND < first, last.max(*until));
         }
         let Some(sign) = sign(event) else { continue };
-        if sign != Sign::Promoted || !promotions.has_failed_at(events, index) {
+        if sign != Sign::Promoted || !promotions.has_failed_at(events, index) || promotions.is_vacant_at(index) {
             let has_lost_dcs = event.has("patroni.demoted_without_dcs")
                 || event.has("patroni.demotes") && matches!(event.field("mode"), Some("offline" | "immediate-nolock"));
             let point = |time| Point {

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::roles::{LoggedRole, cancels_promotion, role};
+use crate::diagnosis::history::terms::{LOOP_MICROS, Tenure, tenures};
 use crate::evidence::logged_faults::FailedPromotion;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::LogEvent;
@@ -14,7 +15,7 @@ use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 
 /// After a longer pause, an excerpt of a log can have left out a whole term as the leader.
-const MAX_PAUSE_MICROS: i64 = 60 * SECOND;
+pub(super) const MAX_PAUSE_MICROS: i64 = 60 * SECOND;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Ending {
@@ -48,7 +49,10 @@ struct Promotion {
 
 /// The promotions of each member, in order. A member without a known name is `""`.
 #[derive(Debug, Default)]
-pub(crate) struct Promotions(HashMap<String, Vec<Promotion>>);
+pub(crate) struct Promotions {
+    by_member: HashMap<String, Vec<Promotion>>,
+    tenures: HashMap<usize, Tenure>,
+}
 
 impl Promotions {
     pub(crate) fn of(events: &[LogEvent]) -> Self {
@@ -56,7 +60,27 @@ impl Promotions {
         for (index, event) in events.iter().enumerate() {
             promotions.take(index, event);
         }
+        promotions.tenures = tenures(events, &promotions);
         promotions
+    }
+
+    /// Why the holder of the leader key in the line at `index` is not known as the primary.
+    pub(crate) fn tenure_at(&self, index: usize) -> Option<Tenure> {
+        self.tenures.get(&index).copied()
+    }
+
+    /// Whether the holder of the leader key in the line at `index` stayed a replica.
+    pub(crate) fn is_vacant_at(&self, index: usize) -> bool {
+        self.tenure_at(index) == Some(Tenure::NeverPromoted)
+    }
+
+    /// Whether one failed promotion of a member fills this time.
+    pub(super) fn has_failed_during(&self, events: &[LogEvent], member: &str, since: i64, until: i64) -> bool {
+        let own = self.by_member.get(member).map_or(&[][..], Vec::as_slice);
+        own[..own.partition_point(|it| it.time <= Some(until + LOOP_MICROS))].last().is_some_and(|it| {
+            let has_begun = !takes_key(&events[it.event]) || it.time <= Some(since + LOOP_MICROS);
+            it.has_failed() && has_begun && Some(until - LOOP_MICROS) <= it.seen_until
+        })
     }
 
     fn take(&mut self, index: usize, event: &LogEvent) {
@@ -76,7 +100,7 @@ impl Promotions {
             Some((Ending::Cancelled | Ending::GivenUp, _)) => shows_leading(event),
         };
         if is_new {
-            self.0.entry(member.to_owned()).or_default().push(Promotion::begin(index, event));
+            self.by_member.entry(member.to_owned()).or_default().push(Promotion::begin(index, event));
         }
         if let Some(last) = self.last_mut(member) {
             last.take(event);
@@ -84,19 +108,19 @@ impl Promotions {
     }
 
     fn last_mut(&mut self, member: &str) -> Option<&mut Promotion> {
-        self.0.get_mut(member)?.last_mut()
+        self.by_member.get_mut(member)?.last_mut()
     }
 
     /// Whether the promotion that the line at `index` belongs to never made its member the primary.
     pub(crate) fn has_failed_at(&self, events: &[LogEvent], index: usize) -> bool {
-        let own = events.get(index).and_then(|event| self.0.get(event.writer().unwrap_or_default()));
+        let own = events.get(index).and_then(|event| self.by_member.get(event.writer().unwrap_or_default()));
         own.and_then(|own| own[..own.partition_point(|it| it.event <= index)].last()).is_some_and(Promotion::has_failed)
     }
 
     /// Whether no line shows the end of the member's first promotion since this time that has not failed.
     pub(crate) fn is_open_since(&self, member: &str, time: Option<i64>) -> bool {
         let first = self
-            .0
+            .by_member
             .get(member)
             .and_then(|own| own[own.partition_point(|it| it.time < time)..].iter().find(|it| !it.has_failed()));
         first.is_some_and(|it| it.ending == Ending::Open && !it.is_followed_beyond_its_log())
@@ -104,7 +128,7 @@ impl Promotions {
 
     /// The last promotion of a member whose result is known.
     fn last_decided(&self, member: &str) -> Option<&Promotion> {
-        self.0.get(member)?.iter().rfind(|it| it.ending == Ending::Completed || it.has_failed())
+        self.by_member.get(member)?.iter().rfind(|it| it.ending == Ending::Completed || it.has_failed())
     }
 
     /// Whether a promotion of this member has failed, and its log never shows it as a primary afterwards.
@@ -122,7 +146,7 @@ impl Promotions {
             let last = self.last_decided(member)?;
             (last.has_failed() && !last.has_failure).then(|| (member.clone(), FailedPromotion::Unexplained))
         };
-        self.0.iter().filter(|(member, _)| !member.is_empty()).filter_map(failure).collect()
+        self.by_member.iter().filter(|(member, _)| !member.is_empty()).filter_map(failure).collect()
     }
 }
 
@@ -156,7 +180,10 @@ impl Promotion {
     fn take(&mut self, event: &LogEvent) {
         match self.ending {
             Ending::Completed | Ending::Cancelled => {}
-            _ if shows_cancellation(event) => self.ending = Ending::Cancelled,
+            _ if shows_cancellation(event) => {
+                self.ending = Ending::Cancelled;
+                self.seen_until = self.seen_until.max(event.span().map(|(first, _)| first));
+            }
             _ if shows_leading(event) => self.ending = Ending::Completed,
             Ending::Open => {
                 self.ending = self.ending_at(event);
@@ -186,7 +213,7 @@ impl Promotion {
     }
 }
 
-fn shows_leading(event: &LogEvent) -> bool {
+pub(super) fn shows_leading(event: &LogEvent) -> bool {
     ["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"].iter().any(|id| event.has(id))
 }
 

@@ -131,8 +131,8 @@ fn named_changes(untold: &[&Handover], events: &[LogEvent]) -> Option<String> {
     changes.dedup_by_key(|(names, _)| *names);
     let ((former, successor), last) = changes.last()?;
     let time = events[last.event].time.zip(last.span).map(|(clock, (_, end))| format!(" by {}", clock.moved_to(end)));
-    // A member that had the key for a moment need not have been promoted.
-    let what = if changes.len() > 1 { "the leader key moved more than once, last" } else { "the leader changed" };
+    // A member that had the key need not have been promoted.
+    let what = if changes.len() > 1 { "the leader key moved more than once, last" } else { "the leader key moved" };
     let what = format!("{what} from {former} to {successor}{}", time.unwrap_or_default());
     Some(format!("they show only that {what}; add the whole logs of {former} and {successor}"))
 }

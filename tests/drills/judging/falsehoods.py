@@ -76,8 +76,19 @@ def about_leader(cut: Cut, incident: Incident, event: Event | None) -> Falsehood
             yield "invented failed switchover", incident.outcome
 
 
+def about_names(cut: Cut, incident: Incident, event: Event) -> Falsehoods:
+    """A change without a winner also names members. The recorder notes the candidate only where its script fails."""
+    promoted = [it.new for it in (*cut.recording.promotions, *cut.recording.stray_promotions) if cut.recording.event_at(it.time) == event]
+    if incident.leader not in (None, event.leader, *promoted):
+        yield "invented former leader", f"{incident.leader}, but {event.leader} led"
+    if "failing_script" in event.kind and incident.candidate not in (None, *event.victims):
+        yield "invented candidate", f"{incident.candidate}"
+
+
 def about_incident(cut: Cut, incident: Incident, event: Event | None) -> Falsehoods:
     yield from about_leader(cut, incident, event)
+    if event and incident.action in ("switchover", "failover"):
+        yield from about_names(cut, incident, event)
     if incident.downtime:
         yield from about_downtime(cut, incident.downtime, event)
     if incident.ongoing and cut.shows_now and not cut.now.healthy and event != cut.event:

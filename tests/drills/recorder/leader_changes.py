@@ -43,6 +43,20 @@ def crash_with_failing_scripts(scene: Scene) -> Steps:
     scene.power_on(scene.leader)
 
 
+def switchover_with_slowly_failing_script(scene: Scene) -> Steps:
+    """The others follow the candidate for longer than the key of a crashed leader would last."""
+    with pre_promote([candidate_of(scene)], f"sleep {PAST_TTL}; exit 1"):
+        scene.switch_to(candidate_of(scene))
+        yield [scene.leader, candidate_of(scene)], PAST_TTL + 15
+
+
+def crash_with_slowly_failing_scripts(scene: Scene) -> Steps:
+    with pre_promote(scene.replicas, "sleep 18; exit 1"):
+        scene.leader.kill()
+        yield [scene.leader], PAST_TTL + 25
+    scene.power_on(scene.leader)
+
+
 def switchover_through_replica(scene: Scene) -> Steps:
     """The request names no candidate, and is not in the leader's log."""
     _, scene.answer = scene.replicas[0].ask("POST", "/switchover", {"leader": scene.leader.name}, seconds=25)
@@ -72,6 +86,8 @@ KINDS: list[Callable[[Scene], Steps]] = [
     switchover_with_failing_script,
     switchover_with_slow_script,
     crash_with_failing_scripts,
+    switchover_with_slowly_failing_script,
+    crash_with_slowly_failing_scripts,
     switchover_through_replica,
     scheduled_switchover,
     manual_failover,

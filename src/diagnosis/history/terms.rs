@@ -1,0 +1,123 @@
+//! Whether the member that had the leader key was the primary, too.
+//!
+//! Patroni follows whoever has the key, also while that member runs a `pre_promote` script, and the script has no time limit.
+//! So the length of a term proves little. A new timeline does, and so does the holder's response in the next leader race.
+
+use std::collections::HashMap;
+
+use crate::diagnosis::history::loops::takes_key;
+use crate::diagnosis::history::promotions::{MAX_PAUSE_MICROS, Promotions, shows_leading};
+use crate::logs::timeline::LogEvent;
+use crate::parse::log::stamp::SECOND;
+
+/// A member logs a change of the leader key within this time, with the default `loop_wait`.
+pub(super) const LOOP_MICROS: i64 = 15 * SECOND;
+
+/// Without any other evidence, a member that is followed for longer counts as the primary.
+const MAX_SCRIPT_MICROS: i64 = 120 * SECOND;
+
+/// Why a line that names the holder of the leader key does not show a primary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Tenure {
+    /// The holder stayed a replica.
+    NeverPromoted,
+    /// It had just taken the key, and nothing shows its promotion.
+    Unconfirmed,
+}
+
+/// The time in which one member sees the leader key with the same holder.
+struct Term<'e> {
+    holder: &'e str,
+    events: Vec<usize>,
+    since: i64,
+    until: i64,
+    /// Whether the holder is known to have just taken the key.
+    is_new: bool,
+    is_confirmed: bool,
+    has_stayed_replica: bool,
+}
+
+/// What one member has seen last.
+#[derive(Default)]
+struct View {
+    term: Option<usize>,
+    is_key_free: bool,
+}
+
+/// The lines of each term without a known primary, by their index.
+pub(super) fn tenures(events: &[LogEvent], promotions: &Promotions) -> HashMap<usize, Tenure> {
+    let mut led: HashMap<&str, Vec<(i64, i64)>> = HashMap::new();
+    for event in events.iter().filter(|event| shows_leading(event)) {
+        let spans = led.entry(event.writer().unwrap_or_default()).or_default();
+        let before = spans.last().map_or(i64::MIN, |(_, last)| *last);
+        spans.extend(event.span().map(|(first, last)| (first, last.max(before))));
+    }
+    let mut tenures = HashMap::new();
+    for term in terms(events) {
+        let spans = led.get(term.holder).map_or(&[][..], Vec::as_slice);
+        let begun = &spans[..spans.partition_point(|(first, _)| *first <= term.until + LOOP_MICROS)];
+        let tenure = if term.is_confirmed || begun.last().is_some_and(|(_, last)| term.since - LOOP_MICROS <= *last) {
+            continue;
+        } else if term.has_stayed_replica || promotions.has_failed_during(events, term.holder, term.since, term.until) {
+            Tenure::NeverPromoted
+        } else if term.is_new && term.until - term.since <= MAX_SCRIPT_MICROS {
+            Tenure::Unconfirmed
+        } else {
+            continue;
+        };
+        tenures.extend(term.events.into_iter().map(|index| (index, tenure)));
+    }
+    tenures
+}
+
+fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
+    let (mut terms, mut views): (Vec<Term<'_>>, HashMap<&str, View>) = Default::default();
+    for (index, event) in events.iter().enumerate() {
+        let Some((writer, (first, last))) = event.writer().zip(event.span()) else { continue };
+        let view = views.entry(writer).or_default();
+        let recent = view.term.map(|it| &mut terms[it]).filter(|term| first - term.until <= MAX_PAUSE_MICROS);
+        match (holder(event), recent) {
+            (Some(holder), recent) => {
+                let is_new = view.is_key_free || recent.is_some();
+                if std::mem::take(&mut view.is_key_free) || recent.is_none_or(|term| term.holder != holder) {
+                    view.term = Some(terms.len());
+                    terms.push(Term::begin(holder, first, is_new));
+                }
+                let Some(term) = view.term.map(|it| &mut terms[it]) else { continue };
+                term.events.push(index);
+                term.until = term.until.max(last);
+                // A standby leader is never promoted, and runs no script.
+                term.is_confirmed |= event.text.contains("standby leader");
+            }
+            _ if shows_free_key(event) => view.is_key_free = true,
+            (None, Some(term)) if first - term.until <= LOOP_MICROS => {
+                let has_new_timeline = event.has("patroni.primary_timeline") || event.has("postgres.timeline_followed");
+                term.is_confirmed |= has_new_timeline && !view.is_key_free && !term.has_stayed_replica;
+                // With pg_rewind, Patroni logs this in each loop until the leader is a primary.
+                term.is_new |= event.has("patroni.local_timeline");
+                term.has_stayed_replica |= event.is_of_lasting_replica && event.field("member") == Some(term.holder);
+            }
+            _ => {}
+        }
+    }
+    terms
+}
+
+impl<'e> Term<'e> {
+    fn begin(holder: &'e str, since: i64, is_new: bool) -> Self {
+        Self { holder, events: Vec::new(), since, until: since, is_new, is_confirmed: false, has_stayed_replica: false }
+    }
+}
+
+fn holder(event: &LogEvent) -> Option<&str> {
+    match event.id? {
+        "patroni.follows" | "patroni.lock_owner" => event.field("leader").filter(|name| !["", "None"].contains(name)),
+        "patroni.leads" | "patroni.leads_standby_cluster" => event.writer(),
+        _ => event.writer().filter(|_| takes_key(event)),
+    }
+}
+
+fn shows_free_key(event: &LogEvent) -> bool {
+    ["patroni.not_healthiest", "patroni.race_skipped", "patroni.leader_key_released"].iter().any(|id| event.has(id))
+        || event.has("patroni.lock_owner") && event.field("leader") == Some("None")
+}
