@@ -129,6 +129,11 @@ impl<'m> Watch<'m> {
 
     fn take(&mut self, entry: &'m Entry) {
         self.followers.extend((entry.sign == Sign::Follows).then_some(&entry.node));
+        // A failover goes on while members take the key and fail to be promoted.
+        if let Some((index, _)) = self.unfinished.filter(|_| self.promotions.is_vacant_at(entry.event)) {
+            let until = &mut self.found[index].until;
+            *until = until.iter().copied().chain(entry.until).max_by_key(|time| time.micros());
+        }
         match entry.sign {
             Sign::Promoted => self.promoted(entry),
             Sign::WatchdogFails | Sign::WatchdogRequired => _ = self.watchdogs.entry(&entry.node).or_insert(entry),

@@ -3,12 +3,15 @@
 
 import argparse
 import json
+import os
 import random
 import re
 import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -135,6 +138,15 @@ def cleared_without_a_sign(patrolint: Path, recording: Recording, seed: int) -> 
                     yield f"{cut.name}: nothing is left open if {'the end' if kept else 'all'} of {log} is {name}"
 
 
+def all_violations(patrolint: Path, seed: int, parts: int, recording: Recording) -> list[str]:
+    return [
+        *violations(patrolint, recording, seed),
+        *cleared_without_a_sign(patrolint, recording, seed),
+        *ended_by_a_list(patrolint, recording, seed, parts),
+        *changed_by_a_window(patrolint, recording, seed, parts),
+    ]
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("patrolint", type=Path)
@@ -142,12 +154,9 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--parts", type=int, default=100, help="how many random parts of each recording are tried")
     options = parser.parse_args()
-    patrolint, found = options.patrolint.resolve(), list[str]()
-    for recording in map(Recording, options.recordings):
-        found += violations(patrolint, recording, options.seed)
-        found += cleared_without_a_sign(patrolint, recording, options.seed)
-        found += ended_by_a_list(patrolint, recording, options.seed, options.parts)
-        found += changed_by_a_window(patrolint, recording, options.seed, options.parts)
+    check = partial(all_violations, options.patrolint.resolve(), options.seed, options.parts)
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        found = [line for lines in pool.map(check, map(Recording, options.recordings)) for line in lines]
     print(*found, f"{len(found)} violations in {len(options.recordings)} recordings", sep="\n")
     return 1 if found else 0
 

@@ -72,7 +72,8 @@ impl Context {
     ) -> Self {
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
         let (mut moment, mut leaders) = (Moment::default(), Vec::<(Option<i64>, String)>::new());
-        for entry in &diagnosis.material.entries {
+        let promotions = &observations.history.promotions;
+        for entry in diagnosis.material.entries.iter().filter(|entry| !promotions.is_vacant_at(entry.event)) {
             moment.advance(entry);
             let changed =
                 moment.leader.as_ref().filter(|leader| leaders.last().is_none_or(|(_, last)| last != *leader));
