@@ -59,6 +59,8 @@ pub struct FileLog {
     pub(super) trackers: Vec<Tracker>,
     /// The number of the first unknown line of Patroni or PostgreSQL that is no error, and how many there are.
     unknown_lines: Option<(usize, usize)>,
+    /// The same without the output of the programs that Patroni runs in a step, such as initdb.
+    pub(super) stray_lines: Option<(usize, usize)>,
     /// Whether there is text that is no output of a logging program.
     has_prose: bool,
     has_messages: bool,
@@ -249,8 +251,8 @@ impl Reader {
         }
         self.log.has_messages |= line.level.is_some() || recognised.program.is_some();
         self.follows_blank = false;
-        if let Some((first, count)) = self.pasted.take_message(line.is_logged()) {
-            self.count_unknown(first, count);
+        if let Some((first, count)) = self.pasted.take_message(&line.text, line.is_logged()) {
+            self.count_unknown(first, count, false);
         }
         self.log.last_logged_line = line.number;
         self.log.logged_lines += usize::from(line.is_logged());
@@ -262,7 +264,7 @@ impl Reader {
         }
         stream = self.name_writer(stream, &recognised);
         self.track(&line, &recognised, stream, reading);
-        self.count_unknown(line.number + 1, line.guessed_lines);
+        self.count_unknown(line.number + 1, line.guessed_lines, false);
         let Stream { last_known, end, has_other_format, .. } = &mut self.log.streams[stream];
         (*end, *has_other_format) = (reading, *has_other_format || !line.has_patroni_format);
         if recognised.program == Some(Program::Patroni) {
@@ -312,7 +314,7 @@ impl Reader {
         };
         tracker.take_unknown(legibility, line, reading);
         if legibility != Legibility::Irrelevant {
-            self.count_unknown(line.number, 1);
+            self.count_unknown(line.number, 1, line.level.is_some());
         }
     }
 
@@ -322,12 +324,15 @@ impl Reader {
         if role == TextRole::Unknown {
             self.log.trackers[self.last_logged.0].take_unknown(Legibility::UnknownText, line, self.last_logged.1);
         }
-        self.count_unknown(line.number, usize::from(role != TextRole::Foreign));
+        self.count_unknown(line.number, usize::from(role != TextRole::Foreign), false);
     }
 
-    fn count_unknown(&mut self, first: usize, count: usize) {
+    fn count_unknown(&mut self, first: usize, count: usize, has_level: bool) {
         if 0 < count {
             self.log.unknown_lines.get_or_insert((first, 0)).1 += count;
+            if has_level || !self.log.trackers[self.last_logged.0].is_in_step() {
+                self.log.stray_lines.get_or_insert((first, 0)).1 += count;
+            }
         }
     }
 

@@ -51,6 +51,8 @@ pub(super) struct PastedText {
     is_named_log: bool,
     is_ticket: bool,
     is_fenced: bool,
+    /// Whether the last message has no head and ends in a colon, so that one indented line completes it.
+    awaits_rest: bool,
     block: Block,
     previous: Form,
     /// The first line of the present output that has no known form, and how many there are.
@@ -63,7 +65,8 @@ impl PastedText {
     }
 
     /// Takes a message. Output that goes on with it was a log, so its first line and its length are returned.
-    pub(super) fn take_message(&mut self, has_head: bool) -> Option<(usize, usize)> {
+    pub(super) fn take_message(&mut self, text: &str, has_head: bool) -> Option<(usize, usize)> {
+        self.awaits_rest = !has_head && text.ends_with(':');
         (self.block, self.previous) = (Block::Log, if has_head { Form::Logged } else { Form::Message });
         self.output.take()
     }
@@ -71,7 +74,9 @@ impl PastedText {
     pub(super) fn take(&mut self, number: usize, line: &str) -> TextRole {
         let form = self.form(line);
         let previous = std::mem::replace(&mut self.previous, form);
+        let is_rest = form != Form::Blank && std::mem::take(&mut self.awaits_rest) && is_indented(line);
         match form {
+            _ if is_rest => TextRole::Foreign,
             Form::Blank | Form::TableRow | Form::Document => TextRole::Foreign,
             Form::Fence | Form::Command | Form::TableHeader => {
                 self.is_fenced ^= form == Form::Fence;

@@ -163,6 +163,11 @@ impl Tracker {
         }
     }
 
+    /// Whether Patroni has done something since its last healthy loop.
+    pub(super) fn is_in_step(&self) -> bool {
+        self.pending.has_step
+    }
+
     /// Notes that Patroni writes into this stream, although its line cannot be read.
     pub(super) fn set_stream(&mut self, stream: usize) {
         self.stream = Some(stream);

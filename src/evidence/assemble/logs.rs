@@ -134,7 +134,7 @@ impl Assembly {
 
     /// Makes one timeline for each cluster.
     fn add_by_cluster(&mut self, mut all: Material, context: &LogContext, logged: &mut HashMap<usize, Sync>) {
-        self.snapshot.skipped_lines = all.unknown_lines.map(|(first, count)| InputAssumption::HarmlessLines {
+        self.snapshot.skipped_lines = all.stray_lines.map(|(first, count)| InputAssumption::HarmlessLines {
             file: all.files[first.file].clone(),
             first: first.line,
             count,
