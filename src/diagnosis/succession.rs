@@ -101,6 +101,7 @@ pub(super) fn has_only_held_key(member: &str, events: &[LogEvent], promotions: &
         let answer = event.field("answer").filter(|_| event.field("member") == Some(member));
         is_replica |=
             is_recent && (is_own && cancels_promotion(event) || answer.is_some_and(|it| it.contains("\"replica\"")));
+        is_replica |= is_recent && event.has("patroni.quorum_vote") && event.field("member") == Some(member);
         let (holder, has_led) = match event.id {
             Some("patroni.leads" | "patroni.leads_standby_cluster") => (event.member.as_deref(), true),
             Some("patroni.follows" | "patroni.lock_owner") => (event.field("leader"), false),

@@ -7,15 +7,11 @@ use std::collections::{BTreeMap, HashMap};
 
 use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::roles::{LoggedRole, cancels_promotion, role};
-use crate::diagnosis::history::terms::{LOOP_MICROS, Tenure, tenures};
+use crate::diagnosis::history::terms::{LOOP_MICROS, MAX_PAUSE_MICROS, Tenure, shows_leading, tenures};
 use crate::evidence::logged_faults::FailedPromotion;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::Program;
-use crate::parse::log::stamp::SECOND;
-
-/// After a longer pause, an excerpt of a log can have left out a whole term as the leader.
-pub(super) const MAX_PAUSE_MICROS: i64 = 60 * SECOND;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Ending {
@@ -60,7 +56,8 @@ impl Promotions {
         for (index, event) in events.iter().enumerate() {
             promotions.take(index, event);
         }
-        promotions.tenures = tenures(events, &promotions);
+        promotions.tenures =
+            tenures(events, |member, since, until| promotions.has_failed_during(events, member, since, until));
         promotions
     }
 
@@ -75,7 +72,7 @@ impl Promotions {
     }
 
     /// Whether one failed promotion of a member fills this time.
-    pub(super) fn has_failed_during(&self, events: &[LogEvent], member: &str, since: i64, until: i64) -> bool {
+    fn has_failed_during(&self, events: &[LogEvent], member: &str, since: i64, until: i64) -> bool {
         let own = self.by_member.get(member).map_or(&[][..], Vec::as_slice);
         own[..own.partition_point(|it| it.time <= Some(until + LOOP_MICROS))].last().is_some_and(|it| {
             let has_begun = !takes_key(&events[it.event]) || it.time <= Some(since + LOOP_MICROS);
@@ -211,10 +208,6 @@ impl Promotion {
             Ending::Open
         }
     }
-}
-
-pub(super) fn shows_leading(event: &LogEvent) -> bool {
-    ["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"].iter().any(|id| event.has(id))
 }
 
 /// After a failure of `pre_promote`, and only then, the member skips the leader race for `ttl` seconds.

@@ -6,14 +6,16 @@
 use std::collections::HashMap;
 
 use crate::diagnosis::history::loops::takes_key;
-use crate::diagnosis::history::promotions::{MAX_PAUSE_MICROS, Promotions, shows_leading};
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 
 /// A member logs a change of the leader key within this time, with the default `loop_wait`.
 pub(super) const LOOP_MICROS: i64 = 15 * SECOND;
 
-/// Without any other evidence, a member that is followed for longer counts as the primary.
+/// After a longer pause, an excerpt of a log can have left out a whole term as the leader.
+pub(super) const MAX_PAUSE_MICROS: i64 = 60 * SECOND;
+
+/// Without any other evidence, a member that is followed for this long counts as the primary.
 const MAX_SCRIPT_MICROS: i64 = 120 * SECOND;
 
 /// Why a line that names the holder of the leader key does not show a primary.
@@ -44,8 +46,8 @@ struct View {
     is_key_free: bool,
 }
 
-/// The lines of each term without a known primary, by their index.
-pub(super) fn tenures(events: &[LogEvent], promotions: &Promotions) -> HashMap<usize, Tenure> {
+/// The lines of each term without a known primary, by their index. `has_failed` says whether a failed promotion of a member fills a time.
+pub(super) fn tenures(events: &[LogEvent], has_failed: impl Fn(&str, i64, i64) -> bool) -> HashMap<usize, Tenure> {
     let mut led: HashMap<&str, Vec<(i64, i64)>> = HashMap::new();
     for event in events.iter().filter(|event| shows_leading(event)) {
         let spans = led.entry(event.writer().unwrap_or_default()).or_default();
@@ -58,9 +60,9 @@ pub(super) fn tenures(events: &[LogEvent], promotions: &Promotions) -> HashMap<u
         let begun = &spans[..spans.partition_point(|(first, _)| *first <= term.until + LOOP_MICROS)];
         let tenure = if term.is_confirmed || begun.last().is_some_and(|(_, last)| term.since - LOOP_MICROS <= *last) {
             continue;
-        } else if term.has_stayed_replica || promotions.has_failed_during(events, term.holder, term.since, term.until) {
+        } else if term.has_stayed_replica || has_failed(term.holder, term.since, term.until) {
             Tenure::NeverPromoted
-        } else if term.is_new && term.until - term.since <= MAX_SCRIPT_MICROS {
+        } else if term.is_new && term.until - term.since < MAX_SCRIPT_MICROS {
             Tenure::Unconfirmed
         } else {
             continue;
@@ -115,6 +117,10 @@ fn holder(event: &LogEvent) -> Option<&str> {
         "patroni.leads" | "patroni.leads_standby_cluster" => event.writer(),
         _ => event.writer().filter(|_| takes_key(event)),
     }
+}
+
+pub(super) fn shows_leading(event: &LogEvent) -> bool {
+    ["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"].iter().any(|id| event.has(id))
 }
 
 fn shows_free_key(event: &LogEvent) -> bool {

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::chain::{Advice, Explanation, LinkStrength};
 use crate::diagnosis::history::outages::Outage;
+use crate::diagnosis::history::roles::cancels_promotion;
 use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::{Action, Check, Diagnosis, Incident, Open, Outcome, Possible, released_causes};
 use crate::logs::material::{Entry, in_order_of_time};
@@ -324,12 +325,14 @@ impl<'p> Maker<'_, 'p> {
             failures().map(|it| it.subject.period).fold(Period::default(), Period::joined),
         );
         let action = gravest.page.front.incident?;
+        // If a cancelled promotion stands alone, the lines that show who led before it are missing.
+        let is_leader_known = !cancels_promotion(&self.observations.all[gravest.subject.observation].event);
         let leader = gravest
             .subject
             .member
             .clone()
             .filter(|_| matches!(action, Action::Write | Action::Demotion))
-            .or_else(|| self.context.leader_at(period.first));
+            .or_else(|| self.context.leader_at(period.first).filter(|_| is_leader_known));
         // The chain tells a failure only once, even if it has come back.
         let is_relapse = |it: &&Occurrence<'_>| {
             let is_same =
