@@ -391,3 +391,10 @@ fn a_member_whose_script_fails_slowly_is_neither_a_winner_nor_a_former_leader() 
         }
     }
 }
+
+#[test]
+fn a_log_that_ends_while_the_successor_is_no_primary_is_no_all_clear() {
+    let log = "fixtures/drills/4.1.5-off-events11/pg1/patroni.log.gz";
+    let answer = finish(&mut program(&["diagnose", "--json", "--until", "2027-01-01 09:10:50", log])).exits(3).stdout;
+    assert!(answer.contains("pg1 follows pg2, but has not yet seen it as a primary"), "{answer}");
+}

@@ -79,6 +79,7 @@ pub(crate) fn doubts<'h>(
         .chain(open_starts(history, events))
         .chain(absent(events, &history.loops).map(absent_member))
         .chain(open_handovers(history, events).filter(|_| !ends_in_incident))
+        .chain(awaited_promotions(history, events).filter(|_| !ends_in_incident))
         .chain(early_flood(events, history, false).map(|flood| failing_statements(flood, None)))
         .chain(sporadic_fatal(events, history).map(lost_sessions))
         .chain(unended.iter().map(|(member, event)| unended_failure(member, &events[*event])));
@@ -146,6 +147,28 @@ fn open_handovers<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iter
             "{member} logged \"{text}\", and they show no steady leader since; add the later logs of all members"
         );
         Doubt::new("", handover.span.map(|(_, last)| last), reason)
+    })
+}
+
+/// With pg_rewind, a replica logs its own timeline in each loop until the holder of the leader key is a primary.
+///
+/// Source: patroni/postgresql/rewind.py, `Rewind._check_timeline_and_lsn`, 4.0.5.
+fn awaited_promotions<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iterator<Item = Doubt<'h>> {
+    let last_of = |id: &str| {
+        let found = events.iter().enumerate().filter(|(_, event)| event.has(id));
+        BTreeMap::from_iter(found.map(|(index, event)| (event.writer(), index)))
+    };
+    let loops = last_of("patroni.follows");
+    last_of("patroni.local_timeline").into_iter().filter_map(move |(member, check)| {
+        let index = *loops.get(&member)?;
+        let ((first, last), follows) = (events[check].span()?, &events[index]);
+        let (member, leader, end) = (member?, follows.field("leader")?, follows.last_micros()?);
+        let is_waiting = 2 < events[check].count && 5 * SECOND < last - first && end - last < 2 * SECOND;
+        let is_last = history.outages.led_after(end + SECOND).is_none();
+        let reason =
+            format!("{member} follows {leader}, but has not yet seen it as a primary; add the Patroni log of {leader}");
+        (is_waiting && is_last && history.promotions.tenure_at(index).is_some())
+            .then(|| Doubt::new("", Some(end), reason))
     })
 }
 

@@ -35,6 +35,8 @@ struct Term<'e> {
     until: i64,
     /// Whether the holder is known to have just taken the key.
     is_new: bool,
+    /// When the member last waited for the holder to become a primary.
+    awaited_until: i64,
     is_confirmed: bool,
     has_stayed_replica: bool,
 }
@@ -62,7 +64,7 @@ pub(super) fn tenures(events: &[LogEvent], has_failed: impl Fn(&str, i64, i64) -
             continue;
         } else if term.has_stayed_replica || has_failed(term.holder, term.since, term.until) {
             Tenure::NeverPromoted
-        } else if term.is_new && term.until - term.since < MAX_SCRIPT_MICROS {
+        } else if term.is_new && term.until - term.awaited_until < MAX_SCRIPT_MICROS {
             Tenure::Unconfirmed
         } else {
             continue;
@@ -96,7 +98,9 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
                 let has_new_timeline = event.has("patroni.primary_timeline") || event.has("postgres.timeline_followed");
                 term.is_confirmed |= has_new_timeline && !view.is_key_free && !term.has_stayed_replica;
                 // With pg_rewind, Patroni logs this in each loop until the leader is a primary.
-                term.is_new |= event.has("patroni.local_timeline");
+                if event.has("patroni.local_timeline") {
+                    (term.is_new, term.awaited_until) = (true, last);
+                }
                 term.has_stayed_replica |= event.is_of_lasting_replica && event.field("member") == Some(term.holder);
             }
             _ => {}
@@ -107,7 +111,16 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
 
 impl<'e> Term<'e> {
     fn begin(holder: &'e str, since: i64, is_new: bool) -> Self {
-        Self { holder, events: Vec::new(), since, until: since, is_new, is_confirmed: false, has_stayed_replica: false }
+        Self {
+            holder,
+            events: Vec::new(),
+            since,
+            until: since,
+            is_new,
+            awaited_until: since,
+            is_confirmed: false,
+            has_stayed_replica: false,
+        }
     }
 }
 
