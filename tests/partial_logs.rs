@@ -398,3 +398,13 @@ fn a_log_that_ends_while_the_successor_is_no_primary_is_no_all_clear() {
     let answer = finish(&mut program(&["diagnose", "--json", "--until", "2027-01-01 09:10:50", log])).exits(3).stdout;
     assert!(answer.contains("pg1 follows pg2, but has not yet seen it as a primary"), "{answer}");
 }
+
+#[test]
+fn an_excerpt_can_begin_anywhere_in_the_wait_for_a_promotion() {
+    let messages = ["Lock owner: pg2; I am pg1", "Local timeline=1 lsn=0/104F170", FOLLOWS];
+    let lines = (1..6).flat_map(|tens| messages.map(|it| format!("2026-12-28 05:00:{tens}0,000 INFO: {it}\n")));
+    let lines = Vec::from_iter(lines);
+    for first in 0..3 {
+        assert!(answer_on("partial-logs-wait", &lines[first..].concat(), 3).contains("not yet seen it as a primary"));
+    }
+}

@@ -46,6 +46,7 @@ struct Term<'e> {
 struct View {
     term: Option<usize>,
     is_key_free: bool,
+    awaited_until: Option<i64>,
 }
 
 /// The lines of each term without a known primary, by their index. `has_failed` says whether a failed promotion of a member fills a time.
@@ -79,6 +80,12 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
     for (index, event) in events.iter().enumerate() {
         let Some((writer, (first, last))) = event.writer().zip(event.span()) else { continue };
         let view = views.entry(writer).or_default();
+        // With pg_rewind, Patroni logs its own timeline in each loop until the leader is a primary.
+        if event.has("patroni.local_timeline") {
+            view.awaited_until = Some(last);
+        } else if event.has("patroni.primary_timeline") {
+            view.awaited_until = None;
+        }
         let recent = view.term.map(|it| &mut terms[it]).filter(|term| first - term.until <= MAX_PAUSE_MICROS);
         match (holder(event), recent) {
             (Some(holder), recent) => {
@@ -90,6 +97,9 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
                 let Some(term) = view.term.map(|it| &mut terms[it]) else { continue };
                 term.events.push(index);
                 term.until = term.until.max(last);
+                if let Some(time) = view.awaited_until.filter(|time| first - SECOND <= *time) {
+                    (term.is_new, term.awaited_until) = (true, time.max(term.since));
+                }
                 // A standby leader is never promoted, and runs no script.
                 term.is_confirmed |= event.text.contains("standby leader");
             }
@@ -97,10 +107,6 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
             (None, Some(term)) if first - term.until <= LOOP_MICROS => {
                 let has_new_timeline = event.has("patroni.primary_timeline") || event.has("postgres.timeline_followed");
                 term.is_confirmed |= has_new_timeline && !view.is_key_free && !term.has_stayed_replica;
-                // With pg_rewind, Patroni logs this in each loop until the leader is a primary.
-                if event.has("patroni.local_timeline") {
-                    (term.is_new, term.awaited_until) = (true, last);
-                }
                 term.has_stayed_replica |= event.is_of_lasting_replica && event.field("member") == Some(term.holder);
             }
             _ => {}
