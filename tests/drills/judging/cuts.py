@@ -67,6 +67,16 @@ def cuts(recording: Recording, seed: int) -> Iterator[Cut]:
         if earlier := [it.time for it in chosen if it.time < now.time - recording.ttl]:
             yield replace(whole, subset="late", since=rng.choice(earlier[-3:]))
     yield from leader_changes(recording)
+    yield from vacancies(recording, chosen)
+
+
+def vacancies(recording: Recording, chosen: list[Sample]) -> Iterator[Cut]:
+    """Each log of Patroni alone, from shortly before an event until a time in it without a primary."""
+    for now in chosen:
+        if not now.primaries and (event := recording.event_at(now.time)):
+            for log in (log for log in recording.logs if log.endswith("patroni.log")):
+                if recording.text(log, now.time - 2 * recording.loop, now.time):
+                    yield Cut(recording, now, (log,), f"vacancy-{Path(log).parent}", event.start - 4 * recording.loop)
 
 
 def leader_changes(recording: Recording) -> Iterator[Cut]:

@@ -1,17 +1,15 @@
 """The false statements in one answer, each as its kind and a detail."""
 
-import re
 from collections.abc import Iterator
 from datetime import datetime, timezone
 
 from .answers import Answer, Downtime, Incident
 from .cuts import Cut
 from .truth import Event, Outage
-from .visible import failure_is_visible
+from .visible import failure_is_visible, leaders_in
 
 Falsehoods = Iterator[tuple[str, str]]
 UNNOTICED_SECONDS = 2  # The observer may miss an outage as short as this.
-LEADER = re.compile(rb"following a leader \((\w+)\)|I am \((\w+)\),? the leader")
 
 
 def clock(time: float) -> str:
@@ -107,8 +105,17 @@ def about_incidents(cut: Cut, answer: Answer) -> Falsehoods:
                 yield kind, f"{incident.action} at {clock(time)} ({event.kind if event else 'no event'}): {detail}"
 
 
-def leaders_in(cut: Cut, log: str, start: float, end: float) -> set[str]:
-    return {b"".join(names).decode() for names in LEADER.findall(cut.recording.text(log, start, end))}
+def about_outcomes(cut: Cut, answer: Answer) -> Falsehoods:
+    """A failover has not failed for good if a given log goes on to follow the member that was promoted."""
+    changes = (it for it in answer.incidents if it.time and it.action in ("failover", "switchover"))
+    last_changes = {event.start: it for it in changes if (event := cut.recording.event_at(it.time or 0))}
+    for it in cut.recording.promotions:
+        event = cut.recording.event_at(it.time)
+        last = last_changes.get(event.start) if event and it.old != it.new else None
+        # An incident with a gate is the time in which nobody won the race.
+        has_failed = last and (last.action, last.outcome, last.gate, last.winner) == ("failover", "failed", None, None)
+        if has_failed and any(it.new in leaders_in(cut, log, it.time + cut.recording.loop, cut.now.time) for log in cut.logs):
+            yield "invented failed failover", f"{it.new} was promoted at {clock(it.time)}"
 
 
 def about_omissions(cut: Cut, answer: Answer) -> Falsehoods:
@@ -131,3 +138,4 @@ def falsehoods(cut: Cut, answer: Answer) -> Falsehoods:
     if answer.command == "diagnose" and answer.code == 0:
         yield from about_omissions(cut, answer)
     yield from about_incidents(cut, answer)
+    yield from about_outcomes(cut, answer)

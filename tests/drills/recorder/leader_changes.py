@@ -24,6 +24,17 @@ def pre_promote(members: list[Member], body: str) -> Iterator[None]:
         reload(member, {"postgresql.pre_promote": None})
 
 
+@contextmanager
+def without_rewind(members: list[Member]) -> Iterator[None]:
+    """Such members do not log their timeline, so their logs of Patroni do not show whether the leader was promoted."""
+    for member in members:
+        reload(member, {"postgresql.use_pg_rewind": False})
+    await_loop()
+    yield
+    for member in members:
+        reload(member, {"postgresql.use_pg_rewind": None})
+
+
 def switchover_with_failing_script(scene: Scene) -> Steps:
     with pre_promote([candidate_of(scene)], f"sleep {scene.rng.choice([0, 4])}; exit 1"):
         scene.switch_to(candidate_of(scene))
@@ -54,6 +65,21 @@ def crash_with_slowly_failing_scripts(scene: Scene) -> Steps:
     with pre_promote(scene.replicas, "sleep 18; exit 1"):
         scene.leader.kill()
         yield [scene.leader], PAST_TTL + 25
+    scene.power_on(scene.leader)
+
+
+def switchover_with_hanging_script(scene: Scene) -> Steps:
+    with without_rewind([scene.leader, *scene.replicas]), pre_promote([candidate_of(scene)], "sleep 145"):
+        scene.switch_to(candidate_of(scene))
+        yield [scene.leader], 140
+
+
+def crash_with_one_failing_script(scene: Scene) -> Steps:
+    """The script fails on the member that runs it first."""
+    first = scene.leader.disk / f"fenced-{time.time()}"
+    with without_rewind(scene.replicas), pre_promote(scene.replicas, f"mkdir {first} && exit 1; exit 0"):
+        scene.leader.kill()
+        yield [scene.leader], PAST_TTL + 20
     scene.power_on(scene.leader)
 
 
@@ -88,6 +114,8 @@ KINDS: list[Callable[[Scene], Steps]] = [
     crash_with_failing_scripts,
     switchover_with_slowly_failing_script,
     crash_with_slowly_failing_scripts,
+    switchover_with_hanging_script,
+    crash_with_one_failing_script,
     switchover_through_replica,
     scheduled_switchover,
     manual_failover,
