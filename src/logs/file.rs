@@ -59,8 +59,8 @@ pub struct FileLog {
     pub(super) trackers: Vec<Tracker>,
     /// The number of the first unknown line of Patroni or PostgreSQL that is no error, and how many there are.
     unknown_lines: Option<(usize, usize)>,
-    /// The same without the output of the programs that Patroni runs in a step, such as initdb.
-    pub(super) stray_lines: Option<(usize, usize)>,
+    /// Whether any of them is not the output of a program that Patroni runs in a step, such as initdb.
+    pub(super) has_stray_lines: bool,
     /// Whether there is text that is no output of a logging program.
     has_prose: bool,
     has_messages: bool,
@@ -330,9 +330,7 @@ impl Reader {
     fn count_unknown(&mut self, first: usize, count: usize, has_level: bool) {
         if 0 < count {
             self.log.unknown_lines.get_or_insert((first, 0)).1 += count;
-            if has_level || !self.log.trackers[self.last_logged.0].is_in_step() {
-                self.log.stray_lines.get_or_insert((first, 0)).1 += count;
-            }
+            self.log.has_stray_lines |= has_level || !self.log.trackers[self.last_logged.0].is_in_step();
         }
     }
 

@@ -95,8 +95,8 @@ pub struct Material {
     pub(crate) unreadable: Vec<UnreadableStretch>,
     /// The first line in the logs of Patroni and PostgreSQL that is unknown and no error, and how many there are.
     pub(crate) unknown_lines: Option<(Place, usize)>,
-    /// The same without the output of the programs that Patroni runs. It is not split by cluster.
-    pub(crate) stray_lines: Option<(Place, usize)>,
+    /// Whether any of them is not the output of a program that Patroni runs. It is not split by cluster.
+    pub(crate) has_stray_lines: bool,
     /// The time that the user has asked about.
     pub(crate) window: Window,
     /// What could not be read.
@@ -148,9 +148,7 @@ impl Material {
         self.is_from_kubernetes |= log.is_from_kubectl();
         if let Some((line, count)) = log.unknown_lines() {
             self.unknown_lines.get_or_insert((Place { file: self.files.len(), line }, 0)).1 += count;
-            if let Some((line, count)) = log.stray_lines {
-                self.stray_lines.get_or_insert((Place { file: self.files.len(), line }, 0)).1 += count;
-            }
+            self.has_stray_lines |= log.has_stray_lines;
         }
         self.files.push(log.name.clone());
         self.merger.add(log);

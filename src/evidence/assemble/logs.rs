@@ -134,7 +134,8 @@ impl Assembly {
 
     /// Makes one timeline for each cluster.
     fn add_by_cluster(&mut self, mut all: Material, context: &LogContext, logged: &mut HashMap<usize, Sync>) {
-        self.snapshot.skipped_lines = all.stray_lines.map(|(first, count)| InputAssumption::HarmlessLines {
+        let skipped = all.unknown_lines.filter(|_| all.has_stray_lines);
+        self.snapshot.skipped_lines = skipped.map(|(first, count)| InputAssumption::HarmlessLines {
             file: all.files[first.file].clone(),
             first: first.line,
             count,
