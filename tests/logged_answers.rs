@@ -165,6 +165,12 @@ fn only_the_silence_of_a_failed_leader_is_expected() {
     }
 }
 
+/// After a change of the leader, a GO needs a line that shows the new one as a primary.
+fn under_proven_primary() -> String {
+    let follows = following("pg1");
+    loops("pg3", 55..60, &follows) + &line(56, "INFO: primary_timeline=1") + &loops("pg3", 65..70, &follows)
+}
+
 #[test]
 fn each_line_on_a_failed_pre_promote_script_prevents_a_go_for_that_member() {
     for message in [
@@ -173,8 +179,7 @@ fn each_line_on_a_failed_pre_promote_script_prevents_a_go_for_that_member() {
         "backoff: skip leader race after pre_promote script failure and releasing the lock voluntarily",
     ] {
         let follows = following("pg1");
-        let log =
-            loops("pg3", 0..50, &follows) + &line(52, &format!("INFO: {message}")) + &loops("pg3", 55..70, &follows);
+        let log = loops("pg3", 0..50, &follows) + &line(52, &format!("INFO: {message}")) + &under_proven_primary();
         let (code, output) = run_beside("logged-pre-promote", COMMANDS[3], &log, &["dcs"]);
         assert_eq!(code, Some(3), "{message}: {output}");
         if message.ends_with("with 1") {
@@ -194,7 +199,7 @@ fn a_member_that_follows_right_after_its_promotion_gets_no_go() {
     ] {
         let follows = following("pg1");
         let promotion = line(51, "INFO: promoted self to leader by acquiring session lock") + &line(52, between);
-        let log = loops("pg3", 0..50, &follows) + &promotion + &loops("pg3", 55..70, &follows);
+        let log = loops("pg3", 0..50, &follows) + &promotion + &under_proven_primary();
         let (code, output) = run_beside("logged-unfinished-promotion", COMMANDS[3], &log, &["dcs"]);
         assert_eq!(code, Some(expected), "{between}: {output}");
         assert_eq!(output.contains("the last promotion of pg3"), expected == 3, "{between}: {output}");

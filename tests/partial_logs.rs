@@ -88,6 +88,10 @@ fn a_change_of_the_leader_in_the_log_of_another_member_is_no_all_clear() {
     let answer = finish(&mut program(&["diagnose", &log])).exits(3).stdout;
     let words = Vec::from_iter(answer.split_whitespace()).join(" ");
     assert!(words.contains("the leader key moved from pg1 to pg2 by 2026-12-28 05:01:40"), "{answer}");
+    // A later window leaves the change out, but its promotion could still hang.
+    finish(&mut program(&["diagnose", "--since", "2026-12-28 05:03:00", &log])).exits(3);
+    let proof = line(100) + "2026-12-28 05:01:41,000 INFO: primary_timeline=2\n";
+    fs::write(&log, fs::read_to_string(&log).unwrap().replace(&line(100), &proof)).unwrap();
     finish(&mut program(&["diagnose", "--since", "2026-12-28 05:03:00", &log])).exits(0);
 }
 
@@ -293,7 +297,8 @@ fn ordinary_times_without_a_leader_are_all_clear() {
 #[test]
 fn a_switchover_is_all_clear_only_if_its_candidate_is_known() {
     let request = "received switchover request with leader=pg1 candidate=pg2 scheduled_at=None";
-    let log = |first| log_of(&[LEADS, first, "switchover: demoting myself", "Leader key released", FOLLOWS, FOLLOWS]);
+    let change = ["switchover: demoting myself", "Leader key released", FOLLOWS, "primary_timeline=2", FOLLOWS];
+    let log = |first| log_of(&[&[LEADS, first][..], &change].concat());
     answer_on("partial-logs-candidate", &log(request), 0);
     assert!(answer_on("partial-logs-candidate", &log(LEADS), 3).contains("do not show the candidate"));
     // A new leader is no sign that the request was refused.
@@ -396,7 +401,7 @@ fn a_member_whose_script_fails_slowly_is_neither_a_winner_nor_a_former_leader() 
 fn a_log_that_ends_while_the_successor_is_no_primary_is_no_all_clear() {
     let log = "fixtures/drills/4.1.5-off-events11/pg1/patroni.log.gz";
     let answer = finish(&mut program(&["diagnose", "--json", "--until", "2027-01-01 09:10:50", log])).exits(3).stdout;
-    assert!(answer.contains("pg1 follows pg2, but has not yet seen it as a primary"), "{answer}");
+    assert!(answer.contains("pg1 follows pg2, but no line shows its promotion"), "{answer}");
 }
 
 #[test]
@@ -405,6 +410,64 @@ fn an_excerpt_can_begin_anywhere_in_the_wait_for_a_promotion() {
     let lines = (1..6).flat_map(|tens| messages.map(|it| format!("2026-12-28 05:00:{tens}0,000 INFO: {it}\n")));
     let lines = Vec::from_iter(lines);
     for first in 0..3 {
-        assert!(answer_on("partial-logs-wait", &lines[first..].concat(), 3).contains("not yet seen it as a primary"));
+        assert!(answer_on("partial-logs-wait", &lines[first..].concat(), 3).contains("no line shows its promotion"));
     }
+}
+
+#[test]
+fn only_proof_of_the_promotion_makes_a_switchover_all_clear() {
+    let request = "received switchover request with leader=pg1 candidate=pg2 scheduled_at=None";
+    let change = [LEADS, request, "switchover: demoting myself", "Leader key released", "Lock owner: pg2; I am pg1"];
+    for loops in [2, 20, 200] {
+        let log = |lines: &[&str]| log_of(&[&change[..], lines, &vec![FOLLOWS; loops]].concat());
+        answer_on("partial-logs-proof", &log(&["Local timeline=1 lsn=0/104F170", "primary_timeline=2"]), 0);
+        for lines in [&[][..], &["Local timeline=1 lsn=0/104F170"]] {
+            let answer = answer_on("partial-logs-proof", &log(lines), 3);
+            assert!(answer.contains("no line shows its promotion"), "{answer}");
+        }
+    }
+}
+
+#[test]
+fn a_cancelled_failover_has_an_unknown_result_until_the_next_promotion_is_shown() {
+    let cancelled = [
+        "promoted self to leader by acquiring session lock",
+        "pre_promote script `/srv/fence.sh` exited with 1",
+        "Leader key released",
+        "Lock owner: pg3; I am pg1",
+    ];
+    let follows = FOLLOWS.replace("pg2", "pg3");
+    for (proof, result) in
+        [(&[][..], "from pg2 has an unknown result"), (&["primary_timeline=2"], "→ pg3 was completed")]
+    {
+        let log = log_of(&[&[FOLLOWS; 10][..], &cancelled, proof, &[follows.as_str(); 30]].concat());
+        let answer = finish(program(&["diagnose"]).arg(file(&folder("partial-logs-next"), "pg1.log", log))).stdout;
+        assert!(answer.contains(result) && !answer.contains("request"), "{answer}");
+    }
+}
+
+#[test]
+fn neither_followers_nor_a_pasted_list_complete_a_promotion() {
+    let root = folder("partial-logs-open");
+    let taken = "Cleaning up failover key after acquiring leader lock...";
+    let own = file(
+        &root,
+        "pg1.log",
+        log_of(&[taken, "promoted self to leader by acquiring session lock", "Lock owner: pg1; I am pg1"]),
+    );
+    let follows = ["no action. I am (pg3), a secondary, and following a leader (pg1)"; 50];
+    let list = "+ Cluster: demo ---+--------+---------+----+-----------+\n\
+                | Member | Host    | Role   | State   | TL | Lag in MB |\n\
+                +--------+---------+--------+---------+----+-----------+\n\
+                | pg1    | 1.2.3.4 | Leader | running |  1 |           |\n\
+                +--------+---------+--------+---------+----+-----------+\n";
+    let proof = log_of(&[&follows[..5], &["primary_timeline=2"], &follows].concat());
+    for (name, text, is_done) in
+        [("list.txt", list, false), ("pg3.log", &log_of(&follows), false), ("pg3.log", &proof, true)]
+    {
+        let answer = finish(&mut program(&["diagnose", &own, &file(&root, name, text)])).stdout;
+        assert_eq!(answer.contains("was completed"), is_done, "{answer}");
+    }
+    let answer = finish(&mut program(&["diagnose", &own])).exits(3).stdout;
+    assert!(answer.starts_with("UNDETERMINED  Failover to pg1 began"), "{answer}");
 }

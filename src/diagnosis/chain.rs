@@ -19,6 +19,8 @@ pub struct Explanation {
     pub(crate) is_unconfirmed: bool,
     /// Whether nothing shows the end of the winner's promotion, which can still fail.
     pub(crate) is_promoting: bool,
+    /// Whether the logs leave open if somebody asked for this failover.
+    pub(crate) may_be_requested: bool,
     /// For how long no member accepted writes.
     pub(crate) writes_down: Option<WritesDown>,
     /// Whether a leader was replaced because somebody stopped it, which is no failure.

@@ -374,8 +374,14 @@ impl<'m> Watch<'m> {
             match self.promotions.tenure_at(entry.event) {
                 None => self.finish(leader, entry),
                 Some(Tenure::NeverPromoted) => {}
+                Some(Tenure::Unconfirmed) if leader == self.found[index].leader => self.finish(None, entry),
                 // The same script can fail on that member, too, so it is not named as the winner.
-                Some(Tenure::Unconfirmed) => self.finish(None, entry),
+                Some(Tenure::Unconfirmed) => {
+                    let failover = &mut self.found[index];
+                    (failover.outcome, failover.until) = (Outcome::Unknown, entry.time);
+                    failover.evidence.push(entry.into());
+                    self.unfinished = None;
+                }
             }
         }
     }

@@ -333,9 +333,10 @@ impl Incident {
     /// Whether somebody asked for this change of the leader.
     pub(crate) fn is_requested(&self) -> bool {
         let is_answered = self.answer.is_some() || self.gate.is_some_and(|gate| gate != Gate::Race);
+        // An automatic failover with an unknown result lasts until another member has the leader key.
+        let is_pending = self.outcome == Outcome::Unknown && self.until.is_none();
         self.action == Action::Switchover
-            || self.action == Action::Failover
-                && (is_answered || self.candidate.is_some() || self.outcome == Outcome::Unknown)
+            || self.action == Action::Failover && (is_answered || self.candidate.is_some() || is_pending)
     }
 
     fn refused(&mut self, gate: Gate, status: Option<u16>, answer: &str) {

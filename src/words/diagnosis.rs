@@ -99,7 +99,7 @@ pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {
     match incident.outcome {
         _ if explanation.listed_leader.is_some() => "FAILED",
         _ if explanation.is_ongoing => "ONGOING",
-        _ if explanation.is_unconfirmed => UNKNOWN_OUTCOME,
+        _ if explanation.is_unconfirmed || explanation.may_be_requested => UNKNOWN_OUTCOME,
         Outcome::Accepted if !incident.is_requested() && !explanation.is_routine => "UNPLANNED",
         Outcome::Accepted if !explanation.chain.is_empty() && !explanation.is_routine => "RECOVERED",
         Outcome::Accepted if incident.winner.is_some() && !explanation.is_promoting => "DONE",
@@ -198,7 +198,7 @@ fn check_first(incident: &Incident, explanation: &Explanation) -> Option<String>
     }
     let is_pending = incident.outcome == Outcome::Unknown && incident.causes.is_empty() && incident.winner.is_none();
     let text = "Check who the leader is now, before you change anything. Patroni may still carry the request out.";
-    is_pending.then(|| text.to_owned())
+    (is_pending && incident.is_requested()).then(|| text.to_owned())
 }
 
 /// Whether the ways of a prediction replace the general advice on a cause.
@@ -302,7 +302,10 @@ fn possible(open: &Open, explanation: &Explanation) -> String {
 pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
     // What the user sees is the last symptom that goes on.
     let seen = explanation.chain.iter().max_by_key(|link| (link.is_ongoing, link.is_symptom));
-    let is_change = incident.winner.is_some() || incident.gate.is_some() || incident.is_requested();
+    let is_change = incident.winner.is_some()
+        || incident.gate.is_some()
+        || incident.is_requested()
+        || incident.outcome == Outcome::Unknown;
     match seen {
         Some(link) if !is_change && explanation.is_ongoing => state(link),
         Some(link) if !is_change && explanation.is_unconfirmed => {
@@ -314,6 +317,9 @@ pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
         Some(link) if !is_change => format!("{} This problem has since ended.", state(link)),
         Some(link) if link.is_ongoing && !is_race_first(incident) => {
             format!("{} {}", state(link), change(incident, explanation))
+        }
+        _ if explanation.may_be_requested => {
+            format!("{} A request was pending, so it may have been planned.", change(incident, explanation))
         }
         _ => change(incident, explanation),
     }
@@ -421,6 +427,7 @@ fn leader_change(incident: &Incident, explanation: &Explanation) -> String {
         }
         (Outcome::Accepted, _, Some(_)) => "was completed".to_owned(),
         (Outcome::Accepted, _, None) => "was accepted".to_owned(),
+        (Outcome::Unknown, ..) if !incident.is_requested() => "has an unknown result".to_owned(),
         (Outcome::Unknown, _, Some(leader)) if incident.http_status == Some(200) && incident.time.is_none() => {
             format!("was accepted, but a list further down shows {leader} as the leader")
         }

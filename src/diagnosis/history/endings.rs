@@ -10,8 +10,8 @@ use crate::logs::material::Material;
 use crate::logs::timeline::LogEvent;
 use crate::logs::unreadable::{Position, UnreadableStretch};
 use crate::model::gap::{CoverageGap, GapKind};
-use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
+use crate::parse::log::{Program, Stamp};
 
 const UNLISTED: &str = ", because it is not in the list of members";
 
@@ -79,7 +79,6 @@ pub(crate) fn doubts<'h>(
         .chain(open_starts(history, events))
         .chain(absent(events, &history.loops).map(absent_member))
         .chain(open_handovers(history, events).filter(|_| !ends_in_incident))
-        .chain(awaited_promotions(history, events).filter(|_| !ends_in_incident))
         .chain(early_flood(events, history, false).map(|flood| failing_statements(flood, None)))
         .chain(sporadic_fatal(events, history).map(lost_sessions))
         .chain(unended.iter().map(|(member, event)| unended_failure(member, &events[*event])));
@@ -90,7 +89,8 @@ pub(crate) fn doubts<'h>(
     let unlogged = (stale.into_iter().map(unseen_member))
         .chain(unreadable_ends.into_iter().map(|stretch| unreadable_lines(stretch, material)))
         .chain(without_loop.into_iter().map(unseen_member))
-        .chain(unlisted_members(history, state));
+        .chain(unlisted_members(history, state))
+        .chain(unproven_leader(history, events));
     let past = early_flood(events, history, true).filter(|flood| !material.window.begins_after(flood.until));
     let past = past.map(|flood| failing_statements(flood, flood.until));
     let past = past.or_else(|| Some(unreadable_lines(unreadable_past.last()?, material)));
@@ -150,26 +150,15 @@ fn open_handovers<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iter
     })
 }
 
-/// With pg_rewind, a replica logs its own timeline in each loop until the holder of the leader key is a primary.
-///
-/// Source: patroni/postgresql/rewind.py, `Rewind._check_timeline_and_lsn`, 4.0.5.
-fn awaited_promotions<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iterator<Item = Doubt<'h>> {
-    let last_of = |id: &str| {
-        let found = events.iter().enumerate().filter(|(_, event)| event.has(id));
-        BTreeMap::from_iter(found.map(|(index, event)| (event.writer(), index)))
-    };
-    let loops = last_of("patroni.follows");
-    last_of("patroni.local_timeline").into_iter().filter_map(move |(member, check)| {
-        let index = *loops.get(&member)?;
-        let ((first, last), follows) = (events[check].span()?, &events[index]);
-        let (member, leader, end) = (member?, follows.field("leader")?, follows.last_micros()?);
-        let is_waiting = 2 < events[check].count && 5 * SECOND < last - first && end - last < 2 * SECOND;
-        let is_last = history.outages.led_after(end + SECOND).is_none();
-        let reason =
-            format!("{member} follows {leader}, but has not yet seen it as a primary; add the Patroni log of {leader}");
-        (is_waiting && is_last && history.promotions.tenure_at(index).is_some())
-            .then(|| Doubt::new("", Some(end), reason))
-    })
+/// Members follow the holder of the leader key for as long as its `pre_promote` script hangs, so no time counts as proof.
+fn unproven_leader<'h>(history: &History, events: &[LogEvent]) -> Option<Doubt<'h>> {
+    let mut changes = history.handovers.iter().map(|it| &events[it.event]);
+    let last_change = changes.rfind(|it| it.program == Some(Program::Patroni)).and_then(|it| Some(it.span()?.0));
+    let holder = history.promotions.terms.unproven_holder(last_change)?;
+    let (member, leader) = (&holder.witness, &holder.name);
+    let reason = format!("{member} follows {leader}, but no line shows its promotion; add the Patroni log of {leader}");
+    // If the last line is the holder's own, its handover is open.
+    (member != leader).then(|| Doubt::new("", Some(holder.seen_at), reason))
 }
 
 /// Such a log can have been copied earlier, but that of a dead Patroni looks the same.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::roles::{LoggedRole, cancels_promotion, role};
-use crate::diagnosis::history::terms::{LOOP_MICROS, MAX_PAUSE_MICROS, Tenure, shows_leading, tenures};
+use crate::diagnosis::history::terms::{LOOP_MICROS, MAX_PAUSE_MICROS, Tenure, Terms, shows_leading};
 use crate::evidence::logged_faults::FailedPromotion;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::LogEvent;
@@ -39,15 +39,13 @@ struct Promotion {
     is_under_way: bool,
     /// Whether Patroni has logged a failure meanwhile.
     has_failure: bool,
-    /// Until when another member has followed this one meanwhile.
-    followed_until: Option<i64>,
 }
 
 /// The promotions of each member, in order. A member without a known name is `""`.
 #[derive(Debug, Default)]
 pub(crate) struct Promotions {
     by_member: HashMap<String, Vec<Promotion>>,
-    tenures: HashMap<usize, Tenure>,
+    pub(super) terms: Terms,
 }
 
 impl Promotions {
@@ -56,14 +54,14 @@ impl Promotions {
         for (index, event) in events.iter().enumerate() {
             promotions.take(index, event);
         }
-        promotions.tenures =
-            tenures(events, |member, since, until| promotions.has_failed_during(events, member, since, until));
+        promotions.terms =
+            Terms::of(events, |member, since, until| promotions.has_failed_during(events, member, since, until));
         promotions
     }
 
     /// Why the holder of the leader key in the line at `index` is not known as the primary.
     pub(crate) fn tenure_at(&self, index: usize) -> Option<Tenure> {
-        self.tenures.get(&index).copied()
+        self.terms.tenures.get(&index).copied()
     }
 
     /// Whether the holder of the leader key in the line at `index` stayed a replica.
@@ -81,12 +79,6 @@ impl Promotions {
     }
 
     fn take(&mut self, index: usize, event: &LogEvent) {
-        if event.has("patroni.follows")
-            && let Some(followed) = event.field("leader").and_then(|leader| self.last_mut(leader))
-            && followed.ending == Ending::Open
-        {
-            followed.followed_until = followed.followed_until.max(event.last_micros());
-        }
         let member = event.writer().unwrap_or_default();
         let is_new = match self.last_mut(member).map(|last| (last.ending, last.is_recent_at(event))) {
             Some((Ending::Open, is_recent)) => takes_key(event) && !is_recent,
@@ -114,13 +106,14 @@ impl Promotions {
         own.and_then(|own| own[..own.partition_point(|it| it.event <= index)].last()).is_some_and(Promotion::has_failed)
     }
 
-    /// Whether no line shows the end of the member's first promotion since this time that has not failed.
+    /// Whether no line shows the end of the member's first promotion that lasts until this time and has not failed.
     pub(crate) fn is_open_since(&self, member: &str, time: Option<i64>) -> bool {
-        let first = self
-            .by_member
-            .get(member)
-            .and_then(|own| own[own.partition_point(|it| it.time < time)..].iter().find(|it| !it.has_failed()));
-        first.is_some_and(|it| it.ending == Ending::Open && !it.is_followed_beyond_its_log())
+        let own = self.by_member.get(member).map_or(&[][..], Vec::as_slice);
+        let later =
+            &own[own.partition_point(|it| it.time.max(it.seen_until.filter(|_| it.ending == Ending::Open)) < time)..];
+        later.iter().find(|it| !it.has_failed()).is_some_and(|it| {
+            it.ending == Ending::Open && !it.seen_until.is_some_and(|last| self.terms.is_proven_since(member, last + 1))
+        })
     }
 
     /// The last promotion of a member whose result is known.
@@ -156,17 +149,11 @@ impl Promotion {
             ending: Ending::Open,
             is_under_way: false,
             has_failure: false,
-            followed_until: None,
         }
     }
 
     fn has_failed(&self) -> bool {
         matches!(self.ending, Ending::Cancelled | Ending::GivenUp)
-    }
-
-    /// The others follow a member while its `pre_promote` script runs, so that counts only long after its own log has ended.
-    fn is_followed_beyond_its_log(&self) -> bool {
-        self.seen_until.zip(self.followed_until).is_some_and(|(seen, followed)| MAX_PAUSE_MICROS < followed - seen)
     }
 
     fn is_recent_at(&self, event: &LogEvent) -> bool {

@@ -15,7 +15,7 @@ pub(super) const LOOP_MICROS: i64 = 15 * SECOND;
 /// After a longer pause, an excerpt of a log can have left out a whole term as the leader.
 pub(super) const MAX_PAUSE_MICROS: i64 = 60 * SECOND;
 
-/// Without any other evidence, a member that is followed for this long counts as the primary.
+/// Without any other evidence, a member that is followed for this long is named as the primary. That is not enough for an OK.
 const MAX_SCRIPT_MICROS: i64 = 120 * SECOND;
 
 /// Why a line that names the holder of the leader key does not show a primary.
@@ -27,14 +27,38 @@ pub(crate) enum Tenure {
     Unconfirmed,
 }
 
+/// What the logs show of the holders of the leader key.
+#[derive(Debug, Default)]
+pub(super) struct Terms {
+    /// The lines of each term without a known primary, by their index.
+    pub tenures: HashMap<usize, Tenure>,
+    /// The end of each member's last term with proof of a promotion.
+    proven_until: HashMap<String, i64>,
+    last: Option<LastHolder>,
+}
+
+/// The member that has the leader key at the end of the logs.
+#[derive(Debug)]
+pub(super) struct LastHolder {
+    pub name: String,
+    /// The member that saw it last, and when.
+    pub witness: String,
+    pub seen_at: i64,
+    /// When it last took the key and had to be promoted.
+    elected_at: Option<i64>,
+}
+
 /// The time in which one member sees the leader key with the same holder.
 struct Term<'e> {
+    witness: &'e str,
     holder: &'e str,
     events: Vec<usize>,
     since: i64,
     until: i64,
     /// Whether the holder is known to have just taken the key.
     is_new: bool,
+    /// In a new cluster and in a pause, the key is taken by a member that is a primary already.
+    can_lack_promotion: bool,
     /// When the member last waited for the holder to become a primary.
     awaited_until: i64,
     is_confirmed: bool,
@@ -49,30 +73,63 @@ struct View {
     awaited_until: Option<i64>,
 }
 
-/// The lines of each term without a known primary, by their index. `has_failed` says whether a failed promotion of a member fills a time.
-pub(super) fn tenures(events: &[LogEvent], has_failed: impl Fn(&str, i64, i64) -> bool) -> HashMap<usize, Tenure> {
+impl Terms {
+    /// `has_failed` says whether a failed promotion of a member fills a time.
+    pub(super) fn of(events: &[LogEvent], has_failed: impl Fn(&str, i64, i64) -> bool) -> Self {
+        let mut terms = terms(events);
+        confirm_by_own_logs(&mut terms, events);
+        let mut tenures = HashMap::new();
+        for term in terms.iter().filter(|term| !term.is_confirmed) {
+            let tenure = if term.has_stayed_replica || has_failed(term.holder, term.since, term.until) {
+                Tenure::NeverPromoted
+            } else if term.is_new && term.until - term.awaited_until < MAX_SCRIPT_MICROS {
+                Tenure::Unconfirmed
+            } else {
+                continue;
+            };
+            tenures.extend(term.events.iter().map(|index| (*index, tenure)));
+        }
+        terms.sort_by_key(|term| term.until);
+        let proven = terms.iter().filter(|term| term.is_confirmed).map(|term| (term.holder.to_owned(), term.until));
+        Self { tenures, proven_until: proven.collect(), last: last_holder(&terms) }
+    }
+
+    /// Whether a line shows that this member was a primary at this time or later.
+    pub(super) fn is_proven_since(&self, member: &str, time: i64) -> bool {
+        self.proven_until.get(member).is_some_and(|until| time <= *until)
+    }
+
+    /// The last holder, if nothing shows it as a primary since its election, or since the last change of the leader began.
+    pub(super) fn unproven_holder(&self, last_change: Option<i64>) -> Option<&LastHolder> {
+        let holder = self.last.as_ref()?;
+        let since = holder.elected_at.max(last_change.filter(|time| *time <= holder.seen_at))?;
+        (!self.is_proven_since(&holder.name, since)).then_some(holder)
+    }
+}
+
+fn confirm_by_own_logs(terms: &mut [Term<'_>], events: &[LogEvent]) {
     let mut led: HashMap<&str, Vec<(i64, i64)>> = HashMap::new();
     for event in events.iter().filter(|event| shows_leading(event)) {
         let spans = led.entry(event.writer().unwrap_or_default()).or_default();
         let before = spans.last().map_or(i64::MIN, |(_, last)| *last);
         spans.extend(event.span().map(|(first, last)| (first, last.max(before))));
     }
-    let mut tenures = HashMap::new();
-    for term in terms(events) {
+    for term in terms {
         let spans = led.get(term.holder).map_or(&[][..], Vec::as_slice);
         let begun = &spans[..spans.partition_point(|(first, _)| *first <= term.until + LOOP_MICROS)];
-        let tenure = if term.is_confirmed || begun.last().is_some_and(|(_, last)| term.since - LOOP_MICROS <= *last) {
-            continue;
-        } else if term.has_stayed_replica || has_failed(term.holder, term.since, term.until) {
-            Tenure::NeverPromoted
-        } else if term.is_new && term.until - term.awaited_until < MAX_SCRIPT_MICROS {
-            Tenure::Unconfirmed
-        } else {
-            continue;
-        };
-        tenures.extend(term.events.into_iter().map(|index| (index, tenure)));
+        term.is_confirmed |= begun.last().is_some_and(|(_, last)| term.since - LOOP_MICROS <= *last);
     }
-    tenures
+}
+
+fn last_holder(terms: &[Term<'_>]) -> Option<LastHolder> {
+    let last = terms.iter().max_by_key(|term| term.until)?;
+    let own = terms.iter().filter(|term| term.holder == last.holder);
+    Some(LastHolder {
+        name: last.holder.to_owned(),
+        witness: last.witness.to_owned(),
+        seen_at: last.until,
+        elected_at: own.filter(|term| term.is_new && !term.can_lack_promotion).map(|term| term.since).max(),
+    })
 }
 
 fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
@@ -81,6 +138,7 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
         let Some((writer, (first, last))) = event.writer().zip(event.span()) else { continue };
         let view = views.entry(writer).or_default();
         // With pg_rewind, Patroni logs its own timeline in each loop until the leader is a primary.
+        // Source: patroni/postgresql/rewind.py, `Rewind._check_timeline_and_lsn`, 4.0.5.
         if event.has("patroni.local_timeline") {
             view.awaited_until = Some(last);
         } else if event.has("patroni.primary_timeline") {
@@ -92,7 +150,7 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
                 let is_new = view.is_key_free || recent.is_some();
                 if std::mem::take(&mut view.is_key_free) || recent.is_none_or(|term| term.holder != holder) {
                     view.term = Some(terms.len());
-                    terms.push(Term::begin(holder, first, is_new));
+                    terms.push(Term::begin(writer, holder, first, is_new));
                 }
                 let Some(term) = view.term.map(|it| &mut terms[it]) else { continue };
                 term.events.push(index);
@@ -102,9 +160,11 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
                 }
                 // A standby leader is never promoted, and runs no script.
                 term.is_confirmed |= event.text.contains("standby leader");
+                term.can_lack_promotion |= event.is_paused;
             }
             _ if shows_free_key(event) => view.is_key_free = true,
             (None, Some(term)) if first - term.until <= LOOP_MICROS => {
+                term.can_lack_promotion |= event.is_paused || event.has("patroni.clone_started");
                 let has_new_timeline = event.has("patroni.primary_timeline") || event.has("postgres.timeline_followed");
                 term.is_confirmed |= has_new_timeline && !view.is_key_free && !term.has_stayed_replica;
                 term.has_stayed_replica |= event.is_of_lasting_replica && event.field("member") == Some(term.holder);
@@ -116,13 +176,15 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
 }
 
 impl<'e> Term<'e> {
-    fn begin(holder: &'e str, since: i64, is_new: bool) -> Self {
+    fn begin(witness: &'e str, holder: &'e str, since: i64, is_new: bool) -> Self {
         Self {
+            witness,
             holder,
             events: Vec::new(),
             since,
             until: since,
             is_new,
+            can_lack_promotion: false,
             awaited_until: since,
             is_confirmed: false,
             has_stayed_replica: false,

@@ -174,9 +174,10 @@ impl<'p> Maker<'_, 'p> {
             (incident.outcome, incident.winner) = (Outcome::Failed, None);
             explanation.impact.insert(0, "The logs show no member accepting writes.".to_owned());
         } else {
-            let Observations { history, state, .. } = self.observations;
+            let history = &self.observations.history;
             let is_open = |winner| history.promotions.is_open_since(winner, incident.time.map(|time| time.micros()));
-            explanation.is_promoting = state.members.is_empty() && incident.winner.as_deref().is_some_and(is_open);
+            // A list of members does not settle this, because it calls any holder of the key the leader.
+            explanation.is_promoting = incident.winner.as_deref().is_some_and(is_open);
             let outage = downtime::outage_of(&incident, self.observations)
                 .filter(|it| has_stepped_down && (it.resumed.is_some() || incident.outcome == Outcome::Failed));
             if let Some((mut outage, clock)) = outage.zip(incident.time) {
@@ -207,6 +208,7 @@ impl<'p> Maker<'_, 'p> {
                 self.date_demotion(&mut incident, &chain);
             }
         }
+        explanation.may_be_requested = chain.is_empty() && self.follows_unseen_request(&incident);
         explanation.is_routine = incident.outcome == Outcome::Accepted
             && chain.first().is_some_and(|(root, _)| root.is_harmless && root.page.is_always_harmless())
             && !chain.iter().any(|(it, _)| it.is_failure());
@@ -230,6 +232,18 @@ impl<'p> Maker<'_, 'p> {
         }
         self.add_chain(&mut incident, &chain, &explanation);
         (incident, explanation)
+    }
+
+    /// Whether the winner of a failover without a known cause has removed a request from the DCS.
+    /// That can have been a switchover, a manual failover, or a schedule that a crash has overtaken.
+    fn follows_unseen_request(&self, incident: &Incident) -> bool {
+        let Some(time) = incident.time.filter(|_| !incident.is_requested() && incident.causes.is_empty()) else {
+            return false;
+        };
+        self.observations.around("patroni.request_fulfilled", Some(time)).any(|(_, event)| {
+            let is_of_same_loop = event.time.is_some_and(|own| (0.0..5.0).contains(&(time.seconds() - own.seconds())));
+            is_of_same_loop && incident.outcome == Outcome::Accepted && event.writer() == incident.winner.as_deref()
+        })
     }
 
     /// A demotion begins when the primary stopped. Without an outage it was not the leader, and the incident lasts as long as its failures.
