@@ -32,6 +32,8 @@ fn an_outage_ends_when_the_former_leader_follows_another() {
     let lines = [
         loops("pg1", 0..40, LEADS),
         line(45, "INFO: demoted self because DCS is not accessible and I was a leader"),
+        line(70, "INFO: Lock owner: pg2; I am pg1"),
+        line(70, "INFO: primary_timeline=2"),
         loops("pg1", 70..200, &following("pg2")),
         line(205, "INFO: promoted self to leader by acquiring session lock"),
         loops("pg1", 210..250, LEADS),

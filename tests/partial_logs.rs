@@ -440,7 +440,7 @@ fn a_cancelled_failover_has_an_unknown_result_until_the_next_promotion_is_shown(
     for (proof, result) in
         [(&[][..], "from pg2 has an unknown result"), (&["primary_timeline=2"], "→ pg3 was completed")]
     {
-        let log = log_of(&[&[FOLLOWS; 10][..], &cancelled, proof, &[follows.as_str(); 30]].concat());
+        let log = log_of(&[&[FOLLOWS; 10][..], &cancelled, proof, &[follows.as_str(); 100]].concat());
         let answer = finish(program(&["diagnose"]).arg(file(&folder("partial-logs-next"), "pg1.log", log))).stdout;
         assert!(answer.contains(result) && !answer.contains("request"), "{answer}");
     }
@@ -470,4 +470,21 @@ fn neither_followers_nor_a_pasted_list_complete_a_promotion() {
     }
     let answer = finish(&mut program(&["diagnose", &own])).exits(3).stdout;
     assert!(answer.starts_with("UNDETERMINED  Failover to pg1 began"), "{answer}");
+}
+
+#[test]
+fn an_outage_lasts_until_the_successor_is_seen_as_a_primary() {
+    let demotion =
+        [LEADS, LEADS, "Demoting self (offline)", "demoted self because DCS is not accessible and I was a leader"];
+    for (proof, longest) in [(&["primary_timeline=2"][..], Some(62)), (&[], None)] {
+        let log =
+            log_of(&[&demotion[..], &["DCS is not accessible"; 8], &[FOLLOWS; 20], proof, &[FOLLOWS; 5]].concat());
+        let log = file(&folder("partial-logs-downtime"), "pg1.log", log);
+        let answer: serde_json::Value =
+            serde_json::from_str(&finish(&mut program(&["diagnose", "--json", &log])).stdout).unwrap();
+        assert_eq!(
+            answer["incidents"][0]["writes_down"],
+            serde_json::json!({"min_seconds": 0, "max_seconds": longest})
+        );
+    }
 }

@@ -137,6 +137,10 @@ impl Outages {
         let [of_postgres, of_patroni] = [Program::Postgres, Program::Patroni]
             .map(|program| LineTimes::of(events.iter().filter(|event| event.program == Some(program))));
         for outage in &mut tracker.found.all {
+            if let Some(resumed) = outage.resumed.filter(|_| outage.is_end_inferred) {
+                let proof = promotions.terms.first_proof(&outage.successor, resumed).map(|time| time.max(resumed));
+                outage.promoted = outage.promoted.into_iter().chain(proof).min();
+            }
             let next = |lines: &LineTimes<'_>| lines.next(&outage.former, outage.onset() + 2 * CHANGE_MICROS);
             // On a host that was frozen, both programs go on at the same moment.
             let woken = next(&of_patroni).filter(|time| outage.resumed < Some(*time));

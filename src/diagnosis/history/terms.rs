@@ -1,7 +1,7 @@
 //! Whether the member that had the leader key was the primary, too.
 //!
 //! Patroni follows whoever has the key, also while that member runs a `pre_promote` script, and the script has no time limit.
-//! So the length of a term proves little. A new timeline does, and so does the holder's response in the next leader race.
+//! So the length of a term proves nothing. A new timeline does, and so does the holder's response in the next leader race.
 
 use std::collections::HashMap;
 
@@ -15,15 +15,15 @@ pub(super) const LOOP_MICROS: i64 = 15 * SECOND;
 /// After a longer pause, an excerpt of a log can have left out a whole term as the leader.
 pub(super) const MAX_PAUSE_MICROS: i64 = 60 * SECOND;
 
-/// Without any other evidence, a member that is followed for this long is named as the primary. That is not enough for an OK.
-const MAX_SCRIPT_MICROS: i64 = 120 * SECOND;
+/// So many members can see one term.
+const MAX_WITNESSES: usize = 10;
 
 /// Why a line that names the holder of the leader key does not show a primary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Tenure {
     /// The holder stayed a replica.
     NeverPromoted,
-    /// It had just taken the key, and nothing shows its promotion.
+    /// The logs show its election, but not its promotion.
     Unconfirmed,
 }
 
@@ -32,9 +32,16 @@ pub(crate) enum Tenure {
 pub(super) struct Terms {
     /// The lines of each term without a known primary, by their index.
     pub tenures: HashMap<usize, Tenure>,
-    /// The end of each member's last term with proof of a promotion.
-    proven_until: HashMap<String, i64>,
+    /// The proven terms of each member, in the order of their ends.
+    proven: HashMap<String, Vec<ProvenTerm>>,
     last: Option<LastHolder>,
+}
+
+#[derive(Debug)]
+struct ProvenTerm {
+    since: i64,
+    proven_at: i64,
+    until: i64,
 }
 
 /// The member that has the leader key at the end of the logs.
@@ -59,9 +66,8 @@ struct Term<'e> {
     is_new: bool,
     /// In a new cluster and in a pause, the key is taken by a member that is a primary already.
     can_lack_promotion: bool,
-    /// When the member last waited for the holder to become a primary.
-    awaited_until: i64,
-    is_confirmed: bool,
+    /// When the holder is first seen as a primary.
+    proven_at: Option<i64>,
     has_stayed_replica: bool,
 }
 
@@ -79,10 +85,10 @@ impl Terms {
         let mut terms = terms(events);
         confirm_by_own_logs(&mut terms, events);
         let mut tenures = HashMap::new();
-        for term in terms.iter().filter(|term| !term.is_confirmed) {
+        for term in terms.iter().filter(|term| term.proven_at.is_none()) {
             let tenure = if term.has_stayed_replica || has_failed(term.holder, term.since, term.until) {
                 Tenure::NeverPromoted
-            } else if term.is_new && term.until - term.awaited_until < MAX_SCRIPT_MICROS {
+            } else if term.needs_promotion() {
                 Tenure::Unconfirmed
             } else {
                 continue;
@@ -90,13 +96,27 @@ impl Terms {
             tenures.extend(term.events.iter().map(|index| (*index, tenure)));
         }
         terms.sort_by_key(|term| term.until);
-        let proven = terms.iter().filter(|term| term.is_confirmed).map(|term| (term.holder.to_owned(), term.until));
-        Self { tenures, proven_until: proven.collect(), last: last_holder(&terms) }
+        let mut proven: HashMap<String, Vec<ProvenTerm>> = HashMap::new();
+        for &Term { holder, since, proven_at, until, .. } in &terms {
+            proven.entry(holder.to_owned()).or_default().extend(proven_at.map(|proven_at| ProvenTerm {
+                since,
+                proven_at,
+                until,
+            }));
+        }
+        Self { tenures, proven, last: last_holder(&terms) }
+    }
+
+    /// When the member that has the key at this time is first seen as a primary in that term.
+    pub(super) fn first_proof(&self, member: &str, time: i64) -> Option<i64> {
+        let own = self.proven.get(member)?;
+        let later = own[own.partition_point(|term| term.until < time)..].iter().take(MAX_WITNESSES);
+        later.filter(|term| term.since <= time + LOOP_MICROS).map(|term| term.proven_at).min()
     }
 
     /// Whether a line shows that this member was a primary at this time or later.
     pub(super) fn is_proven_since(&self, member: &str, time: i64) -> bool {
-        self.proven_until.get(member).is_some_and(|until| time <= *until)
+        self.proven.get(member).and_then(|own| own.last()).is_some_and(|term| time <= term.until)
     }
 
     /// The last holder, if nothing shows it as a primary since its election, or since the last change of the leader began.
@@ -116,8 +136,9 @@ fn confirm_by_own_logs(terms: &mut [Term<'_>], events: &[LogEvent]) {
     }
     for term in terms {
         let spans = led.get(term.holder).map_or(&[][..], Vec::as_slice);
-        let begun = &spans[..spans.partition_point(|(first, _)| *first <= term.until + LOOP_MICROS)];
-        term.is_confirmed |= begun.last().is_some_and(|(_, last)| term.since - LOOP_MICROS <= *last);
+        let next = spans.get(spans.partition_point(|(_, last)| *last < term.since - LOOP_MICROS));
+        let led_at = next.map(|(first, _)| *first).filter(|first| *first <= term.until + LOOP_MICROS);
+        term.proven_at = term.proven_at.into_iter().chain(led_at).min();
     }
 }
 
@@ -128,7 +149,7 @@ fn last_holder(terms: &[Term<'_>]) -> Option<LastHolder> {
         name: last.holder.to_owned(),
         witness: last.witness.to_owned(),
         seen_at: last.until,
-        elected_at: own.filter(|term| term.is_new && !term.can_lack_promotion).map(|term| term.since).max(),
+        elected_at: own.filter(|term| term.needs_promotion()).map(|term| term.since).max(),
     })
 }
 
@@ -155,18 +176,20 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
                 let Some(term) = view.term.map(|it| &mut terms[it]) else { continue };
                 term.events.push(index);
                 term.until = term.until.max(last);
-                if let Some(time) = view.awaited_until.filter(|time| first - SECOND <= *time) {
-                    (term.is_new, term.awaited_until) = (true, time.max(term.since));
-                }
+                term.is_new |= view.awaited_until.is_some_and(|time| first - SECOND <= time);
                 // A standby leader is never promoted, and runs no script.
-                term.is_confirmed |= event.text.contains("standby leader");
+                if event.text.contains("standby leader") {
+                    term.proven_at.get_or_insert(term.since);
+                }
                 term.can_lack_promotion |= event.is_paused;
             }
             _ if shows_free_key(event) => view.is_key_free = true,
             (None, Some(term)) if first - term.until <= LOOP_MICROS => {
                 term.can_lack_promotion |= event.is_paused || event.has("patroni.clone_started");
                 let has_new_timeline = event.has("patroni.primary_timeline") || event.has("postgres.timeline_followed");
-                term.is_confirmed |= has_new_timeline && !view.is_key_free && !term.has_stayed_replica;
+                if has_new_timeline && !view.is_key_free && !term.has_stayed_replica {
+                    term.proven_at.get_or_insert(first);
+                }
                 term.has_stayed_replica |= event.is_of_lasting_replica && event.field("member") == Some(term.holder);
             }
             _ => {}
@@ -176,6 +199,10 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
 }
 
 impl<'e> Term<'e> {
+    fn needs_promotion(&self) -> bool {
+        self.is_new && !self.can_lack_promotion
+    }
+
     fn begin(witness: &'e str, holder: &'e str, since: i64, is_new: bool) -> Self {
         Self {
             witness,
@@ -185,8 +212,7 @@ impl<'e> Term<'e> {
             until: since,
             is_new,
             can_lack_promotion: false,
-            awaited_until: since,
-            is_confirmed: false,
+            proven_at: None,
             has_stayed_replica: false,
         }
     }

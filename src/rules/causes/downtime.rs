@@ -97,6 +97,14 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
             return None;
         }
     }
+    // The others follow the holder of the leader key before its promotion, which can take any time.
+    if outage.is_end_inferred && outage.promoted.is_none() {
+        let text = format!(
+            "Writes were down for up to {}, plus the time for a promotion that the logs do not show.",
+            duration(longest / 1000)
+        );
+        return Some((text, Some(WritesDown { min_seconds: 0, max_seconds: None })));
+    }
     let text =
         format!("Writes were down for {}{}.", if shortest < longest { "up to " } else { "" }, duration(longest / 1000));
     Some((text, Some(WritesDown::between(shortest, longest))))
