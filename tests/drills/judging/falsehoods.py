@@ -38,7 +38,8 @@ def about_now(cut: Cut, answer: Answer) -> Falsehoods:
             yield "wrong leader", f"{answer.leader}, but {cut.now.primaries[0]} leads"
     elif failure_is_visible(cut):
         is_hedged = answer.word == "UNDETERMINED" or (answer.word == "WARNING" and cut.now.commit)
-        if answer.word == "OK" or (answer.code == 0 and not is_hedged):
+        is_over = answer.word == "RECOVERED" and not cut.now.primaries
+        if answer.word == "OK" or is_over or (answer.code == 0 and not is_hedged):
             yield "all-clear during a failure", f"{said}; commits: {cut.now.commit}; broken: {sorted(cut.now.broken)}"
 
 

@@ -83,6 +83,30 @@ def crash_with_one_failing_script(scene: Scene) -> Steps:
     scene.power_on(scene.leader)
 
 
+def restart_with_slow_scripts(scene: Scene) -> Steps:
+    """The former leader is back and follows its successor long before that is promoted."""
+    with pre_promote(scene.replicas, "sleep 35"):
+        scene.leader.stop()
+        scene.leader.start()
+        yield [scene.leader], 35
+
+
+def partition_with_slow_scripts(scene: Scene) -> Steps:
+    """The same with a former leader whose log shows when it stopped taking writes."""
+    with pre_promote(scene.replicas, "sleep 50"):
+        for other in scene.replicas:
+            scene.leader.host.separate(other.host)
+        time.sleep(PAST_TTL)
+        for other in scene.replicas:
+            scene.leader.host.rejoin(other.host)
+        yield [scene.leader], 35
+
+
+def partition_without_rewind(scene: Scene) -> Steps:
+    with without_rewind([scene.leader, *scene.replicas]):
+        yield from partition_with_slow_scripts(scene)
+
+
 def switchover_through_replica(scene: Scene) -> Steps:
     """The request names no candidate, and is not in the leader's log."""
     _, scene.answer = scene.replicas[0].ask("POST", "/switchover", {"leader": scene.leader.name}, seconds=25)
@@ -116,6 +140,9 @@ KINDS: list[Callable[[Scene], Steps]] = [
     crash_with_slowly_failing_scripts,
     switchover_with_hanging_script,
     crash_with_one_failing_script,
+    restart_with_slow_scripts,
+    partition_with_slow_scripts,
+    partition_without_rewind,
     switchover_through_replica,
     scheduled_switchover,
     manual_failover,
