@@ -1252,6 +1252,7 @@ fn the_timeouts_of_a_frozen_primary_blame_no_standby() {
     ];
     let of_server = [
         of_postgres(200, "LOG:  terminating walsender process due to replication timeout"),
+        of_postgres(210, "LOG:  new target timeline is 2"),
         of_postgres(210, "LOG:  started streaming WAL from primary at 0/4000000 on timeline 2"),
     ];
     let logs = [("pg1/patroni.log", &of_patroni[..]), ("pg1/postgresql.log", &of_server)];

@@ -486,5 +486,7 @@ fn an_outage_lasts_until_the_successor_is_seen_as_a_primary() {
             answer["incidents"][0]["writes_down"],
             serde_json::json!({"min_seconds": 0, "max_seconds": longest})
         );
+        let text = finish(&mut program(&["diagnose", &log])).stdout;
+        assert_eq!(text.starts_with("RECOVERED"), longest.is_some(), "{text}");
     }
 }

@@ -44,6 +44,8 @@ struct Doubt<'h> {
     member: &'h str,
     /// When the logs last show it.
     time: Option<i64>,
+    /// When it began, if healthy loops have been logged during it.
+    began: Option<i64>,
     /// Patroni lists a member in a smart shutdown as running, so only a new session proves the end of that.
     needs_session: bool,
     reason: String,
@@ -89,15 +91,16 @@ pub(crate) fn doubts<'h>(
     let unlogged = (stale.into_iter().map(unseen_member))
         .chain(unreadable_ends.into_iter().map(|stretch| unreadable_lines(stretch, material)))
         .chain(without_loop.into_iter().map(unseen_member))
-        .chain(unlisted_members(history, state))
-        .chain(unproven_leader(history, events));
+        .chain(unlisted_members(history, state));
     let past = early_flood(events, history, true).filter(|flood| !material.window.begins_after(flood.until));
     let past = past.map(|flood| failing_statements(flood, flood.until));
     let past = past.or_else(|| Some(unreadable_lines(unreadable_past.last()?, material)));
     let past = past.map(|doubt| CoverageGap::new("the logs", GapKind::Unexplained, doubt.reason));
     let mut found = Doubts { past, ..Doubts::default() };
-    for (doubt, is_logged) in logged.map(|it| (it, true)).chain(unlogged.map(|it| (it, false))) {
-        let Doubt { member, time, needs_session, reason } = doubt;
+    // A missing or damaged log can be why the proof is missing, so this doubt comes last.
+    let unproven = unproven_leader(history, events).map(|it| (it, true));
+    for (doubt, is_logged) in logged.map(|it| (it, true)).chain(unlogged.map(|it| (it, false))).chain(unproven) {
+        let Doubt { member, time, began, needs_session, reason } = doubt;
         // A name without healthy loops can be that of a host.
         let is_unlisted =
             !state.members.is_empty() && !state.members.contains(member) && history.loops.was_healthy(member);
@@ -114,7 +117,8 @@ pub(crate) fn doubts<'h>(
         };
         let gap = CoverageGap::new("the logs", GapKind::Unexplained, reason + suffix);
         first.get_or_insert_with(|| gap.clone());
-        let is_newer = last_incident.zip(time).is_some_and(|(last, time)| history.loops.is_calm_between(last, time));
+        let is_newer =
+            last_incident.zip(began.or(time)).is_some_and(|(last, time)| history.loops.is_calm_between(last, time));
         if is_logged && is_newer && !is_ended {
             found.newest.get_or_insert(gap);
         }
@@ -124,7 +128,7 @@ pub(crate) fn doubts<'h>(
 
 impl<'h> Doubt<'h> {
     fn new(member: &'h str, time: Option<i64>, reason: String) -> Self {
-        Self { member, time, needs_session: false, reason }
+        Self { member, time, began: None, needs_session: false, reason }
     }
 }
 
@@ -154,11 +158,11 @@ fn open_handovers<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iter
 fn unproven_leader<'h>(history: &History, events: &[LogEvent]) -> Option<Doubt<'h>> {
     let mut changes = history.handovers.iter().map(|it| &events[it.event]);
     let last_change = changes.rfind(|it| it.program == Some(Program::Patroni)).and_then(|it| Some(it.span()?.0));
-    let holder = history.promotions.terms.unproven_holder(last_change)?;
+    let (holder, since) = history.promotions.terms.unproven_holder(last_change)?;
     let (member, leader) = (&holder.witness, &holder.name);
     let reason = format!("{member} follows {leader}, but no line shows its promotion; add the Patroni log of {leader}");
     // If the last line is the holder's own, its handover is open.
-    (member != leader).then(|| Doubt::new("", Some(holder.seen_at), reason))
+    (member != leader).then(|| Doubt { began: Some(since), ..Doubt::new("", Some(holder.seen_at), reason) })
 }
 
 /// Such a log can have been copied earlier, but that of a dead Patroni looks the same.
@@ -207,7 +211,7 @@ fn open_shutdowns(history: &History) -> impl Iterator<Item = Doubt<'_>> {
         let reason = format!(
             "{server} was shutting down, and no line shows that it stopped or started again; add its later log"
         );
-        Doubt { member, time: Some(shutdown.from), needs_session: true, reason }
+        Doubt { needs_session: true, ..Doubt::new(member, Some(shutdown.from), reason) }
     })
 }
 

@@ -53,6 +53,8 @@ pub(crate) struct Outage {
     pub promoting_until: Option<i64>,
     /// When the successor is first seen as a working primary after that.
     pub promoted: Option<i64>,
+    /// Whether the successor has only the leader key to show, and no later line shows any primary.
+    pub may_last: bool,
 }
 
 #[derive(Debug, Default)]
@@ -140,6 +142,7 @@ impl Outages {
             if let Some(resumed) = outage.resumed.filter(|_| outage.is_end_inferred) {
                 let proof = promotions.terms.first_proof(&outage.successor, resumed).map(|time| time.max(resumed));
                 outage.promoted = outage.promoted.into_iter().chain(proof).min();
+                outage.may_last = outage.promoted.is_none() && !promotions.terms.has_any_proof_since(resumed);
             }
             let next = |lines: &LineTimes<'_>| lines.next(&outage.former, outage.onset() + 2 * CHANGE_MICROS);
             // On a host that was frozen, both programs go on at the same moment.

@@ -119,11 +119,16 @@ impl Terms {
         self.proven.get(member).and_then(|own| own.last()).is_some_and(|term| time <= term.until)
     }
 
+    pub(super) fn has_any_proof_since(&self, time: i64) -> bool {
+        self.proven.keys().any(|member| self.is_proven_since(member, time))
+    }
+
     /// The last holder, if nothing shows it as a primary since its election, or since the last change of the leader began.
-    pub(super) fn unproven_holder(&self, last_change: Option<i64>) -> Option<&LastHolder> {
+    /// The later of those times comes with it.
+    pub(super) fn unproven_holder(&self, last_change: Option<i64>) -> Option<(&LastHolder, i64)> {
         let holder = self.last.as_ref()?;
         let since = holder.elected_at.max(last_change.filter(|time| *time <= holder.seen_at))?;
-        (!self.is_proven_since(&holder.name, since)).then_some(holder)
+        (!self.is_proven_since(&holder.name, since)).then_some((holder, since))
     }
 }
 

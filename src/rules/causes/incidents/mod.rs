@@ -203,6 +203,9 @@ impl<'p> Maker<'_, 'p> {
             let resumed = downtime::resumption(&incident, self.observations);
             explanation.is_ongoing |= resumed.is_none() && !(incident.time.is_none() && incident.winner.is_some());
             explanation.has_leader_again = resumed.is_some();
+            let may_last = |it: Outage| it.may_last && !self.observations.state.is_newer_than(it.resumed);
+            explanation.is_unconfirmed |=
+                !explanation.is_ongoing && downtime::outage_of(&incident, self.observations).is_some_and(may_last);
             incident.until = resumed.or(incident.until);
             if incident.action == Action::Demotion {
                 self.date_demotion(&mut incident, &chain);
