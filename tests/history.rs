@@ -339,8 +339,9 @@ fn a_primary_that_loses_the_dcs_can_have_stopped_committing_earlier() {
         line(60, "INFO: promoted self to leader by acquiring session lock"),
         loops("pg2", 70..100, LEADS),
     ];
+    // The promotion can have lasted until the first healthy loop of pg2.
     for (before, longest) in
-        [(loops("pg1", 0..40, LEADS), json!(30)), (line(44, "INFO: Lock owner: pg1; I am pg1"), json!(null))]
+        [(loops("pg1", 0..40, LEADS), json!(40)), (line(44, "INFO: Lock owner: pg1; I am pg1"), json!(null))]
     {
         let logs = [("pg1.log", &[before, stepped_down.clone()][..]), ("pg2.log", &successor[..])];
         let report: Value = serde_json::from_str(&diagnosed("history-cut-off", &logs, &["--json"])).expect("JSON");

@@ -490,3 +490,12 @@ fn an_outage_lasts_until_the_successor_is_seen_as_a_primary() {
         assert_eq!(text.starts_with("RECOVERED"), longest.is_some(), "{text}");
     }
 }
+
+#[test]
+fn a_new_timeline_is_no_all_clear_if_the_log_can_have_begun_before_the_promotion() {
+    let root = folder("partial-logs-late-timeline");
+    let of_postgres = "2026-12-28 05:00:40.000 UTC [199] LOG:  new target timeline is 2\n";
+    let logs = [file(&root, "pg1/patroni.log", log_of(&[FOLLOWS; 25])), file(&root, "pg1/postgresql.log", of_postgres)];
+    let answer = finish(program(&["diagnose"]).args(logs)).exits(3).stdout;
+    assert!(answer.contains("new target timeline is 2"), "{answer}");
+}

@@ -137,6 +137,12 @@ fn new_timelines(of_postgres: &[Point<'_>], of_patroni: &[Point<'_>]) -> Vec<Han
     let is_loop = |point: &&Point<'_>| matches!(point.sign, Sign::Leads | Sign::Follows(_));
     let loops = Vec::from_iter(of_patroni.iter().filter(is_loop));
     let start = of_patroni.iter().take_while(|point| !is_loop(point)).find(|point| point.sign == Sign::Starts);
+    // Logs that only follow one member up to here can have begun before its promotion.
+    let first_holder = of_patroni.iter().find_map(Point::holder);
+    let only_follows = |it: &&Point<'_>| {
+        matches!(it.sign, Sign::Follows(_) | Sign::KeyIsHeldBy(_)) && it.holder().or(first_holder) == first_holder
+    };
+    let following_ends = of_patroni.iter().find(|it| !only_follows(it)).map_or(usize::MAX, |it| it.index);
     let is_ordinary = |point: &Point<'_>| {
         let earlier = &loops[..loops.partition_point(|it| it.index < point.index)];
         let steady_for = earlier.first().and_then(|first| Some(point.time? - first.time?));
@@ -146,7 +152,8 @@ fn new_timelines(of_postgres: &[Point<'_>], of_patroni: &[Point<'_>]) -> Vec<Han
         let is_standby_cluster =
             earlier.iter().rev().take(MAX_MEMBERS).any(|it| it.event.text.contains("standby leader"));
         // A delayed or restored replica gets there much later, and Patroni's loops would show a change at this time.
-        is_first_election || is_standby_cluster || !is_early && point.event.has("postgres.timeline_followed")
+        let is_delayed = !is_early && following_ends < point.index && point.event.has("postgres.timeline_followed");
+        is_first_election || is_standby_cluster || is_delayed
     };
     let handover = |point: &Point<'_>| Handover {
         event: point.index,

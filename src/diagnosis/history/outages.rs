@@ -138,11 +138,18 @@ impl Outages {
         tracker.found.all.extend(tracker.open);
         let [of_postgres, of_patroni] = [Program::Postgres, Program::Patroni]
             .map(|program| LineTimes::of(events.iter().filter(|event| event.program == Some(program))));
-        for outage in &mut tracker.found.all {
-            if let Some(resumed) = outage.resumed.filter(|_| outage.is_end_inferred) {
-                let proof = promotions.terms.first_proof(&outage.successor, resumed).map(|time| time.max(resumed));
+        let next_outages = Vec::from_iter(tracker.found.all.iter().skip(1).map(|it| it.noticed).chain([i64::MAX]));
+        for (outage, next_outage) in tracker.found.all.iter_mut().zip(next_outages) {
+            if let Some(resumed) = outage.resumed.filter(|_| outage.is_end_inferred || outage.promoted.is_none()) {
+                let earliest = outage.promoting_until.unwrap_or(resumed);
+                let proof = promotions.terms.first_proof(&outage.successor, resumed).filter(|time| *time < next_outage);
+                // A member that is promoted again can have led just before.
+                let proof =
+                    proof.filter(|time| outage.is_end_inferred || earliest <= *time).map(|time| time.max(resumed));
                 outage.promoted = outage.promoted.into_iter().chain(proof).min();
-                outage.may_last = outage.promoted.is_none() && !promotions.terms.has_any_proof_since(resumed);
+                outage.may_last = outage.is_end_inferred
+                    && outage.promoted.is_none()
+                    && !promotions.terms.has_any_proof_since(resumed);
             }
             let next = |lines: &LineTimes<'_>| lines.next(&outage.former, outage.onset() + 2 * CHANGE_MICROS);
             // On a host that was frozen, both programs go on at the same moment.

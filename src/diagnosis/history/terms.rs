@@ -39,7 +39,6 @@ pub(super) struct Terms {
 
 #[derive(Debug)]
 struct ProvenTerm {
-    since: i64,
     proven_at: i64,
     until: i64,
 }
@@ -97,21 +96,20 @@ impl Terms {
         }
         terms.sort_by_key(|term| term.until);
         let mut proven: HashMap<String, Vec<ProvenTerm>> = HashMap::new();
-        for &Term { holder, since, proven_at, until, .. } in &terms {
-            proven.entry(holder.to_owned()).or_default().extend(proven_at.map(|proven_at| ProvenTerm {
-                since,
-                proven_at,
-                until,
-            }));
+        for &Term { holder, proven_at, until, .. } in &terms {
+            proven
+                .entry(holder.to_owned())
+                .or_default()
+                .extend(proven_at.map(|proven_at| ProvenTerm { proven_at, until }));
         }
         Self { tenures, proven, last: last_holder(&terms) }
     }
 
-    /// When the member that has the key at this time is first seen as a primary in that term.
+    /// When the member that has the key at this time is first seen as a primary, in that term or a later one.
     pub(super) fn first_proof(&self, member: &str, time: i64) -> Option<i64> {
         let own = self.proven.get(member)?;
         let later = own[own.partition_point(|term| term.until < time)..].iter().take(MAX_WITNESSES);
-        later.filter(|term| term.since <= time + LOOP_MICROS).map(|term| term.proven_at).min()
+        later.map(|term| term.proven_at).min()
     }
 
     /// Whether a line shows that this member was a primary at this time or later.

@@ -84,13 +84,17 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
     let Some(latest) = latest else {
         return Some(at_least(resumed - outage.stopped.or(outage.found_down)?));
     };
-    let longest = outage.standby_returned.unwrap_or(latest)
+    let mut longest = outage.standby_returned.unwrap_or(latest)
         - outage.stopped.filter(|_| !outage.is_end_inferred).or(outage.last_led).or(outage.stopped)?;
     let is_end_known = !outage.is_end_inferred && !outage.has_gap_before_end;
     let shortest = outage.stopped.or(outage.found_down).filter(|_| is_end_known).map_or(0, |it| resumed - it);
     if outage.has_lost_dcs && outage.successor != outage.former {
-        if is_end_known {
+        if is_end_known && latest - resumed <= DELAY_MICROS {
             return Some(of_isolated_primary(outage, shortest, resumed));
+        }
+        if is_end_known {
+            let Some(led) = outage.last_led else { return Some(at_least(shortest)) };
+            longest = latest - led;
         }
         // No key expires that soon, so it was replaced at some time before it noticed that.
         if longest < DELAY_MICROS {
