@@ -1249,11 +1249,11 @@ fn the_timeouts_of_a_frozen_primary_blame_no_standby() {
         loops("pg1", 0..100, LEADS),
         line(201, "INFO: Lock owner: pg2; I am pg1"),
         line(201, "INFO: demoting self because I do not have the lock and I was a leader"),
+        line(205, "INFO: primary_timeline=2"),
         loops("pg1", 220..900, &following("pg2")),
     ];
     let of_server = [
         of_postgres(200, "LOG:  terminating walsender process due to replication timeout"),
-        of_postgres(210, "LOG:  new target timeline is 2"),
         of_postgres(210, "LOG:  started streaming WAL from primary at 0/4000000 on timeline 2"),
     ];
     let logs = [("pg1/patroni.log", &of_patroni[..]), ("pg1/postgresql.log", &of_server)];

@@ -499,3 +499,35 @@ fn a_new_timeline_is_no_all_clear_if_the_log_can_have_begun_before_the_promotion
     let answer = finish(program(&["diagnose"]).args(logs)).exits(3).stdout;
     assert!(answer.contains("new target timeline is 2"), "{answer}");
 }
+
+#[test]
+fn a_timeline_proves_a_promotion_only_if_the_former_one_is_known() {
+    let response = |timeline: &str| {
+        format!(
+            r#"Got response from pg3 http://pg3:8008/patroni: {{"state": "running", "role": "replica", "timeline": {timeline}}}"#
+        )
+    };
+    let fetches = |timeline| format!("fetching timeline history file for timeline {timeline} from primary server");
+    let streams = || "started streaming WAL from primary at 0/F00000 on timeline 1".to_owned();
+    let catches_up = vec![fetches(2), fetches(3), streams(), "new target timeline is 3".to_owned()];
+    let follows = FOLLOWS.replace("pg2", "pg3");
+    for (reported, of_postgres, is_proven) in [
+        ("1", vec![fetches(2)], true),
+        ("2", vec![fetches(2)], false),
+        ("null", vec![fetches(2)], false),
+        ("null", vec![streams(), fetches(2)], true),
+        ("null", catches_up.clone(), false),
+        ("3", catches_up.clone(), false),
+        ("2", catches_up, true),
+    ] {
+        let race = [&response(reported), "following a different leader because i am not the healthiest node"];
+        let of_patroni = log_of(&[&[FOLLOWS; 10][..], &race, &[follows.as_str(); 60]].concat());
+        let line = |(index, text)| format!("2026-12-28 05:00:3{index}.000 UTC [199] LOG:  {text}\n");
+        let of_postgres = String::from_iter(of_postgres.iter().enumerate().map(line));
+        let root = folder("partial-logs-older-timeline");
+        let logs = [file(&root, "pg1/patroni.log", of_patroni), file(&root, "pg1/postgresql.log", &of_postgres)];
+        let answer = finish(program(&["diagnose"]).args(logs)).stdout;
+        let answer = Vec::from_iter(answer.split_whitespace()).join(" ");
+        assert_eq!(!answer.contains("no line shows its promotion"), is_proven, "{reported}\n{of_postgres}{answer}");
+    }
+}

@@ -157,6 +157,12 @@ pub(super) fn is_of_lasting_replica(body: &str) -> bool {
     text("role") == Some("replica") && times.is_some_and(|(started, replayed)| started < replayed)
 }
 
+/// The timeline of a replica. A number at the very end is not taken, because syslog can have cut it.
+pub(super) fn replica_timeline(body: &str) -> Option<u32> {
+    let (number, _) = body.split_once("\"timeline\": ")?.1.split_once([',', '}'])?;
+    number.parse().ok().filter(|_| body.contains("\"role\": \"replica\""))
+}
+
 /// What counts in an answer, as it stands there; `…` stands for the rest.
 pub(super) fn essence(body: &str, is_of_member: bool) -> String {
     const PARTS: [&str; 8] =

@@ -17,7 +17,7 @@ use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::options::{LogOptions, Side};
 use crate::logs::pasted_text::{PastedText, TextRole, is_ellipsis, is_marked};
-use crate::logs::run::{Kind, Run, SAME_END_OF_WAL, SLOW_STATEMENT, cut};
+use crate::logs::run::{Kind, Run, SAME_END_OF_WAL, SLOW_STATEMENT, cut, followed_timeline};
 use crate::logs::unknown_lines;
 use crate::logs::unreadable::{Legibility, Tracker};
 use crate::parse::encoding;
@@ -368,6 +368,7 @@ impl Reader {
         let is_routine = message.as_ref().is_some_and(|it| {
             it.definition().is_some_and(|it| matches!(it.class, EventClass::Routine | EventClass::Client))
                 && !it.entry.wording.source.contains(|letter: char| letter.is_ascii_digit())
+                && followed_timeline(it).is_none()
         });
         self.remembered.insert(shape.filter(|_| is_routine).unwrap_or(hash), recognised.clone());
         (recognised, message)

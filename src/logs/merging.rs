@@ -228,6 +228,7 @@ fn events(runs: Vec<Run>, reported: &[Option<Reported>], context: LogContext) ->
             event.text = format!("Got response from {member} {url}: {essence}");
             event.fields.splice(2.., [("answer", essence)]);
             event.is_of_lasting_replica = answers::is_of_lasting_replica(answer);
+            event.replica_timeline = answers::replica_timeline(answer);
         }
         if let Some(message) = &run.message {
             event.meaning = *meanings.entry(message.entry.wording.source).or_insert_with(|| message::meaning(message));
@@ -307,6 +308,7 @@ fn event(run: &Run, parts: &[MessageParts], masker: &Masker, redaction: Redactio
         frame: line.frame.as_deref().map(prose::mask),
         functions: line.functions.clone(),
         is_of_lasting_replica: false,
+        replica_timeline: None,
         is_paused: run.message.as_ref().is_some_and(|message| message.is_paused),
         meaning: None,
     }

@@ -140,6 +140,7 @@ impl Kind {
         line.details.first().and_then(|it| StreamStart::read(it)).inspect(|it| it.hash(&mut hasher));
         line.details.first().and_then(|it| logical_start(it)).inspect(|_| true.hash(&mut hasher));
         (line.program, class, message.map(|it| (it.entry.wording.source, it.is_paused))).hash(&mut hasher);
+        message.and_then(followed_timeline).inspect(|it| it.hash(&mut hasher));
         // An application and a busy server write these with ever new names.
         if !matches!(class, EventClass::Routine | EventClass::Client) {
             for (blank, text) in message.into_iter().flat_map(KnownMessage::fields) {
@@ -171,6 +172,11 @@ impl Kind {
 /// Whether a healthy Patroni would have logged another known message by now.
 pub(super) fn is_overdue(last_known: Option<Stamp>, now: Option<Stamp>) -> bool {
     last_known.zip(now).is_some_and(|(known, now)| UNKNOWN_MICROS <= now.micros() - known.micros())
+}
+
+/// The timeline that a replica switches to. Each one stands for another promotion, so such lines are folded apart.
+pub(super) fn followed_timeline(message: &KnownMessage) -> Option<&str> {
+    message.definition().filter(|it| it.id == "postgres.timeline_followed").and_then(|_| message.field("timeline"))
 }
 
 /// How long a logged statement took.

@@ -79,6 +79,8 @@ pub struct LogEvent {
     pub(crate) kind: u64,
     /// Whether it quotes the response of a replica that has replayed a commit from after its own start.
     pub(crate) is_of_lasting_replica: bool,
+    /// The timeline in the response of a replica.
+    pub(crate) replica_timeline: Option<u32>,
     /// Whether Patroni wrote it while the cluster was paused.
     pub is_paused: bool,
     /// What it means, if that is written down.
@@ -176,6 +178,7 @@ impl LogEvent {
             functions: Vec::new(),
             kind: 0,
             is_of_lasting_replica: false,
+            replica_timeline: None,
             is_paused: false,
             meaning: None,
         }

@@ -6,6 +6,7 @@
 use std::collections::HashMap;
 
 use crate::diagnosis::history::loops::takes_key;
+use crate::diagnosis::history::timelines::KnownTimelines;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 
@@ -72,10 +73,14 @@ struct Term<'e> {
 
 /// What one member has seen last.
 #[derive(Default)]
-struct View {
+struct View<'e> {
     term: Option<usize>,
     is_key_free: bool,
     awaited_until: Option<i64>,
+    /// When it last saw the leader key, or a leader race.
+    watched_until: Option<i64>,
+    has_gap: bool,
+    timelines: KnownTimelines<'e>,
 }
 
 impl Terms {
@@ -157,7 +162,7 @@ fn last_holder(terms: &[Term<'_>]) -> Option<LastHolder> {
 }
 
 fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
-    let (mut terms, mut views): (Vec<Term<'_>>, HashMap<&str, View>) = Default::default();
+    let (mut terms, mut views): (Vec<Term<'_>>, HashMap<&str, View<'_>>) = Default::default();
     for (index, event) in events.iter().enumerate() {
         let Some((writer, (first, last))) = event.writer().zip(event.span()) else { continue };
         let view = views.entry(writer).or_default();
@@ -168,11 +173,23 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
         } else if event.has("patroni.primary_timeline") {
             view.awaited_until = None;
         }
+        if holder(event).is_some() || shows_free_key(event) || event.has("patroni.member_answered") {
+            if view.watched_until.is_some_and(|time| time + LOOP_MICROS < first) {
+                view.has_gap = true;
+                view.timelines.interrupt();
+            }
+            view.watched_until = view.watched_until.max(Some(last));
+        }
+        let has_new_timeline = view.timelines.take(event) || event.has("patroni.primary_timeline");
         let recent = view.term.map(|it| &mut terms[it]).filter(|term| first - term.until <= MAX_PAUSE_MICROS);
         match (holder(event), recent) {
             (Some(holder), recent) => {
                 let is_new = view.is_key_free || recent.is_some();
+                let has_gap = std::mem::take(&mut view.has_gap);
                 if std::mem::take(&mut view.is_key_free) || recent.is_none_or(|term| term.holder != holder) {
+                    let former = view.term.map(|it| &terms[it]).filter(|_| !has_gap);
+                    let knows_former = former.is_some_and(|term| term.is_last_timeline_known(&view.timelines));
+                    view.timelines.begin_term(holder, knows_former);
                     view.term = Some(terms.len());
                     terms.push(Term::begin(writer, holder, first, is_new));
                 }
@@ -189,7 +206,6 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
             _ if shows_free_key(event) => view.is_key_free = true,
             (None, Some(term)) if first - term.until <= LOOP_MICROS => {
                 term.can_lack_promotion |= event.is_paused || event.has("patroni.clone_started");
-                let has_new_timeline = event.has("patroni.primary_timeline") || event.has("postgres.timeline_followed");
                 if has_new_timeline && !view.is_key_free && !term.has_stayed_replica {
                     term.proven_at.get_or_insert(first);
                 }
@@ -204,6 +220,12 @@ fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
 impl<'e> Term<'e> {
     fn needs_promotion(&self) -> bool {
         self.is_new && !self.can_lack_promotion
+    }
+
+    /// An unproven promotion can have made a timeline that the witness has yet to reach.
+    fn is_last_timeline_known(&self, timelines: &KnownTimelines<'_>) -> bool {
+        let is_settled = self.proven_at.is_some() || self.has_stayed_replica || !self.is_new;
+        self.holder == self.witness || is_settled && timelines.is_current()
     }
 
     fn begin(witness: &'e str, holder: &'e str, since: i64, is_new: bool) -> Self {

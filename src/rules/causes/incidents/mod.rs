@@ -105,15 +105,19 @@ fn add_downtimes(found: &mut [(Incident, Explanation)], episodes: usize, observa
                 && (it.resumed.is_some() || explanation.is_ongoing)
                 && explanation.can_stop_primary()
         };
-        let impact = outage
-            .filter(|it| is_own(it) && taken.insert(it.noticed))
-            .and_then(|it| downtime::impact(&it, incident.time?));
-        explanation.add_downtime(impact);
+        let Some(outage) = outage.filter(|it| is_own(it) && taken.insert(it.noticed)) else { continue };
+        explanation.is_unconfirmed |= !explanation.is_ongoing && may_last(&outage, observations);
+        explanation.add_downtime(incident.time.and_then(|clock| downtime::impact(&outage, clock)));
     }
     downtime::add_blocked_commits(&mut found[episodes..], observations);
     for (incident, explanation) in &mut found[episodes..] {
         downtime::add_relapses(incident, explanation, observations, &mut taken);
     }
+}
+
+/// Whether neither the logs nor a later state show a primary after this outage.
+fn may_last(outage: &Outage, observations: &Observations) -> bool {
+    outage.may_last && !observations.state.is_newer_than(outage.resumed)
 }
 
 /// The occurrences of each episode, and those of each incident without one. Failures with a common cause belong together.
@@ -203,9 +207,8 @@ impl<'p> Maker<'_, 'p> {
             let resumed = downtime::resumption(&incident, self.observations);
             explanation.is_ongoing |= resumed.is_none() && !(incident.time.is_none() && incident.winner.is_some());
             explanation.has_leader_again = resumed.is_some();
-            let may_last = |it: Outage| it.may_last && !self.observations.state.is_newer_than(it.resumed);
-            explanation.is_unconfirmed |=
-                !explanation.is_ongoing && downtime::outage_of(&incident, self.observations).is_some_and(may_last);
+            explanation.is_unconfirmed |= !explanation.is_ongoing
+                && downtime::outage_of(&incident, self.observations).is_some_and(|it| may_last(&it, self.observations));
             incident.until = resumed.or(incident.until);
             if incident.action == Action::Demotion {
                 self.date_demotion(&mut incident, &chain);
