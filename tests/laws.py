@@ -260,9 +260,13 @@ def main():
         recordings = random.Random(options.seed).sample(recordings, options.count)
     with tempfile.TemporaryDirectory() as options.reworded, ThreadPoolExecutor(os.cpu_count()) as pool:
         reword_pages(Path(options.reworded))
-        results = list(pool.map(lambda recording: check(options, recording), recordings))
-    for found in filter(None, results):
-        print('\n'.join(found))
+        results = []
+        for found in pool.map(lambda recording: check(options, recording), recordings):
+            results.append(found)
+            if found:
+                print('\n'.join(found), flush=True)
+            if len(results) % 10 == 0:
+                print(f'seed {options.seed}: checked {len(results)} of {len(recordings)} recordings', flush=True)
     print(f'seed {options.seed}: {sum(map(bool, results))} of {len(results)} recordings break a law')
     return any(results)
 
