@@ -27,7 +27,7 @@ CHANGE = re.compile(
 )
 FAILURE = re.compile(r"pre.promote script (.* exited with 1|fail)|doing crash recovery|not properly shut down")
 START = re.compile(r"Postgresql is not running|starting as a secondary|postmaster pid=")
-REQUESTS = ("switchover", "manual_failover")
+REQUESTS = ("switchover", "manual_failover", "misses_promotion")
 CLEAN_STOPS = ("restart", "stopped_cluster", "failing_archive", "smart_shutdown")
 GARBLES: list[Callable[[str], str]] = [
     lambda line: f"{line[:-4]}?",
@@ -113,8 +113,7 @@ def proof_against_all_clear(excerpt: Excerpt, lines: str) -> str | None:
         return None
     if len(holders) > 2 or not any(word in excerpt.event.kind for word in (*REQUESTS, *CLEAN_STOPS)):
         return change
-    # The other members follow a candidate as soon as it has the key.
-    return change if not excerpt.cut.now.primaries and len(holders) < 2 else None
+    return None if excerpt.cut.now.primaries else change
 
 
 def violations(program: Path, keep: Path | None, excerpt: Excerpt) -> list[str]:

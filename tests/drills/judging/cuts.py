@@ -71,12 +71,14 @@ def cuts(recording: Recording, seed: int) -> Iterator[Cut]:
 
 
 def vacancies(recording: Recording, chosen: list[Sample]) -> Iterator[Cut]:
-    """Each log of Patroni alone, from shortly before an event until a time in it without a primary."""
+    """Each log of Patroni alone and with that of its PostgreSQL, from shortly before an event until a time in it without a primary."""
     for now in chosen:
         if not now.primaries and (event := recording.event_at(now.time)):
             for log in (log for log in recording.logs if log.endswith("patroni.log")):
                 if recording.text(log, now.time - 2 * recording.loop, now.time):
-                    yield Cut(recording, now, (log,), f"vacancy-{Path(log).parent}", event.start - 4 * recording.loop)
+                    member, since = Path(log).parent, event.start - 4 * recording.loop
+                    yield Cut(recording, now, (log,), f"vacancy-{member}", since)
+                    yield Cut(recording, now, (log, f"{member}/postgresql.log"), f"vacancy-both-{member}", since)
 
 
 def leader_changes(recording: Recording) -> Iterator[Cut]:

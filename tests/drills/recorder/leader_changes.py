@@ -107,6 +107,40 @@ def partition_without_rewind(scene: Scene) -> Steps:
         yield from partition_with_slow_scripts(scene)
 
 
+@contextmanager
+def second_slow_promotion(scene: Scene, pair: list[Member]) -> Iterator[None]:
+    """Waits until one of the pair is the primary, and switches over to the other, whose script is slow."""
+    scene.cluster.wait(lambda: any(member.ask("GET", "/primary")[0] == 200 for member in pair))
+    candidate, leader = sorted(pair, key=lambda member: member.ask("GET", "/primary")[0] == 200)
+    time.sleep(PAST_TTL)
+    with pre_promote([candidate], "sleep 55"):
+        _, scene.answer = leader.ask("POST", "/switchover", {"leader": leader.name, "candidate": candidate.name}, seconds=25)
+        yield
+
+
+def former_leader_misses_promotion(scene: Scene) -> Steps:
+    """It gets the timeline of the first promotion from a member that still waits for the second."""
+    with without_rewind([scene.leader, *scene.replicas]):
+        scene.leader.stop()
+        with second_slow_promotion(scene, scene.replicas):
+            scene.leader.start()
+            yield [scene.leader, *scene.replicas], 42
+
+
+def delayed_replica_misses_promotion(scene: Scene) -> Steps:
+    """The same with a replica that sees both elections, but takes part in neither."""
+    candidate = candidate_of(scene)
+    delayed = next(member for member in scene.replicas if member is not candidate)
+    reload(delayed, {"tags.nofailover": True, "postgresql.recovery_conf": {"recovery_min_apply_delay": "55s"}})
+    await_loop()
+    with without_rewind([scene.leader, *scene.replicas]):
+        scene.switch_to(candidate)
+        with second_slow_promotion(scene, [scene.leader, candidate]):
+            yield [scene.leader, *scene.replicas], 42
+    reload(delayed, {"tags.nofailover": False, "postgresql.recovery_conf": None})
+    await_loop()
+
+
 def switchover_through_replica(scene: Scene) -> Steps:
     """The request names no candidate, and is not in the leader's log."""
     _, scene.answer = scene.replicas[0].ask("POST", "/switchover", {"leader": scene.leader.name}, seconds=25)
@@ -143,6 +177,8 @@ KINDS: list[Callable[[Scene], Steps]] = [
     restart_with_slow_scripts,
     partition_with_slow_scripts,
     partition_without_rewind,
+    former_leader_misses_promotion,
+    delayed_replica_misses_promotion,
     switchover_through_replica,
     scheduled_switchover,
     manual_failover,
