@@ -517,6 +517,8 @@ fn a_timeline_proves_a_promotion_only_if_the_former_one_is_known() {
         ("null", vec![fetches(2)], false),
         ("null", vec![streams(), fetches(2)], true),
         ("null", catches_up.clone(), false),
+        ("null", catches_up[2..].to_vec(), false),
+        ("1", catches_up[2..].to_vec(), true),
         ("3", catches_up.clone(), false),
         ("2", catches_up, true),
     ] {
@@ -529,5 +531,30 @@ fn a_timeline_proves_a_promotion_only_if_the_former_one_is_known() {
         let answer = finish(program(&["diagnose"]).args(logs)).stdout;
         let answer = Vec::from_iter(answer.split_whitespace()).join(" ");
         assert_eq!(!answer.contains("no line shows its promotion"), is_proven, "{reported}\n{of_postgres}{answer}");
+    }
+}
+
+#[test]
+fn a_log_without_times_needs_proof_of_the_promotion_too() {
+    let request = "received switchover request with leader=pg1 candidate=pg2 scheduled_at=None";
+    let change = [LEADS, request, "switchover: demoting myself", "Leader key released", "Lock owner: pg2; I am pg1"];
+    for (proof, code) in [(&["primary_timeline=2"][..], 0), (&[], 3)] {
+        let log = format!("INFO: {}\n", [&change[..], proof, &[FOLLOWS; 20]].concat().join("\nINFO: "));
+        let answer = answer_on("partial-logs-proof-without-times", &log, code);
+        assert_eq!(answer.contains("no line shows its promotion"), proof.is_empty(), "{answer}");
+    }
+}
+
+#[test]
+fn a_promotion_is_not_stuck_if_another_log_proves_it_later() {
+    let root = folder("partial-logs-later-proof");
+    let promoting = ["Lock owner: pg1; I am pg1", "updated leader lock during promote"].repeat(10);
+    let own = log_of(&[&["promoted self to leader by acquiring session lock"][..], &promoting].concat());
+    let follows = ["no action. I am (pg3), a secondary, and following a leader (pg1)"; 23];
+    for proof in [&["primary_timeline=2"][..], &[]] {
+        let other = log_of(&[&follows[..], proof, &follows[..2]].concat());
+        let logs = [file(&root, "pg1.log", &own), file(&root, "pg3.log", other)];
+        let answer = finish(program(&["diagnose"]).args(logs)).stdout;
+        assert_eq!(answer.starts_with("ONGOING"), proof.is_empty(), "{answer}");
     }
 }

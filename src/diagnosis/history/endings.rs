@@ -6,6 +6,7 @@ use crate::diagnosis::history::History;
 use crate::diagnosis::history::absences::absent;
 use crate::diagnosis::history::background::{early_flood, sporadic_fatal};
 use crate::diagnosis::history::presence::{LogOwner, MissingSign, UnseenMember, unseen};
+use crate::diagnosis::history::terms::unproven_without_times;
 use crate::logs::material::Material;
 use crate::logs::timeline::LogEvent;
 use crate::logs::unreadable::{Position, UnreadableStretch};
@@ -98,7 +99,9 @@ pub(crate) fn doubts<'h>(
     let past = past.map(|doubt| CoverageGap::new("the logs", GapKind::Unexplained, doubt.reason));
     let mut found = Doubts { past, ..Doubts::default() };
     // A missing or damaged log can be why the proof is missing, so this doubt comes last.
-    let unproven = unproven_leader(history, events).map(|it| (it, true));
+    let unproven = unproven_leader(history, events)
+        .or_else(|| unproven_leader_without_times(history, events))
+        .map(|it| (it, true));
     for (doubt, is_logged) in logged.map(|it| (it, true)).chain(unlogged.map(|it| (it, false))).chain(unproven) {
         let Doubt { member, time, began, needs_session, reason } = doubt;
         // A name without healthy loops can be that of a host.
@@ -160,9 +163,21 @@ fn unproven_leader<'h>(history: &History, events: &[LogEvent]) -> Option<Doubt<'
     let last_change = changes.rfind(|it| it.program == Some(Program::Patroni)).and_then(|it| Some(it.span()?.0));
     let (holder, since) = history.promotions.terms.unproven_holder(last_change)?;
     let (member, leader) = (&holder.witness, &holder.name);
-    let reason = format!("{member} follows {leader}, but no line shows its promotion; add the Patroni log of {leader}");
+    let reason = missing_promotion(member, leader);
     // If the last line is the holder's own, its handover is open.
     (member != leader).then(|| Doubt { began: Some(since), ..Doubt::new("", Some(holder.seen_at), reason) })
+}
+
+fn unproven_leader_without_times<'h>(history: &History, events: &[LogEvent]) -> Option<Doubt<'h>> {
+    let changes =
+        history.handovers.iter().map(|it| &events[it.event]).filter(|it| it.program == Some(Program::Patroni));
+    let witnesses = BTreeSet::from_iter(changes.filter_map(LogEvent::writer));
+    let (member, leader) = unproven_without_times(events, |member| witnesses.contains(member))?;
+    Some(Doubt::new("", None, missing_promotion(member, leader)))
+}
+
+fn missing_promotion(member: &str, leader: &str) -> String {
+    format!("{member} follows {leader}, but no line shows its promotion; add the Patroni log of {leader}")
 }
 
 /// Such a log can have been copied earlier, but that of a dead Patroni looks the same.

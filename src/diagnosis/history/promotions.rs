@@ -116,6 +116,11 @@ impl Promotions {
         })
     }
 
+    /// Whether any log first shows this member as a primary after this time.
+    pub(crate) fn is_proven_after(&self, member: &str, time: i64) -> bool {
+        self.terms.first_proof(member, time) > Some(time)
+    }
+
     /// The last promotion of a member whose result is known.
     fn last_decided(&self, member: &str) -> Option<&Promotion> {
         self.by_member.get(member)?.iter().rfind(|it| it.ending == Ending::Completed || it.has_failed())

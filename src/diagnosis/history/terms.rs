@@ -3,11 +3,12 @@
 //! Patroni follows whoever has the key, also while that member runs a `pre_promote` script, and the script has no time limit.
 //! So the length of a term proves nothing. A new timeline does, and so does the holder's response in the next leader race.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::timelines::KnownTimelines;
 use crate::logs::timeline::LogEvent;
+use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 
 /// A member logs a change of the leader key within this time, with the default `loop_wait`.
@@ -86,7 +87,7 @@ struct View<'e> {
 impl Terms {
     /// `has_failed` says whether a failed promotion of a member fills a time.
     pub(super) fn of(events: &[LogEvent], has_failed: impl Fn(&str, i64, i64) -> bool) -> Self {
-        let mut terms = terms(events);
+        let mut terms = terms(events, LogEvent::span);
         confirm_by_own_logs(&mut terms, events);
         let mut tenures = HashMap::new();
         for term in terms.iter().filter(|term| term.proven_at.is_none()) {
@@ -161,10 +162,34 @@ fn last_holder(terms: &[Term<'_>]) -> Option<LastHolder> {
     })
 }
 
-fn terms(events: &[LogEvent]) -> Vec<Term<'_>> {
+/// A member whose log has no times and ends under a holder without a proven promotion, and that holder.
+/// Only the order within one log is known, so PostgreSQL's lines prove nothing, and the holder's own log has to end with it leading.
+/// `has_seen_change` says whether any line of a member shows a change of the leader.
+pub(super) fn unproven_without_times(
+    events: &[LogEvent],
+    has_seen_change: impl Fn(&str) -> bool,
+) -> Option<(&str, &str)> {
+    let terms = terms(events, |it| (it.span().is_none() && it.program == Some(Program::Patroni)).then_some((0, 0)));
+    let last_terms = BTreeMap::from_iter(terms.iter().map(|term| (term.witness, term)));
+    let mut leads_at_end = HashMap::new();
+    for event in events.iter().filter(|it| holder(it).is_some() || shows_free_key(it)) {
+        // Each loop can begin with the line that names the holder.
+        if !(event.has("patroni.lock_owner") && holder(event) == event.writer()) {
+            leads_at_end.insert(event.writer(), shows_leading(event));
+        }
+    }
+    last_terms
+        .into_values()
+        .filter(|term| term.proven_at.is_none() && (term.needs_promotion() || has_seen_change(term.witness)))
+        .find(|term| term.holder != term.witness && leads_at_end.get(&Some(term.holder)) != Some(&true))
+        .map(|term| (term.witness, term.holder))
+}
+
+/// The terms in those lines to which `span` gives a time.
+fn terms(events: &[LogEvent], span: impl Fn(&LogEvent) -> Option<(i64, i64)>) -> Vec<Term<'_>> {
     let (mut terms, mut views): (Vec<Term<'_>>, HashMap<&str, View<'_>>) = Default::default();
     for (index, event) in events.iter().enumerate() {
-        let Some((writer, (first, last))) = event.writer().zip(event.span()) else { continue };
+        let Some((writer, (first, last))) = event.writer().zip(span(event)) else { continue };
         let view = views.entry(writer).or_default();
         // With pg_rewind, Patroni logs its own timeline in each loop until the leader is a primary.
         // Source: patroni/postgresql/rewind.py, `Rewind._check_timeline_and_lsn`, 4.0.5.

@@ -14,6 +14,8 @@ pub(super) struct KnownTimelines<'e> {
     highest: Option<u32>,
     /// Whether the member has seen every timeline that the holder had when it took the key.
     is_current: bool,
+    /// Whether that was known at the election already.
+    was_current: bool,
     /// The timelines that replicas have reported to it since the last election.
     reported: HashMap<&'e str, u32>,
 }
@@ -28,7 +30,9 @@ impl<'e> KnownTimelines<'e> {
             _ => return false,
         };
         let timeline = event.field("timeline").and_then(|number| number.parse().ok());
-        let is_new = is_switch && self.is_current && self.highest < timeline;
+        // Replay reaches an older timeline after the stream has begun, and a filter can have removed the line that fetched it.
+        let can_tell = if event.text.starts_with("fetching") { self.is_current } else { self.was_current };
+        let is_new = is_switch && can_tell && self.highest < timeline;
         self.highest = self.highest.max(timeline);
         // A replica fetches all missing history files before it begins to stream.
         self.is_current |= !is_switch;
@@ -37,7 +41,7 @@ impl<'e> KnownTimelines<'e> {
 
     /// The member has not watched the leader key for a while, so it can have missed a promotion.
     pub(super) fn interrupt(&mut self) {
-        self.is_current = false;
+        (self.is_current, self.was_current) = (false, false);
         self.reported.clear();
     }
 
@@ -51,5 +55,6 @@ impl<'e> KnownTimelines<'e> {
         self.reported.clear();
         self.highest = self.highest.max(reported);
         self.is_current = knows_former || reported.is_some();
+        self.was_current = self.is_current;
     }
 }

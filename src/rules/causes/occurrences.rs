@@ -244,7 +244,8 @@ impl Occurrence<'_> {
                 let recovery = recovery.filter(|_| silence.is_some() || !self.outlasts_restart(observations));
                 let by_sql =
                     || self.last_before_archiving(observations).or_else(|| self.last_before_probe(observations));
-                recovery.or(silence).or_else(by_sql).map(Some)
+                let by_promotion = || period.last.filter(|_| self.is_promoted_after_its_log(observations));
+                recovery.or(silence).or_else(by_sql).or_else(by_promotion).map(Some)
             }),
         };
         let has_open_timeout = self.is_about_streaming()
@@ -285,6 +286,13 @@ impl Occurrence<'_> {
         self.is_unconfirmed |= self.has_just_begun
             || is_open_series
             || unconfirmed.is_some_and(|it| context.holds(self.page, it, &self.subject));
+    }
+
+    /// Whether it lasts until its member is a primary, and only the log of another member shows that. The exact end is then unknown.
+    fn is_promoted_after_its_log(&self, observations: &Observations) -> bool {
+        let is_promotion = observations.all[self.subject.observation].event.has("patroni.promote_in_progress");
+        let seen = self.subject.member.as_deref().zip(self.subject.period.micros()).filter(|_| is_promotion);
+        seen.is_some_and(|(member, (_, last))| observations.history.promotions.is_proven_after(member, last))
     }
 
     /// Whether it is normal for a moment, such as a promotion, and the logs end before the loop that would show its end.
