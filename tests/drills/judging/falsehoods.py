@@ -63,7 +63,10 @@ def about_leader(cut: Cut, incident: Incident, event: Event | None) -> Falsehood
     strays = [it.new for it in cut.recording.stray_promotions if cut.recording.event_at(it.time) == event]
     if incident.action == "demotion" and incident.leader in strays:
         return
-    if incident.winner not in (None, incident.leader):
+    if (incident.action, incident.outcome) == ("failover", "refused") and not incident.winner:
+        if not event or event.kind != "manual_failover" or has_succeeded(event):
+            yield "invented failed failover", "refused"
+    elif incident.winner not in (None, incident.leader):
         won = any(it.new == incident.winner for it in promotions)
         if not won or incident.leader not in (None, *(it.old for it in promotions)):
             yield "invented leader change", f"{incident.leader} to {incident.winner}"
