@@ -558,3 +558,44 @@ fn a_promotion_is_not_stuck_if_another_log_proves_it_later() {
         assert_eq!(answer.starts_with("ONGOING"), proof.is_empty(), "{answer}");
     }
 }
+
+#[test]
+fn a_request_does_not_take_the_steps_of_the_next_change() {
+    let request = "received switchover request with leader=pg2 candidate=None scheduled_at=None";
+    let follows = FOLLOWS.replace("pg2", "pg3");
+    let next = [
+        "Cleaning up failover key after acquiring leader lock...",
+        "promoted self to leader by acquiring session lock",
+    ];
+    let log = log_of(&[&[FOLLOWS, request, FOLLOWS][..], &[follows.as_str(); 15], &next, &[LEADS; 5]].concat());
+    let answer = finish(program(&["diagnose"]).arg(file(&folder("partial-logs-used-request"), "pg1.log", log))).stdout;
+    assert!(answer.contains("pg3 → pg1") && !answer.contains("pg2 → pg1"), "{answer}");
+}
+
+#[test]
+fn a_stale_lock_owner_does_not_end_an_outage() {
+    let root = folder("partial-logs-stale-owner");
+    let demotion =
+        [LEADS, LEADS, "Demoting self (offline)", "demoted self because DCS is not accessible and I was a leader"];
+    let cut_off = ["Lock owner: pg1; I am pg1", "DCS is not accessible"].repeat(10);
+    let [before, after] =
+        ["pg1", "pg2"].map(|it| format!("no action. I am (pg3), a secondary, and following a leader ({it})"));
+    let own = file(&root, "pg1.log", log_of(&[&demotion[..], &cut_off, &[FOLLOWS; 10]].concat()));
+    for proof in [&["primary_timeline=2"][..], &[]] {
+        let other = log_of(&[&[before.as_str(); 12][..], &[after.as_str(); 2], proof, &[after.as_str(); 20]].concat());
+        let answer = finish(&mut program(&["diagnose", &own, &file(&root, "pg3.log", other)])).stdout;
+        assert_eq!(answer.starts_with("UNDETERMINED"), proof.is_empty(), "{answer}");
+    }
+}
+
+#[test]
+fn a_garbled_request_is_not_taken_for_a_refused_one() {
+    let request = "received switch?ver request with leader=pg1 candidate=pg2 scheduled_at=N?ne";
+    let log = file(
+        &folder("partial-logs-garbled-request"),
+        "pg1.log",
+        log_of(&[&[LEADS, request][..], &[LEADS; 10]].concat()),
+    );
+    let answer = finish(&mut program(&["diagnose", &log])).stdout;
+    assert!(!answer.contains("REFUSED") && answer.contains("pg1.log:2"), "{answer}");
+}

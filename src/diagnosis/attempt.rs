@@ -53,6 +53,8 @@ pub struct Attempt<'m> {
     pub was_passed_over: bool,
     /// Whether the leader key has moved, although no line shows that the leader took the request up.
     is_overtaken: bool,
+    /// The first loop that names another holder of the leader key, and that holder.
+    moved_key: Option<(Option<Stamp>, String)>,
     /// Whether a member has logged that it leads since the leader stepped down.
     pub is_settled: bool,
     /// Whether the former leader has followed another member since, so that its next promotion is another change.
@@ -248,11 +250,33 @@ impl<'m> Attempt<'m> {
         }
     }
 
+    fn note_moved_key(&mut self, entry: &Entry) {
+        let holder = entry.fields.get(usize::from(entry.sign == Sign::Follows));
+        let is_other =
+            |name: &&String| self.leader().is_some_and(|leader| !["", "None", leader].contains(&name.as_str()));
+        if self.moved_key.is_none() {
+            self.moved_key = holder.filter(is_other).map(|holder| (entry.time, holder.clone()));
+        }
+    }
+
+    /// Whoever takes the leader key removes the request from the DCS, so later steps are those of another change.
+    /// Source: patroni/ha.py, `Ha.process_unhealthy_cluster`, 4.0.5.
+    fn is_used_up_before(&self, entry: &Entry) -> bool {
+        let Some((moved, holder)) = &self.moved_key else { return false };
+        match entry.sign {
+            Sign::Served => false,
+            Sign::Released if entry.node.as_deref() == self.leader() => false,
+            Sign::Fulfilled if entry.node.as_ref().is_some_and(|node| node != holder) => true,
+            _ => moved.zip(entry.time).is_some_and(|(then, now)| SAME_SECONDS < now.seconds() - then.seconds()),
+        }
+    }
+
     /// Whether a line of this time can be the leader's answer.
     fn takes(&self, entry: &Entry) -> bool {
         let progress = self.progress();
         let since = self.time().zip(entry.time).map(|(begun, now)| now.seconds() - begun.seconds());
         match progress {
+            Progress::Requested | Progress::SteppingDown if self.is_used_up_before(entry) => false,
             // The leader has not stepped down, so it was lost for another reason.
             Progress::Requested if entry.sign == Sign::Promoted && self.leader_went_on => false,
             Progress::Requested => !self.was_passed_over && since.is_none_or(|seconds| seconds <= MAX_DELAY_SECONDS),
@@ -386,6 +410,9 @@ impl<'m> Finder<'m> {
             }
             (sign, _) if is_about_request(sign) => self.take_line(entry),
             (Sign::Leads | Sign::Owner | Sign::Follows, _) => {
+                if let Some(last) = self.found.last_mut() {
+                    last.note_moved_key(entry);
+                }
                 let is_vacant = self.found.last_mut().is_some_and(|last| last.take_holder(entry, tenure));
                 if let Some(last) = self.found.last_mut().filter(|last| last.progress() == Progress::SteppingDown)
                     && entry.sign == Sign::Owner

@@ -443,7 +443,7 @@ impl Incident {
 
     /// The log holds the request and nothing that came of it.
     fn unanswered(&mut self, attempt: &Attempt<'_>, facts: &Facts<'_>) {
-        let answers = match attempt.leader_went_on {
+        let answers = match attempt.leader_went_on && attempt.line(Sign::Released).is_none() {
             true => rest_api::possible_answers(attempt, &facts.releases_of(attempt.leader()), &facts.known()),
             false => Vec::new(),
         };

@@ -66,7 +66,7 @@ impl ListedState {
 /// Finds the doubts that the state does not end.
 ///
 /// `unended` are the members and events of the failures without an end that no incident tells of.
-/// If the logs end in an incident that is no success, that incident tells what became of the leader. `last_incident` is when any was last seen.
+/// If the logs end in an incident that is no success, that incident tells what became of the leader. `last_incident` is when any such was last seen.
 pub(crate) fn doubts<'h>(
     history: &'h History,
     material: &'h Material,

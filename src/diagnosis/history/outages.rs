@@ -149,7 +149,7 @@ impl Outages {
                 outage.promoted = outage.promoted.into_iter().chain(proof).min();
                 outage.may_last = outage.is_end_inferred
                     && outage.promoted.is_none()
-                    && !promotions.terms.has_any_proof_since(resumed);
+                    && !promotions.terms.has_any_proof_since(resumed, &outage.former);
             }
             let next = |lines: &LineTimes<'_>| lines.next(&outage.former, outage.onset() + 2 * CHANGE_MICROS);
             // On a host that was frozen, both programs go on at the same moment.
@@ -242,6 +242,7 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
 
 fn points<'e>(events: &'e [LogEvent], loops: &HealthyLoops, promotions: &Promotions) -> Vec<Point<'e>> {
     let (mut points, mut logged_until) = (Vec::new(), HashMap::new());
+    let mut stopped_at = HashMap::new();
     for (index, event) in events.iter().enumerate() {
         let member = event.writer().unwrap_or_default();
         let Some((first, last)) = event.span() else { continue };
@@ -267,6 +268,14 @@ fn points<'e>(events: &'e [LogEvent], loops: &HealthyLoops, promotions: &Promoti
                     .then(|| point(last)),
             );
             points.push(point(first));
+            if matches!(sign, Sign::Demotes | Sign::ShutsDown | Sign::Crashes) {
+                stopped_at.insert(member, first);
+            }
+            // The first loop after a stop can report the old role, so it takes the second one to show the return.
+            let is_stale = || stopped_at.get(member).is_some_and(|time| first < time + SECOND);
+            if matches!(sign, Sign::Leads(_)) && 2 < event.count && is_stale() {
+                points.push(Point { follows_gap: true, ..point(first + (last - first) / (event.count as i64 - 1)) });
+            }
         }
     }
     for (event, time) in unlogged_returns(events) {

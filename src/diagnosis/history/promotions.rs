@@ -25,6 +25,8 @@ enum Ending {
     Cancelled,
     /// The member released the leader key or followed another one, although PostgreSQL never got the request to promote.
     GivenUp,
+    /// It looks given up, but loops are missing in which the member can have led.
+    Unclear,
 }
 
 #[derive(Clone, Debug)]
@@ -39,6 +41,8 @@ struct Promotion {
     is_under_way: bool,
     /// Whether Patroni has logged a failure meanwhile.
     has_failure: bool,
+    /// Patroni logs each loop of a promotion. This is the time of its last line before any loop is missing.
+    logged_until: Option<i64>,
 }
 
 /// The promotions of each member, in order. A member without a known name is `""`.
@@ -83,9 +87,9 @@ impl Promotions {
         let is_new = match self.last_mut(member).map(|last| (last.ending, last.is_recent_at(event))) {
             Some((Ending::Open, is_recent)) => takes_key(event) && !is_recent,
             _ if takes_key(event) => true,
-            Some((Ending::Interrupted | Ending::GivenUp, true)) => false,
+            Some((Ending::Interrupted | Ending::GivenUp | Ending::Unclear, true)) => false,
             // The lines with the start of these promotions are missing.
-            None | Some((Ending::Completed | Ending::Interrupted, _)) => shows_cancellation(event),
+            None | Some((Ending::Completed | Ending::Interrupted | Ending::Unclear, _)) => shows_cancellation(event),
             Some((Ending::Cancelled | Ending::GivenUp, _)) => shows_leading(event),
         };
         if is_new {
@@ -112,7 +116,12 @@ impl Promotions {
         let later =
             &own[own.partition_point(|it| it.time.max(it.seen_until.filter(|_| it.ending == Ending::Open)) < time)..];
         later.iter().find(|it| !it.has_failed()).is_some_and(|it| {
-            it.ending == Ending::Open && !it.seen_until.is_some_and(|last| self.terms.is_proven_since(member, last + 1))
+            let last = match it.ending {
+                Ending::Open => it.seen_until,
+                Ending::Unclear => it.logged_until,
+                _ => return false,
+            };
+            !last.is_some_and(|last| self.terms.is_proven_since(member, last + 1))
         })
     }
 
@@ -154,6 +163,7 @@ impl Promotion {
             ending: Ending::Open,
             is_under_way: false,
             has_failure: false,
+            logged_until: event.last_micros(),
         }
     }
 
@@ -163,6 +173,10 @@ impl Promotion {
 
     fn is_recent_at(&self, event: &LogEvent) -> bool {
         self.seen_until.zip(event.span()).is_none_or(|(last, (now, _))| now - last <= MAX_PAUSE_MICROS)
+    }
+
+    fn has_all_loops_before(&self, event: &LogEvent) -> bool {
+        self.logged_until.zip(event.span()).is_none_or(|(last, (now, _))| now - last <= LOOP_MICROS)
     }
 
     /// Takes the member's next line into account.
@@ -181,8 +195,11 @@ impl Promotion {
                     event.has("postgres.promote_requested") || role(event) == Some(LoggedRole::StandbyLeader);
                 self.has_failure |= event.program == Some(Program::Patroni) && event.class == EventClass::Failure;
                 self.seen_until = self.seen_until.max(event.last_micros());
+                if event.program == Some(Program::Patroni) && self.has_all_loops_before(event) {
+                    self.logged_until = self.logged_until.max(event.last_micros());
+                }
             }
-            Ending::Interrupted | Ending::GivenUp => {}
+            Ending::Interrupted | Ending::GivenUp | Ending::Unclear => {}
         }
     }
 
@@ -193,7 +210,7 @@ impl Promotion {
         let follows = event.has("patroni.follows") || event.has("patroni.not_healthiest");
         let releases_key = event.has("patroni.leader_key_released");
         if can_give_up && (releases_key || event.has("patroni.own_watchdog_unusable") || follows && !self.has_failure) {
-            Ending::GivenUp
+            if self.has_all_loops_before(event) { Ending::GivenUp } else { Ending::Unclear }
         } else if releases_key || role(event).is_some() && !takes_key(event) {
             Ending::Interrupted
         } else {

@@ -123,8 +123,11 @@ impl Terms {
         self.proven.get(member).and_then(|own| own.last()).is_some_and(|term| time <= term.until)
     }
 
-    pub(super) fn has_any_proof_since(&self, time: i64) -> bool {
-        self.proven.keys().any(|member| self.is_proven_since(member, time))
+    /// A former leader that is cut off goes on naming itself as the holder, so only a new term counts for it.
+    pub(super) fn has_any_proof_since(&self, time: i64, former: &str) -> bool {
+        self.proven.iter().any(|(member, own)| {
+            own.last().is_some_and(|term| time <= if member == former { term.proven_at } else { term.until })
+        })
     }
 
     /// The last holder, if nothing shows it as a primary since its election, or since the last change of the leader began.

@@ -138,17 +138,19 @@ impl KnownMessage {
     }
 
     /// Whether it is a line of a healthy HA loop that has lost its end, a name, or the break before the next line,
-    /// or only the beginning of a milestone.
+    /// or a garbled request, or only the beginning of a milestone.
     pub(crate) fn is_damaged(&self) -> bool {
         let Some(definition) = self.definition().filter(|_| self.entry.program == Program::Patroni) else {
             return false;
         };
         let is_level = |word: &str| word.strip_suffix(':').and_then(LogLevel::named).is_some();
-        let is_lost = |name: &str| matches!(name, "" | "None") || name.contains(['?', char::REPLACEMENT_CHARACTER]);
+        let is_garbled = |text: &str| text.contains(['?', char::REPLACEMENT_CHARACTER]);
+        let is_lost = |name: &str| matches!(name, "" | "None") || is_garbled(name);
         match definition.id {
             // These two wordings are also the beginnings of the other results.
             "patroni.no_action" => self.rest().starts_with('.'),
             "patroni.paused_without_leader" if self.rest().starts_with(',') || !self.is_paused => true,
+            "patroni.change_requested" => self.fields().any(|(_, text)| is_garbled(text)),
             _ if definition.class != EventClass::State => self.begins_milestone(),
             _ if self.rest().split(' ').any(is_level) => true,
             "patroni.lock_owner" => self.field("self").is_some_and(is_lost),

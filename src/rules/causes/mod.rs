@@ -25,7 +25,7 @@ mod window;
 
 use std::sync::Arc;
 
-use crate::diagnosis::chain::Explanation;
+use crate::diagnosis::chain::{Explanation, is_success};
 use crate::diagnosis::history::endings::{self, Doubts};
 use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::{Diagnosis, Outcome};
@@ -69,7 +69,8 @@ pub fn explain(
     let mut incidents = diagnosis.incidents.iter().zip(&explanations);
     let ends_in_incident = incidents.any(|(incident, it)| it.is_latest && incident.outcome != Outcome::Accepted);
     let Observations { history, state, unended, .. } = &*observations;
-    let last_incident = diagnosis.incidents.iter().filter_map(|it| Some(Period::of_incident(it).micros()?.1)).max();
+    let failures = diagnosis.incidents.iter().zip(&explanations).filter(|(incident, it)| !is_success(incident, it));
+    let last_incident = failures.filter_map(|(it, _)| Some(Period::of_incident(it).micros()?.1)).max();
     let mut doubts = endings::doubts(history, &diagnosis.material, state, unended, ends_in_incident, last_incident);
     if explanations.iter().any(is_told) {
         // The other doubts can be that incident itself.
