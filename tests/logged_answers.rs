@@ -205,3 +205,11 @@ fn a_member_that_follows_right_after_its_promotion_gets_no_go() {
         assert_eq!(output.contains("the last promotion of pg3"), expected == 3, "{between}: {output}");
     }
 }
+
+#[test]
+fn a_promotion_with_missing_loops_gets_no_go() {
+    let promotion = line(25, "INFO: promoted self to leader by acquiring session lock");
+    let log = loops("pg3", 0..20, &following("pg1")) + &promotion + &under_proven_primary();
+    let (code, output) = run_beside("logged-unclear-promotion", COMMANDS[3], &log, &["dcs"]);
+    assert!(code == Some(3) && output.contains("the last promotion of pg3"), "{output}");
+}

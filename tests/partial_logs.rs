@@ -599,3 +599,36 @@ fn a_garbled_request_is_not_taken_for_a_refused_one() {
     let answer = finish(&mut program(&["diagnose", &log])).stdout;
     assert!(!answer.contains("REFUSED") && answer.contains("pg1.log:2"), "{answer}");
 }
+
+#[test]
+fn an_incident_that_is_over_does_not_hide_an_unknown_primary() {
+    let root = folder("partial-logs-unknown-primary");
+    let etcd = "\
+2026-12-28 05:00:08.164022 W | rafthttp: lost the TCP streaming connection with peer df28c75bacf95500 (stream Message reader)
+2026-12-28 05:00:08.200000 I | rafthttp: peer df28c75bacf95500 became inactive (message send to peer failed)
+2026-12-28 05:00:50.395440 I | rafthttp: peer df28c75bacf95500 became active
+";
+    let follows = FOLLOWS.replace("pg2", "pg3");
+    for (proof, start) in [("primary_timeline=2", "RECOVERED"), (&follows, "UNDETERMINED")] {
+        let log = log_of(&[&[FOLLOWS; 15][..], &[&follows, proof], &[follows.as_str(); 12]].concat());
+        let logs = [file(&root, "patroni.log", log), file(&root, "etcd.log", etcd)];
+        let answer = finish(program(&["diagnose"]).args(&logs)).stdout;
+        assert!(answer.starts_with(start) && answer.contains("etcd server"), "{answer}");
+        let report = finish(program(&["report"]).args(&logs)).stdout;
+        assert_eq!(report.contains("without a known primary"), start == "UNDETERMINED", "{report}");
+    }
+}
+
+#[test]
+fn a_cancelled_promotion_alone_is_no_failed_failover() {
+    let cancelled = ["updated leader lock during promote", "pre_promote script `fence` exited with 1", FOLLOWS];
+    for (proof, start) in [("primary_timeline=2", "RECOVERED"), (FOLLOWS, "UNDETERMINED")] {
+        let log = log_of(&[&cancelled[..], &[proof], &[FOLLOWS; 5]].concat());
+        let log = file(&folder("partial-logs-cancelled-alone"), "pg1.log", log);
+        let answer = finish(&mut program(&["diagnose", &log])).stdout;
+        assert!(answer.starts_with(start) && answer.contains("PTD451"), "{answer}");
+        let json = finish(&mut program(&["diagnose", &log, "--format", "json"])).stdout;
+        let json: serde_json::Value = serde_json::from_str(&json).expect("JSON");
+        assert_eq!(json["incidents"][0]["outcome"], "unknown", "{json}");
+    }
+}

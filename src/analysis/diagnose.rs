@@ -201,7 +201,9 @@ impl Analysis {
         report.cover(snapshot);
         report.coverage.add_gaps(additions.gaps());
         let is_harmed = report.explained().any(|(_, it)| it.is_harming());
-        report.coverage.add_gaps(doubts.newest.clone().or(doubts.open).or(doubts.departure.filter(|_| !is_harmed)));
+        report.primary_doubt = doubts.primary;
+        let first_doubt = doubts.newest.clone().or_else(|| report.leading_doubt().map(|(_, gap)| gap.clone()));
+        report.coverage.add_gaps(first_doubt.or(doubts.open).or(doubts.departure.filter(|_| !is_harmed)));
         report.newest_doubt = doubts.newest;
         report.coverage.add_gaps(doubts.past);
         if !is_harmed {

@@ -43,7 +43,7 @@ pub struct Explanation {
     pub(crate) reasons: Vec<DescribedCause>,
     /// The leader in a list of members, where the logs end without one. The list can be older or newer than they are.
     pub(crate) listed_leader: Option<String>,
-    /// Whether it is a leader race without a winner, after which the logs show a leader.
+    /// Whether it is a leader race without a winner or a cancelled promotion, after which the logs show a leader.
     pub(crate) has_leader_again: bool,
     /// Whether two members were primaries at the same time.
     pub(crate) has_split_brain: bool,

@@ -94,6 +94,15 @@ pub(crate) fn has_unknown_outcome(incident: &Incident, explanation: &Explanation
     outcome(incident, explanation) == UNKNOWN_OUTCOME
 }
 
+/// Whether its headline says that the failure is over.
+pub(crate) fn claims_recovery(incident: &Incident, explanation: &Explanation) -> bool {
+    match outcome(incident, explanation) {
+        "RECOVERED" => true,
+        "UNPLANNED" => !explanation.is_promoting,
+        _ => false,
+    }
+}
+
 /// How it ended, in a word.
 pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {
     match incident.outcome {
@@ -107,6 +116,7 @@ pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {
         Outcome::Refused => "REFUSED",
         Outcome::Failed if incident.is_requested() => "FAILED",
         Outcome::Failed => "RECOVERED",
+        Outcome::Unknown if explanation.has_leader_again => "RECOVERED",
         Outcome::Unknown => UNKNOWN_OUTCOME,
     }
 }
@@ -305,7 +315,7 @@ pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
     let is_change = incident.winner.is_some()
         || incident.gate.is_some()
         || incident.is_requested()
-        || incident.outcome == Outcome::Unknown;
+        || incident.outcome == Outcome::Unknown && !explanation.has_leader_again;
     match seen {
         Some(link) if !is_change && explanation.is_ongoing => state(link),
         Some(link) if !is_change && explanation.is_unconfirmed => {

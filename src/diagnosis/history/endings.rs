@@ -25,6 +25,8 @@ pub(crate) struct Doubts {
     pub departure: Option<CoverageGap>,
     /// It is open, a line shows it, and the cluster was healthy between the last incident and that line.
     pub newest: Option<CoverageGap>,
+    /// It is open whether the cluster has a primary, whatever the incidents are.
+    pub primary: Option<CoverageGap>,
     /// It is over, but may have been an incident. That leaves the history open, and not the present.
     pub past: Option<CoverageGap>,
 }
@@ -97,11 +99,9 @@ pub(crate) fn doubts<'h>(
     let past = past.map(|flood| failing_statements(flood, flood.until));
     let past = past.or_else(|| Some(unreadable_lines(unreadable_past.last()?, material)));
     let past = past.map(|doubt| CoverageGap::new("the logs", GapKind::Unexplained, doubt.reason));
-    let mut found = Doubts { past, ..Doubts::default() };
+    let mut found = Doubts { past, primary: unknown_primary(history, events, state), ..Doubts::default() };
     // A missing or damaged log can be why the proof is missing, so this doubt comes last.
-    let unproven = unproven_leader(history, events)
-        .or_else(|| unproven_leader_without_times(history, events))
-        .map(|it| (it, true));
+    let unproven = unproven_leader(history, events).map(|it| (it, true));
     for (doubt, is_logged) in logged.map(|it| (it, true)).chain(unlogged.map(|it| (it, false))).chain(unproven) {
         let Doubt { member, time, began, needs_session, reason } = doubt;
         // A name without healthy loops can be that of a host.
@@ -127,6 +127,15 @@ pub(crate) fn doubts<'h>(
         }
     }
     found
+}
+
+/// Why no member is known as the primary after the last change of the leader, if none is.
+fn unknown_primary(history: &History, events: &[LogEvent], state: &ListedState) -> Option<CoverageGap> {
+    let unfinished = open_handovers(history, events)
+        .filter(|it| !it.time.is_some_and(|time| history.promotions.has_new_primary_since(time)));
+    let mut doubts = stopped_leader(history).into_iter().chain(unproven_leader(history, events)).chain(unfinished);
+    let doubt = doubts.find(|it| !state.is_newer_than(it.time))?;
+    Some(CoverageGap::new("the logs", GapKind::Unexplained, doubt.reason))
 }
 
 impl<'h> Doubt<'h> {
@@ -159,6 +168,10 @@ fn open_handovers<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iter
 
 /// Members follow the holder of the leader key for as long as its `pre_promote` script hangs, so no time counts as proof.
 fn unproven_leader<'h>(history: &History, events: &[LogEvent]) -> Option<Doubt<'h>> {
+    unproven_leader_with_times(history, events).or_else(|| unproven_leader_without_times(history, events))
+}
+
+fn unproven_leader_with_times<'h>(history: &History, events: &[LogEvent]) -> Option<Doubt<'h>> {
     let mut changes = history.handovers.iter().map(|it| &events[it.event]);
     let last_change = changes.rfind(|it| it.program == Some(Program::Patroni)).and_then(|it| Some(it.span()?.0));
     let (holder, since) = history.promotions.terms.unproven_holder(last_change)?;

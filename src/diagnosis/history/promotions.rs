@@ -130,6 +130,11 @@ impl Promotions {
         self.terms.first_proof(member, time) > Some(time)
     }
 
+    /// Whether any member is first seen as the primary of a term at this time or later.
+    pub(crate) fn has_new_primary_since(&self, time: i64) -> bool {
+        Some(time) <= self.terms.last_proof()
+    }
+
     /// The last promotion of a member whose result is known.
     fn last_decided(&self, member: &str) -> Option<&Promotion> {
         self.by_member.get(member)?.iter().rfind(|it| it.ending == Ending::Completed || it.has_failed())
@@ -140,15 +145,16 @@ impl Promotions {
         self.last_decided(member).is_some_and(Promotion::has_failed)
     }
 
-    /// The members whose last promotion has failed, unless Patroni has logged a reason that other checks cover, such as the watchdog.
+    /// The members whose last promotion has or may have failed, unless Patroni has logged a reason that other checks cover, such as the watchdog.
     pub(crate) fn failures(&self) -> BTreeMap<String, FailedPromotion> {
         let failure = |(member, own): (&String, &Vec<Promotion>)| {
             let mut recent = own.iter().rev().take_while(|it| it.ending != Ending::Completed);
             if recent.any(|it| it.ending == Ending::Cancelled) {
                 return Some((member.clone(), FailedPromotion::Cancelled));
             }
-            let last = self.last_decided(member)?;
-            (last.has_failed() && !last.has_failure).then(|| (member.clone(), FailedPromotion::Unexplained))
+            let last = own.iter().rfind(|it| !matches!(it.ending, Ending::Open | Ending::Interrupted))?;
+            (last.ending != Ending::Completed && !last.has_failure)
+                .then(|| (member.clone(), FailedPromotion::Unexplained))
         };
         self.by_member.iter().filter(|(member, _)| !member.is_empty()).filter_map(failure).collect()
     }

@@ -123,6 +123,11 @@ impl Terms {
         self.proven.get(member).and_then(|own| own.last()).is_some_and(|term| time <= term.until)
     }
 
+    /// When the last proven term was first shown to have a primary.
+    pub(super) fn last_proof(&self) -> Option<i64> {
+        self.proven.values().filter_map(|own| own.last()).map(|term| term.proven_at).max()
+    }
+
     /// A former leader that is cut off goes on naming itself as the holder, so only a new term counts for it.
     pub(super) fn has_any_proof_since(&self, time: i64, former: &str) -> bool {
         self.proven.iter().any(|(member, own)| {

@@ -52,6 +52,8 @@ pub struct Report {
     pub(crate) is_state_broken: bool,
     /// What the end of the logs leaves open, if that began after the last incident.
     pub(crate) newest_doubt: Option<CoverageGap>,
+    /// Why no primary is known at the end of the logs.
+    pub(crate) primary_doubt: Option<CoverageGap>,
     /// The number of the one incident that the text shows, from 1.
     pub(crate) opened: Option<usize>,
     /// The clusters, if the input has several.
@@ -101,6 +103,7 @@ impl Report {
             key_changes: Vec::new(),
             is_state_broken: false,
             newest_doubt: None,
+            primary_doubt: None,
             clusters: Vec::new(),
             opened: None,
             group: None,
@@ -139,6 +142,7 @@ impl Report {
             all.findings.extend(report.findings);
             all.key_changes.extend(report.key_changes);
             all.newest_doubt = all.newest_doubt.or(report.newest_doubt);
+            all.primary_doubt = all.primary_doubt.or(report.primary_doubt);
             all.is_state_broken |= report.is_state_broken;
             (all.assumed, all.bug) = (report.assumed, all.bug.or(report.bug));
         }

@@ -7,7 +7,7 @@ use crate::diagnosis::{Action, Incident};
 use crate::model::gap::CoverageGap;
 use crate::parse::log::stamp::SECOND;
 use crate::report::diagnosis::{Report, is_decided, is_success};
-use crate::words::diagnosis::has_unknown_outcome;
+use crate::words::diagnosis::{claims_recovery, has_unknown_outcome};
 
 /// The last incident is what the user asks about if it ended within this time before the logs do.
 const RECENT_MICROS: i64 = 600 * SECOND;
@@ -76,9 +76,20 @@ impl Report {
         self.failed().map(|(incident, _)| span(incident).map_or(i64::MAX, |(_, last)| last)).max()
     }
 
-    /// The doubt about the present that comes before the failures, because none of them is known to last.
-    pub(crate) fn leading_doubt(&self) -> Option<&CoverageGap> {
-        self.newest_doubt.as_ref().filter(|_| self.has_failure() && !self.failed().any(|(_, it)| it.is_harming()))
+    /// The doubt about the present that comes before the failures, because none of them is known to last. Its headline comes with it.
+    pub(crate) fn leading_doubt(&self) -> Option<(&'static str, &CoverageGap)> {
+        if !self.has_failure() || self.failed().any(|(_, it)| it.is_harming()) {
+            return None;
+        }
+        match (&self.newest_doubt, &self.primary_doubt) {
+            (Some(doubt), _) => Some(("The logs end with a new problem", doubt)),
+            (None, Some(doubt)) if self.begins_with_recovery() => Some(("The logs end without a known primary", doubt)),
+            _ => None,
+        }
+    }
+
+    fn begins_with_recovery(&self) -> bool {
+        self.ranked_failures().first().is_some_and(|it| claims_recovery(it.incident, it.explanation))
     }
 
     /// Whether the input does not show how the failure that comes first has ended.

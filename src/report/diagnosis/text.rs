@@ -38,8 +38,8 @@ pub fn document(report: &Report, detail: Detail) -> Document<'static> {
     }
     text.overall_verdict();
     let verdict = report.answer().assess(None);
-    if let Some(doubt) = report.leading_doubt() {
-        let reason = format!("The logs end with a new problem: {}.", doubt.reason);
+    if let Some((headline, doubt)) = report.leading_doubt() {
+        let reason = format!("{headline}: {}.", doubt.reason);
         text.out.verdict(verdict.cell(), &reason);
         text.out.gap();
     }

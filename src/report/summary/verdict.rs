@@ -33,8 +33,7 @@ pub(super) fn verdict(summary: &Summary<'_>) -> (Assessment, Sentences) {
         is_past && !summary.problems.is_empty() && summary.diagnosis.is_some_and(|it| it.has_failing_state());
     let incident =
         of_incidents(summary).filter(|_| !is_outdated && failure.is_some_and(|it| state.harm() <= it.harm()));
-    let doubt =
-        doubt.map(|it| ("The logs end with a new problem.".to_owned(), format!("Left open by {}.", coverage::gap(it))));
+    let doubt = doubt.map(|(headline, it)| (format!("{headline}."), format!("Left open by {}.", coverage::gap(it))));
     let gap = doubt.or_else(|| of_gaps(summary)).filter(|_| assessment.is_undetermined());
     (assessment, incident.or(gap).unwrap_or_else(|| of_state(summary)))
 }

@@ -74,7 +74,7 @@ pub fn explain(
     let mut doubts = endings::doubts(history, &diagnosis.material, state, unended, ends_in_incident, last_incident);
     if explanations.iter().any(is_told) {
         // The other doubts can be that incident itself.
-        doubts = Doubts { newest: doubts.newest, ..Doubts::default() };
+        doubts = Doubts { newest: doubts.newest, primary: doubts.primary, ..Doubts::default() };
     }
     doubts.past = leader_changes.or(doubts.past);
     diagnosis.material.trim_to_window();

@@ -340,7 +340,7 @@ impl<'p> Maker<'_, 'p> {
     ) -> Option<(Incident, Explanation)> {
         let failures = || chain.iter().map(|(it, _)| *it).filter(|it| it.is_failure());
         let gravest = failures().min_by_key(|it| (it.page.front.incident != Some(Action::Write), !it.is_ongoing()))?;
-        let (explanation, period) = (
+        let (mut explanation, period) = (
             self.explanation(chain, nodes),
             failures().map(|it| it.subject.period).fold(Period::default(), Period::joined),
         );
@@ -367,6 +367,12 @@ impl<'p> Maker<'_, 'p> {
             nodes: Vec::from_iter(gravest.members.iter().cloned()),
             ..Incident::failed(action, leader)
         };
+        // A failover has failed only if the former leader came back, and which member that was is unknown.
+        if !is_leader_known && !explanation.is_ongoing {
+            let promotions = &self.observations.history.promotions;
+            incident.outcome = Outcome::Unknown;
+            explanation.has_leader_again = period.last.is_some_and(|it| promotions.has_new_primary_since(it.micros()));
+        }
         incident.reason =
             Some(self.observations.all[gravest.subject.observation].event.text.clone()).filter(|text| !text.is_empty());
         if !explanation.has_root_cause() {
