@@ -632,3 +632,43 @@ fn a_cancelled_promotion_alone_is_no_failed_failover() {
         assert_eq!(json["incidents"][0]["outcome"], "unknown", "{json}");
     }
 }
+
+/// The answer on the log of pg1, in one line. An empty message stands for a line that is missing.
+fn answer_with_gaps(name: &str, messages: &[&str]) -> String {
+    let log = String::from_iter(log_of(messages).split_inclusive('\n').filter(|line| !line.ends_with(": \n")));
+    let answer = finish(program(&["diagnose", "-v"]).arg(file(&folder(name), "pg1.log", log))).stdout;
+    Vec::from_iter(answer.split_whitespace()).join(" ")
+}
+
+const REQUEST: &str = "received switchover request with leader=pg1 candidate=pg2 scheduled_at=None";
+
+#[test]
+fn a_successor_is_not_taken_for_the_former_leader() {
+    for first in [REQUEST, "switchover: demoting myself"] {
+        let answer = answer_with_gaps("partial-logs-successor", &[&[first, "", ""][..], &[FOLLOWS; 10]].concat());
+        assert!(answer.contains("Switchover pg1 → pg2") || answer.contains("Switchover from pg1"), "{answer}");
+    }
+}
+
+#[test]
+fn a_later_return_of_the_former_leader_is_no_failed_switchover() {
+    let change = [LEADS, REQUEST, "switchover: demoting myself", "Leader key released", "Lock owner: pg2; I am pg1"];
+    let back = ["promoted self to leader by acquiring session lock", LEADS, LEADS];
+    let answer = answer_with_gaps("partial-logs-later-return", &[&change[..], &[""; 20], &back].concat());
+    assert!(answer.starts_with("UNDETERMINED") && !answer.contains("HTTP 503"), "{answer}");
+}
+
+#[test]
+fn a_restart_within_a_second_ends_with_the_next_loops() {
+    let root = folder("partial-logs-quick-restart");
+    let start = "2026-12-28 05:00:09,846 INFO: postmaster pid=294\n2026-12-28 05:00:10";
+    let patroni = file(&root, "pg1/patroni.log", log_of(&[LEADS; 40]).replace("2026-12-28 05:00:10", start));
+    let postgres = "\
+2026-12-28 05:00:09.254 UTC [226] LOG:  received fast shutdown request
+2026-12-28 05:00:09.289 UTC [226] LOG:  database system is shut down
+";
+    let postgres = file(&root, "pg1/postgresql.log", postgres);
+    let json = finish(&mut program(&["diagnose", &patroni, &postgres, "--format", "json"])).stdout;
+    let json: serde_json::Value = serde_json::from_str(&json).expect("JSON");
+    assert!(json["incidents"][0]["writes_down"]["max_seconds"].as_i64().is_some_and(|it| it <= 4), "{json}");
+}

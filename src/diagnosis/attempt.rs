@@ -125,7 +125,8 @@ impl<'m> Attempt<'m> {
 
     /// Who led, by the request, by the log, or by what patronictl showed.
     pub fn leader(&self) -> Option<&str> {
-        self.moment.leader.as_deref().or_else(|| self.request.leader())
+        let named = self.moment.leader.as_deref().or_else(|| self.request.leader());
+        named.or_else(|| self.line(Sign::StepsDown)?.node.as_deref())
     }
 
     /// The first line of a kind.
@@ -245,7 +246,9 @@ impl<'m> Attempt<'m> {
             self.leader_went_on = true;
             self.was_passed_over |= entry.time != entry.until && since(entry.until) > Some(SAME_SECONDS / 2.0);
         }
-        if since(entry.time).is_some_and(|seconds| seconds < SAME_SECONDS) {
+        // If the candidate has the key afterwards, that does not show who led before.
+        let is_candidate = holder.is_some() && holder == self.request.candidate.as_ref();
+        if !is_candidate && since(entry.time).is_some_and(|seconds| seconds < SAME_SECONDS) {
             self.moment.complete(entry);
         }
     }
@@ -451,6 +454,8 @@ impl<'m> Finder<'m> {
     /// Adds a line to the attempt that it is about; a refusal without a request before it is an attempt, too.
     fn take_line(&mut self, entry: &'m Entry) {
         if let Some(last) = self.found.last_mut().filter(|last| last.takes(entry)) {
+            // The REST API has reported a success for a term of this length, even if the loops in it are missing.
+            last.has_followed |= entry.sign == Sign::Promoted && last.is_used_up_before(entry);
             let is_end = matches!(entry.sign, Sign::Released | Sign::Promoted | Sign::Fulfilled);
             if is_end || last.lines.len() < MAX_LINES {
                 last.lines.push(entry);

@@ -255,9 +255,11 @@ impl Diagnosis {
 fn concluded(attempt: &Attempt<'_>, facts: &Facts<'_>) -> Incident {
     let progress = attempt.progress();
     let action = if attempt.kind == Some(Kind::Failover) { Action::Failover } else { Action::Switchover };
+    // Once the leader has stepped down, the member that leads now can be its successor.
+    let present_leader = || facts.leader().filter(|_| progress < Progress::SteppingDown);
     let mut incident = Incident {
         time: attempt.time(),
-        leader: attempt.leader().or_else(|| facts.leader()).map(str::to_owned),
+        leader: attempt.leader().or_else(present_leader).map(str::to_owned),
         candidate: attempt.request.candidate().map(str::to_owned),
         winner: attempt.winner().map(str::to_owned),
         outcome: Outcome::Unknown,
