@@ -116,6 +116,11 @@ def proof_against_all_clear(excerpt: Excerpt, lines: str) -> str | None:
     return None if excerpt.cut.now.primaries else change
 
 
+def awaits_first_promotion(excerpt: Excerpt) -> bool:
+    cut = excerpt.cut
+    return not cut.now.primaries and not any(cut.since <= it.time <= cut.now.time for it in cut.recording.promotions)
+
+
 def violations(program: Path, keep: Path | None, excerpt: Excerpt) -> list[str]:
     with tempfile.TemporaryDirectory() as folder:
         excerpt.write(Path(folder))
@@ -128,6 +133,8 @@ def violations(program: Path, keep: Path | None, excerpt: Excerpt) -> list[str]:
     lines = excerpt.intact if "unknown line" in answer.text else excerpt.original
     if (answer.code == 0 or answer.word == "OK") and (proof := proof_against_all_clear(excerpt, lines)):
         found.append(f"all-clear despite {proof}")
+    if answer.word == "RECOVERED" and awaits_first_promotion(excerpt) and (proof := proof_against_all_clear(excerpt, excerpt.intact)):
+        found.append(f"recovery without a primary despite {proof}")
     if found and keep:
         excerpt.write(keep / excerpt.cut.name)
     return [f"{excerpt.cut.name}: {it}" for it in found]
