@@ -205,7 +205,8 @@ impl Analysis {
         let first_doubt = doubts.newest.clone().or_else(|| report.leading_doubt().map(|(_, gap)| gap.clone()));
         report.coverage.add_gaps(first_doubt.or(doubts.open).or(doubts.departure.filter(|_| !is_harmed)));
         report.newest_doubt = doubts.newest;
-        report.coverage.add_gaps(doubts.past);
+        report.coverage.add_gaps(doubts.past.clone());
+        report.past_doubt = doubts.past;
         if !is_harmed {
             report.coverage.add_gaps(state_failures::doubt(&report.diagnosis, snapshot, &passing, &problems));
         }

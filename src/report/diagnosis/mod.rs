@@ -54,6 +54,8 @@ pub struct Report {
     pub(crate) newest_doubt: Option<CoverageGap>,
     /// Why no primary is known at the end of the logs.
     pub(crate) primary_doubt: Option<CoverageGap>,
+    /// What may have been an incident, and is over.
+    pub(crate) past_doubt: Option<CoverageGap>,
     /// The number of the one incident that the text shows, from 1.
     pub(crate) opened: Option<usize>,
     /// The clusters, if the input has several.
@@ -104,6 +106,7 @@ impl Report {
             is_state_broken: false,
             newest_doubt: None,
             primary_doubt: None,
+            past_doubt: None,
             clusters: Vec::new(),
             opened: None,
             group: None,
@@ -143,6 +146,7 @@ impl Report {
             all.key_changes.extend(report.key_changes);
             all.newest_doubt = all.newest_doubt.or(report.newest_doubt);
             all.primary_doubt = all.primary_doubt.or(report.primary_doubt);
+            all.past_doubt = all.past_doubt.or(report.past_doubt);
             all.is_state_broken |= report.is_state_broken;
             (all.assumed, all.bug) = (report.assumed, all.bug.or(report.bug));
         }

@@ -77,7 +77,9 @@ fn of_missing_input(summary: &Summary<'_>) -> Option<ActionItem> {
         None if is_unknown => "The input does not show the full state of the cluster.".to_owned(),
         None => return None,
     };
-    let steps = if summary.status.is_some_and(|status| status.has_unread_evidence()) {
+    let steps = if summary.only_past_doubt().is_some() {
+        vec![("Read the logs of all members around that time, or add them to the input.".to_owned(), None)]
+    } else if summary.status.is_some_and(|status| status.has_unread_evidence()) {
         vec![(words::READ_YOURSELF.to_owned(), None)]
     } else {
         vec![(words::COLLECT.to_owned(), Some(words::COLLECT_COMMAND.to_owned()))]

@@ -8,7 +8,7 @@ mod lanes;
 mod verdict;
 
 use crate::evidence::UNNAMED;
-use crate::evidence::coverage::Coverage;
+use crate::evidence::coverage::{Coverage, CoverageGap};
 use crate::model::time::format_time;
 use crate::report::document::front_page::{FrontPage, SummaryTile};
 use crate::report::palette::Tone;
@@ -98,6 +98,12 @@ impl<'a> Summary<'a> {
         known.unwrap_or_else(|| "The input does not say when it was collected.".to_owned())
     }
 
+    /// The gap for a possible incident that is over, if the state is known to be good and there is no other gap.
+    fn only_past_doubt(&self) -> Option<&CoverageGap> {
+        let doubt = self.diagnosis?.past_doubt.as_ref()?;
+        (self.status?.assessment().is_good() && self.coverage.gaps.iter().all(|gap| gap == doubt)).then_some(doubt)
+    }
+
     /// The predictions know nothing of incidents or of unread input, so either one takes the green off a tile.
     fn tiles(&self) -> Vec<SummaryTile> {
         let mut tiles = tiles::tiles(self.status);
@@ -105,7 +111,7 @@ impl<'a> Summary<'a> {
             "The ongoing incident can change this."
         } else if self.failures.iter().any(FailedIncident::is_unresolved_request) {
             "However, the last request to change the leader did not succeed."
-        } else if !self.coverage.is_complete() {
+        } else if !self.coverage.is_complete() && self.only_past_doubt().is_none() {
             "Part of the input was not understood, and can change this."
         } else {
             return tiles;

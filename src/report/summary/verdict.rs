@@ -24,7 +24,9 @@ pub(super) fn verdict(summary: &Summary<'_>) -> (Assessment, Sentences) {
     let doubt = summary.diagnosis.and_then(|it| it.leading_doubt());
     let failure = summary.failures.first().filter(|_| doubt.is_none());
     let failure = failure.map(|it| Answer::of_reported_failure(it.is_harming()));
-    let parts = Vec::from_iter(failure.into_iter().chain([state]));
+    let possible = of_possible_incident(summary);
+    let parts = failure.or(possible.as_ref().map(|_| Answer::of_reported_failure(false)));
+    let parts = Vec::from_iter(parts.into_iter().chain([state]));
     let assessment = Answer::of_description(&parts, false).assess(Some(summary.coverage));
     // An incident says more about the cause than a state that is equally bad.
     // One that is over does not come before a failure that the state still shows.
@@ -35,7 +37,7 @@ pub(super) fn verdict(summary: &Summary<'_>) -> (Assessment, Sentences) {
         of_incidents(summary).filter(|_| !is_outdated && failure.is_some_and(|it| state.harm() <= it.harm()));
     let doubt = doubt.map(|(headline, it)| (format!("{headline}."), format!("Left open by {}.", coverage::gap(it))));
     let gap = doubt.or_else(|| of_gaps(summary)).filter(|_| assessment.is_undetermined());
-    (assessment, incident.or(gap).unwrap_or_else(|| of_state(summary)))
+    (assessment, incident.or(possible).or(gap).unwrap_or_else(|| of_state(summary)))
 }
 
 fn of_state(summary: &Summary<'_>) -> Sentences {
@@ -62,6 +64,12 @@ fn of_state(summary: &Summary<'_>) -> Sentences {
     }
     let limit = "This report does not show whether a failover or a switchover would work.";
     ("The checks found no problem in these files.".to_owned(), limit.to_owned())
+}
+
+/// At worst, more logs would show an incident that is over. That is a warning, and casts no doubt on the present.
+fn of_possible_incident(summary: &Summary<'_>) -> Option<Sentences> {
+    let (gap, cluster) = (summary.only_past_doubt()?, words::subject(summary.scope().unwrap_or(UNNAMED)));
+    Some((format!("{cluster} may have had an incident."), format!("Left open by {}.", coverage::gap(gap))))
 }
 
 fn of_gaps(summary: &Summary<'_>) -> Option<Sentences> {
