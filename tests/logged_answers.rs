@@ -213,3 +213,14 @@ fn a_promotion_with_missing_loops_gets_no_go() {
     let (code, output) = run_beside("logged-unclear-promotion", COMMANDS[3], &log, &["dcs"]);
     assert!(code == Some(3) && output.contains("the last promotion of pg3"), "{output}");
 }
+
+#[test]
+fn a_later_promotion_with_a_logged_failure_does_not_explain_an_earlier_one() {
+    let promotion = |second| line(second, "INFO: promoted self to leader by acquiring session lock");
+    let first = loops("pg3", 0..10, &following("pg1")) + &promotion(11) + &loops("pg3", 15..25, &following("pg1"));
+    let second =
+        promotion(25) + &line(26, "ERROR: Error communicating with DCS") + &line(54, "INFO: Leader key released");
+    let log = first + &second + &under_proven_primary();
+    let (code, output) = run_beside("logged-two-promotions", COMMANDS[3], &log, &["dcs"]);
+    assert!(code == Some(3) && output.contains("the last promotion of pg3"), "{output}");
+}

@@ -149,11 +149,12 @@ impl Promotions {
     pub(crate) fn failures(&self) -> BTreeMap<String, FailedPromotion> {
         let failure = |(member, own): (&String, &Vec<Promotion>)| {
             let mut recent = own.iter().rev().take_while(|it| it.ending != Ending::Completed);
-            if recent.any(|it| it.ending == Ending::Cancelled) {
+            if recent.clone().any(|it| it.ending == Ending::Cancelled) {
                 return Some((member.clone(), FailedPromotion::Cancelled));
             }
-            let last = own.iter().rfind(|it| !matches!(it.ending, Ending::Open | Ending::Interrupted))?;
-            (last.ending != Ending::Completed && !last.has_failure)
+            // The reason for a later failure need not be that of an earlier one.
+            recent
+                .any(|it| matches!(it.ending, Ending::GivenUp | Ending::Unclear) && !it.has_failure)
                 .then(|| (member.clone(), FailedPromotion::Unexplained))
         };
         self.by_member.iter().filter(|(member, _)| !member.is_empty()).filter_map(failure).collect()
