@@ -633,6 +633,30 @@ fn a_cancelled_promotion_alone_is_no_failed_failover() {
     }
 }
 
+#[test]
+fn a_cancelled_promotion_without_times_is_neither_a_request_nor_a_failed_failover() {
+    let cancelled = ["pre_promote script `fence` exited with 1", FOLLOWS, FOLLOWS];
+    let log = String::from_iter(cancelled.map(|message| format!("INFO: {message}\n")));
+    let log = file(&folder("partial-logs-cancelled-without-times"), "pg1.log", log);
+    let answer = finish(&mut program(&["diagnose", &log])).stdout;
+    assert!(answer.contains("PTD451") && !answer.contains("requested") && !answer.contains("RECOVERED"), "{answer}");
+    let json = finish(&mut program(&["diagnose", &log, "--format", "json"])).stdout;
+    let json: serde_json::Value = serde_json::from_str(&json).expect("JSON");
+    assert_eq!(json["incidents"][0]["outcome"], "unknown", "{json}");
+}
+
+#[test]
+fn an_open_question_about_the_past_casts_no_doubt_on_a_healthy_state() {
+    let files = ["pg1-postgresql.log", "pg2-postgresql.log", "cluster.txt"]
+        .map(|name| format!("fixtures/faults/postgresql-stopped-by-hand/{name}"));
+    assert_eq!(finish(program(&["status"]).args(&files)).code, 0);
+    let report = finish(program(&["report"]).args(&files));
+    assert!(report.stdout.starts_with("WARNING  Cluster demo may have had an incident."), "{}", report.stdout);
+    assert!(report.code == 3 && !report.stdout.contains("Not assured"), "{}", report.stdout);
+    let without_state = finish(program(&["report"]).args(&files[..2])).stdout;
+    assert!(without_state.starts_with("UNDETERMINED"), "{without_state}");
+}
+
 /// The answer on the log of pg1, in one line. An empty message stands for a line that is missing.
 fn answer_with_gaps(name: &str, messages: &[&str]) -> String {
     let log = String::from_iter(log_of(messages).split_inclusive('\n').filter(|line| !line.ends_with(": \n")));

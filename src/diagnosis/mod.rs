@@ -335,8 +335,8 @@ impl Incident {
     /// Whether somebody asked for this change of the leader.
     pub(crate) fn is_requested(&self) -> bool {
         let is_answered = self.answer.is_some() || self.gate.is_some_and(|gate| gate != Gate::Race);
-        // An automatic failover with an unknown result lasts until another member has the leader key.
-        let is_pending = self.outcome == Outcome::Unknown && self.until.is_none();
+        // An automatic failover has its first line as its reason, even in a log without times.
+        let is_pending = self.outcome == Outcome::Unknown && self.until.is_none() && self.reason.is_none();
         self.action == Action::Switchover
             || self.action == Action::Failover && (is_answered || self.candidate.is_some() || is_pending)
     }

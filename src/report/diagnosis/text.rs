@@ -236,7 +236,7 @@ impl Text<'_> {
     fn headline(&mut self, (incident, explanation): Explained<'_>, others: &[Explained<'_>]) {
         let tone = match incident.outcome {
             _ if is_success(incident, explanation) => Tone::Good,
-            Outcome::Unknown if !explanation.is_ongoing => Tone::Open,
+            Outcome::Unknown if !explanation.is_ongoing && !words::claims_recovery(incident, explanation) => Tone::Open,
             _ => Tone::Bad,
         };
         let mut text = words::subject(incident, explanation);

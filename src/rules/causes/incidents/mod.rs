@@ -368,7 +368,7 @@ impl<'p> Maker<'_, 'p> {
             ..Incident::failed(action, leader)
         };
         // A failover has failed only if the former leader came back, and which member that was is unknown.
-        if !is_leader_known && !explanation.is_ongoing && incident.until.is_some() {
+        if !is_leader_known && !explanation.is_ongoing {
             let promotions = &self.observations.history.promotions;
             incident.outcome = Outcome::Unknown;
             explanation.has_leader_again = period.last.is_some_and(|it| promotions.has_new_primary_since(it.micros()));
