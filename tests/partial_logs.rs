@@ -664,6 +664,33 @@ fn answer_with_gaps(name: &str, messages: &[&str]) -> String {
     Vec::from_iter(answer.split_whitespace()).join(" ")
 }
 
+#[test]
+fn a_second_promotion_of_the_same_leader_is_no_all_clear() {
+    let recorded = finish(&mut program(&["diagnose", "fixtures/faults/etcd-frozen/pg1-patroni.log"]));
+    assert!(recorded.code == 3 && recorded.stdout.contains("primary_timeline=3"), "{}", recorded.stdout);
+    let change = [LEADS, REQUEST, "switchover: demoting myself", "Leader key released", FOLLOWS, "primary_timeline=2"];
+    let start = ["starting as a secondary", FOLLOWS, "Local timeline=1 lsn=0/5006D10", "primary_timeline=2"];
+    for (before, loops) in [(&change[..], 10), (&change, 50), (&start, 10)] {
+        for (later, is_open) in [("primary_timeline=2", false), ("primary_timeline=3", true)] {
+            let messages = [before, &vec![FOLLOWS; loops], &[later], &[FOLLOWS; 5]].concat();
+            let answer = answer_with_gaps("partial-logs-promoted-again", &messages);
+            assert_eq!(answer.contains("nothing shows what happened to the leader"), is_open, "{answer}");
+        }
+    }
+}
+
+#[test]
+fn a_start_of_a_replica_explains_only_one_new_timeline() {
+    let root = folder("partial-logs-two-timelines");
+    let patroni = file(&root, "pg1/patroni.log", log_of(&[&["starting as a secondary"][..], &[FOLLOWS; 40]].concat()));
+    let follows =
+        |second, number| format!("2026-12-28 05:00:{second}.500 UTC [226] LOG:  new target timeline is {number}\n");
+    for (log, expected) in [(follows(25, 2), 0), (follows(25, 2) + &follows(55, 3), 3)] {
+        let run = finish(&mut program(&["diagnose", &patroni, &file(&root, "pg1/postgresql.log", log)]));
+        assert_eq!(run.code, expected, "{}", run.stdout);
+    }
+}
+
 const REQUEST: &str = "received switchover request with leader=pg1 candidate=pg2 scheduled_at=None";
 
 #[test]

@@ -15,6 +15,9 @@ const PAUSE_MICROS: i64 = 15 * SECOND;
 /// The last runs of healthy loops are searched for so many members.
 const MAX_MEMBERS: usize = 10;
 
+/// So many lines before a new timeline are searched.
+const MAX_EVENTS: usize = 200;
+
 /// What one member has logged between two healthy loops. The leader can be the same in both.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Handover {
@@ -63,6 +66,7 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
         ("postgres", "promote_requested" | "timeline_selected" | "timeline_followed") => Sign::NewTimeline,
         ("patroni", name) => match name {
             "leads" | "leads_standby_cluster" => Sign::Leads,
+            "primary_timeline" => Sign::NewTimeline,
             "follows" => Sign::Follows(leader()),
             "lock_owner" => leader().map_or(Sign::KeyIsFree, Sign::KeyIsHeldBy),
             "not_healthiest" | "not_allowed_to_promote" | "not_ready_for_race" | "race_skipped" => Sign::KeyIsFree,
@@ -108,12 +112,12 @@ struct MemberLog<'e> {
 
 /// The handovers in all logs, in the order of their first lines.
 pub(super) fn of(events: &[LogEvent]) -> Vec<Handover> {
-    let (of_postgres, of_patroni): (Vec<_>, Vec<_>) =
+    let (timelines, roles): (Vec<_>, Vec<_>) =
         points(events).into_iter().partition(|point| point.sign == Sign::NewTimeline);
-    let mut found = new_timelines(&of_postgres, &of_patroni);
+    let mut found = new_timelines(events, &timelines, &roles);
     let mut logs = BTreeMap::<Option<&str>, MemberLog<'_>>::new();
     let (mut newest, mut led_until) = (None, None);
-    for point in of_patroni {
+    for point in roles {
         let log = logs.entry(point.event.writer()).or_default();
         log.catch_up(point, newest);
         found.extend(log.take(point));
@@ -132,18 +136,17 @@ pub(super) fn of(events: &[LogEvent]) -> Vec<Handover> {
     found
 }
 
-/// PostgreSQL names no leader, so each of its lines on a promotion stands alone.
-fn new_timelines(of_postgres: &[Point<'_>], of_patroni: &[Point<'_>]) -> Vec<Handover> {
+/// A line with a new timeline names no leader, so each one stands alone.
+///
+/// If the leader keeps its key and is promoted again, a replica logs nothing else about that.
+fn new_timelines(events: &[LogEvent], timelines: &[Point<'_>], roles: &[Point<'_>]) -> Vec<Handover> {
     let is_loop = |point: &&Point<'_>| matches!(point.sign, Sign::Leads | Sign::Follows(_));
-    let loops = Vec::from_iter(of_patroni.iter().filter(is_loop));
-    let start = of_patroni.iter().take_while(|point| !is_loop(point)).find(|point| point.sign == Sign::Starts);
-    // Logs that only follow one member up to here can have begun before its promotion.
-    let first_holder = of_patroni.iter().find_map(Point::holder);
-    let only_follows = |it: &&Point<'_>| {
-        matches!(it.sign, Sign::Follows(_) | Sign::KeyIsHeldBy(_)) && it.holder().or(first_holder) == first_holder
-    };
-    let following_ends = of_patroni.iter().find(|it| !only_follows(it)).map_or(usize::MAX, |it| it.index);
-    let is_ordinary = |point: &Point<'_>| {
+    let loops = Vec::from_iter(roles.iter().filter(is_loop));
+    let start = roles.iter().take_while(|point| !is_loop(point)).find(|point| point.sign == Sign::Starts);
+    let interruptions = interruptions(roles);
+    let mut last_lines = BTreeMap::new();
+    let mut is_ordinary = |point: &Point<'_>| {
+        let event = &events[point.index];
         let earlier = &loops[..loops.partition_point(|it| it.index < point.index)];
         let steady_for = earlier.first().and_then(|first| Some(point.time? - first.time?));
         let is_early = steady_for.is_none_or(|micros| micros <= PAUSE_MICROS);
@@ -151,9 +154,20 @@ fn new_timelines(of_postgres: &[Point<'_>], of_patroni: &[Point<'_>]) -> Vec<Han
         // A standby cluster gets a new timeline from its source, or from its own promotion.
         let is_standby_cluster =
             earlier.iter().rev().take(MAX_MEMBERS).any(|it| it.event.text.contains("standby leader"));
-        // A delayed or restored replica gets there much later, and Patroni's loops would show a change at this time.
-        let is_delayed = !is_early && following_ends < point.index && point.event.has("postgres.timeline_followed");
-        is_first_election || is_standby_cluster || is_delayed
+        let previous = last_lines.insert((event.writer(), event.id), point.index);
+        let is_older = |index: &usize| timeline(&events[*index]) < timeline(event);
+        // A delayed or restored replica gets there much later. But a change or a start explains only the next timeline.
+        let before = &interruptions[..interruptions.partition_point(|it| it.index < point.index)];
+        let is_expected = previous.filter(is_older) < before.last().map(|it| it.index)
+            || before.iter().rev().take(MAX_EVENTS).any(|it| it.leads_until(point.time));
+        let is_no_news = match event.id {
+            Some("postgres.timeline_followed") => is_expected && !is_early,
+            Some("patroni.primary_timeline") => {
+                is_expected || !previous.or_else(|| own_timeline(events, point.index)).is_some_and(|it| is_older(&it))
+            }
+            _ => false,
+        };
+        is_first_election || is_standby_cluster || is_no_news
     };
     let handover = |point: &Point<'_>| Handover {
         event: point.index,
@@ -161,7 +175,28 @@ fn new_timelines(of_postgres: &[Point<'_>], of_patroni: &[Point<'_>]) -> Vec<Han
         evidence: Strength::Promotion,
         ..Handover::default()
     };
-    of_postgres.iter().filter(|point| !is_ordinary(point)).map(handover).collect()
+    timelines.iter().filter(|point| !is_ordinary(point)).map(handover).collect()
+}
+
+/// The lines that show more than that the members go on following the same leader, in the order of the events.
+fn interruptions<'e>(roles: &[Point<'e>]) -> Vec<Point<'e>> {
+    let mut last_holder = None;
+    let mut found = Vec::from_iter(roles.iter().copied().filter(|point| {
+        let has_moved = point.holder().is_some_and(|name| last_holder.replace(name).is_some_and(|last| last != name));
+        has_moved || !matches!(point.sign, Sign::Follows(_) | Sign::KeyIsHeldBy(_))
+    }));
+    found.sort_by_key(|point| point.index);
+    found
+}
+
+fn timeline(event: &LogEvent) -> Option<u32> {
+    event.field("timeline")?.parse().ok()
+}
+
+/// Patroni logs the member's timeline right before that of the primary.
+fn own_timeline(events: &[LogEvent], index: usize) -> Option<usize> {
+    let is_own = |event: &LogEvent| event.has("patroni.local_timeline") && event.writer() == events[index].writer();
+    (index.saturating_sub(MAX_EVENTS)..index).rfind(|earlier| is_own(&events[*earlier]))
 }
 
 /// The first line of each run. The repetitions of a race can reach beyond a healthy loop, so its last line counts too.
@@ -180,6 +215,11 @@ fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
 }
 
 impl<'e> Point<'e> {
+    /// Whether these are the leader's own loops up to this time. Its log would show a promotion.
+    fn leads_until(&self, time: Option<i64>) -> bool {
+        self.sign == Sign::Leads && time <= self.event.last_micros().map(|last| last + PAUSE_MICROS)
+    }
+
     /// The member that has the leader key, if the line names it.
     fn holder(&self) -> Option<&'e str> {
         match self.sign {

@@ -90,7 +90,10 @@ impl<'d> Account<'d> {
     fn takes(&mut self, handover: &Handover, line: &'d LogEvent) -> bool {
         if self.is_success {
             let timeline = line.field("timeline").filter(|_| line.program == Some(Program::Postgres));
+            // The first such line after a move of the leader key is no handover, so this one shows another promotion.
+            let is_later = line.has("patroni.primary_timeline") && self.used_by.contains(&line.writer());
             return self.is_direct(handover)
+                && !is_later
                 && timeline.is_none_or(|number| *self.timeline.get_or_insert(number) == number)
                 && (handover.change().is_none() || self.used_by.insert(line.writer()));
         }
