@@ -135,6 +135,13 @@ impl OpenMessage {
         let is_indented = next.text.starts_with(['\t', ' ']) && !text.is_empty() || text.starts_with("#011");
         let text = text.trim_start_matches("#011");
         match self.part {
+            // Python indents a frame by two blanks, and its code by more.
+            Part::Frames { stray_lines }
+                if is_indented && next.text.starts_with(' ') && next.text.len() - text.len() <= 2 =>
+            {
+                let is_known = frame(text).is_some() || is_exception(text, true);
+                if is_known { self.take_traceback_line(text, true, 0) } else { self.take_stray_line(text, stray_lines) }
+            }
             Part::Frames { stray_lines } => self.take_traceback_line(text, is_indented, stray_lines),
             Part::Exception | Part::AfterException if text.is_empty() => {
                 self.part = Part::AfterException;
@@ -242,10 +249,14 @@ impl OpenMessage {
             self.line.exceptions.truncate(MAX_PARTS - 1);
             add(&mut self.line.exceptions, text);
         } else if !is_indented && !begins_traceback(text) {
-            self.part = Part::Frames { stray_lines: stray_lines + 1 };
-            return stray_lines < MAX_STRAY_LINES && !text.starts_with(['`', '$']);
+            return self.take_stray_line(text, stray_lines);
         }
         true
+    }
+
+    fn take_stray_line(&mut self, text: &str, stray_lines: u8) -> bool {
+        self.part = Part::Frames { stray_lines: stray_lines + 1 };
+        stray_lines < MAX_STRAY_LINES && !text.starts_with(['`', '$'])
     }
 }
 
