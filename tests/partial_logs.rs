@@ -691,6 +691,46 @@ fn a_start_of_a_replica_explains_only_one_new_timeline() {
     }
 }
 
+#[test]
+fn a_promotion_without_proof_limits_neither_the_outage_before_it_nor_the_one_after_it() {
+    const PROMOTED: &str = "promoted self to leader by acquiring session lock";
+    const FREE: &str = "Lock owner: None; I am pg1";
+    for (between, is_limited) in [("", false), (LEADS, true)] {
+        let first = [LEADS, LEADS, "Demoting self (offline)", "", FREE, PROMOTED];
+        let messages = [&first[..], &[between; 3], &[""; 7], &[FREE, PROMOTED], &[LEADS; 5]].concat();
+        let answer = answer_with_gaps("partial-logs-unproven-term", &messages);
+        let has_limit = answer.split("Writes were down for ").skip(1).any(|rest| !rest.starts_with("at least"));
+        assert_eq!(has_limit, is_limited, "{answer}");
+    }
+}
+
+#[test]
+fn a_warning_before_a_late_loop_does_not_make_the_downtime_exact() {
+    let root = folder("partial-logs-late-loop");
+    let warning = "Unable to drop replication slot 'pg3', slot is active";
+    let log = log_of(&[&[LEADS; 5][..], &["Postgresql is not running."], &[warning; 30], &[LEADS; 5]].concat());
+    let stop = "2026-12-28 05:00:09.254 UTC [226] LOG:  received fast shutdown request\n";
+    let logs = [file(&root, "pg1/patroni.log", log), file(&root, "pg1/postgresql.log", stop)];
+    let answer = finish(program(&["diagnose", "-v"]).args(logs)).stdout;
+    assert!(answer.contains("Writes were down for up to"), "{answer}");
+}
+
+#[test]
+fn a_broken_traceback_does_not_hide_the_damage_after_it() {
+    let traceback = "\
+2026-12-28 05:00:18,646 WARNING: Exception happened during processing of request from 10.0.0.9:49594
+2026-12-28 05:00:18,647 WARNING: Traceback (most recent call last):
+  File \"/usr/lib/python3.11/socketserver.py\", line 691, in process_request_thread
+    self.finish_request(request, client_address)
+";
+    let exception = "ConnectionResetError: [Errno 104] Connection reset by peer\n";
+    for (end, expected) in [(exception.to_owned(), 0), ("  ??: pg2; I am pg1\n".repeat(9), 3)] {
+        let log = file(&folder("partial-logs-broken-traceback"), "pg1.log", log_of(&[FOLLOWS; 10]) + traceback + &end);
+        let run = finish(&mut program(&["diagnose", &log]));
+        assert_eq!(run.code, expected, "{}", run.stdout);
+    }
+}
+
 const REQUEST: &str = "received switchover request with leader=pg1 candidate=pg2 scheduled_at=None";
 
 #[test]

@@ -30,6 +30,8 @@ pub(crate) struct Outage {
     pub noticed: i64,
     /// The former primary's last healthy loop.
     pub last_led: Option<i64>,
+    /// When its own promotion was last seen, if nothing shows that it became a primary. Writes can have been down all along.
+    pub unproven_since: Option<i64>,
     /// When it logged that it stops.
     pub stopped: Option<i64>,
     /// Whether it stopped because it could not renew its key. It can then have been cut off from its standbys and clients, too.
@@ -158,6 +160,7 @@ impl Outages {
                 Some(time + SECOND) < outage.split_brain_until && woken.is_none_or(|it| time + SECOND < it)
             });
         }
+        note_unproven_terms(&mut tracker.found.all, promotions);
         note_survivors(&mut tracker.found.all, events, loops);
         tracker.found
     }
@@ -179,6 +182,24 @@ impl Outages {
             return Some(time);
         }
         later.first().map(|(from, _)| *from)
+    }
+}
+
+/// Two outages can be one if no log shows a primary between them.
+fn note_unproven_terms(outages: &mut [Outage], promotions: &Promotions) {
+    let mut is_next_unproven = false;
+    for outage in outages.iter_mut().rev() {
+        if is_next_unproven && outage.promoted.is_none() {
+            outage.promoting_until = outage.promoting_until.or(outage.resumed);
+        }
+        let is_proven = |since| {
+            promotions
+                .terms
+                .first_proof(&outage.former, since)
+                .is_some_and(|time| (since..=outage.noticed).contains(&time))
+        };
+        outage.unproven_since = outage.unproven_since.filter(|since| !is_proven(*since));
+        is_next_unproven = outage.unproven_since.is_some();
     }
 }
 
@@ -247,8 +268,10 @@ fn points<'e>(events: &'e [LogEvent], loops: &HealthyLoops, promotions: &Promoti
         let member = event.writer().unwrap_or_default();
         let Some((first, last)) = event.span() else { continue };
         let mut follows_gap = false;
-        if event.program == Some(Program::Patroni) && event.id.is_some_and(|id| id != "patroni.lock_owner") {
-            let until = logged_until.entry(member).or_insert(last);
+        // Other lines also come while the member is a working primary.
+        let shows_state = sign(event).is_some() || role(event).is_some();
+        if event.program == Some(Program::Patroni) && shows_state && !event.has("patroni.lock_owner") {
+            let until = logged_until.entry(member).or_insert(i64::MIN);
             (follows_gap, *until) = (*until + loops.loop_micros + SECOND < first, last.max(*until));
         }
         let Some(sign) = sign(event) else { continue };
@@ -306,6 +329,8 @@ struct Tracker<'e> {
     primary: Option<&'e str>,
     /// Until when the primary's own log shows it healthy.
     last_led: Option<i64>,
+    /// The last line of the primary's promotion, until its own log shows the end of that.
+    unproven_since: Option<i64>,
 }
 
 impl<'e> Tracker<'e> {
@@ -352,6 +377,8 @@ impl<'e> Tracker<'e> {
                     self.found.led.push((time, time));
                 }
             }
+            Sign::Promoting if is_primary => self.unproven_since = Some(time),
+            Sign::AcceptsWrites if is_primary => self.unproven_since = None,
             _ => {}
         }
     }
@@ -377,6 +404,7 @@ impl<'e> Tracker<'e> {
             event: point.event,
             noticed: point.time,
             last_led: self.last_led.map(|led| led.min(point.time)).filter(|led| point.time - led <= LOOKBACK_MICROS),
+            unproven_since: self.unproven_since.filter(|since| point.time - since <= LOOKBACK_MICROS),
             ..Outage::default()
         })
     }
@@ -420,6 +448,7 @@ impl<'e> Tracker<'e> {
             ..outage
         }));
         self.found.led.push((point.time, own_until.unwrap_or(point.time)));
+        self.unproven_since = (point.sign == Sign::Promoted).then_some(point.time);
         let earlier = self.last_led.filter(|_| self.primary == Some(leader));
         (self.primary, self.last_led, self.was_free) = (Some(leader), own_until.max(earlier), false);
     }

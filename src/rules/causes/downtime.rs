@@ -88,6 +88,9 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
         - outage.stopped.filter(|_| !outage.is_end_inferred).or(outage.last_led).or(outage.stopped)?;
     let is_end_known = !outage.is_end_inferred && !outage.has_gap_before_end;
     let shortest = outage.stopped.or(outage.found_down).filter(|_| is_end_known).map_or(0, |it| resumed - it);
+    if outage.unproven_since.is_some() {
+        return Some(at_least(shortest));
+    }
     if outage.has_lost_dcs && outage.successor != outage.former {
         if is_end_known && latest - resumed <= DELAY_MICROS {
             return Some(of_isolated_primary(outage, shortest, resumed));
@@ -144,7 +147,11 @@ pub(super) fn add_relapses(
 
 fn at_least(micros: i64) -> (String, Option<WritesDown>) {
     let bounds = WritesDown { max_seconds: None, ..WritesDown::between(micros, micros) };
-    (format!("Writes were down for at least {}.", duration(micros / 1000)), Some(bounds))
+    let text = match SECOND <= micros {
+        true => format!("Writes were down for at least {}.", duration(micros / 1000)),
+        false => "The logs do not show for how long writes were down.".to_owned(),
+    };
+    (text, Some(bounds))
 }
 
 /// A primary that is cut off stops committing before it notices that, at the earliest after its last healthy loop.
