@@ -731,6 +731,20 @@ fn a_broken_traceback_does_not_hide_the_damage_after_it() {
     }
 }
 
+#[test]
+fn a_promotion_is_over_when_another_member_leads() {
+    let root = folder("partial-logs-lost-in-promotion");
+    let lost =
+        file(&root, "pg2.log", log_of(&["Lock owner: pg2; I am pg2", "updated leader lock during promote"].repeat(3)));
+    let takeover = [&["promoted self to leader by acquiring session lock"][..], &[LEADS; 10]].concat();
+    for (end, is_stuck) in [(&[][..], true), (&takeover, false)] {
+        let other = file(&root, "pg1.log", log_of(&[&[FOLLOWS; 15], end].concat()));
+        let run = finish(&mut program(&["diagnose", "-v", &lost, &other]));
+        assert_eq!(run.stdout.contains("No member accepts writes until"), is_stuck, "{}", run.stdout);
+        assert!(run.code != 0 && !run.stdout.contains("pg2 → pg1"), "{}", run.stdout);
+    }
+}
+
 const REQUEST: &str = "received switchover request with leader=pg1 candidate=pg2 scheduled_at=None";
 
 #[test]

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::history::roles::cancels_promotion;
-use crate::diagnosis::history::terms::Tenure;
+use crate::diagnosis::history::terms::{MAX_PAUSE_MICROS, Tenure, shows_leading};
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 
@@ -90,6 +90,11 @@ pub(super) fn is_followed_briefly(leader: &str, events: &[LogEvent], index: usiz
 /// Its promotion can then have failed. `has_failed` says whether a line shows what went wrong in this change.
 pub(super) fn has_only_held_key(member: &str, events: &[LogEvent], promotions: &Promotions, has_failed: bool) -> bool {
     let Some((now, _)) = events.last().and_then(LogEvent::span) else { return false };
+    let mut own = events.iter().rev().take(MAX_EVENTS).filter(|it| it.writer() == Some(member));
+    let last_role = own.find(|it| it.has("patroni.promote_in_progress") || shows_leading(it));
+    if last_role.is_some_and(|it| !shows_leading(it) && Some(now - MAX_PAUSE_MICROS) <= it.last_micros()) {
+        return true;
+    }
     let (mut has_held, mut is_replica, mut is_silent) = (false, false, false);
     for (index, event) in events.iter().enumerate().rev().take(MAX_EVENTS) {
         let is_recent = event.span().is_some_and(|(first, _)| now - first <= BRIEF_MICROS);

@@ -15,7 +15,7 @@ use crate::parse::log::stamp::SECOND;
 pub(super) const LOOP_MICROS: i64 = 15 * SECOND;
 
 /// After a longer pause, an excerpt of a log can have left out a whole term as the leader.
-pub(super) const MAX_PAUSE_MICROS: i64 = 60 * SECOND;
+pub(crate) const MAX_PAUSE_MICROS: i64 = 60 * SECOND;
 
 /// So many members can see one term.
 const MAX_WITNESSES: usize = 10;
@@ -284,7 +284,7 @@ fn holder(event: &LogEvent) -> Option<&str> {
     }
 }
 
-pub(super) fn shows_leading(event: &LogEvent) -> bool {
+pub(crate) fn shows_leading(event: &LogEvent) -> bool {
     ["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"].iter().any(|id| event.has(id))
 }
 

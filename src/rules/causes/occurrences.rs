@@ -542,7 +542,13 @@ impl Occurrence<'_> {
                 }));
             }
         }
-        ends.into_iter().min_by_key(|time| time.map(Stamp::micros))
+        // A member that is lost during its promotion logs no end of it.
+        let is_replaced = |seen: &Stamp| {
+            last.event.has("patroni.promote_in_progress")
+                && observations.history.promotions.has_new_primary_since(seen.micros() + SECOND)
+        };
+        let own_end = ends.into_iter().min_by_key(|time| time.map(Stamp::micros));
+        own_end.or_else(|| self.subject.period.last.filter(is_replaced).map(Some))
     }
 
     /// Whether it has been repeated while Patroni reported healthy loops, and up to the last of them. Those loops then prove no end.
