@@ -764,6 +764,20 @@ fn a_later_return_of_the_former_leader_is_no_failed_switchover() {
 }
 
 #[test]
+fn a_switchover_was_taken_back_only_if_the_key_is_seen_to_stay_free() {
+    let change = [LEADS, REQUEST, "switchover: demoting myself", "Leader key released"];
+    let back = ["promoted self to leader by acquiring session lock", LEADS, LEADS];
+    let race = "following a different leader because i am not the healthiest node";
+    for (between, has_failed) in [("", false), (race, true)] {
+        let answer = answer_with_gaps("partial-logs-taken-back", &[&change[..], &[between; 20], &back].concat());
+        assert_eq!(answer.contains("FAILED"), has_failed, "{answer}");
+    }
+    let unfinished = [&change[..], &[""; 20], &back[..1]].concat();
+    let answer = answer_with_gaps("partial-logs-taken-back", &unfinished);
+    assert!(!answer.contains("down for at least"), "{answer}");
+}
+
+#[test]
 fn a_restart_within_a_second_ends_with_the_next_loops() {
     let root = folder("partial-logs-quick-restart");
     let start = "2026-12-28 05:00:09,846 INFO: postmaster pid=294\n2026-12-28 05:00:10";

@@ -4,7 +4,7 @@ use crate::decision::api::{Kind, Request};
 use crate::decision::refusal::Response;
 use crate::diagnosis::Evidence;
 use crate::diagnosis::history::promotions::Promotions;
-use crate::diagnosis::history::terms::Tenure;
+use crate::diagnosis::history::terms::{Tenure, loses_sight_of_key};
 use crate::diagnosis::session::{Tried, agree};
 use crate::diagnosis::succession::Succession;
 use crate::logs::material::{Entry, Material};
@@ -59,7 +59,7 @@ pub struct Attempt<'m> {
     pub is_settled: bool,
     /// Whether the former leader has followed another member since, so that its next promotion is another change.
     pub is_followed: bool,
-    /// Whether it has done so at all. The REST API has then reported a success.
+    /// Whether it has done so at all, or can have in lines that are missing. The REST API then reports a success.
     pub has_followed: bool,
     /// Who got the leader key after the leader had stepped down.
     pub(crate) succession: Succession,
@@ -203,6 +203,14 @@ impl<'m> Attempt<'m> {
     /// Whether the last promotion has failed, and no member has logged that it leads.
     fn is_vacant(&self) -> bool {
         !self.is_settled && !self.has_primary && !self.failed_promotions.is_empty() && self.winner().is_none()
+    }
+
+    /// Whether another member can have led unseen before the former leader was promoted again.
+    fn has_room_for_successor(&self, events: &[LogEvent]) -> bool {
+        let [.., before, promotion] = self.lines.as_slice() else { return false };
+        self.progress() == Progress::TakenBack
+            && self.reason().is_none()
+            && events.get(before.event..=promotion.event).is_some_and(loses_sight_of_key)
     }
 
     /// Reads who got the leader key, in the lines before the event `end`.
@@ -356,6 +364,7 @@ pub(super) fn find<'m>(material: &'m Material, promotions: &Promotions, tried: V
     let mut end = events.len();
     for attempt in finder.found.iter_mut().rev() {
         attempt.read_succession(events, end, promotions);
+        attempt.has_followed |= attempt.has_room_for_successor(events);
         // A request that the leader never took up does not end the change before it.
         if Progress::SteppingDown <= attempt.progress() {
             end = attempt.lines.first().map_or(end, |line| line.event);

@@ -288,6 +288,19 @@ pub(crate) fn shows_leading(event: &LogEvent) -> bool {
     ["patroni.leads", "patroni.leads_standby_cluster", "postgres.ready"].iter().any(|id| event.has(id))
 }
 
+/// Whether these lines have a time longer than a loop in which none shows the state of the leader key.
+pub(crate) fn loses_sight_of_key(events: &[LogEvent]) -> bool {
+    let Some((mut seen, _)) = events.first().and_then(LogEvent::span) else { return false };
+    events.iter().filter(|it| holder(it).is_some() || shows_free_key(it)).any(|event| {
+        let Some((first, last)) = event.span() else { return false };
+        let has_gap = seen + LOOP_MICROS < first;
+        // The repetitions of a line can be far apart.
+        let is_dense = last - first <= (event.count as i64 - 1) * LOOP_MICROS;
+        seen = seen.max(if is_dense { last } else { first });
+        has_gap
+    })
+}
+
 fn shows_free_key(event: &LogEvent) -> bool {
     ["patroni.not_healthiest", "patroni.race_skipped", "patroni.leader_key_released"].iter().any(|id| event.has(id))
         || event.has("patroni.lock_owner") && event.field("leader") == Some("None")

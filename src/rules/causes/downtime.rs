@@ -82,7 +82,8 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
     let ended = outage.promoted.filter(|time| DELAY_MICROS < time - resumed).unwrap_or(resumed);
     let (resumed, latest) = promoting_until.map_or((resumed, Some(ended)), |until| (until, outage.promoted));
     let Some(latest) = latest else {
-        return Some(at_least(resumed - outage.stopped.or(outage.found_down)?));
+        let seen = resumed - outage.stopped.or(outage.found_down)?;
+        return Some(at_least(if outage.has_gap_before_end { 0 } else { seen }));
     };
     let mut longest = outage.standby_returned.unwrap_or(latest)
         - outage.stopped.filter(|_| !outage.is_end_inferred).or(outage.last_led).or(outage.stopped)?;

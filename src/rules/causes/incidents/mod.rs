@@ -186,6 +186,8 @@ impl<'p> Maker<'_, 'p> {
                 .filter(|it| has_stepped_down && (it.resumed.is_some() || incident.outcome == Outcome::Failed));
             if let Some((mut outage, clock)) = outage.zip(incident.time) {
                 outage.promoting_until = outage.promoting_until.or(outage.resumed.filter(|_| explanation.is_promoting));
+                // The candidate can have led before the former leader came back.
+                outage.has_gap_before_end |= incident.outcome == Outcome::Unknown && outage.successor == outage.former;
                 explanation.add_downtime(downtime::impact(&outage, clock));
                 explanation.has_split_brain =
                     outage.split_brain_micros().is_some() && outage.kept_running || outage.still_runs.is_some();
