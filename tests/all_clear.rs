@@ -361,3 +361,16 @@ fn a_report_begins_with_a_missing_member_and_not_with_an_earlier_refusal() {
     let report = finish(&mut program(&["report", "fixtures/captured/sync-415-standby-crashed-expired"])).stdout;
     assert!(report.contains("ONGOING") && !report.contains("had an incident"), "{report}");
 }
+
+#[test]
+fn a_complaint_beside_a_healthy_table_is_no_all_clear() {
+    const CAPTURE: &str = "fixtures/captured/sync-415-3n";
+    const COMPLAINT: &str = "Since this morning the application cannot write any more.\n\n";
+    let table = fs::read_to_string(format!("{CAPTURE}/patronictl/list.txt")).unwrap();
+    for (name, words, code) in [("ticket.md", COMPLAINT, 3), ("ticket.md", "", 0), ("README.md", COMPLAINT, 0)] {
+        let ticket = file(&folder("all-clear-complaint"), name, format!("{words}$ patronictl list\n{table}"));
+        for command in ["status", "report", "diagnose"] {
+            finish(&mut program(&[command, &ticket, &format!("{CAPTURE}/dcs")])).exits(code);
+        }
+    }
+}

@@ -237,6 +237,9 @@ impl Analysis {
     }
 }
 
+pub(super) const UNREAD_SENTENCES: &str =
+    "what is pasted shows no failure, but patrolint does not interpret the sentences around it";
+
 /// Somebody describes a problem, or a log is of Patroni or has warnings or unknown lines. That no incident is found is then no all-clear, unless the input shows a cluster that runs.
 fn unanswered(
     report: &diagnosis::Report,
@@ -257,9 +260,7 @@ fn unanswered(
         || events.iter().any(|event| event.class == EventClass::State && !event.has("patroni.lock_owner"))
         || snapshot.clusters.iter().any(|cluster| cluster.leader().is_some());
     let reason = match (runs, report.findings.is_empty()) {
-        (true, true) if is_described && diagnosis.incidents.is_empty() => {
-            "what is pasted shows no failure, but patrolint does not interpret the sentences around it"
-        }
+        (true, true) if is_described && diagnosis.incidents.is_empty() => UNREAD_SENTENCES,
         (true, true) => return None,
         (true, false) if !ticket.has_prose => return None,
         (true, false) => "it shows no failure, but one of the mistakes in the configuration can be what it is about",

@@ -9,7 +9,7 @@ use crate::diagnosis::facts::Facts;
 use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::history::service::logged_streams;
 use crate::diagnosis::session::Session;
-use crate::diagnosis::ticket::Ticket;
+use crate::diagnosis::ticket::{Ticket, has_description};
 use crate::diagnosis::{Action, Incident};
 use crate::evidence::Snapshot;
 use crate::evidence::logged_faults::LoggedFailure;
@@ -35,6 +35,7 @@ pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePa
     if snapshot.is_for_diagnosis {
         return;
     }
+    snapshot.has_unanswered_description = is_described(snapshot);
     for index in 0..snapshot.clusters.len() {
         let logs = snapshot.clusters[index].logs.take();
         let (has_logs, mut logs) = (logs.is_some(), logs.map(|logs| *logs).unwrap_or_default());
@@ -46,9 +47,19 @@ pub(super) fn find(snapshot: &mut Snapshot, given: Given, pages: Option<&CausePa
         let (mut diagnosis, refused) = Diagnosis::of(logs, session, &facts);
         let explanations =
             if has_logs { add_logged_failures(snapshot, index, &mut diagnosis, given, pages) } else { Vec::new() };
+        snapshot.has_unanswered_description &= diagnosis.incidents.is_empty();
         let doubt = failed_requests::explain(diagnosis, explanations, &refused, snapshot, index, given);
         snapshot.clusters[index].gaps.extend(doubt);
     }
+}
+
+/// A README only counts if it is the whole input, so a file without pasted lines matters, too.
+fn is_described(snapshot: &Snapshot) -> bool {
+    let mut files = snapshot.log_files.clone();
+    let mut read = snapshot.read.iter().map(|file| snapshot.sources.file_of(&file.name).0);
+    let other = files.first().and_then(|first| read.find(|name| name != first));
+    files.extend(other.map(str::to_owned));
+    has_description(&snapshot.other_lines, &files)
 }
 
 /// The requests in pasted text. Its files are added to those of the logs, so that every place names a file.

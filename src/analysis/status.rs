@@ -1,10 +1,12 @@
 //! The answers that `patrolint status` puts on one screen.
 
+use crate::analysis::diagnose::UNREAD_SENTENCES;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::assessment::claims::Claims;
 use crate::decision::api::{Kind, Request};
 use crate::decision::prediction::{Question, Verdict, Via};
 use crate::evidence::overview::Overview;
+use crate::model::gap::{CoverageGap, GapKind};
 use crate::report::check;
 use crate::report::status::Status;
 
@@ -46,6 +48,9 @@ impl Analysis {
         status.coverage.add_gaps(claims.gaps());
         status.coverage.add_gaps(self.stream_doubts());
         status.readiness.claims = claims;
+        if self.snapshot.has_unanswered_description && status.assessment().is_good() {
+            status.coverage.add_gaps([CoverageGap::new("the input", GapKind::Unexplained, UNREAD_SENTENCES)]);
+        }
         Ok(status)
     }
 }

@@ -123,6 +123,8 @@ pub struct Snapshot {
     pub log_files: Vec<String>,
     /// The lines beside these logs, which can hold the commands that somebody tried.
     pub other_lines: Vec<(Place, RawValue)>,
+    /// Whether somebody describes something in those lines, and no incident was found. A diagnosis finds that out itself.
+    pub(crate) has_unanswered_description: bool,
     /// The only cluster without the facts that the user has stated. It is kept only if the input can hold a request.
     pub before_assumptions: Option<Box<ClusterSnapshot>>,
     /// The releases of Patroni that people's texts mention.
