@@ -169,6 +169,7 @@ impl OpenMessage {
                 self.take_traceback_line(text, true, 0)
             }
             Part::Text if frame(text).is_some() && self.can_have_traceback() => self.take_traceback_line(text, true, 0),
+            Part::Text if self.goes_on_with_history(text) => true,
             _ if !is_indented || self.line.level.is_none() && self.line.supplement.is_none() => false,
             Part::Text if self.is_one_line() => false,
             Part::Text if self.line.program.is_some() => append(Some(&mut self.line.text), text),
@@ -180,6 +181,20 @@ impl OpenMessage {
             Part::Hidden => true,
             Part::AfterException => false,
         }
+    }
+
+    /// Patroni quotes a timeline history with one line for each timeline, and with dots for those that it leaves out.
+    fn goes_on_with_history(&self, text: &str) -> bool {
+        let is_entry = || {
+            let text = text.replace("#011", " ");
+            let mut words = text.split_whitespace();
+            let has_timeline = words.next().is_some_and(|word| word.parse::<u32>().is_ok());
+            let position = words.next().and_then(|word| word.split_once('/'));
+            has_timeline
+                && position.is_some_and(|(high, low)| [high, low].iter().all(|it| u32::from_str_radix(it, 16).is_ok()))
+        };
+        ["primary: history=", "master: history="].iter().any(|start| self.line.text.starts_with(start))
+            && (text == "..." || is_entry())
     }
 
     /// At the level INFO, Patroni goes on in further lines only to quote a program: `pg_controldata:`, `stderr=…`.
