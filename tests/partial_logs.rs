@@ -680,6 +680,63 @@ fn a_second_promotion_of_the_same_leader_is_no_all_clear() {
 }
 
 #[test]
+fn any_line_of_a_timeline_check_that_is_left_prevents_an_all_clear() {
+    let root = folder("partial-logs-timeline-check");
+    for name in ["etcd-frozen/pg1-patroni.log", "primary-loses-etcd-briefly/pg2-patroni.log"] {
+        let log = fs::read_to_string(format!("fixtures/faults/{name}")).unwrap();
+        let checks = Vec::from_iter(log.lines().filter(|it| it.contains("timeline=") || it.contains("history=")));
+        assert_eq!(checks.len(), 5);
+        // The last two lines show equal timelines, as they do after a restart of Patroni.
+        for kept in (1..32).filter(|kept| *kept != 0b11000) {
+            let is_lost = |line: &str| checks.iter().position(|it| *it == line).is_some_and(|at| kept >> at & 1 == 0);
+            let lines = Vec::from_iter(log.lines().filter(|line| !is_lost(line)));
+            let run = finish(&mut program(&["diagnose", &file(&root, "patroni.log", lines.join("\n") + "\n")]));
+            assert_eq!(run.code, 3, "{name} {kept:05b}: {}", run.stdout);
+        }
+    }
+}
+
+#[test]
+fn a_start_explains_only_the_timeline_check_that_follows_it() {
+    let behind = ["Local timeline=1 lsn=0/5006D10", "primary_timeline=2"];
+    let equal = ["Local timeline=2 lsn=0/5006D10", "primary_timeline=2"];
+    for (loops, check, is_good) in [(1, behind, true), (50, equal, true), (50, behind, false)] {
+        let messages = [&["starting as a secondary"][..], &vec![FOLLOWS; loops], &check, &[FOLLOWS; 20]].concat();
+        let answer = answer_with_gaps("partial-logs-late-check", &messages);
+        assert_eq!(answer.starts_with("OK"), is_good, "{answer}");
+    }
+}
+
+#[test]
+fn a_second_timeline_check_counts_right_after_the_first_and_without_times() {
+    let root = folder("partial-logs-second-check");
+    let own = "Local timeline=2 lsn=0/5006D10";
+    let history =
+        "primary: history=1\t0/5002340\tno recovery target specified\n2\t0/5006D10\tno recovery target specified";
+    for (later, code) in [("primary_timeline=3", 0), ("primary_timeline=4", 3)] {
+        let start = ["starting as a secondary", FOLLOWS, own, "primary_timeline=3", history, FOLLOWS, own, later];
+        let messages = [&start[..], &[FOLLOWS; 20]].concat();
+        for log in [log_of(&messages), format!("INFO: {}\n", messages.join("\nINFO: "))] {
+            let run = finish(&mut program(&["diagnose", &file(&root, "patroni.log", log)]));
+            assert!(run.code == code && !run.stdout.contains("unknown line"), "{}", run.stdout);
+        }
+    }
+}
+
+#[test]
+fn neither_loops_of_the_leader_nor_a_start_of_another_replica_explain_a_timeline_check() {
+    let root = folder("partial-logs-filtered-leader");
+    let other = [&[FOLLOWS; 15][..], &["starting as a secondary"], &[FOLLOWS; 26]].concat();
+    file(&root, "pg2/patroni.log", log_of(&[LEADS; 42]).replace("pg1", "pg2"));
+    file(&root, "pg3/patroni.log", log_of(&other).replace("pg1", "pg3"));
+    for (primary, code) in [("primary_timeline=2", 0), ("primary_timeline=3", 3)] {
+        let messages = [&[FOLLOWS; 20][..], &["Local timeline=2 lsn=0/5006D10", primary], &[FOLLOWS; 20]].concat();
+        file(&root, "pg1/patroni.log", log_of(&messages));
+        finish(program(&["diagnose"]).arg(&root)).exits(code);
+    }
+}
+
+#[test]
 fn a_start_of_a_replica_explains_only_one_new_timeline() {
     let root = folder("partial-logs-two-timelines");
     let patroni = file(&root, "pg1/patroni.log", log_of(&[&["starting as a secondary"][..], &[FOLLOWS; 40]].concat()));

@@ -176,7 +176,8 @@ pub(super) fn is_overdue(last_known: Option<Stamp>, now: Option<Stamp>) -> bool 
 
 /// The timeline that a replica switches to. Each one stands for another promotion, so such lines are folded apart.
 pub(super) fn followed_timeline(message: &KnownMessage) -> Option<&str> {
-    message.definition().filter(|it| it.id == "postgres.timeline_followed").and_then(|_| message.field("timeline"))
+    let is_followed = matches!(message.definition()?.id, "postgres.timeline_followed" | "patroni.primary_timeline");
+    is_followed.then(|| message.field("timeline"))?
 }
 
 /// How long a logged statement took.

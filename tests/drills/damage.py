@@ -19,12 +19,13 @@ from judging.falsehoods import about_incidents
 from judging.truth import Event, Recording
 
 HEAD = re.compile(r"^\d{4}-\d\d-\d\d [\d:.,]+ (?:UTC \[\d+\] \S* ?)?(?=[A-Z]+: )")
-TIMELINES = re.compile(r"Local timeline=(\d+) lsn=\w+/\w+\n.*INFO: (?:primary|master)_timeline=(\d+)$", re.MULTILINE)
+TIMELINES = re.compile(r"INFO: (?:Local |primary_|master_)timeline=(\d+)")
 KEY_HOLDER = re.compile(r"following a leader \((\w+)\)|I am \((\w+)\),? the leader|Lock owner: (?!None)(\w+);")
 # A cluster with a steady leader never logs these.
 CHANGE = re.compile(
     r"Lock owner: None|following (a different|new) leader|leader race|promoted self|during promote|[Dd]emot(ing|ed) (my)?self"
     r"|demote in progress|Leader key released|acquiring leader lock|received promote request|selected new timeline|new target timeline"
+    r"|(primary|master): history="
 )
 FAILURE = re.compile(r"pre.promote script (.* exited with 1|fail)|doing crash recovery|not properly shut down")
 START = re.compile(r"Postgresql is not running|starting as a secondary|postmaster pid=")
@@ -104,8 +105,8 @@ def excerpts(recording: Recording, seed: int, count: int) -> Iterator[Excerpt]:
 def proof_against_all_clear(excerpt: Excerpt, lines: str) -> str | None:
     """What is left in the lines that a healthy cluster, or one after an intended change, cannot have logged."""
     holders = {"".join(names) for names in KEY_HOLDER.findall(lines)}
-    newer = (it for it in TIMELINES.finditer(lines) if int(it[1]) < int(it[2]))
-    line = CHANGE.search(lines) or next(newer, None)
+    timelines = list(TIMELINES.finditer(lines))
+    line = CHANGE.search(lines) or next((it for it in timelines if it[1] != timelines[0][1]), None)
     change = f"the leaders {', '.join(sorted(holders))}" if len(holders) > 1 else line and line[0]
     if failure := FAILURE.search(lines):
         return failure[0]

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::diagnosis::history::loops::takes_key;
+use crate::diagnosis::history::timeline_checks::{self, MAX_DELAY_MICROS, TimelineCheck, timeline};
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
 
@@ -66,7 +67,6 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
         ("postgres", "promote_requested" | "timeline_selected" | "timeline_followed") => Sign::NewTimeline,
         ("patroni", name) => match name {
             "leads" | "leads_standby_cluster" => Sign::Leads,
-            "primary_timeline" => Sign::NewTimeline,
             "follows" => Sign::Follows(leader()),
             "lock_owner" => leader().map_or(Sign::KeyIsFree, Sign::KeyIsHeldBy),
             "not_healthiest" | "not_allowed_to_promote" | "not_ready_for_race" | "race_skipped" => Sign::KeyIsFree,
@@ -143,60 +143,59 @@ fn new_timelines(events: &[LogEvent], timelines: &[Point<'_>], roles: &[Point<'_
     let is_loop = |point: &&Point<'_>| matches!(point.sign, Sign::Leads | Sign::Follows(_));
     let loops = Vec::from_iter(roles.iter().filter(is_loop));
     let start = roles.iter().take_while(|point| !is_loop(point)).find(|point| point.sign == Sign::Starts);
-    let interruptions = interruptions(roles);
+    let loops_before = |index: usize| &loops[..loops.partition_point(|it| it.index < index)];
+    let interruptions = interruptions(roles, |sign| matches!(sign, Sign::Follows(_)));
     let mut last_lines = BTreeMap::new();
     let mut is_ordinary = |point: &Point<'_>| {
         let event = &events[point.index];
-        let earlier = &loops[..loops.partition_point(|it| it.index < point.index)];
-        let steady_for = earlier.first().and_then(|first| Some(point.time? - first.time?));
+        let steady_for = loops_before(point.index).first().and_then(|first| Some(point.time? - first.time?));
         let is_early = steady_for.is_none_or(|micros| micros <= PAUSE_MICROS);
         let is_first_election = is_early && start.is_some_and(|start| start.index < point.index);
-        // A standby cluster gets a new timeline from its source, or from its own promotion.
-        let is_standby_cluster =
-            earlier.iter().rev().take(MAX_MEMBERS).any(|it| it.event.text.contains("standby leader"));
         let previous = last_lines.insert((event.writer(), event.id), point.index);
-        let is_older = |index: &usize| timeline(&events[*index]) < timeline(event);
+        let previous = previous.filter(|index| timeline(&events[*index]) < timeline(event));
         // A delayed or restored replica gets there much later. But a change or a start explains only the next timeline.
-        let before = &interruptions[..interruptions.partition_point(|it| it.index < point.index)];
-        let is_expected = previous.filter(is_older) < before.last().map(|it| it.index)
-            || before.iter().rev().take(MAX_EVENTS).any(|it| it.leads_until(point.time));
-        let is_no_news = match event.id {
-            Some("postgres.timeline_followed") => is_expected && !is_early,
-            Some("patroni.primary_timeline") => {
-                is_expected || !previous.or_else(|| own_timeline(events, point.index)).is_some_and(|it| is_older(&it))
-            }
-            _ => false,
-        };
-        is_first_election || is_standby_cluster || is_no_news
+        let is_expected =
+            last_before(&interruptions, point.index).any(|it| previous < Some(it.index) || it.leads_until(point.time));
+        is_first_election || event.has("postgres.timeline_followed") && is_expected && !is_early
     };
-    let handover = |point: &Point<'_>| Handover {
+    // A standby cluster gets a new timeline from its source, or from its own promotion.
+    let is_standby_cluster = |point: &Point<'_>| {
+        loops_before(point.index).iter().rev().take(MAX_MEMBERS).any(|it| it.event.text.contains("standby leader"))
+    };
+    let handover = |point: Point<'_>| Handover {
         event: point.index,
         span: point.time.map(|time| (time - PAUSE_MICROS, time)),
         evidence: Strength::Promotion,
         ..Handover::default()
     };
-    timelines.iter().filter(|point| !is_ordinary(point)).map(handover).collect()
+    let found = timelines.iter().copied().filter(|point| !is_ordinary(point)).chain(unexplained_checks(events, roles));
+    found.filter(|point| !is_standby_cluster(point)).map(handover).collect()
 }
 
-/// The lines that show more than that the members go on following the same leader, in the order of the events.
-fn interruptions<'e>(roles: &[Point<'e>]) -> Vec<Point<'e>> {
+/// The timeline checks that can be due to a promotion which no other line shows.
+fn unexplained_checks<'e>(events: &'e [LogEvent], roles: &[Point<'e>]) -> impl Iterator<Item = Point<'e>> {
+    let reasons = interruptions(roles, |sign| matches!(sign, Sign::Follows(_) | Sign::Leads));
+    timeline_checks::of(events).into_iter().filter_map(move |check| {
+        let (index, event) = (check.event, &events[check.event]);
+        let is_ordinary =
+            check.rules_out_promotion() || last_before(&reasons, index).any(|it| it.explains(&check, event.writer()));
+        (!is_ordinary).then(|| Point { time: event.span().unzip().0, index, event, sign: Sign::NewTimeline })
+    })
+}
+
+fn last_before<'p, 'e>(points: &'p [Point<'e>], index: usize) -> impl Iterator<Item = &'p Point<'e>> {
+    points[..points.partition_point(|it| it.index < index)].iter().rev().take(MAX_EVENTS)
+}
+
+/// The lines that show more than the usual loops under the same leader, in the order of the events.
+fn interruptions<'e>(roles: &[Point<'e>], is_usual: fn(Sign<'_>) -> bool) -> Vec<Point<'e>> {
     let mut last_holder = None;
     let mut found = Vec::from_iter(roles.iter().copied().filter(|point| {
         let has_moved = point.holder().is_some_and(|name| last_holder.replace(name).is_some_and(|last| last != name));
-        has_moved || !matches!(point.sign, Sign::Follows(_) | Sign::KeyIsHeldBy(_))
+        has_moved || !is_usual(point.sign) && !matches!(point.sign, Sign::KeyIsHeldBy(_))
     }));
     found.sort_by_key(|point| point.index);
     found
-}
-
-fn timeline(event: &LogEvent) -> Option<u32> {
-    event.field("timeline")?.parse().ok()
-}
-
-/// Patroni logs the member's timeline right before that of the primary.
-fn own_timeline(events: &[LogEvent], index: usize) -> Option<usize> {
-    let is_own = |event: &LogEvent| event.has("patroni.local_timeline") && event.writer() == events[index].writer();
-    (index.saturating_sub(MAX_EVENTS)..index).rfind(|earlier| is_own(&events[*earlier]))
 }
 
 /// The first line of each run. The repetitions of a race can reach beyond a healthy loop, so its last line counts too.
@@ -215,6 +214,14 @@ fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
 }
 
 impl<'e> Point<'e> {
+    /// Whether this change or start can be the reason for the check, or for a timeline that the replica already had.
+    fn explains(&self, check: &TimelineCheck<'_>, replica: Option<&str>) -> bool {
+        let is_unrelated =
+            self.sign == Sign::Starts && self.event.writer().zip(replica).is_some_and(|(one, other)| one != other);
+        let is_recent = check.began <= self.event.last_micros().map(|last| last + MAX_DELAY_MICROS);
+        !is_unrelated && check.previous < Some(self.index) && (is_recent || check.is_up_to_date())
+    }
+
     /// Whether these are the leader's own loops up to this time. Its log would show a promotion.
     fn leads_until(&self, time: Option<i64>) -> bool {
         self.sign == Sign::Leads && time <= self.event.last_micros().map(|last| last + PAUSE_MICROS)

@@ -26,6 +26,7 @@ mod shutdowns;
 pub(crate) mod stalls;
 pub(crate) mod standbys;
 pub(crate) mod terms;
+pub(crate) mod timeline_checks;
 mod timelines;
 
 use crate::diagnosis::history::handovers::Handover;

@@ -7,6 +7,7 @@ use std::collections::HashSet;
 use crate::diagnosis::chain::{Explanation, is_success};
 use crate::diagnosis::history::History;
 use crate::diagnosis::history::handovers::Handover;
+use crate::diagnosis::history::timeline_checks::is_timeline_check;
 use crate::diagnosis::{Action, Diagnosis, Incident, Outcome};
 use crate::logs::timeline::LogEvent;
 use crate::model::gap::{CoverageGap, GapKind};
@@ -91,7 +92,7 @@ impl<'d> Account<'d> {
         if self.is_success {
             let timeline = line.field("timeline").filter(|_| line.program == Some(Program::Postgres));
             // The first such line after a move of the leader key is no handover, so this one shows another promotion.
-            let is_later = line.has("patroni.primary_timeline") && self.used_by.contains(&line.writer());
+            let is_later = is_timeline_check(line) && self.used_by.contains(&line.writer());
             return self.is_direct(handover)
                 && !is_later
                 && timeline.is_none_or(|number| *self.timeline.get_or_insert(number) == number)

@@ -1,0 +1,113 @@
+//! The comparisons of a replica's timeline with that of the primary, by which Patroni decides on pg_rewind.
+//!
+//! Patroni compares them only after a start, a demotion or a change of the server to follow. It logs the replica's timeline
+//! in each loop until the leader is a primary, then that of the primary, and then the history if the replica is behind.
+//! Source: patroni/postgresql/rewind.py, `Rewind._check_timeline_and_lsn`, 4.0.5.
+
+use std::collections::HashMap;
+
+use crate::logs::timeline::LogEvent;
+use crate::parse::log::stamp::SECOND;
+
+/// A check begins within this time of its reason, and is repeated at least this often.
+pub(super) const MAX_DELAY_MICROS: i64 = 60 * SECOND;
+
+/// The history follows the timeline of the primary within this time.
+const QUERY_MICROS: i64 = 5 * SECOND;
+
+/// One check. Any of its lines can be missing.
+#[derive(Clone, Copy, Default)]
+pub(super) struct TimelineCheck<'e> {
+    /// The line that shows most.
+    pub event: usize,
+    pub began: Option<i64>,
+    /// The same line of the member's last check that had a result.
+    pub previous: Option<usize>,
+    until: Option<i64>,
+    own: Option<u32>,
+    primary: Option<&'e LogEvent>,
+    earlier_primary: Option<&'e LogEvent>,
+    has_history: bool,
+}
+
+#[derive(Clone, Copy)]
+enum Step {
+    Own,
+    Primary,
+    History,
+}
+
+fn step(event: &LogEvent) -> Option<Step> {
+    match event.id? {
+        "patroni.local_timeline" | "patroni.local_timeline_unknown" => Some(Step::Own),
+        "patroni.primary_timeline" => Some(Step::Primary),
+        "patroni.primary_history" => Some(Step::History),
+        _ => None,
+    }
+}
+
+pub(crate) fn is_timeline_check(event: &LogEvent) -> bool {
+    step(event).is_some()
+}
+
+pub(super) fn timeline(event: &LogEvent) -> Option<u32> {
+    event.field("timeline")?.parse().ok()
+}
+
+/// The checks of all members.
+pub(super) fn of(events: &[LogEvent]) -> Vec<TimelineCheck<'_>> {
+    let (mut checks, mut last_checks) = (Vec::<TimelineCheck<'_>>::new(), HashMap::<_, usize>::new());
+    for (index, event) in events.iter().enumerate() {
+        let Some(step) = step(event) else { continue };
+        let (began, until) = event.span().unzip();
+        let last = last_checks.get(&event.writer()).map(|at| checks[*at]);
+        if !last.is_some_and(|last| last.goes_on_with(step, began)) {
+            last_checks.insert(event.writer(), checks.len());
+            checks.push(TimelineCheck {
+                event: index,
+                began,
+                previous: last.and_then(|it| if it.has_result() { Some(it.event) } else { it.previous }),
+                earlier_primary: last.and_then(|it| it.primary.or(it.earlier_primary)),
+                ..TimelineCheck::default()
+            });
+        }
+        let check = &mut checks[last_checks[&event.writer()]];
+        check.until = check.until.max(until);
+        match step {
+            Step::Own => check.own = check.own.or_else(|| timeline(event)),
+            Step::Primary => (check.event, check.primary) = (index, Some(event)),
+            Step::History if check.primary.is_some() => check.has_history = true,
+            Step::History => (check.event, check.has_history) = (index, true),
+        }
+    }
+    checks
+}
+
+impl TimelineCheck<'_> {
+    /// Whether the lines prove that the replica already had the primary's timeline.
+    pub(super) fn is_up_to_date(&self) -> bool {
+        !self.has_history && self.primary.and_then(timeline).is_some_and(|primary| primary <= self.own.unwrap_or(1))
+    }
+
+    /// Whether the lines prove that the primary has no new timeline.
+    pub(super) fn rules_out_promotion(&self) -> bool {
+        match (self.primary, self.earlier_primary) {
+            (Some(primary), Some(earlier)) => timeline(primary) <= timeline(earlier),
+            // A result that repeats the earlier one is part of that run.
+            (None, Some(earlier)) => !self.has_history && self.until <= earlier.last_micros(),
+            (_, None) => self.is_up_to_date(),
+        }
+    }
+
+    fn has_result(&self) -> bool {
+        self.primary.is_some() || self.has_history
+    }
+
+    fn goes_on_with(&self, step: Step, time: Option<i64>) -> bool {
+        let is_within = |micros| time <= self.until.map(|until| until + micros);
+        match step {
+            Step::History if self.has_result() => !self.has_history && is_within(QUERY_MICROS),
+            _ => !self.has_result() && is_within(MAX_DELAY_MICROS),
+        }
+    }
+}
