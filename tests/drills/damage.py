@@ -31,6 +31,7 @@ FAILURE = re.compile(r"pre.promote script (.* exited with 1|fail)|doing crash re
 START = re.compile(r"Postgresql is not running|starting as a secondary|postmaster pid=")
 REQUESTS = ("switchover", "manual_failover", "misses_promotion")
 CLEAN_STOPS = ("restart", "stopped_cluster", "failing_archive", "smart_shutdown")
+LONG_OUTAGE_SECONDS = 40
 GARBLES: list[Callable[[str], str]] = [
     lambda line: f"{line[:-4]}?",
     lambda line: line[:60],
@@ -116,7 +117,23 @@ def proof_against_all_clear(excerpt: Excerpt, lines: str) -> str | None:
         return None
     if len(holders) > 2 or not any(word in excerpt.event.kind for word in (*REQUESTS, *CLEAN_STOPS)):
         return change
-    return None if excerpt.cut.now.primaries else change
+    if excerpt.has_times and has_long_outage(excerpt.cut):
+        return change
+    return None if excerpt.cut.now.primaries or ends_before_loss_is_logged(excerpt) else change
+
+
+def has_long_outage(cut: Cut) -> bool:
+    outages = (it for it in cut.recording.outages if cut.since < it.start and it.end < cut.now.time)
+    return any(cut.recording.seconds_without_primary(it) > LONG_OUTAGE_SECONDS for it in outages)
+
+
+def ends_before_loss_is_logged(excerpt: Excerpt) -> bool:
+    """Whether the new primary was lost, and even the undamaged logs have only healthy loops since then. Its key has yet to expire."""
+    cut = excerpt.cut
+    if awaits_first_promotion(excerpt):
+        return False
+    lost = max(it.time for it in cut.recording.between(cut.since, cut.now.time) if it.primaries)
+    return all(b"INFO: no action" in line for log in cut.logs for line in cut.recording.text(log, lost, cut.now.time).splitlines())
 
 
 def awaits_first_promotion(excerpt: Excerpt) -> bool:
