@@ -848,3 +848,103 @@ fn a_restart_within_a_second_ends_with_the_next_loops() {
     let json: serde_json::Value = serde_json::from_str(&json).expect("JSON");
     assert!(json["incidents"][0]["writes_down"]["max_seconds"].as_i64().is_some_and(|it| it <= 4), "{json}");
 }
+
+#[test]
+fn a_new_timeline_proves_no_promotion_if_the_key_can_have_moved_on_in_missing_lines() {
+    let root = folder("partial-logs-late-proof");
+    let follows = FOLLOWS.replace("pg2", "pg3");
+    let race = ["promoted self to leader by acquiring session lock", "pre_promote script `/bin/fence` exited with 1"];
+    let logged = |second: u32, text: &str| format!("2026-12-28 05:00:{second:02}.500 UTC [226] LOG:  {text}\n");
+    let streams = logged(0, "started streaming WAL from primary at 0/5000000 on timeline 1");
+    let fetches = logged(24, "fetching timeline history file for timeline 2 from primary server");
+    let redirected = logged(23, "parameter \"primary_conninfo\" changed to \"host=10.0.0.2\"");
+    let later = logged(50, "restartpoint starting: time");
+    for (loops, rest, is_proven) in [
+        (1, fetches.clone(), true),
+        (20, fetches.clone() + &later, true),
+        (1, fetches.clone() + &later, false),
+        (1, redirected + &fetches, false),
+    ] {
+        let messages = [&[FOLLOWS; 5][..], &race, &["Leader key released"], &vec![follows.as_str(); loops]].concat();
+        file(&root, "pg1/patroni.log", log_of(&messages));
+        file(&root, "pg1/postgresql.log", streams.clone() + &rest);
+        let answer = finish(program(&["diagnose"]).arg(&root)).stdout;
+        assert_eq!(answer.contains("pg3 was completed"), is_proven, "{rest}{answer}");
+    }
+}
+
+#[test]
+fn damage_is_named_even_if_no_healthy_loop_can_be_read() {
+    let log = fs::read_to_string("fixtures/faults/etcd-frozen/pg1-patroni.log").unwrap().replace("(pg2)", "()");
+    let answer = finish(&mut program(&["diagnose", &file(&folder("partial-logs-no-loop"), "patroni.log", log)])).stdout;
+    assert!(answer.contains("Skipped 8 unknown lines"), "{answer}");
+}
+
+#[test]
+fn a_long_wait_for_the_new_primary_is_no_all_clear() {
+    let demotion = [LEADS, REQUEST, "switchover: demoting myself", "Leader key released"];
+    let election = [
+        FOLLOWS,
+        "Cleaning up failover key after acquiring leader lock...",
+        "promoted self to leader by acquiring session lock",
+    ];
+    for (loops, is_good) in [(2, true), (25, false), (100, false)] {
+        for messages in [
+            [&demotion[..], &vec![FOLLOWS; loops], &["primary_timeline=2"], &[FOLLOWS; 5]].concat(),
+            [&demotion[..], &vec![""; loops], &[FOLLOWS, "primary_timeline=2"], &[FOLLOWS; 5]].concat(),
+            [&[FOLLOWS; 5][..], &election, &vec![""; loops], &[LEADS; 5]].concat(),
+        ] {
+            let answer = answer_with_gaps("partial-logs-late-primary", &messages);
+            assert_eq!(answer.starts_with("OK"), is_good, "{answer}");
+        }
+    }
+}
+
+#[test]
+fn a_promotion_before_a_demotion_is_not_the_result_of_that_switchover() {
+    let messages = [
+        &["promoted self to leader by acquiring session lock"][..],
+        &[""; 20],
+        &["switchover: demoting myself", "Lock owner: None; I am pg1"],
+    ];
+    let answer = answer_with_gaps("partial-logs-earlier-promotion", &messages.concat());
+    assert!(answer.contains("Switchover from") && !answer.contains("503"), "{answer}");
+}
+
+#[test]
+fn garbled_lines_are_no_stall_of_patroni() {
+    let root = folder("partial-logs-garbled-stall");
+    let end = [
+        "Lock owner: pg2; I am pg1",
+        "Demoting self (immediate-nolock)",
+        "demoting self because I do not have the lock and I was a leader",
+    ];
+    let log = log_of(&[&[LEADS; 5][..], &["lost"; 30], &end, &[FOLLOWS; 5]].concat());
+    for (filler, has_stalled) in [("", true), ("xxxxxxxx\n", false)] {
+        let lines = log.split_inclusive('\n').map(|line| if line.ends_with("lost\n") { filler } else { line });
+        let answer = finish(&mut program(&["diagnose", &file(&root, "patroni.log", String::from_iter(lines))])).stdout;
+        assert_eq!(answer.contains("stalled and logged nothing"), has_stalled, "{answer}");
+    }
+}
+
+#[test]
+fn a_member_that_only_names_itself_as_the_holder_is_not_the_former_leader() {
+    let root = folder("partial-logs-own-key");
+    let waits = ["Local timeline=4 lsn=0/11243D8", FOLLOWS].repeat(8);
+    let log = log_of(&[&waits[..], &["promoted self to leader by acquiring session lock"], &[LEADS; 5]].concat());
+    let own = log_of(&["Lock owner: pg2; I am pg2"; 15]);
+    file(&root, "pg1/patroni.log", log);
+    file(&root, "pg2/patroni.log", String::from_iter(own.split_inclusive('\n').skip(3)));
+    let answer = finish(program(&["diagnose"]).arg(&root)).stdout;
+    assert!(answer.contains("pg1 was completed") && !answer.contains("pg2 → pg1"), "{answer}");
+}
+
+#[test]
+fn a_slow_bootstrap_is_no_wait_for_a_new_primary() {
+    let free = "Lock owner: None; I am pg1";
+    let waits = [free, "bootstrap in progress"].repeat(20);
+    let messages =
+        [&[free, "trying to bootstrap a new cluster"][..], &waits, &["initialized a new cluster"], &[LEADS; 5]];
+    let answer = answer_with_gaps("partial-logs-slow-bootstrap", &messages.concat());
+    assert!(answer.starts_with("OK"), "{answer}");
+}

@@ -488,7 +488,12 @@ impl<'m> Finder<'m> {
                 true => Kind::Switchover,
                 false => Kind::Failover,
             });
-            let lines = std::mem::take(&mut self.loose);
+            let mut lines = std::mem::take(&mut self.loose);
+            // A promotion before the leader looks at a request is that of an earlier change.
+            let earlier = lines.iter().rposition(|line| matches!(line.sign, Sign::Promoted | Sign::Fulfilled));
+            if let Some(last) = earlier.filter(|_| entry.sign != Sign::AlreadyLeader) {
+                lines.drain(..=last);
+            }
             self.begin(kind, Request::default(), lines);
         }
     }

@@ -116,6 +116,8 @@ pub(super) fn has_only_held_key(member: &str, events: &[LogEvent], promotions: &
         let is_in_doubt = promotions.tenure_at(index).is_some_and(|it| it == Tenure::NeverPromoted || !is_silent);
         match holder.filter(|name| !["", "None"].contains(name)) {
             Some(name) if name == member && is_in_doubt => return true,
+            // It names itself as the holder during its promotion, too.
+            Some(name) if name == member && is_own && !is_recent && event.has("patroni.lock_owner") => {}
             Some(name) if name == member && (has_led || !is_recent) => return false,
             Some(name) if name == member => has_held = true,
             Some(_) if has_held => return true,

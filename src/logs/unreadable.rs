@@ -5,7 +5,7 @@
 
 use crate::logs::clocks::reading::Reading;
 use crate::logs::message::catalogue::EventClass;
-use crate::logs::run::{Kind, Run};
+use crate::logs::run::{Kind, Run, is_overdue};
 use crate::logs::timeline::Place;
 use crate::parse::log::{Line, LogLevel, Program, Stamp};
 use crate::parse::secrets::prose;
@@ -22,6 +22,8 @@ pub(crate) enum Position {
     Start = 1,
     Middle,
     End,
+    /// Between a healthy loop and a step. A script can have written them, so they only leave open whether Patroni was silent.
+    BeforeStep,
 }
 
 /// Unknown lines, and the time in which they can hide something.
@@ -79,6 +81,8 @@ pub(super) struct Tracker {
     has_default_format: bool,
     last_loop: Option<Reading>,
     last_result: String,
+    /// Whether an unknown line has the head that the result of a loop has.
+    has_unknown_result: bool,
     pending: Pending,
     /// The unknown messages since the last known one.
     in_a_row: Option<Lines>,
@@ -133,8 +137,11 @@ impl Tracker {
                     _ => {}
                 }
             }
-            Legibility::Step => self.pending.has_step = true,
-            Legibility::Routine => self.pending.has_routine = true,
+            Legibility::Step | Legibility::Routine => {
+                self.begin_step(line, now);
+                self.pending.has_step |= legibility == Legibility::Step;
+                self.pending.has_routine |= legibility == Legibility::Routine;
+            }
             _ => return,
         }
         (self.last_known, self.next_unknown) = (now, None);
@@ -148,6 +155,8 @@ impl Tracker {
             (Some(_), None) => line.text.len() < HEAD_BYTES,
             (Some(_), Some(_)) => self.last_result.starts_with(&line.text) && self.last_result != line.text,
         };
+        self.has_unknown_result |=
+            legibility == Legibility::UnknownMessage && line.has_patroni_format && line.level == Some(LogLevel::Info);
         let extend = |known: &mut Option<Lines>| {
             let first = Lines { number: line.number, from: now, until: now.time, can_be_cut };
             *known = Some(known.map_or(first, |it| Lines { until: now.time, can_be_cut: false, ..it }));
@@ -177,7 +186,10 @@ impl Tracker {
     pub(super) fn into_markers(mut self) -> impl Iterator<Item = Run> {
         // No later loop shows that the last step went well.
         let texts = self.pending.texts.filter(|_| self.next_unknown.is_some());
-        let last_messages = self.pending.messages.or(texts).filter(|_| self.last_loop.is_some());
+        let last_messages = match self.last_loop {
+            Some(_) => self.pending.messages.or(texts),
+            None => self.in_a_row.filter(|_| self.has_unknown_result),
+        };
         if let Some(lines) = self.take_suspects().or(last_messages).filter(|it| !it.can_be_cut) {
             self.add(Position::End, lines);
         }
@@ -196,6 +208,14 @@ impl Tracker {
         let is_start = has_routine && self.last_loop.is_none();
         let others = formats.filter(|_| !self.has_default_format).or(texts).filter(|_| !is_start);
         messages.into_iter().chain(others).filter(|_| !has_step).min_by_key(|it| (it.can_be_cut, it.number))
+    }
+
+    fn begin_step(&mut self, line: &Line, now: Reading) {
+        let is_late = self.last_loop.is_some() && !self.pending.has_step && is_overdue(self.last_known.time, now.time);
+        // One line is too few for the loops that are missing.
+        if let Some(number) = self.next_unknown.filter(|number| is_late && number + 1 < line.number) {
+            self.add(Position::BeforeStep, Lines { number, from: self.last_known, until: now.time, can_be_cut: false });
+        }
     }
 
     /// A step accounts for the unknown lines after it only until the next loop is due.
@@ -229,9 +249,15 @@ impl Lines {
 }
 
 impl UnreadableStretch {
+    /// Whether these can be lines that a member logged at this time.
+    pub(crate) fn covers(&self, member: &str, micros: i64) -> bool {
+        self.member.as_deref() == Some(member)
+            && self.span.is_some_and(|(from, until)| (from.micros()..until.micros()).contains(&micros))
+    }
+
     /// Reads a marker, as far as it lies before `end`.
     pub(super) fn of(run: &Run, end: Option<Stamp>) -> Option<Self> {
-        let mut positions = [Position::Start, Position::Middle, Position::End].into_iter();
+        let mut positions = [Position::Start, Position::Middle, Position::End, Position::BeforeStep].into_iter();
         let position = positions.find(|it| run.is_marker(*it as u64))?;
         let is_later = |time: &Stamp| end.is_some_and(|end| end.micros() < time.micros());
         (!run.time.as_ref().is_some_and(is_later)).then(|| Self {

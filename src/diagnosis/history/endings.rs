@@ -276,7 +276,8 @@ fn unreadable<'m>(
             || it.span.is_none_or(|(from, until)| !on_time.contains(&(until.micros() - from.micros())))
     };
     let last_healthy = BTreeMap::from_iter(history.loops.last_healthy());
-    let (ends, mut past): (Vec<_>, Vec<_>) = material.unreadable.iter().filter(has_room).partition(|it| {
+    let stretches = material.unreadable.iter().filter(|it| it.position != Position::BeforeStep);
+    let (ends, mut past): (Vec<_>, Vec<_>) = stretches.filter(has_room).partition(|it| {
         let healthy = it.member.as_deref().and_then(|member| last_healthy.get(member));
         it.position == Position::End && healthy.zip(it.span).is_none_or(|(last, (_, until))| *last <= until.micros())
     });

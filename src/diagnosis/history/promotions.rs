@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::roles::{LoggedRole, cancels_promotion, role};
-use crate::diagnosis::history::terms::{LOOP_MICROS, MAX_PAUSE_MICROS, Tenure, Terms, shows_leading};
+use crate::diagnosis::history::terms::{LOOP_MICROS, LatePrimary, MAX_PAUSE_MICROS, Tenure, Terms, shows_leading};
 use crate::evidence::logged_faults::FailedPromotion;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::LogEvent;
@@ -71,6 +71,10 @@ impl Promotions {
     /// Whether the holder of the leader key in the line at `index` stayed a replica.
     pub(crate) fn is_vacant_at(&self, index: usize) -> bool {
         self.tenure_at(index) == Some(Tenure::NeverPromoted)
+    }
+
+    pub(crate) fn late_primaries(&self) -> &[LatePrimary] {
+        &self.terms.late
     }
 
     /// Whether one failed promotion of a member fills this time.

@@ -3,7 +3,7 @@
 //! Patroni follows whoever has the key, also while that member runs a `pre_promote` script, and the script has no time limit.
 //! So the length of a term proves nothing. A new timeline does, and so does the holder's response in the next leader race.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::timelines::KnownTimelines;
@@ -16,6 +16,9 @@ pub(super) const LOOP_MICROS: i64 = 15 * SECOND;
 
 /// After a longer pause, an excerpt of a log can have left out a whole term as the leader.
 pub(crate) const MAX_PAUSE_MICROS: i64 = 60 * SECOND;
+
+/// A promotion of this length is an incident, as in PTD452.
+const SLOW_PROMOTION_MICROS: i64 = 30 * SECOND;
 
 /// So many members can see one term.
 const MAX_WITNESSES: usize = 10;
@@ -37,6 +40,18 @@ pub(super) struct Terms {
     /// The proven terms of each member, in the order of their ends.
     proven: HashMap<String, Vec<ProvenTerm>>,
     last: Option<LastHolder>,
+    /// The newest comes first.
+    pub late: Vec<LatePrimary>,
+}
+
+/// A member that is first seen as a primary long after the leader key was free.
+#[derive(Debug)]
+pub(crate) struct LatePrimary {
+    pub member: String,
+    /// The first line that shows it with the key.
+    pub event: usize,
+    pub awaited_since: i64,
+    pub proven_at: i64,
 }
 
 #[derive(Debug)]
@@ -63,6 +78,8 @@ struct Term<'e> {
     events: Vec<usize>,
     since: i64,
     until: i64,
+    /// When the witness first saw the key free before this term, or else last had it itself.
+    vacant_since: Option<i64>,
     /// Whether the holder is known to have just taken the key.
     is_new: bool,
     /// In a new cluster and in a pause, the key is taken by a member that is a primary already.
@@ -76,12 +93,26 @@ struct Term<'e> {
 #[derive(Default)]
 struct View<'e> {
     term: Option<usize>,
-    is_key_free: bool,
+    free_since: Option<i64>,
     awaited_until: Option<i64>,
     /// When it last saw the leader key, or a leader race.
     watched_until: Option<i64>,
     has_gap: bool,
     timelines: KnownTimelines<'e>,
+    /// When it got a new timeline after its last line on the holder. Missing lines can hide that the key had moved on by then.
+    late_proof: Option<i64>,
+    /// Whether PostgreSQL was told to follow another server after that line.
+    is_redirected: bool,
+    logged_until: i64,
+}
+
+impl View<'_> {
+    /// The member has seen no other holder up to `time`. That only counts if no loop is missing.
+    fn accept_late_proof(&mut self, terms: &mut [Term<'_>], time: i64) {
+        if let Some(term) = self.term.map(|it| &mut terms[it]).filter(|term| time - term.until <= LOOP_MICROS) {
+            term.proven_at = term.proven_at.or(self.late_proof.take());
+        }
+    }
 }
 
 impl Terms {
@@ -108,7 +139,28 @@ impl Terms {
                 .or_default()
                 .extend(proven_at.map(|proven_at| ProvenTerm { proven_at, until }));
         }
-        Self { tenures, proven, last: last_holder(&terms) }
+        let found = Self { tenures, proven, last: last_holder(&terms), late: Vec::new() };
+        // A long pause in a log ends a term, although the holder can have kept the key.
+        let mut next_holders = HashMap::new();
+        let lasting = terms.iter().rev().filter(|term| {
+            next_holders.insert(term.witness, term.holder) == Some(term.holder) || term.proven_at.is_some()
+        });
+        let proofs = terms.iter().filter_map(|term| term.proven_at).collect();
+        Self { late: lasting.filter_map(|term| found.late_primary(term, &proofs)).collect(), ..found }
+    }
+
+    /// `proofs` has the times at which any term is first seen to have a primary.
+    fn late_primary(&self, term: &Term<'_>, proofs: &BTreeSet<i64>) -> Option<LatePrimary> {
+        let (event, proven_at) = (*term.events.first()?, self.first_proof(term.holder, term.since)?);
+        // A member that was away can have missed a whole term.
+        let is_unbroken = |time: &i64| proofs.range(time + 1..).next().is_none_or(|next| proven_at <= *next);
+        let awaited_since = term.vacant_since.filter(is_unbroken).or(term.is_new.then_some(term.since))?;
+        (!term.can_lack_promotion && SLOW_PROMOTION_MICROS <= proven_at - awaited_since).then(|| LatePrimary {
+            member: term.holder.to_owned(),
+            event,
+            awaited_since,
+            proven_at,
+        })
     }
 
     /// When the member that has the key at this time is first seen as a primary, in that term or a later one.
@@ -213,21 +265,31 @@ fn terms(events: &[LogEvent], span: impl Fn(&LogEvent) -> Option<(i64, i64)>) ->
             }
             view.watched_until = view.watched_until.max(Some(last));
         }
+        view.logged_until = view.logged_until.max(last);
+        if shows_free_key(event) || event.has("patroni.member_answered") || takes_key(event) {
+            view.accept_late_proof(&mut terms, first);
+        }
         let has_new_timeline = view.timelines.take(event) || event.has("patroni.primary_timeline");
         let recent = view.term.map(|it| &mut terms[it]).filter(|term| first - term.until <= MAX_PAUSE_MICROS);
         match (holder(event), recent) {
             (Some(holder), recent) => {
-                let is_new = view.is_key_free || recent.is_some();
+                let free_since = view.free_since.take();
+                let is_new = free_since.is_some() || recent.is_some();
                 let has_gap = std::mem::take(&mut view.has_gap);
-                if std::mem::take(&mut view.is_key_free) || recent.is_none_or(|term| term.holder != holder) {
+                if free_since.is_some() || recent.is_none_or(|term| term.holder != holder) {
                     let former = view.term.map(|it| &terms[it]).filter(|_| !has_gap);
                     let knows_former = former.is_some_and(|term| term.is_last_timeline_known(&view.timelines));
                     view.timelines.begin_term(holder, knows_former);
-                    view.term = Some(terms.len());
-                    terms.push(Term::begin(writer, holder, first, is_new));
+                    let own = view.term.map(|it| &terms[it]).filter(|term| term.holder == writer && holder != writer);
+                    // The bootstrap or the start of a cluster can take any time.
+                    let vacant_since = free_since.filter(|_| view.term.is_some()).or(own.map(|term| term.until));
+                    (view.term, view.late_proof) = (Some(terms.len()), None);
+                    terms.push(Term { vacant_since, ..Term::begin(writer, holder, first, is_new) });
                 }
                 let Some(term) = view.term.map(|it| &mut terms[it]) else { continue };
                 term.events.push(index);
+                term.proven_at = term.proven_at.or(view.late_proof.take());
+                view.is_redirected = false;
                 term.until = term.until.max(last);
                 term.is_new |= view.awaited_until.is_some_and(|time| first - SECOND <= time);
                 // A standby leader is never promoted, and runs no script.
@@ -236,16 +298,22 @@ fn terms(events: &[LogEvent], span: impl Fn(&LogEvent) -> Option<(i64, i64)>) ->
                 }
                 term.can_lack_promotion |= event.is_paused;
             }
-            _ if shows_free_key(event) => view.is_key_free = true,
+            _ if shows_free_key(event) => _ = view.free_since.get_or_insert(first),
             (None, Some(term)) if first - term.until <= LOOP_MICROS => {
                 term.can_lack_promotion |= event.is_paused || event.has("patroni.clone_started");
-                if has_new_timeline && !view.is_key_free && !term.has_stayed_replica {
-                    term.proven_at.get_or_insert(first);
+                let is_late = term.until + SECOND < first;
+                view.is_redirected |= is_late && event.field("parameter") == Some("primary_conninfo");
+                if has_new_timeline && view.free_since.is_none() && !view.is_redirected && !term.has_stayed_replica {
+                    let proof = if is_late { &mut view.late_proof } else { &mut term.proven_at };
+                    proof.get_or_insert(first);
                 }
                 term.has_stayed_replica |= event.is_of_lasting_replica && event.field("member") == Some(term.holder);
             }
             _ => {}
         }
+    }
+    for view in views.values_mut() {
+        view.accept_late_proof(&mut terms, view.logged_until);
     }
     terms
 }
@@ -268,6 +336,7 @@ impl<'e> Term<'e> {
             events: Vec::new(),
             since,
             until: since,
+            vacant_since: None,
             is_new,
             can_lack_promotion: false,
             proven_at: None,

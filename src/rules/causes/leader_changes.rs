@@ -14,6 +14,7 @@ use crate::model::gap::{CoverageGap, GapKind};
 use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 use crate::rules::causes::observations::Period;
+use crate::words::diagnosis::duration;
 
 /// An incident and the handover that it leads to are at most this far apart.
 const NEARBY_MICROS: i64 = 60 * SECOND;
@@ -55,6 +56,7 @@ pub(super) fn gap(diagnosis: &Diagnosis, explanations: &[Explanation], history: 
     }));
     let reason = (named_changes(&untold, events).or_else(|| Some(quoted(untold.last()?, events))))
         .or_else(|| untold_crash(&accounts, events, since))
+        .or_else(|| untold_delay(&accounts, history, events, since))
         .or_else(|| unknown_candidate(&accounts, events, since))?;
     Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
 }
@@ -158,6 +160,22 @@ fn untold_crash(accounts: &[Account<'_>], events: &[LogEvent], since: i64) -> Op
     let is_told = accounts.iter().any(|it| !it.is_success && it.span.0 <= time && since <= it.span.1);
     (since <= time && !is_told)
         .then(|| format!("{}, and they do not show the crash; add the earlier logs", logged(line)))
+}
+
+/// Only the new leader logs that its promotion is slow. Without those lines, the times still show that it can have been.
+fn untold_delay(accounts: &[Account<'_>], history: &History, events: &[LogEvent], since: i64) -> Option<String> {
+    let late = history.promotions.late_primaries().iter().find(|late| {
+        let begun = &accounts[..accounts.partition_point(|it| it.span.0 <= late.proven_at)];
+        let is_told = begun
+            .iter()
+            .rev()
+            .take(MAX_INCIDENTS)
+            .any(|it| !it.is_success && late.awaited_since.max(since) <= it.span.1);
+        since <= late.proven_at && !is_told
+    })?;
+    let (member, time) = (&late.member, events[late.event].time?.moved_to(late.awaited_since));
+    let delay = duration((late.proven_at - late.awaited_since) / SECOND * 1000);
+    Some(format!("they show no primary for {delay} after {time}; add the whole Patroni log of {member}"))
 }
 
 /// Without its request, a switchover whose candidate has failed looks like one to the member that took over instead.

@@ -12,6 +12,7 @@ use crate::diagnosis::{Action, Diagnosis, Evidence, Incident, Outcome};
 use crate::evidence::{ClusterSnapshot, ReadFrom, Snapshot};
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::{LogEvent, Place};
+use crate::logs::unreadable::UnreadableStretch;
 use crate::model::config::effective::CONTROLLED;
 use crate::model::postgresql::parameter::Parameter;
 use crate::parse::forms::content::ViewKind;
@@ -135,7 +136,7 @@ impl Observations {
         observations.history = History::of(&diagnosis.material.timeline);
         observations.state = listed_state(snapshot);
         observations.has_malfunction = findings.iter().any(|it| it.severity == Severity::Error || it.is_malfunction());
-        observations.add_gaps(events);
+        observations.add_gaps(events, &diagnosis.material.unreadable);
         diagnosis.incidents.iter().for_each(|incident| observations.add_episode(incident));
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
         if let Some(cluster) = cluster {
@@ -312,7 +313,7 @@ impl Observations {
     }
 
     /// Adds each time that a leader's Patroni logs nothing although others go on, or it goes on itself later.
-    fn add_gaps(&mut self, events: &[LogEvent]) {
+    fn add_gaps(&mut self, events: &[LogEvent], unreadable: &[UnreadableStretch]) {
         let mut last_of: HashMap<&str, (Stamp, Place, bool)> = HashMap::new();
         let mut gaps = Vec::new();
         for event in events.iter().filter(|event| event.program == Some(Program::Patroni) && !event.is_time_borrowed) {
@@ -323,7 +324,11 @@ impl Observations {
                     || event.has("patroni.thread_settings")
                     || event.text.starts_with("Selected new etcd server")
                     || event.text.starts_with("No PostgreSQL configuration");
-                gaps.push((member, *last, time, *place, !is_new_process));
+                // Scripts write unknown lines before a new process starts. Any others can be Patroni's own.
+                let middle = last.micros().midpoint(time.micros());
+                if is_new_process || !unreadable.iter().any(|it| it.covers(member, middle)) {
+                    gaps.push((member, *last, time, *place, !is_new_process));
+                }
             }
             // A routine line can be repeated on both sides of a gap.
             let until = if event.class == EventClass::State { until } else { time };
