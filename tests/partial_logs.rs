@@ -948,3 +948,16 @@ fn a_slow_bootstrap_is_no_wait_for_a_new_primary() {
     let answer = answer_with_gaps("partial-logs-slow-bootstrap", &messages.concat());
     assert!(answer.starts_with("OK"), "{answer}");
 }
+
+#[test]
+fn a_change_on_request_is_not_called_unplanned_in_a_log_without_times() {
+    let root = folder("partial-logs-request-without-times");
+    for (before, word) in
+        [("Cleaning up failover key after acquiring leader lock...", "UNDETERMINED"), (FOLLOWS, "UNPLANNED")]
+    {
+        let messages = [FOLLOWS, FOLLOWS, before, "promoted self to leader by acquiring session lock", LEADS, LEADS];
+        let log = file(&root, "patroni.log", format!("INFO: {}\n", messages.join("\nINFO: ")));
+        let answer = finish(&mut program(&["diagnose", &log])).stdout;
+        assert!(answer.starts_with(word), "{answer}");
+    }
+}

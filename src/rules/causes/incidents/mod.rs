@@ -245,11 +245,18 @@ impl<'p> Maker<'_, 'p> {
     /// Whether the winner of a failover without a known cause has removed a request from the DCS.
     /// That can have been a switchover, a manual failover, or a schedule that a crash has overtaken.
     fn follows_unseen_request(&self, incident: &Incident) -> bool {
-        let Some(time) = incident.time.filter(|_| !incident.is_requested() && incident.causes.is_empty()) else {
+        const LINES_OF_LOOP: usize = 10;
+        if incident.is_requested() || !incident.causes.is_empty() {
             return false;
-        };
-        self.observations.around("patroni.request_fulfilled", Some(time)).any(|(_, event)| {
-            let is_of_same_loop = event.time.is_some_and(|own| (0.0..5.0).contains(&(time.seconds() - own.seconds())));
+        }
+        self.observations.around("patroni.request_fulfilled", incident.time).any(|(_, event)| {
+            let is_of_same_loop = match incident.time.zip(event.time) {
+                Some((time, own)) => (0.0..5.0).contains(&(time.seconds() - own.seconds())),
+                None => incident.evidence.iter().any(|it| {
+                    it.place.file == event.place.file
+                        && (event.place.line..event.place.line + LINES_OF_LOOP).contains(&it.place.line)
+                }),
+            };
             is_of_same_loop && incident.outcome == Outcome::Accepted && event.writer() == incident.winner.as_deref()
         })
     }
