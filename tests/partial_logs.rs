@@ -961,3 +961,15 @@ fn a_change_on_request_is_not_called_unplanned_in_a_log_without_times() {
         assert!(answer.starts_with(word), "{answer}");
     }
 }
+
+#[test]
+fn any_line_of_its_start_shows_that_the_return_of_the_leader_is_no_failover() {
+    for start in ["Postgresql is not running.", "starting as a secondary", "postmaster pid=2121"] {
+        let election = ["Lock owner: None; I am pg1", start, "promoted self to leader by acquiring session lock"];
+        let answer = answer_with_gaps(
+            "partial-logs-restarted-cluster",
+            &[&[LEADS; 5][..], &[""; 20], &election, &[LEADS; 5]].concat(),
+        );
+        assert!(!answer.starts_with("OK") && !answer.contains("Failover to pg1"), "{answer}");
+    }
+}

@@ -35,6 +35,10 @@ const MAX_EVENTS: usize = 200;
 const CANDIDATE_EVENTS: [&str; 3] =
     ["patroni.member_not_reachable", "patroni.candidate_not_synchronous", "patroni.candidate_unfit"];
 
+/// Any one of these shows that Patroni starts PostgreSQL.
+const START_EVENTS: [&str; 3] =
+    ["patroni.postgres_not_running", "patroni.starts_as_replica", "patroni.postmaster_started"];
+
 /// Since this release the position before the shutdown checkpoint counts.
 const COMPARES_BEFORE_CHECKPOINT: PatroniVersion = PatroniVersion::new(2, 1, 0);
 
@@ -431,7 +435,7 @@ impl<'m> Watch<'m> {
         let is_recent = |time: Stamp| entry.time.is_some_and(|now| now.seconds() - time.seconds() < 2.0 * RACE_SECONDS);
         let mut own =
             before.filter(|event| event.writer() == entry.node.as_deref() && event.until.is_some_and(is_recent));
-        own.any(|event| event.has("patroni.postmaster_started"))
+        own.any(|event| START_EVENTS.iter().any(|id| event.has(id)))
     }
 
     /// There is a leader: a race that took longer than it should had no winner.
