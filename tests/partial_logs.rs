@@ -963,13 +963,67 @@ fn a_change_on_request_is_not_called_unplanned_in_a_log_without_times() {
 }
 
 #[test]
-fn any_line_of_its_start_shows_that_the_return_of_the_leader_is_no_failover() {
-    for start in ["Postgresql is not running.", "starting as a secondary", "postmaster pid=2121"] {
-        let election = ["Lock owner: None; I am pg1", start, "promoted self to leader by acquiring session lock"];
-        let answer = answer_with_gaps(
-            "partial-logs-restarted-cluster",
-            &[&[LEADS; 5][..], &[""; 20], &election, &[LEADS; 5]].concat(),
-        );
-        assert!(!answer.starts_with("OK") && !answer.contains("Failover to pg1"), "{answer}");
+fn the_return_of_the_last_leader_is_no_failover() {
+    const PROMOTED: &str = "promoted self to leader by acquiring session lock";
+    let earlier_failover = [FOLLOWS, FOLLOWS, "Lock owner: None; I am pg1", PROMOTED];
+    for (before, failovers) in [(&[][..], 0), (&earlier_failover, 1)] {
+        for start in ["", "Lock owner: None; I am pg1", "starting as a secondary", "postmaster pid=2121"] {
+            let messages = [before, &[LEADS; 40], &[""; 20], &[start, PROMOTED], &[LEADS; 5]].concat();
+            let answer = answer_with_gaps("partial-logs-restarted-cluster", &messages);
+            assert!(!answer.starts_with("OK"), "{answer}");
+            assert_eq!(answer.matches("to pg1 was completed").count(), failovers, "{answer}");
+        }
+    }
+}
+
+#[test]
+fn an_election_is_not_the_first_one_if_postgresql_has_run_before() {
+    let root = folder("partial-logs-earlier-run");
+    let start =
+        ["Lock owner: None; I am pg1", "starting as a secondary", "promoted self to leader by acquiring session lock"];
+    let patroni = file(&root, "pg1/patroni.log", log_of(&[&start[..], &[LEADS; 5]].concat()));
+    for (line, word) in [
+        ("05:00:03.254 UTC [226] LOG:  entering standby mode", "OK"),
+        ("04:59:09.254 UTC [226] LOG:  received fast shutdown request", "UNDETERMINED"),
+    ] {
+        let postgres = file(&root, "pg1/postgresql.log", format!("2026-12-28 {line}\n"));
+        let answer = finish(program(&["diagnose"]).args([&patroni, &postgres])).stdout;
+        assert!(answer.starts_with(word), "{answer}");
+    }
+}
+
+#[test]
+fn healthy_loops_after_a_gap_do_not_show_that_a_request_was_refused() {
+    for (between, is_refused) in [(LEADS, true), ("", false)] {
+        let messages = [&[LEADS; 5][..], &[REQUEST], &[between; 40], &[LEADS; 10]].concat();
+        let answer = answer_with_gaps("partial-logs-gap-after-request", &messages);
+        assert!(answer.contains("was refused") == is_refused && !answer.starts_with("OK"), "{answer}");
+    }
+}
+
+#[test]
+fn a_promotion_does_not_go_on_without_the_leader_key() {
+    let promotion = [FOLLOWS, FOLLOWS, "Lock owner: pg1; I am pg1", "updated leader lock during promote"];
+    for last in
+        ["", "switchover: demote in progress", "not healthy enough for leader race", "Lock owner: pg3; I am pg1"]
+    {
+        let answer = answer_with_gaps("partial-logs-ended-promotion", &[&promotion[..], &[""; 20], &[last]].concat());
+        assert_eq!(answer.contains("PTD452"), last.is_empty(), "{answer}");
+        assert!(!answer.starts_with("OK") && !answer.starts_with("RECOVERED"), "{answer}");
+    }
+}
+
+#[test]
+fn a_promotion_after_missing_loops_corrects_no_clock() {
+    const WAITS: &str = "no action. I am (pg3), a secondary, and following a leader (pg2)";
+    let root = folder("partial-logs-second-try");
+    let follows = FOLLOWS.replace("pg2", "pg3");
+    let witness = file(&root, "pg1.log", log_of(&[&[FOLLOWS; 5][..], &[follows.as_str(); 20]].concat()));
+    for (between, is_corrected) in [(WAITS, true), ("server signaled", false)] {
+        let won =
+            ["promoted self to leader by acquiring session lock", "no action. I am (pg3), the leader with the lock"];
+        let winner = file(&root, "pg3.log", log_of(&[&[WAITS; 5][..], &[between; 15], &won].concat()));
+        let answer = finish(program(&["diagnose"]).args([&witness, &winner])).stdout;
+        assert_eq!(answer.contains("The clock of"), is_corrected, "{answer}");
     }
 }

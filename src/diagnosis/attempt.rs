@@ -20,6 +20,9 @@ const MAX_DELAY_SECONDS: f64 = 60.0;
 /// So long after a request the cluster is the same, in seconds, if the leader does not take it up.
 const SAME_SECONDS: f64 = 15.0;
 
+/// A loop that ends within so many seconds of a request can have read the DCS before it.
+const RUNNING_LOOP_SECONDS: f64 = 1.0;
+
 /// So many lines of an attempt are kept; behind them only its end counts.
 const MAX_LINES: usize = 300;
 
@@ -51,7 +54,9 @@ pub struct Attempt<'m> {
     pub leader_went_on: bool,
     /// Whether it did so for several loops, so that the request cannot have reached the DCS.
     pub was_passed_over: bool,
-    /// Whether the leader key has moved, although no line shows that the leader took the request up.
+    /// For so many seconds after the request, the leader has logged healthy loops without a gap.
+    led_seconds: f64,
+    /// Whether the leader key has or can have moved, although no line shows that the leader took the request up.
     is_overtaken: bool,
     /// The first loop that names another holder of the leader key, and that holder.
     moved_key: Option<(Option<Stamp>, String)>,
@@ -246,12 +251,18 @@ impl<'m> Attempt<'m> {
         let since = |time: Option<Stamp>| Some(time?.seconds() - begun?.seconds());
         let holder = if entry.sign == Sign::Follows { entry.fields.get(1) } else { entry.fields.first() };
         let is_other = |(holder, leader): (&String, &String)| !holder.is_empty() && holder != leader;
+        // Missing loops can hide the whole change, and the return of the leader.
+        if self.request.scheduled_at().is_none() && since(entry.time) > Some(self.led_seconds + SAME_SECONDS) {
+            self.is_overtaken = true;
+            self.leader_went_on &= RUNNING_LOOP_SECONDS < self.led_seconds;
+        }
         // The lines on the demotion can be missing, so a new leader is no sign of a refusal.
         if holder.zip(self.moment.leader.as_ref()).is_some_and(is_other) {
             self.is_overtaken = true;
             self.leader_went_on &= self.was_passed_over || since(entry.time) > Some(SAME_SECONDS);
         } else if entry.sign == Sign::Leads && !self.is_overtaken {
             self.leader_went_on = true;
+            self.led_seconds = since(entry.until).unwrap_or_default().max(self.led_seconds);
             self.was_passed_over |= entry.time != entry.until && since(entry.until) > Some(SAME_SECONDS / 2.0);
         }
         // If the candidate has the key afterwards, that does not show who led before.

@@ -6,6 +6,7 @@ use crate::decision::prediction::Gate;
 use crate::diagnosis::attempt::{Attempt, Progress};
 use crate::diagnosis::cause::{Cause, UNNAMED_MEMBER};
 use crate::diagnosis::facts::Facts;
+use crate::diagnosis::history::handovers::shows_start;
 use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::history::terms::Tenure;
 use crate::diagnosis::succession::{has_only_held_key, is_followed_briefly};
@@ -34,10 +35,6 @@ const MAX_EVENTS: usize = 200;
 /// Patroni logs these only about a member that could be promoted.
 const CANDIDATE_EVENTS: [&str; 3] =
     ["patroni.member_not_reachable", "patroni.candidate_not_synchronous", "patroni.candidate_unfit"];
-
-/// Any one of these shows that Patroni starts PostgreSQL.
-const START_EVENTS: [&str; 3] =
-    ["patroni.postgres_not_running", "patroni.starts_as_replica", "patroni.postmaster_started"];
 
 /// Since this release the position before the shutdown checkpoint counts.
 const COMPARES_BEFORE_CHECKPOINT: PatroniVersion = PatroniVersion::new(2, 1, 0);
@@ -70,6 +67,14 @@ pub(super) fn incidents(
             watch.unfinished = None;
         }
         watch.moment.advance(entry);
+        match entry.sign {
+            Sign::Leads => watch.last_healthy_leader = entry.node.as_deref(),
+            // A follower can name the winner before its promotion is logged, so it does not show that it has led.
+            Sign::Follows if entry.fields.get(1).map(String::as_str) == watch.last_healthy_leader => {}
+            // Whoever has taken over can be missing from the logs.
+            Sign::Follows | Sign::StepsDown => watch.last_healthy_leader = None,
+            _ => {}
+        }
     }
     watch.end_race(None);
     watch.end_loss();
@@ -103,6 +108,8 @@ struct Watch<'m> {
     promotion_times: Vec<f64>,
     promoted: Option<Stamp>,
     last_winner: Option<String>,
+    /// The last member that has logged that it leads, unless a later line points to another leader.
+    last_healthy_leader: Option<&'m str>,
     /// The members that have followed a leader since the last unrequested promotion.
     followers: BTreeSet<&'m Option<String>>,
     leader_before_race: Option<String>,
@@ -125,6 +132,7 @@ impl<'m> Watch<'m> {
             promotion_times: Vec::new(),
             promoted: None,
             last_winner: None,
+            last_healthy_leader: None,
             followers: BTreeSet::new(),
             leader_before_race: None,
             unfinished: None,
@@ -321,16 +329,18 @@ impl<'m> Watch<'m> {
         let is_back = lost_leader.as_ref().is_some_and(|name| !is_former(name))
             || !loss.is_empty() && entry.node.is_none() && lost_leader.is_none();
         let leader = lost_leader.or_else(|| self.moment.leader.clone().filter(is_former));
-        let leader =
-            leader.or_else(|| self.moment.former_leader.clone().filter(|name| is_former(name) && !has_kept_key));
+        let has_led_last = entry.node.is_some() && self.last_healthy_leader == entry.node.as_deref();
+        // If no line shows that the winner lost its key, the former leader is the one before its last term.
+        let is_stale = has_kept_key || has_led_last && self.moment.leader == entry.node;
+        let leader = leader.or_else(|| self.moment.former_leader.clone().filter(|name| is_former(name) && !is_stale));
         if is_back || has_kept_key && leader.is_none() {
             let request = UnloggedRequest::for_unfit_member(self.events, entry, leader.filter(|_| is_back));
             self.found.extend(self.unless_known(request));
             self.loss = loss;
             return self.end_loss();
         }
-        // If all members were stopped, the first one that starts is promoted.
-        if leader.is_none() && loss.is_empty() && self.has_just_started(entry) {
+        // A failover needs another leader before it. If all members were stopped, the first one that starts is promoted.
+        if leader.is_none() && loss.is_empty() && (has_led_last || self.has_just_started(entry)) {
             self.found.extend(self.unless_known(UnloggedRequest::for_unfit_member(self.events, entry, None)));
             return;
         }
@@ -435,7 +445,7 @@ impl<'m> Watch<'m> {
         let is_recent = |time: Stamp| entry.time.is_some_and(|now| now.seconds() - time.seconds() < 2.0 * RACE_SECONDS);
         let mut own =
             before.filter(|event| event.writer() == entry.node.as_deref() && event.until.is_some_and(is_recent));
-        own.any(|event| START_EVENTS.iter().any(|id| event.has(id)))
+        own.any(shows_start)
     }
 
     /// There is a leader: a race that took longer than it should had no winner.

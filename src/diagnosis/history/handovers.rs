@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::timeline_checks::{self, MAX_DELAY_MICROS, TimelineCheck, timeline};
 use crate::logs::timeline::LogEvent;
+use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 
 /// A member whose log pauses for this long can have missed a change.
@@ -86,12 +87,28 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
     })
 }
 
+/// Whether a line shows that Patroni starts or sets up PostgreSQL.
+pub(crate) fn shows_start(event: &LogEvent) -> bool {
+    sign(event) == Some(Sign::Starts)
+}
+
+/// Whether a line shows that its member does not have the leader key, or is giving it up.
+pub(super) fn lacks_key(event: &LogEvent) -> bool {
+    sign(event).is_some_and(|sign| match sign {
+        Sign::Follows(_) | Sign::KeyIsFree | Sign::LosesRace | Sign::Demotes => true,
+        Sign::KeyIsHeldBy(holder) => event.writer().is_some_and(|writer| writer != holder),
+        Sign::Leads | Sign::Promotes | Sign::Starts | Sign::NewTimeline => false,
+    })
+}
+
 #[derive(Clone, Copy)]
 struct Point<'e> {
     time: Option<i64>,
     index: usize,
     event: &'e LogEvent,
     sign: Sign<'e>,
+    /// Whether this is a start with no earlier run in the member's PostgreSQL log. That log can reach further back than Patroni's.
+    is_first_start: bool,
 }
 
 /// A run of healthy loops.
@@ -142,7 +159,7 @@ pub(super) fn of(events: &[LogEvent]) -> Vec<Handover> {
 fn new_timelines(events: &[LogEvent], timelines: &[Point<'_>], roles: &[Point<'_>]) -> Vec<Handover> {
     let is_loop = |point: &&Point<'_>| matches!(point.sign, Sign::Leads | Sign::Follows(_));
     let loops = Vec::from_iter(roles.iter().filter(is_loop));
-    let start = roles.iter().take_while(|point| !is_loop(point)).find(|point| point.sign == Sign::Starts);
+    let start = roles.iter().take_while(|point| !is_loop(point)).find(|point| point.is_first_start);
     let loops_before = |index: usize| &loops[..loops.partition_point(|it| it.index < index)];
     let interruptions = interruptions(roles, |sign| matches!(sign, Sign::Follows(_)));
     let mut last_lines = BTreeMap::new();
@@ -179,7 +196,13 @@ fn unexplained_checks<'e>(events: &'e [LogEvent], roles: &[Point<'e>]) -> impl I
         let (index, event) = (check.event, &events[check.event]);
         let is_ordinary =
             check.rules_out_promotion() || last_before(&reasons, index).any(|it| it.explains(&check, event.writer()));
-        (!is_ordinary).then(|| Point { time: event.span().unzip().0, index, event, sign: Sign::NewTimeline })
+        (!is_ordinary).then(|| Point {
+            time: event.span().unzip().0,
+            index,
+            event,
+            sign: Sign::NewTimeline,
+            is_first_start: false,
+        })
     })
 }
 
@@ -201,13 +224,19 @@ fn interruptions<'e>(roles: &[Point<'e>], is_usual: fn(Sign<'_>) -> bool) -> Vec
 /// The first line of each run. The repetitions of a race can reach beyond a healthy loop, so its last line counts too.
 fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
     let (mut points, mut clock) = (Vec::new(), i64::MIN);
+    let mut postgres_since = BTreeMap::new();
     for (index, event) in events.iter().enumerate() {
-        let Some(sign) = sign(event) else { continue };
         let (first, last) = event.span().unzip();
+        if let Some(time) = first.filter(|_| event.program == Some(Program::Postgres)) {
+            postgres_since.entry(event.writer()).or_insert(time);
+        }
+        let Some(sign) = sign(event) else { continue };
+        let has_run = postgres_since.get(&event.writer()).is_some_and(|since| Some(since + PAUSE_MICROS) < first);
+        let point = Point { time: first, index, event, sign, is_first_start: sign == Sign::Starts && !has_run };
         clock = first.unwrap_or(clock);
-        points.push((clock, Point { time: first, index, event, sign }));
+        points.push((clock, point));
         let repeated = last.filter(|last| clock < *last && matches!(sign, Sign::KeyIsFree | Sign::NewTimeline));
-        points.extend(repeated.map(|time| (time, Point { time: last, index, event, sign })));
+        points.extend(repeated.map(|time| (time, Point { time: last, ..point })));
     }
     points.sort_by_key(|(time, _)| *time);
     points.into_iter().map(|(_, point)| point).collect()
@@ -277,7 +306,7 @@ impl<'e> MemberLog<'e> {
             Sign::KeyIsFree | Sign::LosesRace => self.add(point, Strength::Key),
             Sign::Starts | Sign::NewTimeline => {}
         }
-        self.has_started |= point.sign == Sign::Starts || point.event.has("patroni.key_acquired");
+        self.has_started |= point.is_first_start || point.event.has("patroni.key_acquired");
         // A repeated message does not interrupt a run of healthy loops.
         let around = own.filter(|it| point.time.is_some() && point.time < it.run.last_micros())?;
         self.end(around, point.time)

@@ -5,9 +5,11 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use crate::diagnosis::history::handovers::lacks_key;
 use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::roles::{LoggedRole, cancels_promotion, role};
-use crate::diagnosis::history::terms::{LOOP_MICROS, LatePrimary, MAX_PAUSE_MICROS, Tenure, Terms, shows_leading};
+use crate::diagnosis::history::terms::late_primaries::LatePrimary;
+use crate::diagnosis::history::terms::{LOOP_MICROS, MAX_PAUSE_MICROS, Tenure, Terms, shows_leading};
 use crate::evidence::logged_faults::FailedPromotion;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::LogEvent;
@@ -49,6 +51,9 @@ struct Promotion {
 #[derive(Debug, Default)]
 pub(crate) struct Promotions {
     by_member: HashMap<String, Vec<Promotion>>,
+    /// When each member last logged a step of a promotion, and when it last logged that it has no claim to the leader key.
+    last_steps: HashMap<String, i64>,
+    last_without_key: HashMap<String, i64>,
     pub(super) terms: Terms,
 }
 
@@ -88,6 +93,13 @@ impl Promotions {
 
     fn take(&mut self, index: usize, event: &LogEvent) {
         let member = event.writer().unwrap_or_default();
+        if let Some((time, _)) = event.span().filter(|_| !member.is_empty()) {
+            if takes_key(event) || event.has("patroni.promote_in_progress") {
+                self.last_steps.insert(member.to_owned(), time);
+            } else if lacks_key(event) {
+                self.last_without_key.insert(member.to_owned(), time);
+            }
+        }
         let is_new = match self.last_mut(member).map(|last| (last.ending, last.is_recent_at(event))) {
             Some((Ending::Open, is_recent)) => takes_key(event) && !is_recent,
             _ if takes_key(event) => true,
@@ -137,6 +149,12 @@ impl Promotions {
     /// Whether any member is first seen as the primary of a term at this time or later.
     pub(crate) fn has_new_primary_since(&self, time: i64) -> bool {
         Some(time) <= self.terms.last_proof()
+    }
+
+    /// Whether a line after this time shows this member without the leader key, or another one that is being promoted.
+    pub(crate) fn has_lost_key_after(&self, member: &str, time: i64) -> bool {
+        let others = self.last_steps.iter().filter(|(name, _)| *name != member).map(|(_, seen)| seen);
+        others.chain(self.last_without_key.get(member)).any(|seen| time < *seen)
     }
 
     /// The last promotion of a member whose result is known.

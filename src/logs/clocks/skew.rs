@@ -20,6 +20,9 @@ const MAX_SKEW: i64 = 120 * SECOND;
 /// Patroni logs the result of a loop at its end, so what it says can be this old.
 const LOOP_DELAY: i64 = 2 * SECOND;
 
+/// A member that has failed to be promoted takes the leader key again after `ttl`, which is at least this long.
+const MIN_TTL: i64 = 20 * SECOND;
+
 /// The last so many changes of so many members are compared.
 const MAX_CHANGES: usize = 30;
 const MAX_MEMBERS: usize = 16;
@@ -116,7 +119,13 @@ fn changes<'r>(member: &'r str, runs: &[&'r Run]) -> Vec<Change<'r>> {
             let latest = time.micros() + rounding;
             // The winner removes a request as soon as it has the key, but logs its promotion at the end of the loop.
             let delay = if run.is("patroni.request_fulfilled") { SECOND / 2 } else { LOOP_DELAY };
-            let earliest = if is_won { Some(time.micros() - delay) } else { earliest };
+            // If its earlier loops are missing, the others can have seen it with the key once before.
+            let is_first_try = run.is("patroni.request_fulfilled") || Some(latest - MIN_TTL) < earliest;
+            let earliest = match is_won {
+                true if is_first_try => Some(time.micros() - delay),
+                true => earliest.or(Some(latest - MAX_SKEW / 2)),
+                false => earliest,
+            };
             found.push(Change {
                 from: leader,
                 to: Some(seen),

@@ -544,8 +544,10 @@ impl Occurrence<'_> {
         }
         // A member that is lost during its promotion logs no end of it.
         let is_replaced = |seen: &Stamp| {
+            let (promotions, time) = (&observations.history.promotions, seen.micros() + SECOND);
             last.event.has("patroni.promote_in_progress")
-                && observations.history.promotions.has_new_primary_since(seen.micros() + SECOND)
+                && (promotions.has_new_primary_since(time)
+                    || last.event.writer().is_some_and(|member| promotions.has_lost_key_after(member, time)))
         };
         let own_end = ends.into_iter().min_by_key(|time| time.map(Stamp::micros));
         own_end.or_else(|| self.subject.period.last.filter(is_replaced).map(Some))

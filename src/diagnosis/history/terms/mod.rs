@@ -3,9 +3,12 @@
 //! Patroni follows whoever has the key, also while that member runs a `pre_promote` script, and the script has no time limit.
 //! So the length of a term proves nothing. A new timeline does, and so does the holder's response in the next leader race.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+pub(crate) mod late_primaries;
+
+use std::collections::{BTreeMap, HashMap};
 
 use crate::diagnosis::history::loops::takes_key;
+use crate::diagnosis::history::terms::late_primaries::LatePrimary;
 use crate::diagnosis::history::timelines::KnownTimelines;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::Program;
@@ -16,9 +19,6 @@ pub(super) const LOOP_MICROS: i64 = 15 * SECOND;
 
 /// After a longer pause, an excerpt of a log can have left out a whole term as the leader.
 pub(crate) const MAX_PAUSE_MICROS: i64 = 60 * SECOND;
-
-/// A promotion of this length is an incident, as in PTD452.
-const SLOW_PROMOTION_MICROS: i64 = 30 * SECOND;
 
 /// So many members can see one term.
 const MAX_WITNESSES: usize = 10;
@@ -42,16 +42,6 @@ pub(super) struct Terms {
     last: Option<LastHolder>,
     /// The newest comes first.
     pub late: Vec<LatePrimary>,
-}
-
-/// A member that is first seen as a primary long after the leader key was free.
-#[derive(Debug)]
-pub(crate) struct LatePrimary {
-    pub member: String,
-    /// The first line that shows it with the key.
-    pub event: usize,
-    pub awaited_since: i64,
-    pub proven_at: i64,
 }
 
 #[derive(Debug)]
@@ -140,27 +130,7 @@ impl Terms {
                 .extend(proven_at.map(|proven_at| ProvenTerm { proven_at, until }));
         }
         let found = Self { tenures, proven, last: last_holder(&terms), late: Vec::new() };
-        // A long pause in a log ends a term, although the holder can have kept the key.
-        let mut next_holders = HashMap::new();
-        let lasting = terms.iter().rev().filter(|term| {
-            next_holders.insert(term.witness, term.holder) == Some(term.holder) || term.proven_at.is_some()
-        });
-        let proofs = terms.iter().filter_map(|term| term.proven_at).collect();
-        Self { late: lasting.filter_map(|term| found.late_primary(term, &proofs)).collect(), ..found }
-    }
-
-    /// `proofs` has the times at which any term is first seen to have a primary.
-    fn late_primary(&self, term: &Term<'_>, proofs: &BTreeSet<i64>) -> Option<LatePrimary> {
-        let (event, proven_at) = (*term.events.first()?, self.first_proof(term.holder, term.since)?);
-        // A member that was away can have missed a whole term.
-        let is_unbroken = |time: &i64| proofs.range(time + 1..).next().is_none_or(|next| proven_at <= *next);
-        let awaited_since = term.vacant_since.filter(is_unbroken).or(term.is_new.then_some(term.since))?;
-        (!term.can_lack_promotion && SLOW_PROMOTION_MICROS <= proven_at - awaited_since).then(|| LatePrimary {
-            member: term.holder.to_owned(),
-            event,
-            awaited_since,
-            proven_at,
-        })
+        Self { late: late_primaries::of(&terms, &found), ..found }
     }
 
     /// When the member that has the key at this time is first seen as a primary, in that term or a later one.
