@@ -1027,3 +1027,18 @@ fn a_promotion_after_missing_loops_corrects_no_clock() {
         assert_eq!(answer.contains("The clock of"), is_corrected, "{answer}");
     }
 }
+
+#[test]
+fn an_election_is_not_the_first_one_if_another_member_was_running() {
+    const STARTS: &str = "starting as a secondary";
+    let root = folder("partial-logs-waiting-member");
+    let election = ["Lock owner: None; I am pg1", STARTS, "promoted self to leader by acquiring session lock"];
+    let winner = file(&root, "pg1.log", log_of(&[&election[..], &[LEADS; 8]].concat()));
+    let (reload, follows) =
+        ("Reloading PostgreSQL configuration.", "no action. I am (pg2), a secondary, and following a leader (pg1)");
+    for (line, word) in [(STARTS, "OK"), (reload, "UNDETERMINED")] {
+        let other = file(&root, "pg2.log", log_of(&[&[reload, reload, line][..], &[follows; 8]].concat()));
+        let answer = finish(program(&["diagnose"]).args([&winner, &other])).stdout;
+        assert!(answer.starts_with(word), "{answer}");
+    }
+}

@@ -3,7 +3,7 @@
 //! Any one line of a demotion, a leader race or a promotion begins one, and so does another name for the leader.
 //! That needs neither times nor complete logs, so it also finds the changes of which too little is left for an incident.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::timeline_checks::{self, MAX_DELAY_MICROS, TimelineCheck, timeline};
@@ -107,7 +107,7 @@ struct Point<'e> {
     index: usize,
     event: &'e LogEvent,
     sign: Sign<'e>,
-    /// Whether this is a start with no earlier run in the member's PostgreSQL log. That log can reach further back than Patroni's.
+    /// Whether this is a start, and nothing shows that the cluster ran before. PostgreSQL's log can reach further back than Patroni's.
     is_first_start: bool,
 }
 
@@ -239,7 +239,29 @@ fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
         points.extend(repeated.map(|time| (time, Point { time: last, ..point })));
     }
     points.sort_by_key(|(time, _)| *time);
-    points.into_iter().map(|(_, point)| point).collect()
+    let mut points = Vec::from_iter(points.into_iter().map(|(_, point)| point));
+    if has_waiting_member(&points) {
+        points.iter_mut().for_each(|point| point.is_first_start = false);
+    }
+    points
+}
+
+/// Whether a member follows a leader soon after the first start in the logs, without a start of its own.
+/// The cluster was then not stopped as a whole, and that member can have waited for a leader for any time.
+fn has_waiting_member(points: &[Point<'_>]) -> bool {
+    let Some(first) = points.iter().position(|point| point.sign == Sign::Starts) else { return false };
+    let until = points[first].time.map(|time| time + MAX_DELAY_MICROS);
+    let mut started = BTreeSet::new();
+    for point in points[first..].iter().take_while(|point| point.time <= until) {
+        match (point.sign, point.event.writer()) {
+            // A new cluster has no past, and a start without a name can be that of any member.
+            (Sign::Starts, name) if name.is_none() || point.event.has("patroni.initialized") => return false,
+            (Sign::Starts, Some(name)) => _ = started.insert(name),
+            (Sign::Follows(_), Some(name)) if !started.contains(name) => return true,
+            _ => {}
+        }
+    }
+    false
 }
 
 impl<'e> Point<'e> {
