@@ -1,7 +1,7 @@
 //! What happened to one cluster over time. It is read off the timeline without any cause page, and silence counts as unknown.
 //!
 //! `loops` has the healthy times, `outages` the times without writes, and `service` the times in which a member was out of service.
-//! `handovers` has the stretches of each log without a steady leader.
+//! `handovers` has the stretches of each log without a steady leader, and `signs` classifies their lines.
 //! `standbys` and `stalls` find the standbys that timed out, `returns` the starts that only Patroni's loops show,
 //! `shutdowns` the stops that those loops hide, `absences` the members that are not in service at the end, and `presence` those that nothing shows to be.
 //! `promotions` tells what became of each promotion, and `restarts` has the settings that wait for a restart. `background` tells new messages from the usual ones, and `endings` finds what the last lines leave in doubt.
@@ -23,6 +23,7 @@ mod returns;
 pub(crate) mod roles;
 pub(crate) mod service;
 mod shutdowns;
+pub(crate) mod signs;
 pub(crate) mod stalls;
 pub(crate) mod standbys;
 pub(crate) mod terms;

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use crate::diagnosis::history::handovers::lacks_key;
 use crate::diagnosis::history::loops::takes_key;
 use crate::diagnosis::history::roles::{LoggedRole, cancels_promotion, role};
+use crate::diagnosis::history::signs::lacks_key;
 use crate::diagnosis::history::terms::late_primaries::LatePrimary;
 use crate::diagnosis::history::terms::{LOOP_MICROS, MAX_PAUSE_MICROS, Tenure, Terms, shows_leading};
 use crate::evidence::logged_faults::FailedPromotion;
