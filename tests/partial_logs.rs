@@ -1042,3 +1042,46 @@ fn an_election_is_not_the_first_one_if_another_member_was_running() {
         assert!(answer.starts_with(word), "{answer}");
     }
 }
+
+#[test]
+fn healthy_loops_end_a_start_whose_end_is_not_logged() {
+    const STARTS: &str = "starting PostgreSQL 15.18 on x86_64-pc-linux-gnu";
+    const CRASHES: &str = "terminating any other active server processes";
+    let answer = |healthy_loop: &str, messages: &[&str]| {
+        let root = folder("partial-logs-unfinished-start");
+        let line = |(message, second)| format!("2026-12-28 05:01:0{second}.500 UTC [12] LOG:  {message}\n");
+        let patroni = file(&root, "pg1-patroni.log", log_of(&[healthy_loop; 300]));
+        let postgres = file(&root, "pg1-postgresql.log", String::from_iter(messages.iter().zip(0..).map(line)));
+        finish(program(&["diagnose"]).args([patroni, postgres])).stdout
+    };
+    for (messages, seconds) in [(&[CRASHES][..], 3), (&[CRASHES, STARTS], 4)] {
+        let answer = answer(LEADS, messages);
+        assert!(answer.contains(&format!("Writes were down for up to {seconds} s")), "{answer}");
+    }
+    for healthy_loop in [LEADS, FOLLOWS] {
+        for messages in [&[STARTS][..], &["received fast shutdown request", STARTS]] {
+            let answer = answer(healthy_loop, messages);
+            assert!(answer.starts_with("OK"), "{answer}");
+        }
+    }
+}
+
+#[test]
+fn an_election_counts_for_a_log_that_begins_after_it() {
+    const PROMOTES: &str = "promoted self to leader by acquiring session lock";
+    let follows = |leader| format!("no action. I am (pg3), a secondary, and following a leader ({leader})");
+    let (before, after) = (follows("pg1"), follows("pg2"));
+    let late = log_of(&[&[FOLLOWS; 25][..], &[PROMOTES], &[LEADS; 5]].concat());
+    let late = String::from_iter(late.split_inclusive('\n').skip(12));
+    let of_replica = [&[before.as_str(); 5][..], &[after.as_str(); 20]].concat();
+    let elected = ["Lock owner: None; I am pg2", PROMOTES];
+    let promoted = [&elected[..], &["no action. I am (pg2), the leader with the lock"; 10]].concat();
+    for (name, messages, has_led) in
+        [("pg3", &of_replica[..], false), ("pg2", &elected, false), ("pg2", &promoted, true)]
+    {
+        let root = folder("partial-logs-late-witness");
+        let logs = [file(&root, "pg1.log", &late), file(&root, &format!("{name}.log"), log_of(messages))];
+        let run = finish(program(&["diagnose", "-v"]).args(logs));
+        assert!(run.code != 0 && run.stdout.contains("pg2 → pg1") == has_led, "{}", run.stdout);
+    }
+}

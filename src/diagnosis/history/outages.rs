@@ -94,7 +94,7 @@ struct Point<'e> {
     member: &'e str,
     sign: Sign<'e>,
     has_lost_dcs: bool,
-    /// Whether a loop of its Patroni is missing before it.
+    /// Whether a loop of its Patroni before it is missing, or has no known time.
     follows_gap: bool,
 }
 
@@ -284,7 +284,8 @@ fn points<'e>(events: &'e [LogEvent], loops: &HealthyLoops, promotions: &Promoti
                 member,
                 sign,
                 has_lost_dcs,
-                follows_gap: follows_gap && time == first,
+                // The loops within a run have no times of their own, so its last one need not be the first after a stop.
+                follows_gap: if time == first { follows_gap } else { 2 < event.count },
             };
             points.extend(
                 (first < last && matches!(sign, Sign::Leads(_) | Sign::KeyIsFree | Sign::Promoting))
@@ -304,7 +305,7 @@ fn points<'e>(events: &'e [LogEvent], loops: &HealthyLoops, promotions: &Promoti
     for (event, time) in unlogged_returns(events) {
         let (member, sign) = (events[event].writer().unwrap_or_default(), sign(&events[event]));
         let leads = sign.filter(|it| matches!(it, Sign::Leads(_)));
-        points.extend(leads.map(|sign| Point { time, event, member, sign, has_lost_dcs: false, follows_gap: false }));
+        points.extend(leads.map(|sign| Point { time, event, member, sign, has_lost_dcs: false, follows_gap: true }));
     }
     let shutdowns = Shutdowns::of(events);
     for point in points.iter_mut().filter(|point| matches!(point.sign, Sign::Leads(_))) {

@@ -131,19 +131,21 @@ pub(super) fn add_relapses(
     let within = observations.history.outages.since(first.micros()).iter().take_while(|it| it.noticed <= last.micros());
     let own =
         within.filter(|it| it.successor == it.former && incident.nodes.contains(&it.former) && !it.is_end_inferred);
-    let lengths =
-        Vec::from_iter(own.filter(|it| taken.insert(it.noticed)).filter_map(|it| Some(it.resumed? - it.stopped?)));
+    let untold = own.filter(|it| taken.insert(it.noticed));
+    let lengths = Vec::from_iter(untold.filter_map(|it| Some((it.resumed? - it.stopped?, !it.has_gap_before_end))));
     if lengths.is_empty() {
         return;
     }
-    let total: i64 = lengths.iter().sum();
-    let seconds = WritesDown::between(total, total).min_seconds;
+    let total: i64 = lengths.iter().map(|(micros, _)| micros).sum();
+    let certain: i64 = lengths.iter().filter(|(_, is_exact)| *is_exact).map(|(micros, _)| micros).sum();
+    let seconds = |micros| WritesDown::between(micros, micros).min_seconds;
     *bounds = WritesDown {
-        min_seconds: bounds.min_seconds + seconds,
-        max_seconds: bounds.max_seconds.map(|it| it + seconds),
+        min_seconds: bounds.min_seconds + seconds(certain),
+        max_seconds: bounds.max_seconds.map(|it| it + seconds(total)),
     };
+    let bound = if certain < total { "up to " } else { "" };
     let (count, total) = (counted(lengths.len(), "more time"), duration(total / 1000));
-    explanation.impact[0] += &format!(" They stopped {count}, for another {total}.");
+    explanation.impact[0] += &format!(" They stopped {count}, for {bound}another {total}.");
 }
 
 fn at_least(micros: i64) -> (String, Option<WritesDown>) {

@@ -110,6 +110,7 @@ impl Terms {
     pub(super) fn of(events: &[LogEvent], has_failed: impl Fn(&str, i64, i64) -> bool) -> Self {
         let mut terms = terms(events, LogEvent::span);
         confirm_by_own_logs(&mut terms, events);
+        share_elections(&mut terms, events);
         let mut tenures = HashMap::new();
         for term in terms.iter().filter(|term| term.proven_at.is_none()) {
             let tenure = if term.has_stayed_replica || has_failed(term.holder, term.since, term.until) {
@@ -178,6 +179,24 @@ fn confirm_by_own_logs(terms: &mut [Term<'_>], events: &[LogEvent]) {
         let next = spans.get(spans.partition_point(|(_, last)| *last < term.since - LOOP_MICROS));
         let led_at = next.map(|(first, _)| *first).filter(|first| *first <= term.until + LOOP_MICROS);
         term.proven_at = term.proven_at.into_iter().chain(led_at).min();
+    }
+}
+
+/// A term is new for all its witnesses if any log shows the election, and none shows the promotion.
+fn share_elections(terms: &mut [Term<'_>], events: &[LogEvent]) {
+    let mut terms = Vec::from_iter(terms);
+    terms.sort_by_key(|term| term.since);
+    for views in terms.chunk_by_mut(|one, next| one.holder == next.holder) {
+        if views.iter().any(|term| term.proven_at.is_some() || term.can_lack_promotion) {
+            continue;
+        }
+        let mut new_until = None;
+        for term in views {
+            term.is_new |= Some(term.since - MAX_PAUSE_MICROS) <= new_until;
+            if term.is_new || term.events.iter().any(|index| takes_key(&events[*index])) {
+                new_until = new_until.max(Some(term.until));
+            }
+        }
     }
 }
 
