@@ -875,7 +875,7 @@ fn a_stop_ends_with_the_next_healthy_loop_although_the_log_of_the_start_is_missi
         ];
         let answer = diagnosed("history-unlogged-start", &logs, &[]);
         assert!(!answer.contains("10:14:50") && !answer.starts_with("ONGOING"), "{answer}");
-        assert_eq!(answer.contains("Writes were down for 11 s"), stopped.starts_with("pg1"), "{answer}");
+        assert_eq!(answer.contains("Writes were down for up to 11 s"), stopped.starts_with("pg1"), "{answer}");
     }
 }
 
