@@ -1085,3 +1085,19 @@ fn an_election_counts_for_a_log_that_begins_after_it() {
         assert!(run.code != 0 && run.stdout.contains("pg2 → pg1") == has_led, "{}", run.stdout);
     }
 }
+
+#[test]
+fn a_member_is_not_silent_if_its_log_goes_on_unreadably_or_it_takes_the_key() {
+    let follows = "no action. I am (pg2), a secondary, and following a leader (pg1)";
+    let leads = "no action. I am (pg2), the leader with the lock";
+    let garbled = "  ?? I am (pg1), a secondary\n".repeat(20);
+    for (tail, last, is_silent) in [("", leads, true), (garbled.as_str(), leads, false), ("", follows, false)] {
+        let root = folder("partial-logs-silent-member");
+        let other =
+            [&[follows; 9][..], &["promoted self to leader by acquiring session lock"], &[leads; 20], &[last; 20]];
+        let own = log_of(&[&[LEADS; 8][..], &[REQUEST]].concat()) + tail;
+        let logs = [file(&root, "pg1.log", own), file(&root, "pg2.log", log_of(&other.concat()))];
+        let run = finish(program(&["diagnose", "-v"]).args(logs));
+        assert!(run.code != 0 && run.stdout.contains("PTD618") == is_silent, "{}", run.stdout);
+    }
+}

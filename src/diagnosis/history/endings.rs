@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::diagnosis::history::History;
 use crate::diagnosis::history::absences::absent;
 use crate::diagnosis::history::background::{early_flood, sporadic_fatal};
+use crate::diagnosis::history::handovers::Handover;
 use crate::diagnosis::history::presence::{LogOwner, MissingSign, UnseenMember, unseen};
 use crate::diagnosis::history::terms::unproven_without_times;
 use crate::logs::material::Material;
@@ -263,6 +264,19 @@ fn absent_member<'h>((member, last): (&'h str, &LogEvent)) -> Doubt<'h> {
     let (name, text) = (named(member), &last.text);
     let reason = format!("{name} logged \"{text}\", and no later line shows it in service; add its later log");
     Doubt::new(member, last.last_micros(), reason)
+}
+
+/// The members whose Patroni has stopped logging, each with that time.
+/// One whose log goes on in unreadable lines has not. Neither has one that later takes the leader key from another member.
+pub(crate) fn silent_members(history: &History, material: &Material) -> BTreeMap<String, i64> {
+    let (unreadable_ends, _) = unreadable(history, material);
+    let mut silent = history.loops.silent_since.clone();
+    silent.retain(|member, since| {
+        let later = history.handovers.iter().filter(|it| it.span.is_some_and(|(from, _)| *since < from));
+        let takes_key = later.filter_map(Handover::change).any(|(_, successor)| successor == member.as_str());
+        !takes_key && !unreadable_ends.iter().any(|it| it.member.as_ref() == Some(member))
+    });
+    silent
 }
 
 /// The stretches that have room for a loop of Patroni: those at the end of a member's logs, and the earlier ones.

@@ -4,12 +4,13 @@ use std::collections::HashMap;
 
 use smol_str::{SmolStr, format_smolstr};
 
-use crate::diagnosis::history::endings::ListedState;
+use crate::diagnosis::history::endings::{ListedState, silent_members};
 use crate::diagnosis::history::line_times::LineTimes;
 use crate::diagnosis::history::{History, partitions, restarts};
 use crate::diagnosis::ticket::{Ticket, setting_names};
 use crate::diagnosis::{Action, Diagnosis, Evidence, Incident, Outcome};
 use crate::evidence::{ClusterSnapshot, ReadFrom, Snapshot};
+use crate::logs::material::Material;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::{LogEvent, Place};
 use crate::logs::unreadable::UnreadableStretch;
@@ -148,7 +149,7 @@ impl Observations {
             .and_then(|it| it.dcs.as_ref())
             .is_none_or(|dcs| dcs.read_from.iter().all(|it| *it == ReadFrom::View(ViewKind::Log)))
         {
-            observations.add_silent_members(events);
+            observations.add_silent_members(&diagnosis.material);
         }
         observations.add_history(events, cluster);
         let members = cluster.map(ClusterSnapshot::member_names).unwrap_or_default();
@@ -374,9 +375,9 @@ impl Observations {
         }
     }
 
-    fn add_silent_members(&mut self, events: &[LogEvent]) {
-        let mut silent = self.history.loops.silent_since.clone();
-        for event in events.iter().filter(|event| event.program == Some(Program::Patroni)) {
+    fn add_silent_members(&mut self, material: &Material) {
+        let mut silent = silent_members(&self.history, material);
+        for event in material.timeline.events.iter().filter(|event| event.program == Some(Program::Patroni)) {
             let Some((member, last)) = event.writer().zip(event.until) else { continue };
             if silent.get(member) != Some(&last.micros()) {
                 continue;
