@@ -36,7 +36,7 @@ pub(super) struct OpenRuns {
 #[derive(Clone, Copy, Debug, Default)]
 struct Counters {
     healthy_loops: usize,
-    /// The lines that show that Patroni could not read the DCS, or has taken part in a leader race.
+    /// The lines that show that Patroni could not read the DCS, has taken part in a leader race, or has started PostgreSQL.
     disruptions: usize,
 }
 
@@ -44,7 +44,7 @@ impl Counters {
     fn count(&mut self, kind: Kind) {
         match kind.id.unwrap_or_default() {
             "patroni.leads" | "patroni.leads_standby_cluster" | "patroni.follows" => self.healthy_loops += 1,
-            "patroni.dcs_silent" | "patroni.member_answered" => self.disruptions += 1,
+            "patroni.dcs_silent" | "patroni.member_answered" | "patroni.postmaster_started" => self.disruptions += 1,
             _ => {}
         }
     }
@@ -57,6 +57,8 @@ struct OpenRun {
     side: Side,
     /// The time since the run before it, which shows the interval of a slow loop.
     pause_before: i64,
+    /// Whether the pause before that one was as long. Two equal pauses can be chance, so only a third one makes a rhythm.
+    has_equal_pauses: bool,
     burst: Option<Burst>,
     /// The stream's counters at its last line.
     seen: Counters,
@@ -73,10 +75,10 @@ impl OpenRun {
             run.until.zip(recovered).is_some_and(|(last, back)| last.micros() <= back.micros() && is_long_ago(back));
         let loops = seen.healthy_loops - self.seen.healthy_loops;
         let was_disrupted = self.seen.disruptions < seen.disruptions;
+        let lacks_rhythm = if run.count == 1 { !self.has_equal_pauses } else { 3 * self.most_loops_between < loops };
         run.until.is_some_and(is_long_ago)
             && matches!(run.kind.class, EventClass::Failure | EventClass::Notice)
-            && (has_worked
-                || CALM_LOOPS < loops && (was_disrupted || 1 < run.count && 3 * self.most_loops_between < loops))
+            && (has_worked || CALM_LOOPS < loops && (was_disrupted || lacks_rhythm))
     }
 }
 
@@ -158,6 +160,7 @@ impl OpenRuns {
             generation: self.generation,
             side,
             pause_before,
+            has_equal_pauses: self.by_key.get(&kind.key).is_some_and(|it| is_as_long(pause_before, it.pause_before)),
             burst: None,
             seen,
             most_loops_between: 0,
@@ -177,6 +180,10 @@ impl OpenRuns {
     pub(super) fn close_all(&mut self) {
         self.by_key = HashMap::default();
     }
+}
+
+fn is_as_long(pause: i64, earlier: i64) -> bool {
+    (pause - earlier).abs() <= earlier / 10
 }
 
 /// Whether a line follows soon enough, and on the same clock.
@@ -199,7 +206,7 @@ fn goes_on(run: &Run, pause_before: i64, occurrence: Occurrence) -> bool {
             MIN_STALL_MICROS.max(2 * (last.micros() - first.micros()) / (run.count as i64 - 1) + SECOND)
         }
         // A failure that breaks its rhythm may have been repaired in between.
-        _ if run.count == 1 && (pause - pause_before).abs() <= pause_before / 10 => PAUSE_MICROS,
+        _ if run.count == 1 && is_as_long(pause, pause_before) => PAUSE_MICROS,
         _ => {
             (3 * (last.micros() - first.micros()) / (run.count as i64 - 1).max(1)).clamp(MIN_STALL_MICROS, PAUSE_MICROS)
         }
