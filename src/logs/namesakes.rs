@@ -131,7 +131,14 @@ fn folder_below<'p>(common: &str, path: &'p str) -> Option<&'p str> {
 /// Gives each place to a cluster that does not contradict it: one that has a copy of it, or else the one with the most similar paths.
 fn places_by_cluster<'s>(comparisons: &BTreeMap<Places<'s>, Comparison>) -> Vec<Vec<&'s str>> {
     let proofs = comparisons.iter().filter(|(_, it)| it.proves_two_clusters()).map(|(places, _)| *places);
-    let proofs = Vec::from_iter(proofs.take(MAX_PLACES * MAX_COMPARED));
+    let mut proofs = Vec::from_iter(proofs.take(MAX_PLACES * MAX_COMPARED));
+    // If `pg1/orders.log` and `pg1/billing.log` are of two clusters, so are the files with these names of pg2.
+    let difference = |[one, other]: Places<'s>| &words(one) ^ &words(other);
+    let differences = BTreeSet::from_iter(proofs.iter().copied().map(difference));
+    let alike = comparisons.iter().filter(|(places, it)| {
+        it.overlaps && !it.is_copy() && !it.proves_two_clusters() && differences.contains(&difference(**places))
+    });
+    proofs.extend(alike.map(|(places, _)| *places).take(MAX_PLACES));
     let proven = BTreeSet::from_iter(proofs.iter().flatten().copied());
     let related = comparisons.iter().filter(|(places, it)| {
         (it.is_copy() || it.allows_two_clusters()) && places.iter().any(|place| proven.contains(place))
