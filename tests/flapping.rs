@@ -108,3 +108,16 @@ fn new_recovery_conflicts_that_keep_ending_sessions_are_not_ok() {
     let (text, code) = diagnose("flapping-conflicts", conflict, &[1002, 1033, 1141, 1195, 1372], 1400);
     assert!(code == 3 && text.contains("conflict"), "{text}");
 }
+
+#[test]
+fn lost_streams_are_ongoing_only_if_the_log_of_the_leader_rules_out_its_restarts() {
+    let root = folder("flapping-without-leader");
+    let failures = String::from_iter((0..10).map(|step| FAILURES[1].1(42 + 60 * step)));
+    file(&root, "pg1/patroni.log", loops("pg1", 0..610, LEADS));
+    file(&root, "pg2/patroni.log", loops("pg2", 0..610, &following("pg1")));
+    file(&root, "pg2/postgresql.log", failures);
+    for (input, word) in [(root.join("pg2"), "UNDETERMINED"), (root, "ONGOING")] {
+        let text = finish(program(&["diagnose"]).arg(input)).stdout;
+        assert!(text.starts_with(word) && text.contains("on and off"), "{text}");
+    }
+}

@@ -18,7 +18,7 @@ const MIN_CYCLE_MICROS: i64 = 20 * SECOND;
 /// It has stopped when it has stayed away for so many of its pauses.
 const MISSED_CYCLES: i64 = 3;
 
-/// Fewer failures can be the restarts of a server whose log is missing.
+/// Fewer failures can be a chance series that is over.
 const MIN_ONGOING_FAILURES: usize = 2 * MIN_RECURRENCES;
 
 /// Harmless occurrences of one page on one member, which together are a failure.
@@ -67,8 +67,15 @@ impl<'p> Flapping<'p> {
         let pauses = series.windows(2).filter_map(|pair| pause(pair[0], pair[1]));
         let longest_pause = pauses.fold((until - from) / (failures as i64 - 1), i64::max);
         let (history, member) = (&observations.history, first.subject.member.as_deref());
+        // Without the leader's log, the failures can be its restarts. A restart closes the stream, so it causes no timeout.
+        let is_timeout =
+            last.observations.iter().any(|it| observations.all[*it].event.has("postgres.receiver_timeout"));
+        let leading = ["patroni.leads", "patroni.leads_standby_cluster"].map(|id| observations.around(id, period.last));
+        let has_log_of_leader =
+            leading.into_iter().flatten().any(|(_, run)| Some(until - history.loops.loop_micros) <= run.last_micros());
         // The DCS can fail now and then without taking anything out of service.
         let is_ongoing = matches!(page.front.incident, Some(Action::Join | Action::Write))
+            && (has_log_of_leader || is_timeout)
             && MIN_ONGOING_FAILURES <= failures
             && history.end <= until + longest_pause
             && member.is_some_and(|member| history.loops.has_log(member, until));
