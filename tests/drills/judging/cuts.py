@@ -18,6 +18,7 @@ class Cut:
     subset: str = ALL
     since: float = 0
     shows_now: bool = True  # Whether the answer is judged on the present, too.
+    early_end: tuple[str, float] | None = None  # A member whose logs were copied first, and when.
 
     @property
     def event(self) -> Event | None:
@@ -30,7 +31,8 @@ class Cut:
 
     def write(self, folder: Path) -> None:
         for log in self.logs:
-            if text := self.recording.text(log, self.since, self.now.time):
+            end = self.early_end[1] if self.early_end and log.startswith(f"{self.early_end[0]}/") else self.now.time
+            if text := self.recording.text(log, self.since, end):
                 (folder / log).parent.mkdir(parents=True, exist_ok=True)
                 (folder / log).write_bytes(text)
 
@@ -108,3 +110,25 @@ def random_parts(recording: Recording, seed: int, count: int) -> Iterator[Cut]:
         is_settled = not now.healthy or (part.event is not None and part.event.end + 3 * recording.loop + 1 <= now.time)
         is_logged = any(recording.text(log, now.time - 2 * recording.loop, now.time) for log in logs if log.endswith("patroni.log"))
         yield replace(part, shows_now=is_settled and is_logged and is_steady(recording, now, 3))
+
+
+def staggered(recording: Recording, seed: int) -> Iterator[Cut]:
+    """The logs of each event, with those of one member ending before or during it.
+
+    The present is judged only after a recovery, and only if that member's logs do not look like those of a member that is still down.
+    """
+    rng = random.Random(f"{seed} {recording.ready} staggered")
+    for now in instants(recording, rng):
+        if not (event := Cut(recording, now, ()).event):
+            continue
+        for member in now.members:
+            end, suffix = rng.uniform(event.start - 10, min(now.time, event.end)), rng.choice(["patroni.log", ".log"])
+            logs = tuple(log for log in recording.logs if log.endswith(suffix))
+            shows_now = now.healthy and now.time - end > recording.ttl and not looks_lost(recording, event, member)
+            yield Cut(recording, now, logs, f"early-{member}", event.start - recording.ttl, shows_now, (member, end))
+
+
+def looks_lost(recording: Recording, event: Event, member: str) -> bool:
+    """Whether the event took the member out of service, other than for a switchover."""
+    is_handover = event.kind in ("switchover", "scheduled_switchover", "switchover_through_replica", "manual_failover")
+    return not is_handover and any(member in it.broken for it in recording.between(event.start, event.end))
