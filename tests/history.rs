@@ -1336,6 +1336,7 @@ fn a_healthy_namesake_ends_no_outage_wherever_its_logs_lie() {
         let report = as_json("history-namesake-layouts", &Vec::from_iter(given));
         assert_eq!(report["clusters"].as_array().map(Vec::len), Some(2), "{names:?} {report}");
         assert_eq!(report["incidents"][0]["ongoing"], true, "{names:?} {report}");
+        assert!(!report["coverage"]["assumptions"].to_string().contains("pg2/billing.log"), "{names:?} {report}");
     }
 }
 
@@ -1466,4 +1467,22 @@ fn a_log_that_begins_after_the_request_still_shows_a_failed_switchover() {
     ];
     let answer = diagnosed("history-request-cut-off", &[("pg2.log", &lines)], &[]);
     assert!(answer.starts_with("FAILED  Switchover pg2 → pg3"), "{answer}");
+}
+
+#[test]
+fn an_outage_of_the_dcs_ends_although_the_replicas_logged_healthy_loops_during_it() {
+    let recording = "fixtures/drills/4.1.5-quorum-seed1016815592";
+    let logs = ["pg1", "pg2", "pg3"].map(|member| format!("{recording}/{member}/patroni.log.gz"));
+    for (until, word) in [("2027-01-02 15:05:18", "ONGOING"), ("2027-01-02 15:05:36", "RECOVERED")] {
+        let answer = finish(program(&["diagnose", "--until", until]).args(&logs)).stdout;
+        assert!(answer.starts_with(word), "{until}: {answer}");
+    }
+}
+
+#[test]
+fn three_stops_are_separate_although_they_are_equally_far_apart() {
+    let log = "fixtures/drills/4.1.5-off-seed1053674508/pg1/patroni.log.gz";
+    let answer = finish(&mut program(&["diagnose", "--until", "2027-01-02 16:20:55", log])).stdout;
+    let when = answer.lines().find(|line| line.contains("When")).unwrap_or_default();
+    assert!(answer.starts_with("ONGOING") && when.contains("16:20:35"), "{answer}");
 }

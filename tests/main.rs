@@ -67,6 +67,7 @@ mod settings;
 mod short_answers;
 mod show;
 mod simulation;
+mod staggered_logs;
 mod states;
 mod status;
 mod tickets;

@@ -1087,17 +1087,38 @@ fn an_election_counts_for_a_log_that_begins_after_it() {
 }
 
 #[test]
-fn a_member_is_not_silent_if_its_log_goes_on_unreadably_or_it_takes_the_key() {
-    let follows = "no action. I am (pg2), a secondary, and following a leader (pg1)";
-    let leads = "no action. I am (pg2), the leader with the lock";
-    let garbled = "  ?? I am (pg1), a secondary\n".repeat(20);
-    for (tail, last, is_silent) in [("", leads, true), (garbled.as_str(), leads, false), ("", follows, false)] {
-        let root = folder("partial-logs-silent-member");
-        let other =
-            [&[follows; 9][..], &["promoted self to leader by acquiring session lock"], &[leads; 20], &[last; 20]];
-        let own = log_of(&[&[LEADS; 8][..], &[REQUEST]].concat()) + tail;
-        let logs = [file(&root, "pg1.log", own), file(&root, "pg2.log", log_of(&other.concat()))];
-        let run = finish(program(&["diagnose", "-v"]).args(logs));
-        assert!(run.code != 0 && run.stdout.contains("PTD618") == is_silent, "{}", run.stdout);
-    }
+fn a_relapse_without_a_logged_end_has_only_an_upper_bound() {
+    let root = folder("partial-logs-relapse");
+    let loops = String::from_iter(log_of(&[LEADS; 300]).split_inclusive('\n').step_by(5));
+    let crash = |tens| {
+        format!(
+            "2026-12-28 05:01:{tens}3.500 UTC [12] LOG:  terminating any other active server processes\n\
+             2026-12-28 05:01:{tens}4.500 UTC [12] LOG:  starting PostgreSQL 15.18 on x86_64-pc-linux-gnu\n"
+        )
+    };
+    let logs = [file(&root, "pg1-patroni.log", loops), file(&root, "pg1-postgresql.log", crash(0) + &crash(2))];
+    let answer = finish(program(&["diagnose"]).args(logs)).stdout;
+    assert!(Vec::from_iter(answer.split_whitespace()).join(" ").contains("for up to another 11 s"), "{answer}");
+}
+
+#[test]
+fn a_promotion_that_ends_in_an_unknown_failure_is_not_completed() {
+    let steps =
+        ["Cleaning up failover key after acquiring leader lock...", "updated leader lock during promote", "FAILS"];
+    let log = log_of(&[&[FOLLOWS; 8][..], &steps, &[FOLLOWS; 8]].concat());
+    let log = log
+        .replace("INFO: FAILS", "WARNING: Releasing the leader key v?luntarily because the pre-pr?m?te script failed");
+    answer_without_success(&[file(&folder("partial-logs-unknown-failure"), "pg1.log", log)], "pg1", "garbled");
+}
+
+#[test]
+fn a_later_restart_does_not_date_the_stop_of_a_leader_that_stepped_down() {
+    let root = folder("partial-logs-unlogged-demotion");
+    let patroni = log_of(&[&[LEADS; 5][..], &["failed to update leader lock"; 20], &[LEADS; 8]].concat());
+    let logs = [
+        file(&root, "pg1-patroni.log", patroni.replace("INFO: failed", "ERROR: failed")),
+        file(&root, "pg1-postgresql.log", "2026-12-28 05:00:45.000 UTC [12] LOG:  received fast shutdown request\n"),
+    ];
+    let answer = finish(program(&["diagnose"]).args(logs)).stdout;
+    assert!(answer.contains("The logs do not show for how long writes were down"), "{answer}");
 }

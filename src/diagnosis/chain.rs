@@ -17,6 +17,8 @@ pub struct Explanation {
     pub is_ongoing: bool,
     /// Whether the logs go on, but show neither that it lasts nor that it has ended.
     pub(crate) is_unconfirmed: bool,
+    /// The link that is open because its member's logs end early, unless the new leader is in doubt, too.
+    pub(crate) cut_off_link: Option<usize>,
     /// Whether nothing shows the end of the winner's promotion, which can still fail.
     pub(crate) is_promoting: bool,
     /// Whether the logs leave open if somebody asked for this failover.

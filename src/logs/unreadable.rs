@@ -24,6 +24,8 @@ pub(crate) enum Position {
     End,
     /// Between a healthy loop and a step. A script can have written them, so they only leave open whether Patroni was silent.
     BeforeStep,
+    /// One line at the end. A power loss leaves such a line of NUL bytes, so it does not show that Patroni went on.
+    LastLine,
 }
 
 /// Unknown lines, and the time in which they can hide something.
@@ -89,6 +91,8 @@ pub(super) struct Tracker {
     /// The time of the last known line, and the first unknown line of any kind after it.
     last_known: Reading,
     next_unknown: Option<usize>,
+    /// The number of the last unknown line.
+    last_unknown: usize,
     found: Vec<(Position, usize, Lines)>,
 }
 
@@ -167,6 +171,7 @@ impl Tracker {
             Legibility::UnknownText => extend(&mut self.pending.texts),
             _ => return,
         }
+        self.last_unknown = line.number;
         if legibility != Legibility::UnknownFormat || !self.has_default_format {
             self.next_unknown.get_or_insert(line.number);
         }
@@ -191,7 +196,7 @@ impl Tracker {
             None => self.in_a_row.filter(|_| self.has_unknown_result),
         };
         if let Some(lines) = self.take_suspects().or(last_messages).filter(|it| !it.can_be_cut) {
-            self.add(Position::End, lines);
+            self.add(if lines.number == self.last_unknown { Position::LastLine } else { Position::End }, lines);
         }
         self.end_row();
         self.found.into_iter().map(|(position, stream, lines)| Run {
@@ -249,6 +254,10 @@ impl Lines {
 }
 
 impl UnreadableStretch {
+    pub(crate) fn is_at_end(&self) -> bool {
+        matches!(self.position, Position::End | Position::LastLine)
+    }
+
     /// Whether these can be lines that a member logged at this time.
     pub(crate) fn covers(&self, member: &str, micros: i64) -> bool {
         self.member.as_deref() == Some(member)
@@ -257,7 +266,8 @@ impl UnreadableStretch {
 
     /// Reads a marker, as far as it lies before `end`.
     pub(super) fn of(run: &Run, end: Option<Stamp>) -> Option<Self> {
-        let mut positions = [Position::Start, Position::Middle, Position::End, Position::BeforeStep].into_iter();
+        let mut positions =
+            [Position::Start, Position::Middle, Position::End, Position::BeforeStep, Position::LastLine].into_iter();
         let position = positions.find(|it| run.is_marker(*it as u64))?;
         let is_later = |time: &Stamp| end.is_some_and(|end| end.micros() < time.micros());
         (!run.time.as_ref().is_some_and(is_later)).then(|| Self {

@@ -316,10 +316,14 @@ pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
         || incident.gate.is_some()
         || incident.is_requested()
         || incident.outcome == Outcome::Unknown && !explanation.has_leader_again;
-    match seen {
+    let cut_off = explanation.cut_off_link.and_then(|index| explanation.chain.get(index));
+    match cut_off.or(seen) {
         Some(link) if !is_change && explanation.is_ongoing => state(link),
         Some(link) if !is_change && explanation.is_unconfirmed => {
             format!("{} The logs do not show whether this has ended.", state(link))
+        }
+        Some(link) if explanation.is_unconfirmed && cut_off.is_some() => {
+            format!("{} The logs do not show whether this has ended. {}", state(link), change(incident, explanation))
         }
         Some(link) if explanation.is_unconfirmed && incident.outcome == Outcome::Accepted => {
             format!("{} {}", change(incident, explanation), link.message)
@@ -431,7 +435,9 @@ fn leader_change(incident: &Incident, explanation: &Explanation) -> String {
     let is_scheduled = incident.evidence.iter().any(|line| line.text.starts_with("Manual scheduled "));
     let scheduled = if is_scheduled { " (scheduled)" } else { "" };
     let result = match (incident.outcome, incident.gate, &incident.winner) {
-        (Outcome::Accepted, _, Some(_)) if explanation.is_unconfirmed => "has an unknown result".to_owned(),
+        (Outcome::Accepted, _, Some(_)) if explanation.is_unconfirmed && explanation.cut_off_link.is_none() => {
+            "has an unknown result".to_owned()
+        }
         (Outcome::Accepted, _, Some(_)) if explanation.is_promoting => {
             "began, but the logs do not show the end of the promotion".to_owned()
         }

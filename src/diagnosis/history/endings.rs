@@ -267,14 +267,17 @@ fn absent_member<'h>((member, last): (&'h str, &LogEvent)) -> Doubt<'h> {
 }
 
 /// The members whose Patroni has stopped logging, each with that time.
-/// One whose log goes on in unreadable lines has not. Neither has one that later takes the leader key from another member.
+/// One whose log goes on in unreadable lines has not. Neither has one that later takes the leader key from another member,
+/// or becomes a synchronous standby.
 pub(crate) fn silent_members(history: &History, material: &Material) -> BTreeMap<String, i64> {
     let (unreadable_ends, _) = unreadable(history, material);
     let mut silent = history.loops.silent_since.clone();
     silent.retain(|member, since| {
         let later = history.handovers.iter().filter(|it| it.span.is_some_and(|(from, _)| *since < from));
         let takes_key = later.filter_map(Handover::change).any(|(_, successor)| successor == member.as_str());
-        !takes_key && !unreadable_ends.iter().any(|it| it.member.as_ref() == Some(member))
+        let goes_on =
+            unreadable_ends.iter().any(|it| it.position == Position::End && it.member.as_ref() == Some(member));
+        !takes_key && !goes_on && !history.has_rejoined(member, *since)
     });
     silent
 }
@@ -293,7 +296,7 @@ fn unreadable<'m>(
     let stretches = material.unreadable.iter().filter(|it| it.position != Position::BeforeStep);
     let (ends, mut past): (Vec<_>, Vec<_>) = stretches.filter(has_room).partition(|it| {
         let healthy = it.member.as_deref().and_then(|member| last_healthy.get(member));
-        it.position == Position::End && healthy.zip(it.span).is_none_or(|(last, (_, until))| *last <= until.micros())
+        it.is_at_end() && healthy.zip(it.span).is_none_or(|(last, (_, until))| *last <= until.micros())
     });
     past.retain(|it| !material.window.begins_after(it.span.map(|(_, until)| until)));
     past.retain(|it| ends.first().is_none_or(|end| end.first != it.first));

@@ -220,6 +220,8 @@ fn calm(logs: &BTreeMap<&str, MemberLog<'_>>, loop_micros: i64) -> Vec<Interval>
             let loses_dcs = next_failure.is_some_and(|time| time - run.until < ttl(loop_micros));
             match leader.and_then(|name| logs.get(name)) {
                 _ if leader == Some(member) => {}
+                // A log that ends more than `ttl` earlier says no more about these loops than a missing one.
+                Some(own) if !loses_leader && own.extent.until + ttl(loop_micros) < run.until => {}
                 Some(own) if loses_leader || own.extent.until + loop_micros < run.until => {
                     run.until = run.until.min(own.extent.until)
                 }

@@ -30,6 +30,8 @@ pub(crate) mod terms;
 pub(crate) mod timeline_checks;
 mod timelines;
 
+use std::collections::BTreeMap;
+
 use crate::diagnosis::history::handovers::Handover;
 use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::outages::Outages;
@@ -48,6 +50,8 @@ pub(crate) struct History {
     pub promotions: Promotions,
     pub service: Service,
     pub dropped_standbys: Vec<DroppedStandbys>,
+    /// When each of the last synchronous standbys was chosen.
+    chosen_standbys: BTreeMap<String, i64>,
     pub stalls: Vec<Stall>,
     /// The shutdowns without an end, by member.
     open_shutdowns: Vec<(String, Shutdown)>,
@@ -71,10 +75,16 @@ impl History {
             service: Service::of(timeline, &dropped_standbys, timeouts),
             end: events.iter().filter_map(|event| Some(event.span()?.1)).max().unwrap_or_default(),
             open_shutdowns: unfinished.map(|(member, it)| (member.to_owned(), it)).collect(),
+            chosen_standbys: standbys::chosen(events),
             loops,
             dropped_standbys,
             stalls,
         }
+    }
+
+    /// Whether the leader has made the member a synchronous standby after this time, and has kept it.
+    pub(crate) fn has_rejoined(&self, member: &str, time: i64) -> bool {
+        self.chosen_standbys.get(member).is_some_and(|chosen| time < *chosen)
     }
 
     /// The start of the member's shutdown without an end, if its Patroni reports it as healthy meanwhile.

@@ -30,7 +30,7 @@ pub(crate) struct Outage {
     pub noticed: i64,
     /// The former primary's last healthy loop.
     pub last_led: Option<i64>,
-    /// When its own promotion was last seen, if nothing shows that it became a primary. Writes can have been down all along.
+    /// When its own promotion or demotion was last seen, if nothing shows it as a primary since. Writes can have been down all along.
     pub unproven_since: Option<i64>,
     /// When it logged that it stops.
     pub stopped: Option<i64>,

@@ -27,7 +27,7 @@ enum Ending {
     Cancelled,
     /// The member released the leader key or followed another one, although PostgreSQL never got the request to promote.
     GivenUp,
-    /// It looks given up, but loops are missing in which the member can have led.
+    /// It looks given up, but the member can have led in missing loops, or until a failure.
     Unclear,
 }
 
@@ -240,6 +240,8 @@ impl Promotion {
         let releases_key = event.has("patroni.leader_key_released");
         if can_give_up && (releases_key || event.has("patroni.own_watchdog_unusable") || follows && !self.has_failure) {
             if self.has_all_loops_before(event) { Ending::GivenUp } else { Ending::Unclear }
+        } else if can_give_up && follows {
+            Ending::Unclear
         } else if releases_key || role(event).is_some() && !takes_key(event) {
             Ending::Interrupted
         } else {

@@ -1,6 +1,6 @@
-//! The times at which the leader gave up synchronous standbys. PostgreSQL does not name a standby that times out, but Patroni then drops it.
+//! The times at which the leader chose and gave up synchronous standbys. PostgreSQL does not name a standby that times out, but Patroni then drops it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::stamp::SECOND;
@@ -9,7 +9,7 @@ use crate::parse::log::stamp::SECOND;
 const NOTICE_MICROS: i64 = 12 * SECOND;
 
 /// A little more than the default of `wal_sender_timeout`.
-pub(super) const SENDER_TIMEOUT_MICROS: i64 = 65 * SECOND;
+pub(crate) const SENDER_TIMEOUT_MICROS: i64 = 65 * SECOND;
 
 /// Waiting commits end this soon after Patroni has chosen other standbys.
 const RELEASE_MICROS: i64 = 3 * SECOND;
@@ -65,6 +65,27 @@ pub(super) fn dropped(events: &[LogEvent]) -> Vec<DroppedStandbys> {
         }
     }
     found
+}
+
+/// The synchronous standbys at the end of the logs that were chosen in them, each with that time. Patroni only chooses a running member.
+pub(super) fn chosen(events: &[LogEvent]) -> BTreeMap<String, i64> {
+    let (mut found, mut voters) = (BTreeMap::<&str, i64>::new(), None);
+    for event in events {
+        let Some((time, _)) = event.span() else { continue };
+        match event.id.unwrap_or_default() {
+            "patroni.promoted" | "patroni.promoted_with_lock" => (found, voters) = (BTreeMap::new(), None),
+            id @ ("patroni.sync_assigned" | "patroni.sync_reduced" | "patroni.quorum_set") => {
+                let standbys = names(event.field("standbys"));
+                // A new leader takes over the voters of a quorum, whether they run or not.
+                let former = voters.take().or_else(|| (id == "patroni.sync_assigned").then(BTreeSet::new));
+                found.retain(|name, _| standbys.contains(name));
+                found.extend(former.iter().flat_map(|former| standbys.difference(former)).map(|name| (*name, time)));
+                voters = Some(standbys);
+            }
+            _ => {}
+        }
+    }
+    found.into_iter().map(|(name, time)| (name.to_owned(), time)).collect()
 }
 
 /// Reads `['pg2', 'pg3']` or `pg2, pg3`.

@@ -3,7 +3,7 @@
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
 use crate::diagnosis::{Evidence, Incident, Outcome, Possible};
 use crate::logs::timeline::LogEvent;
-use crate::logs::unreadable::Position;
+use crate::logs::unreadable::UnreadableStretch;
 use crate::report::check::help::add_help;
 use crate::report::diagnosis::order::RankedFailure;
 use crate::report::diagnosis::quotation::cut;
@@ -422,7 +422,7 @@ impl Text<'_> {
         }
         let material = &report.diagnosis.material;
         let is_all_clear = !report.has_failure() && report.coverage.is_complete();
-        let can_hide_recovery = material.unreadable.iter().any(|it| it.position == Position::End)
+        let can_hide_recovery = material.unreadable.iter().any(UnreadableStretch::is_at_end)
             && self.report.explanations.iter().any(|it| it.is_ongoing);
         if let Some((first, count)) = material.unknown_lines.filter(|_| is_all_clear || can_hide_recovery) {
             let (lines, file) = (counted(count, "unknown line"), &material.files[first.file]);

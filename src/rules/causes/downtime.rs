@@ -39,9 +39,18 @@ pub(super) fn resumption(episode: &Incident, observations: &Observations) -> Opt
     let begun = episode.time?;
     let resumed = match outage_of(episode, observations) {
         Some(outage) => outage.split_brain_until.or(outage.resumed),
-        None => observations.history.outages.led_after(begun.micros()),
+        None => {
+            let (history, time) = (&observations.history, begun.micros());
+            history.outages.led_after(time).or_else(|| history.loops.is_calm_between(time, i64::MAX).then_some(time))
+        }
     };
     Some(begun.moved_to(resumed?))
+}
+
+/// If the leader stepped down well before an outage was noticed, and has not led since, the start of that outage is unknown.
+pub(super) fn note_demotion(outage: &mut Outage, demotion: Option<Stamp>) {
+    let is_earlier = |time: &i64| time + DELAY_MICROS < outage.onset() && outage.last_led < Some(*time);
+    outage.unproven_since = outage.unproven_since.or(demotion.map(Stamp::micros).filter(is_earlier));
 }
 
 /// The sentence on an outage, and its bounds. `clock` is any time of the same logs.

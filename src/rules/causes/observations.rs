@@ -1,16 +1,17 @@
 //! All that pages can match: the events of the timeline, and the gaps, episodes, rows of tables and findings beside them.
 
+mod silent_members;
+
 use std::collections::HashMap;
 
 use smol_str::{SmolStr, format_smolstr};
 
-use crate::diagnosis::history::endings::{ListedState, silent_members};
+use crate::diagnosis::history::endings::ListedState;
 use crate::diagnosis::history::line_times::LineTimes;
 use crate::diagnosis::history::{History, partitions, restarts};
 use crate::diagnosis::ticket::{Ticket, setting_names};
 use crate::diagnosis::{Action, Diagnosis, Evidence, Incident, Outcome};
 use crate::evidence::{ClusterSnapshot, ReadFrom, Snapshot};
-use crate::logs::material::Material;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::{LogEvent, Place};
 use crate::logs::unreadable::UnreadableStretch;
@@ -372,33 +373,6 @@ impl Observations {
                 self.add("gap.patroni".into(), Some(member), Period { first: Some(first), last: Some(last) }, fields);
             (gap.event.place, gap.event.text, gap.has_line) =
                 (place, format!("(after this run of lines Patroni logged nothing for {seconds} s)"), true);
-        }
-    }
-
-    fn add_silent_members(&mut self, material: &Material) {
-        let mut silent = silent_members(&self.history, material);
-        for event in material.timeline.events.iter().filter(|event| event.program == Some(Program::Patroni)) {
-            let Some((member, last)) = event.writer().zip(event.until) else { continue };
-            if silent.get(member) != Some(&last.micros()) {
-                continue;
-            }
-            silent.remove(member);
-            let seconds = self.last_logged(None).map_or(0, |end| (end - last.micros()) / SECOND);
-            let period = Period { first: Some(last), last: Some(last) };
-            let mut dropped = self.history.dropped_standbys.iter().rev().take_while(|it| last.micros() < it.time);
-            let host_logs_on =
-                Some(last.micros() + self.history.loops.loop_micros + 2 * SECOND) < self.last_logged(Some(member));
-            let host = if host_logs_on { Some("running") } else { self.has_etcd_log(member).then_some("silent") };
-            let is_confirmed = dropped.any(|it| it.members.iter().any(|name| name == member))
-                || host_logs_on && self.history.loops.end_together();
-            let fields = [
-                ("seconds", Some(seconds.to_string())),
-                ("confirmed", Some(yes_or_no(is_confirmed))),
-                ("host", host.map(str::to_owned)),
-            ];
-            let gap = self.add("gap.member".into(), Some(member), period, fields);
-            (gap.event.place, gap.event.text, gap.has_line) =
-                (event.place, "(Patroni's log ends with this run of lines)".to_owned(), true);
         }
     }
 

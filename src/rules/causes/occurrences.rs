@@ -1,5 +1,6 @@
 //! Tries the pages on the events. The matches of a page on one member are one occurrence until it ends or pauses.
 
+mod early_ends;
 pub(super) mod flapping;
 mod silence;
 
@@ -56,6 +57,8 @@ pub(super) struct Occurrence<'p> {
     pub is_unconfirmed: bool,
     /// Whether the logs end too soon after its start to call it a failure. It is then unconfirmed, too.
     pub has_just_begun: bool,
+    /// Whether its logs end while it lasts, well before those of the other members. It is then unconfirmed, too.
+    pub is_cut_off: bool,
     /// Whether it has kept coming back, and the logs end too soon to show that this has stopped.
     pub recurs: bool,
     /// Whether it stands for many short failures, with a recovery after each.
@@ -155,6 +158,7 @@ fn of_page<'p>(
                     is_interval: observations.all[index].interval.is_some(),
                     is_unconfirmed: false,
                     has_just_begun: false,
+                    is_cut_off: false,
                     recurs: false,
                     is_flapping: false,
                 });
@@ -286,6 +290,10 @@ impl Occurrence<'_> {
         self.is_unconfirmed |= self.has_just_begun
             || is_open_series
             || unconfirmed.is_some_and(|it| context.holds(self.page, it, &self.subject));
+        if let Some(end) = self.is_ongoing().then(|| self.early_end(observations)).flatten() {
+            (self.is_cut_off, self.is_unconfirmed) = (true, true);
+            self.subject.period.last = period.last.map(|last| last.moved_to(last.micros().min(end)));
+        }
     }
 
     /// Whether it lasts until its member is a primary, and only the log of another member shows that. The exact end is then unknown.
@@ -578,7 +586,8 @@ impl Occurrence<'_> {
         // In a loop that fails, a step that succeeds is repeated, too.
         let interval =
             if 2 < last.count && 2 < event.count && event.time.is_some_and(|time| time.micros() < now.micros()) {
-                (now.micros() - first.micros()) / (last.count as i64 - 1)
+                let of_run = last.span().map_or(0, |(from, until)| (until - from) / (last.count as i64 - 1));
+                of_run.max((now.micros() - first.micros()) / (self.subject.count as i64 - 1).max(1))
             } else {
                 0
             };

@@ -26,6 +26,7 @@ struct Entry {
     /// Empty if it concerns the whole cluster.
     members: Vec<String>,
     is_ongoing: bool,
+    is_unconfirmed: bool,
     /// An incident has room for only one outage.
     has_other_outage: bool,
     /// Whether it can have taken anything out of service.
@@ -64,7 +65,7 @@ impl Reported {
                 && it.can_lead_to(own, observations)
                 && (id != NO_PRIMARY || it.can_stop_primary && (!it.spares_postgres || changes_with_it()))
                 && !(id == COMMITS_BLOCKED && it.has_other_outage)
-                && (it.is_ongoing || !interval.is_ongoing())
+                && (it.is_ongoing || !interval.is_ongoing() && (it.is_unconfirmed || !interval.is_cut_off))
                 && it.period.distance(interval.subject.period).is_none_or(|distance| distance <= MARGIN_MICROS)
                 && (is_series(id) && begins_with_it
                     || it.members.is_empty()
@@ -111,6 +112,7 @@ impl Entry {
             members: if is_of_cluster { Vec::new() } else { incident.nodes.clone() },
             has_other_outage: explanation.writes_down.is_some(),
             is_ongoing: explanation.is_ongoing,
+            is_unconfirmed: explanation.is_unconfirmed,
             disturbs: incident.outcome != Outcome::Refused && !explanation.is_advisory(),
         }
     }

@@ -34,7 +34,7 @@ impl<'p> Maker<'_, 'p> {
         let subject = Subject {
             is_ended: occurrence.subject.is_ended
                 || occurrence.is_flapping
-                || occurrence.is_unconfirmed && !occurrence.has_just_begun,
+                || occurrence.is_unconfirmed && !occurrence.has_just_begun && !occurrence.is_cut_off,
             ..occurrence.subject.clone()
         };
         let message = self.context.text(occurrence.page, &occurrence.page.front.message, &subject);
@@ -63,11 +63,17 @@ impl<'p> Maker<'_, 'p> {
             it.is_failure()
                 && it.is_unconfirmed
                 && (it.has_just_begun
+                    || it.is_cut_off
                     || it.outlasts_restart(self.observations)
                     || last_end(it) < it.subject.period.last.map(|it| it.micros()))
         };
         let recurs = nodes.iter().any(|node| self.graph.occurrences.get(*node).is_some_and(|it| it.recurs));
         explanation.is_unconfirmed = !is_ongoing && (recurs || chain.iter().any(|(it, _)| is_open(it)));
+        let spares_leader =
+            |it: &Occurrence<'_>| !matches!(it.page.front.incident, Some(Action::Write | Action::Failover));
+        if explanation.is_unconfirmed && chain.iter().all(|(it, _)| !is_open(it) || spares_leader(it)) {
+            explanation.cut_off_link = chain.iter().take(MAX_LINKS).rposition(|(it, _)| it.is_cut_off);
+        }
         let has_root_cause = explanation.has_root_cause();
         for (occurrence, strength) in chain.iter().take(MAX_LINKS) {
             let (front, subject) = (&occurrence.page.front, &occurrence.subject);

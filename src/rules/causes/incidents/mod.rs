@@ -105,7 +105,8 @@ fn add_downtimes(found: &mut [(Incident, Explanation)], episodes: usize, observa
                 && (it.resumed.is_some() || explanation.is_ongoing)
                 && explanation.can_stop_primary()
         };
-        let Some(outage) = outage.filter(|it| is_own(it) && taken.insert(it.noticed)) else { continue };
+        let Some(mut outage) = outage.filter(|it| is_own(it) && taken.insert(it.noticed)) else { continue };
+        downtime::note_demotion(&mut outage, incident.time.filter(|_| incident.action == Action::Demotion));
         explanation.is_unconfirmed |= !explanation.is_ongoing && may_last(&outage, observations);
         explanation.add_downtime(incident.time.and_then(|clock| downtime::impact(&outage, clock)));
     }
@@ -188,6 +189,8 @@ impl<'p> Maker<'_, 'p> {
                 outage.promoting_until = outage.promoting_until.or(outage.resumed.filter(|_| explanation.is_promoting));
                 // The candidate can have led before the former leader came back.
                 outage.has_gap_before_end |= incident.outcome == Outcome::Unknown && outage.successor == outage.former;
+                let demotions = chain.iter().filter(|(it, _)| it.page.front.incident == Some(Action::Demotion));
+                demotions.for_each(|(it, _)| downtime::note_demotion(&mut outage, it.subject.period.first));
                 explanation.add_downtime(downtime::impact(&outage, clock));
                 explanation.has_split_brain =
                     outage.split_brain_micros().is_some() && outage.kept_running || outage.still_runs.is_some();
@@ -207,7 +210,9 @@ impl<'p> Maker<'_, 'p> {
         }
         if !incident.is_requested() && incident.outcome == Outcome::Failed && !has_no_primary {
             let resumed = downtime::resumption(&incident, self.observations);
-            explanation.is_ongoing |= resumed.is_none() && !(incident.time.is_none() && incident.winner.is_some());
+            let is_cut_off = chain.iter().any(|(it, _)| it.is_cut_off);
+            explanation.is_ongoing |=
+                resumed.is_none() && !is_cut_off && !(incident.time.is_none() && incident.winner.is_some());
             explanation.has_leader_again = resumed.is_some();
             explanation.is_unconfirmed |= !explanation.is_ongoing
                 && downtime::outage_of(&incident, self.observations).is_some_and(|it| may_last(&it, self.observations));
