@@ -29,6 +29,11 @@ impl<'a> FailedIncident<'a> {
         self.explanation.is_ongoing
     }
 
+    /// Whether the logs show neither that it lasts nor that it has ended.
+    pub fn may_last(&self) -> bool {
+        self.explanation.is_unconfirmed
+    }
+
     /// Whether something is broken now.
     pub fn is_harming(&self) -> bool {
         self.explanation.is_harming()

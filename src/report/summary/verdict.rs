@@ -85,7 +85,11 @@ fn of_gaps(summary: &Summary<'_>) -> Option<Sentences> {
 
 fn of_incidents(summary: &Summary<'_>) -> Option<Sentences> {
     let (first, cluster) = (summary.failures.first()?, words::subject(summary.scope().unwrap_or(UNNAMED)));
-    let what = if first.is_ongoing() { "has an ongoing incident" } else { "had an incident" };
+    let what = match (first.is_ongoing(), first.may_last()) {
+        (true, _) => "has an ongoing incident",
+        (false, true) => "has an incident that may not be over",
+        (false, false) => "had an incident",
+    };
     let (news, reason) = match first.root_cause() {
         Some(cause) => (cause, first.title()),
         None => (first.title(), "The input does not show the root cause.".to_owned()),
