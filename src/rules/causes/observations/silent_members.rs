@@ -4,12 +4,15 @@ use crate::diagnosis::history::endings::silent_members;
 use crate::diagnosis::history::standbys::SENDER_TIMEOUT_MICROS;
 use crate::logs::material::Material;
 use crate::logs::timeline::LogEvent;
-use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
+use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::observations::{Observations, Period, yes_or_no};
 
 /// A host that goes down is missed by the other etcd servers within this time of Patroni's last line.
 const PEER_LOSS_MICROS: i64 = 10 * SECOND;
+
+/// The others ask a lost leader for its state within this time, when they race for its key.
+const RACE_MICROS: i64 = 120 * SECOND;
 
 impl Observations {
     pub(super) fn add_silent_members(&mut self, material: &Material) {
@@ -31,6 +34,7 @@ impl Observations {
                 ("seconds", Some(seconds.to_string())),
                 ("confirmed", Some(yes_or_no(is_confirmed))),
                 ("peer_lost", Some(yes_or_no(self.has_lost_peer(member, period)))),
+                ("unreachable", Some(yes_or_no(self.is_unreachable_after(member, last)))),
                 ("host", host.map(str::to_owned)),
             ];
             let gap = self.add("gap.member".into(), Some(member), period, fields);
@@ -47,6 +51,15 @@ impl Observations {
             let outage = outages.since(dropped.time - loops.loop_micros - SECOND).first();
             dropped.time - time <= SENDER_TIMEOUT_MICROS + loops.ttl()
                 && outage.is_none_or(|it| dropped.time < it.noticed)
+        })
+    }
+
+    /// Whether a request to its REST API failed soon after this time.
+    fn is_unreachable_after(&self, member: &str, time: Stamp) -> bool {
+        let mut calls =
+            self.around("patroni.member_silent", Some(time)).filter(|(_, it)| it.field("member") == Some(member));
+        calls.any(|(_, it)| {
+            it.span().is_some_and(|(first, last)| time.micros() <= last && first - time.micros() <= RACE_MICROS)
         })
     }
 
