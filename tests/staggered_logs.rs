@@ -96,3 +96,52 @@ fn a_lost_etcd_server_shows_the_loss_of_a_member_only_until_it_is_back() {
         assert!(run.code != 0 && run.stdout.contains("PTD618") == is_silent, "{}", run.stdout);
     }
 }
+
+#[test]
+fn the_others_show_whether_a_failed_promotion_succeeded_at_the_next_attempt() {
+    let races = "following a different leader because i am not the healthiest node";
+    let [own_before, other_before] = [FOLLOWS.replace("pg2", "pg3"), PG2_FOLLOWS.replace("pg1", "pg3")];
+    let failure = [PROMOTES, "pre_promote script `/etc/fence.sh` exited with 1", "Leader key released"];
+    let own = log_of(&[&[own_before.as_str(); 8][..], &failure].concat());
+    for (proof, is_promoted) in [("primary_timeline=8", true), (PG2_FOLLOWS, false)] {
+        let other = [&[other_before.as_str(); 8][..], &[races; 13], &[PG2_FOLLOWS, proof], &[PG2_FOLLOWS; 20]];
+        let answer = answer("retry", &own, &other);
+        assert_eq!(answer.contains("pg3 → pg1"), is_promoted, "{answer}");
+        assert_eq!(answer.contains("The last leader seen is pg1"), is_promoted, "{answer}");
+        assert_eq!(answer.starts_with("UNDETERMINED"), !is_promoted, "{answer}");
+    }
+}
+
+#[test]
+fn a_failed_session_does_not_explain_the_end_of_a_log() {
+    let refusal = "2026-12-28 05:00:15.000 UTC [471] app@shop FATAL:  could not access file \"pg_absent\": No such file or directory\n";
+    let answer = answer("session", &(log_of(&[FOLLOWS; 8]) + refusal), &[&[PG2_LEADS; 40]]);
+    assert!(answer.starts_with("UNDETERMINED") && answer.contains("PTD111"), "{answer}");
+}
+
+#[test]
+fn an_earlier_term_does_not_prove_a_promotion_across_a_gap_in_a_log() {
+    let whole = log_of(&[&[FOLLOWS; 8][..], &["missing"; 20], &[FOLLOWS; 10]].concat());
+    let own = String::from_iter(whole.split_inclusive('\n').filter(|line| !line.contains("missing")));
+    let promotion = [&[FULFILS, PROMOTES][..], &["updated leader lock during promote"; 8]].concat();
+    let answer =
+        answer("gap", &own, &[&[PG2_LEADS; 8], &["switchover: demoting myself"], &[PG2_FOLLOWS; 17], &promotion]);
+    assert!(answer.contains("pg1 → pg2 began"), "{answer}");
+}
+
+#[test]
+fn the_report_says_that_a_failure_at_the_end_of_a_log_may_last() {
+    let root = folder("staggered-logs-report");
+    let demoted = log_of(&[&[LEADS; 8][..], &["Demoting self (offline)"]].concat());
+    let logs = [file(&root, "pg1.log", demoted), file(&root, "pg2.log", log_of(&[PG2_FOLLOWS; 16]))];
+    let run = finish(program(&["report"]).args(logs));
+    assert!(run.code == 3 && run.stdout.contains("has an incident that may not be over"), "{}", run.output());
+}
+
+#[test]
+fn healthy_loops_separate_two_failed_starts_without_the_log_of_the_leader() {
+    let log = "fixtures/drills/4.1.5-off-events51/pg3/patroni.log.gz";
+    let run =
+        finish(program(&["diagnose", "--since", "2027-01-02 16:57:30", "--until", "2027-01-02 16:58:44"]).arg(log));
+    assert!(run.stdout.starts_with("ONGOING") && run.stdout.contains("Found 2 incidents"), "{}", run.output());
+}

@@ -383,9 +383,12 @@ impl<'m> Watch<'m> {
         let lasts = leader.as_ref().is_some_and(|name| !is_followed_briefly(name, self.events, entry.event));
         // The former leader can be back. Another member's line can also be from before its key expired.
         let can_be_stale = leader == self.found[index].leader && entry.node != cancelled.node;
-        let is_new = lasts && leader != cancelled.node && !can_be_stale;
+        let retry = leader.as_ref().and_then(|name| self.promotions.earliest_retry(name));
+        let is_retry = retry.zip(entry.time).is_some_and(|(earliest, now)| earliest < now.micros());
+        let is_new = lasts && (leader != cancelled.node || is_retry) && !can_be_stale;
         if is_new && !entry.time.is_some_and(|now| self.is_promotion_near(now.seconds())) {
-            match self.promotions.tenure_at(entry.event) {
+            let lacks_proof = is_retry && !leader.as_ref().is_some_and(|it| self.promotions.has_succeeded_on_retry(it));
+            match self.promotions.tenure_at(entry.event).or(lacks_proof.then_some(Tenure::Unconfirmed)) {
                 None => self.finish(leader, entry),
                 Some(Tenure::NeverPromoted) => {}
                 Some(Tenure::Unconfirmed) if leader == self.found[index].leader => self.finish(None, entry),

@@ -162,9 +162,19 @@ impl Promotions {
         self.by_member.get(member)?.iter().rfind(|it| it.ending == Ending::Completed || it.has_failed())
     }
 
-    /// Whether a promotion of this member has failed, and its log never shows it as a primary afterwards.
+    /// Whether a promotion of this member has failed, and no log shows it as a primary afterwards.
     pub(crate) fn has_last_failed(&self, member: &str) -> bool {
-        self.last_decided(member).is_some_and(Promotion::has_failed)
+        self.last_decided(member).is_some_and(Promotion::has_failed) && !self.has_succeeded_on_retry(member)
+    }
+
+    /// If the last promotion in a member's own log has failed, the time after which others can only follow it in a further attempt.
+    pub(crate) fn earliest_retry(&self, member: &str) -> Option<i64> {
+        Some(self.by_member.get(member)?.last().filter(|it| it.has_failed())?.seen_until? + LOOP_MICROS)
+    }
+
+    /// Whether the logs of others show that such an attempt made it the primary.
+    pub(crate) fn has_succeeded_on_retry(&self, member: &str) -> bool {
+        self.earliest_retry(member).is_some_and(|time| self.terms.has_proven_term_after(member, time))
     }
 
     /// The members whose last promotion has or may have failed, unless Patroni has logged a reason that other checks cover, such as the watchdog.
@@ -179,7 +189,8 @@ impl Promotions {
                 .any(|it| matches!(it.ending, Ending::GivenUp | Ending::Unclear) && !it.has_failure)
                 .then(|| (member.clone(), FailedPromotion::Unexplained))
         };
-        self.by_member.iter().filter(|(member, _)| !member.is_empty()).filter_map(failure).collect()
+        let members = self.by_member.iter().filter(|(name, _)| !name.is_empty() && !self.has_succeeded_on_retry(name));
+        members.filter_map(failure).collect()
     }
 }
 

@@ -126,7 +126,7 @@ impl Linker<'_, '_> {
         is_repaired
             || self.has_streamed_between(cause, effect)
             || self.observations.is_calm_between(other, own)
-            || !can_wait && (self.observations.is_calm_between(own, other) || self.has_used_dcs_between(cause, effect))
+            || !can_wait && (self.observations.is_calm_between(own, other) || self.has_worked_between(cause, effect))
             || !can_wait && !occurrence.is_ongoing() && self.has_had_leader_between(cause, effect)
     }
 
@@ -159,11 +159,13 @@ impl Linker<'_, '_> {
             })
     }
 
-    /// Healthy loops of a replica do not prove that its leader was alive, but they do prove that it could use the DCS.
-    fn has_used_dcs_between(&self, cause: usize, effect: usize) -> bool {
+    /// Healthy loops of a replica do not prove that its leader was alive, but they do prove that it could use the DCS and start PostgreSQL.
+    fn has_worked_between(&self, cause: usize, effect: usize) -> bool {
         let (node, loops) = (&self.nodes[effect], &self.observations.history.loops);
         let Some((from, until)) = self.nodes[cause].period.last.zip(node.period.first) else { return false };
-        self.occurrences.get(effect).is_some_and(|it| it.page.front.incident == Some(Action::Outage))
+        self.occurrences
+            .get(effect)
+            .is_some_and(|it| it.page.front.incident == Some(Action::Outage) || it.is_about_start())
             && !node.members.is_empty()
             && node.members.iter().all(|member| loops.is_healthy_between(member, from.micros(), until.micros()))
     }

@@ -7,6 +7,7 @@ mod silence;
 use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::Action;
+use crate::diagnosis::history::roles::cancels_promotion;
 use crate::diagnosis::history::service::{Interruption, Lack};
 use crate::diagnosis::history::stalls::may_be_stall;
 use crate::logs::message::catalogue::EventClass;
@@ -298,9 +299,11 @@ impl Occurrence<'_> {
 
     /// Whether it lasts until its member is a primary, and only the log of another member shows that. The exact end is then unknown.
     fn is_promoted_after_its_log(&self, observations: &Observations) -> bool {
-        let is_promotion = observations.all[self.subject.observation].event.has("patroni.promote_in_progress");
-        let seen = self.subject.member.as_deref().zip(self.subject.period.micros()).filter(|_| is_promotion);
-        seen.is_some_and(|(member, (_, last))| observations.history.promotions.is_proven_after(member, last))
+        let (event, promotions) = (&observations.all[self.subject.observation].event, &observations.history.promotions);
+        self.subject.member.as_deref().zip(self.subject.period.micros()).is_some_and(|(member, (_, last))| {
+            event.has("patroni.promote_in_progress") && promotions.is_proven_after(member, last)
+                || cancels_promotion(event) && promotions.has_succeeded_on_retry(member)
+        })
     }
 
     /// Whether it is normal for a moment, such as a promotion, and the logs end before the loop that would show its end.
@@ -359,7 +362,7 @@ impl Occurrence<'_> {
             && history.loops.healthy_after(member, last).is_some()
     }
 
-    fn is_about_start(&self) -> bool {
+    pub(super) fn is_about_start(&self) -> bool {
         self.page
             .front
             .ends

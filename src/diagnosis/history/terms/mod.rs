@@ -46,6 +46,7 @@ pub(super) struct Terms {
 
 #[derive(Debug)]
 struct ProvenTerm {
+    since: i64,
     proven_at: i64,
     until: i64,
 }
@@ -124,11 +125,12 @@ impl Terms {
         }
         terms.sort_by_key(|term| term.until);
         let mut proven: HashMap<String, Vec<ProvenTerm>> = HashMap::new();
-        for &Term { holder, proven_at, until, .. } in &terms {
-            proven
-                .entry(holder.to_owned())
-                .or_default()
-                .extend(proven_at.map(|proven_at| ProvenTerm { proven_at, until }));
+        for &Term { holder, since, proven_at, until, .. } in &terms {
+            proven.entry(holder.to_owned()).or_default().extend(proven_at.map(|proven_at| ProvenTerm {
+                since,
+                proven_at,
+                until,
+            }));
         }
         let found = Self { tenures, proven, last: last_holder(&terms), late: Vec::new() };
         Self { late: late_primaries::of(&terms, &found), ..found }
@@ -144,6 +146,11 @@ impl Terms {
     /// Whether a line shows that this member was a primary at this time or later.
     pub(super) fn is_proven_since(&self, member: &str, time: i64) -> bool {
         self.proven.get(member).and_then(|own| own.last()).is_some_and(|term| time <= term.until)
+    }
+
+    /// Whether this member was a primary in a term that began after this time.
+    pub(super) fn has_proven_term_after(&self, member: &str, time: i64) -> bool {
+        self.proven.get(member).is_some_and(|own| own.iter().rev().take(MAX_WITNESSES).any(|term| time < term.since))
     }
 
     /// When the last proven term was first shown to have a primary.
@@ -259,13 +266,14 @@ fn terms(events: &[LogEvent], span: impl Fn(&LogEvent) -> Option<(i64, i64)>) ->
             view.accept_late_proof(&mut terms, first);
         }
         let has_new_timeline = view.timelines.take(event) || event.has("patroni.primary_timeline");
+        let has_missed_term = view.has_gap && view.term.is_some_and(|it| is_superseded(&terms[it], &terms));
         let recent = view.term.map(|it| &mut terms[it]).filter(|term| first - term.until <= MAX_PAUSE_MICROS);
         match (holder(event), recent) {
             (Some(holder), recent) => {
                 let free_since = view.free_since.take();
                 let is_new = free_since.is_some() || recent.is_some();
                 let has_gap = std::mem::take(&mut view.has_gap);
-                if free_since.is_some() || recent.is_none_or(|term| term.holder != holder) {
+                if free_since.is_some() || has_missed_term || recent.is_none_or(|term| term.holder != holder) {
                     let former = view.term.map(|it| &terms[it]).filter(|_| !has_gap);
                     let knows_former = former.is_some_and(|term| term.is_last_timeline_known(&view.timelines));
                     view.timelines.begin_term(holder, knows_former);
@@ -305,6 +313,12 @@ fn terms(events: &[LogEvent], span: impl Fn(&LogEvent) -> Option<(i64, i64)>) ->
         view.accept_late_proof(&mut terms, view.logged_until);
     }
     terms
+}
+
+/// Whether another member has got the leader key since a replica last saw it in this term.
+fn is_superseded(term: &Term<'_>, terms: &[Term<'_>]) -> bool {
+    let mut latest = terms.iter().rev().take(2 * MAX_WITNESSES);
+    term.witness != term.holder && latest.any(|other| other.holder != term.holder && term.until < other.since)
 }
 
 impl<'e> Term<'e> {

@@ -2,7 +2,7 @@
 
 use crate::diagnosis::Action;
 use crate::diagnosis::history::service::Lack;
-use crate::parse::log::Stamp;
+use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::intervals::TWO_PRIMARIES;
 use crate::rules::causes::observations::Observations;
 use crate::rules::causes::occurrences::{Occurrence, RETRY_MICROS};
@@ -36,7 +36,7 @@ impl Occurrence<'_> {
         (is_unseen && others_go_on && had_loops && is_unexplained()).then_some(end)
     }
 
-    /// Whether Patroni may have stopped with it. It outlives a failure of the DCS, of an election or of replication.
+    /// Whether Patroni may have stopped with it. It outlives a failure of the DCS, of an election, of replication or of a session.
     fn can_end_logs(&self, member: &str, end: i64, observations: &Observations) -> bool {
         let first = self.subject.period.first.map_or(end, Stamp::micros);
         let is_logged = |id: &&str| {
@@ -46,9 +46,13 @@ impl Occurrence<'_> {
         let is_down = observations.history.service.next(member, Lack::Down, end).is_some_and(|it| it.until.is_none());
         let mut loops = observations.history.loops.last_healthy();
         let has_gone_on = loops.any(|(name, time)| name == member && first < time);
+        // What can keep PostgreSQL from starting fails only sessions while it runs.
+        let is_of_session = self.is_about_start()
+            && !is_down
+            && observations.all[self.subject.observation].event.program == Some(Program::Postgres);
         match self.page.front.incident {
             Some(Action::Join) if self.is_interval => is_down && !STOPS_BY_PATRONI.iter().any(is_logged),
-            Some(Action::Join) => !has_gone_on && !self.is_about_streaming(),
+            Some(Action::Join) => !has_gone_on && !self.is_about_streaming() && !is_of_session,
             Some(Action::Loop) => !has_gone_on,
             _ => false,
         }
