@@ -43,6 +43,7 @@ mod logged_answers;
 mod losses;
 mod motion;
 mod node_files;
+mod omitted_loops;
 mod online;
 mod outside;
 mod parsers;

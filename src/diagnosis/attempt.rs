@@ -3,6 +3,7 @@
 use crate::decision::api::{Kind, Request};
 use crate::decision::refusal::Response;
 use crate::diagnosis::Evidence;
+use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::history::terms::{Tenure, loses_sight_of_key};
 use crate::diagnosis::session::{Tried, agree};
@@ -58,6 +59,8 @@ pub struct Attempt<'m> {
     led_seconds: f64,
     /// Whether the leader key has or can have moved, although no line shows that the leader took the request up.
     is_overtaken: bool,
+    /// Whether logs that omit healthy loops have fallen silent since, so that later lines are about something else.
+    is_out_of_sight: bool,
     /// The first loop that names another holder of the leader key, and that holder.
     moved_key: Option<(Option<Stamp>, String)>,
     /// Whether a member has logged that it leads since the leader stepped down.
@@ -298,6 +301,7 @@ impl<'m> Attempt<'m> {
         let progress = self.progress();
         let since = self.time().zip(entry.time).map(|(begun, now)| now.seconds() - begun.seconds());
         match progress {
+            _ if self.is_out_of_sight => false,
             Progress::Requested | Progress::SteppingDown if self.is_used_up_before(entry) => false,
             // The leader has not stepped down, so it was lost for another reason.
             Progress::Requested if entry.sign == Sign::Promoted && self.leader_went_on => false,
@@ -358,10 +362,19 @@ fn is_about_request(sign: Sign) -> bool {
 }
 
 /// Finds the attempts in logs and sessions.
-pub(super) fn find<'m>(material: &'m Material, promotions: &Promotions, tried: Vec<Tried>) -> Vec<Attempt<'m>> {
+pub(super) fn find<'m>(
+    material: &'m Material,
+    promotions: &Promotions,
+    loops: &HealthyLoops,
+    tried: Vec<Tried>,
+) -> Vec<Attempt<'m>> {
     let (entries, events) = (&material.entries, &material.timeline.events);
     let mut finder = Finder::default();
-    for entry in entries {
+    for (entry, follows_silence) in loops.mark_silences(entries) {
+        if follows_silence {
+            finder.loose.clear();
+            finder.found.last_mut().into_iter().for_each(|last| last.is_out_of_sight = true);
+        }
         finder.take(entry, promotions.tenure_at(entry.event));
         finder.moment.advance(entry);
         if matches!(entry.sign, Sign::Fulfilled | Sign::Promoted)

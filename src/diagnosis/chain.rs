@@ -203,12 +203,12 @@ impl Explanation {
 
     /// The gap if it may still go on, or if it goes on and may do harm.
     pub(crate) fn doubt(&self) -> Option<CoverageGap> {
-        let first = self.chain.first()?;
-        if first.is_ongoing && first.is_advisory && first.is_error_series {
+        let first = self.chain.first();
+        if let Some(first) = first.filter(|it| it.is_ongoing && it.is_advisory && it.is_error_series) {
             let reason = format!("they do not show whether the application works despite {}", first.code);
             return Some(CoverageGap::new("the logs", GapKind::Unexplained, reason));
         }
-        let code = self.is_unconfirmed.then_some(&first.code)?;
+        let code = self.is_unconfirmed.then(|| first.map_or("the incident", |it| &it.code))?;
         let reason = format!(
             "they do not show whether {code} has ended; add later lines, and the PostgreSQL log of each member"
         );

@@ -6,6 +6,7 @@ use crate::decision::prediction::Gate;
 use crate::diagnosis::attempt::{Attempt, Progress};
 use crate::diagnosis::cause::{Cause, UNNAMED_MEMBER};
 use crate::diagnosis::facts::Facts;
+use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::history::signs::shows_start;
 use crate::diagnosis::history::terms::Tenure;
@@ -44,6 +45,7 @@ pub(super) fn incidents(
     material: &Material,
     attempts: &[Attempt<'_>],
     promotions: &Promotions,
+    loops: &HealthyLoops,
     facts: &Facts<'_>,
 ) -> Vec<Incident> {
     // All lines of a JSON export can have one place.
@@ -59,7 +61,10 @@ pub(super) fn incidents(
         Watch { events: &material.timeline.events, changes: changes.collect(), ..Watch::new(facts, promotions) };
     let promoted = material.entries.iter().filter(|entry| entry.sign == Sign::Promoted);
     watch.promotion_times = promoted.filter_map(|entry| entry.time).map(Stamp::seconds).collect();
-    for entry in &material.entries {
+    for (entry, follows_silence) in loops.mark_silences(&material.entries) {
+        if follows_silence {
+            watch.lose_sight();
+        }
         if !requested.contains(&std::ptr::from_ref(entry)) {
             watch.take(entry);
         } else if matches!(entry.sign, Sign::StepsDown | Sign::Promoted) {
@@ -176,6 +181,13 @@ impl<'m> Watch<'m> {
                 }
             }
         }
+    }
+
+    /// Ends all that is open, because the cluster can have been healthy since.
+    fn lose_sight(&mut self) {
+        self.end_race(None);
+        self.end_loss();
+        (self.unfinished, self.promoted) = (None, None);
     }
 
     /// A leader that stalled or was cut off notices its loss only after the failover, to which that line then belongs.

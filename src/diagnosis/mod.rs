@@ -34,6 +34,7 @@ use crate::diagnosis::attempt::{Attempt, Progress};
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::facts::Facts;
+use crate::diagnosis::history::loops::HealthyLoops;
 use crate::diagnosis::history::promotions::Promotions;
 use crate::diagnosis::refusal::RefusedRequest;
 use crate::diagnosis::session::Session;
@@ -219,11 +220,12 @@ impl Diagnosis {
     /// Finds the incidents in the logs and in the pasted `session`, and the refused requests among them.
     pub(crate) fn of(material: Material, session: Session, facts: &Facts<'_>) -> (Self, Vec<RefusedRequest>) {
         let promotions = Promotions::of(&material.timeline.events);
-        let attempts = attempt::find(&material, &promotions, session.tried);
+        let loops = HealthyLoops::of(&material.timeline.events);
+        let attempts = attempt::find(&material, &promotions, &loops, session.tried);
         let mut incidents: Vec<Incident> = attempts.iter().map(|attempt| concluded(attempt, facts)).collect();
         let refused =
             attempts.iter().zip(&incidents).filter_map(|(attempt, it)| RefusedRequest::of(attempt, it)).collect();
-        incidents.extend(leadership::incidents(&material, &attempts, &promotions, facts));
+        incidents.extend(leadership::incidents(&material, &attempts, &promotions, &loops, facts));
         incidents.sort_by_key(|incident| incident.evidence.first().map(|line| line.place));
         let incidents = in_order_of_time(incidents, |incident| incident.time);
         let mut last = Moment::default();

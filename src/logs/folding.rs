@@ -30,6 +30,8 @@ pub(super) struct OpenRuns {
     seen: Counters,
     /// When PostgreSQL or etcd last logged that it works again.
     recovered: Option<Stamp>,
+    /// When Patroni last logged the result of a loop, a step or a failure.
+    last_of_patroni: Option<Stamp>,
 }
 
 /// What a stream has logged up to some line.
@@ -38,6 +40,8 @@ struct Counters {
     healthy_loops: usize,
     /// The lines that show that Patroni could not read the DCS, has taken part in a leader race, or has started PostgreSQL.
     disruptions: usize,
+    /// The total length of the long pauses in a log of Patroni. They can be healthy loops that it omits.
+    silent_micros: i64,
 }
 
 impl Counters {
@@ -80,6 +84,17 @@ impl OpenRun {
             && matches!(run.kind.class, EventClass::Failure | EventClass::Notice)
             && (has_worked || CALM_LOOPS < loops && (was_disrupted || lacks_rhythm))
     }
+
+    /// Whether the log was silent since the run's last line, and not because a slow loop repeats each line after one silence.
+    fn is_broken_by_silence(&self, run: &Run, now: Option<Stamp>, seen: Counters, generation: usize) -> bool {
+        let (Some(first), Some(last), Some(now)) = (run.time, run.until, now) else { return false };
+        let silent_micros = seen.silent_micros - self.seen.silent_micros;
+        let lacks_rhythm = match run.count as i64 {
+            1 => !self.has_equal_pauses && self.generation < generation,
+            count => last.micros() - first.micros() <= MIN_STALL_MICROS * (count - 1),
+        };
+        0 < silent_micros && (lacks_rhythm || MIN_STALL_MICROS < now.micros() - last.micros() - silent_micros)
+    }
 }
 
 /// A run that ends with the present line.
@@ -104,7 +119,13 @@ impl OpenRuns {
         let Occurrence { kind, time, side, .. } = occurrence;
         let mut new = NewRun { first: time, count: 1 };
         self.seen.count(kind);
-        let Self { seen, recovered, .. } = *self;
+        let is_usual = matches!(kind.class, EventClass::Routine | EventClass::Client);
+        if !is_usual && kind.id.is_some_and(|id| id.starts_with("patroni.")) {
+            let pause = self.last_of_patroni.zip(time).map_or(0, |(last, now)| now.micros() - last.micros());
+            self.seen.silent_micros += if MIN_STALL_MICROS < pause { pause } else { 0 };
+            self.last_of_patroni = time.or(self.last_of_patroni);
+        }
+        let Self { seen, recovered, generation, .. } = *self;
         if matches!(kind.id, Some("postgres.streaming_started" | "postgres.ready" | "etcd.peer_active")) {
             self.recovered = time;
         }
@@ -133,6 +154,7 @@ impl OpenRuns {
             .by_key
             .get_mut(&kind.key)
             .filter(|open| !open.has_ended(&runs[open.index], time, seen, recovered))
+            .filter(|open| is_usual || !open.is_broken_by_silence(&runs[open.index], time, seen, generation))
             .filter(|open| open.side == side && goes_on(&runs[open.index], open.pause_before, occurrence));
         match open {
             // A healthy loop gets a new run after anything new, so that the order shows a recovery.

@@ -332,6 +332,10 @@ pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
         Some(link) if link.is_ongoing && !is_race_first(incident) => {
             format!("{} {}", state(link), change(incident, explanation))
         }
+        _ if explanation.has_leader_again && incident.gate == Some(Gate::Race) => {
+            let time = incident.until.map(|time| format!(" by {time}")).unwrap_or_default();
+            format!("{} The cluster had a leader again{time}.", change(incident, explanation))
+        }
         _ if explanation.may_be_requested => {
             format!("{} A request was pending, so it may have been planned.", change(incident, explanation))
         }

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from judging.answers import Answer, ask
-from judging.cuts import Cut, cuts, random_parts, staggered
+from judging.cuts import Cut, cuts, filtered, random_parts, staggered
 from judging.score import Score
 from judging.truth import Recording
 
@@ -23,6 +23,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, default=1, help="chooses the instants and the subsets")
     parser.add_argument("--parts", type=int, default=0, metavar="N", help="ask on N random parts of each recording instead")
     parser.add_argument("--staggered", action="store_true", help="ask on logs of which one member's end early instead")
+    parser.add_argument("--filtered", action="store_true", help="ask on logs without Patroni's healthy loops instead")
     parser.add_argument("--verbose", action="store_true", help="print each false statement and each missed fact")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep the inputs, named as --verbose names them")
     args = parser.parse_args()
@@ -45,7 +46,8 @@ def examine(program: Path, cut: Cut) -> list[Answer]:
 
 def main() -> int:
     args = arguments()
-    choose = partial(random_parts, count=args.parts) if args.parts else staggered if args.staggered else cuts
+    parts = partial(random_parts, count=args.parts)
+    choose = parts if args.parts else staggered if args.staggered else filtered if args.filtered else cuts
     questions = [cut for folder in args.recordings for cut in choose(Recording(folder), args.seed)]
     score = Score(args.verbose)
     with ThreadPoolExecutor(os.cpu_count()) as pool:
@@ -55,7 +57,7 @@ def main() -> int:
             if args.keep:
                 cut.write(args.keep / cut.name)
     score.show()
-    return 0 if (score.false_answers == 0 < score.answers if args.parts or args.staggered else score.passed) else 1
+    return 0 if (score.passed if choose is cuts else score.false_answers == 0 < score.answers) else 1
 
 
 if __name__ == "__main__":

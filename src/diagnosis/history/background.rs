@@ -136,7 +136,7 @@ pub(crate) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
         (event.class != EventClass::Client || *count < MAX_RETURNS)
             && MIN_SERIES_MICROS <= it.last - it.first
             && 3 * it.longest_pause() <= it.first - absent_since
-            && history.loops.is_calm_between(*absent_since, it.first)
+            && history.loops.may_be_calm_between(*absent_since, it.first)
     });
     all.into_iter().map(|(_, it)| ErrorSeries { has_ended: it.longest_pause() < history.end - it.last, ..it }).collect()
 }
@@ -184,7 +184,7 @@ pub(super) fn sporadic_fatal<'e>(events: &'e [LogEvent], history: &History) -> O
             // One command can end many sessions at once.
             let times =
                 runs.iter().map(|(from, until, run)| run.count.min(1 + ((until - from) / MIN_PAUSE_MICROS) as usize));
-            let is_new = 3 * longest_pause <= first - since && history.loops.is_calm_between(since, first);
+            let is_new = 3 * longest_pause <= first - since && history.loops.may_be_calm_between(since, first);
             (MIN_REPETITIONS <= times.sum() && is_new).then_some(event)
         });
         new.last()

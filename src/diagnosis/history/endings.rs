@@ -99,6 +99,7 @@ pub(crate) fn doubts<'h>(
     let past = early_flood(events, history, true).filter(|flood| !material.window.begins_after(flood.until));
     let past = past.map(|flood| failing_statements(flood, flood.until));
     let past = past.or_else(|| Some(unreadable_lines(unreadable_past.last()?, material)));
+    let past = past.or_else(|| history.loops.are_omitted.then(omitted_loops));
     let past = past.map(|doubt| CoverageGap::new("the logs", GapKind::Unexplained, doubt.reason));
     let mut found = Doubts { past, primary: unknown_primary(history, events, state), ..Doubts::default() };
     // A missing or damaged log can be why the proof is missing, so this doubt comes last.
@@ -217,6 +218,12 @@ fn unseen_member(UnseenMember { owner, sign, shown_from }: UnseenMember<'_>) -> 
         MissingSign::NoPatroniLog => format!("nothing shows {member} in service at their end; add its Patroni log"),
     };
     Doubt::new(member, Some(shown_from), reason)
+}
+
+fn omitted_loops<'h>() -> Doubt<'h> {
+    let reason = "they omit Patroni's healthy HA loops, so they do not show whether it ran all the time; \
+                  check log.level and log.deduplicate_heartbeat_logs, and do not filter the logs";
+    Doubt::new("", None, reason.to_owned())
 }
 
 /// Whether two time zones differ by about so much.

@@ -1,10 +1,13 @@
 //! When each member, and the whole cluster, had healthy HA loops.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
+use crate::diagnosis::history::omitted_loops;
+use crate::logs::material::Entry;
 use crate::logs::timeline::LogEvent;
-use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
+use crate::parse::log::{Program, Stamp};
 
 /// Patroni can report one or two healthy loops while PostgreSQL is failing.
 const MIN_LOOPS: i64 = 3;
@@ -30,6 +33,11 @@ pub(crate) struct HealthyLoops {
     extents: BTreeMap<String, Interval>,
     /// When every member whose log covers that time was healthy.
     calm: Vec<Interval>,
+    /// When that can have been so, although logs that omit healthy loops do not show it.
+    unseen_calm: Vec<Interval>,
+    shortest_silence: i64,
+    /// Whether all logs of Patroni omit healthy loops.
+    pub are_omitted: bool,
     /// The members whose log breaks off in healthy loops, at least `ttl` before that of another member ends, each with that time.
     pub silent_since: BTreeMap<String, i64>,
 }
@@ -45,7 +53,8 @@ struct MemberLog<'e> {
 
 impl HealthyLoops {
     pub(crate) fn of(events: &[LogEvent]) -> Self {
-        let loop_micros = loop_length(events);
+        let measured = loop_length(events, is_healthy_loop);
+        let loop_micros = measured.unwrap_or(DEFAULT_LOOP_MICROS);
         let logs = member_logs(events, loop_micros);
         let healthy = logs.iter().map(|(name, log)| ((*name).to_owned(), log.healthy.iter().map(|it| it.0).collect()));
         let end = logs.values().map(|log| log.extent.until).max().unwrap_or_default();
@@ -53,13 +62,49 @@ impl HealthyLoops {
             ttl(loop_micros) <= end - log.extent.until
                 && log.healthy.last().is_some_and(|(run, _)| log.extent.until - run.until <= loop_micros)
         };
+        let of_any_loops = measured.or_else(|| loop_length(events, |it| it.has("patroni.lock_owner")));
+        let shortest_silence = omitted_loops::shortest_silence(of_any_loops.unwrap_or(DEFAULT_LOOP_MICROS));
+        let silences = omitted_loops::silences(events, is_healthy_loop, shortest_silence);
+        tracing::debug!("silences of over {shortest_silence} µs in logs that omit healthy loops: {silences:?}");
+        let are_omitted =
+            logs.keys().all(|member| silences.contains_key(member)) && silences.values().any(|own| !own.is_empty());
         let silent_since = logs
             .iter()
-            .filter(|(_, log)| breaks_off(log))
+            .filter(|(_, log)| breaks_off(log) && !are_omitted)
             .map(|(name, log)| ((*name).to_owned(), log.extent.until))
             .collect();
         let extents = logs.iter().map(|(name, log)| ((*name).to_owned(), log.extent)).collect();
-        Self { silent_since, extents, loop_micros, healthy: healthy.collect(), calm: calm(&logs, loop_micros) }
+        let (healthy, calm) = (healthy.collect(), calm(&logs, loop_micros));
+        let mut unseen_calm = unseen_calm(logs, &silences, loop_micros);
+        unseen_calm.retain(|it| shortest_silence < it.until - it.from);
+        Self { silent_since, extents, loop_micros, healthy, calm, unseen_calm, shortest_silence, are_omitted }
+    }
+
+    /// Whether the cluster was healthy between two times, or can have been. Nothing is known to last from one to the other then.
+    pub(crate) fn may_be_calm_between(&self, from: i64, until: i64) -> bool {
+        self.is_calm_between(from, until) || self.has_silence_between(from, until)
+    }
+
+    /// Whether it can have been, and the logs would not show that.
+    pub(crate) fn has_silence_between(&self, from: i64, until: i64) -> bool {
+        self.silence_between(from, until).is_some()
+    }
+
+    /// The entries, each with whether such a silence lies between it and the one before.
+    pub(crate) fn mark_silences<'m>(&self, entries: &'m [Entry]) -> impl Iterator<Item = (&'m Entry, bool)> {
+        let mut previous = i64::MAX;
+        entries.iter().map(move |entry| {
+            let Some(now) = entry.time.map(Stamp::micros) else { return (entry, false) };
+            (entry, self.has_silence_between(std::mem::replace(&mut previous, now), now))
+        })
+    }
+
+    /// When the first such silence begins.
+    pub(crate) fn silence_between(&self, from: i64, until: i64) -> Option<i64> {
+        let later = &self.unseen_calm[self.unseen_calm.partition_point(|it| it.until < from)..];
+        let mut overlapping = later.iter().take_while(|it| it.from < until);
+        let first = overlapping.find(|it| self.shortest_silence < it.until.min(until) - it.from.max(from))?;
+        Some(first.from.max(from))
     }
 
     /// Whether the cluster was healthy for several loops between two times.
@@ -172,11 +217,10 @@ pub(crate) fn takes_key(event: &LogEvent) -> bool {
     matches!(event.id, Some("patroni.request_fulfilled" | "patroni.promoted" | "patroni.promoted_with_lock"))
 }
 
-/// `loop_wait`, as the longest run of healthy loops shows it.
-fn loop_length(events: &[LogEvent]) -> i64 {
-    let longest = events.iter().filter(|it| is_healthy_loop(it) && it.count > 2).max_by_key(|it| it.count);
-    let measured = longest.and_then(|run| interval(run).map(|it| (it.until - it.from) / (run.count as i64 - 1)));
-    measured.map_or(DEFAULT_LOOP_MICROS, |micros| micros.max(SECOND))
+/// `loop_wait`, as the longest run of a line that comes once in a loop shows it.
+fn loop_length(events: &[LogEvent], is_of_loop: impl Fn(&LogEvent) -> bool) -> Option<i64> {
+    let longest = events.iter().filter(|it| is_of_loop(it) && it.count > 2).max_by_key(|it| it.count)?;
+    interval(longest).map(|it| ((it.until - it.from) / (longest.count as i64 - 1)).max(SECOND))
 }
 
 fn member_logs(events: &[LogEvent], loop_micros: i64) -> BTreeMap<&str, MemberLog<'_>> {
@@ -241,6 +285,25 @@ fn calm(logs: &BTreeMap<&str, MemberLog<'_>>, loop_micros: i64) -> Vec<Interval>
         }
     }
     calm
+}
+
+/// The calm times if each silence is taken for healthy loops.
+fn unseen_calm<'e>(
+    mut logs: BTreeMap<&'e str, MemberLog<'e>>,
+    silences: &BTreeMap<&'e str, Vec<Range<i64>>>,
+    loop_micros: i64,
+) -> Vec<Interval> {
+    if silences.values().all(Vec::is_empty) {
+        return Vec::new();
+    }
+    for (member, own) in silences {
+        let Some((first, last)) = own.first().zip(own.last()) else { continue };
+        let extent = Interval { from: first.start, until: last.end };
+        let log = logs.entry(member).or_insert(MemberLog { extent, healthy: Vec::new(), dcs_failures: Vec::new() });
+        log.healthy = own.iter().map(|it| (Interval { from: it.start, until: it.end }, Some(*member))).collect();
+        log.extent.until = log.extent.until.max(last.end);
+    }
+    calm(&logs, loop_micros)
 }
 
 /// Whether the writer of the first line finds its PostgreSQL stopped, before its next healthy loop.

@@ -1,6 +1,6 @@
 //! What happened to one cluster over time. It is read off the timeline without any cause page, and silence counts as unknown.
 //!
-//! `loops` has the healthy times, `outages` the times without writes, and `service` the times in which a member was out of service.
+//! `loops` has the healthy times, `omitted_loops` the silences that can be such times, `outages` the times without writes, and `service` the times in which a member was out of service.
 //! `handovers` has the stretches of each log without a steady leader, and `signs` classifies their lines.
 //! `standbys` and `stalls` find the standbys that timed out, `returns` the starts that only Patroni's loops show,
 //! `shutdowns` the stops that those loops hide, `absences` the members that are not in service at the end, and `presence` those that nothing shows to be.
@@ -14,6 +14,7 @@ pub(crate) mod endings;
 pub(crate) mod handovers;
 pub(crate) mod line_times;
 pub(crate) mod loops;
+pub(crate) mod omitted_loops;
 pub(crate) mod outages;
 pub(crate) mod partitions;
 mod presence;

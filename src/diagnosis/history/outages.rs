@@ -57,6 +57,8 @@ pub(crate) struct Outage {
     pub promoted: Option<i64>,
     /// Whether the successor has only the leader key to show, and no later line shows any primary.
     pub may_last: bool,
+    /// Whether logs that omit healthy loops fall silent during it. It is then closed at that time, with an unknown end.
+    pub ends_in_silence: bool,
 }
 
 #[derive(Debug, Default)]
@@ -113,7 +115,15 @@ impl Outage {
 impl Outages {
     pub(super) fn of(events: &[LogEvent], loops: &HealthyLoops, promotions: &Promotions) -> Self {
         let (mut tracker, mut last_vacancy) = (Tracker::default(), None);
+        let mut previous = i64::MAX;
         for point in points(events, loops, promotions) {
+            // PostgreSQL logs the end of an outage even if Patroni does not.
+            if let Some(since) =
+                loops.silence_between(previous, point.time).filter(|_| point.sign != Sign::AcceptsWrites)
+            {
+                tracker.lose_sight(since);
+            }
+            previous = point.time;
             match point.sign {
                 // For clients, a key whose holder stays a replica is as good as free.
                 Sign::Follows(_) | Sign::KeyIsHeldBy(_) | Sign::Promoted if promotions.is_vacant_at(point.event) => {
@@ -137,6 +147,7 @@ impl Outages {
                 _ => tracker.take(point),
             }
         }
+        loops.silence_between(previous, i64::MAX).into_iter().for_each(|since| tracker.lose_sight(since));
         tracker.found.all.extend(tracker.open);
         let [of_postgres, of_patroni] = [Program::Postgres, Program::Patroni]
             .map(|program| LineTimes::of(events.iter().filter(|event| event.program == Some(program))));
@@ -332,9 +343,21 @@ struct Tracker<'e> {
     last_led: Option<i64>,
     /// The last line of the primary's promotion, until its own log shows the end of that.
     unproven_since: Option<i64>,
+    /// The start of the last silence in logs that omit healthy loops.
+    unseen_since: Option<i64>,
 }
 
 impl<'e> Tracker<'e> {
+    /// What the logs show after a silence belongs to another outage.
+    fn lose_sight(&mut self, since: i64) {
+        let end = |outage| Outage { resumed: Some(since), is_end_inferred: true, ends_in_silence: true, ..outage };
+        if let Some(outage) = self.open.take() {
+            self.found.all.push(end(outage));
+            (self.primary, self.last_led, self.was_free) = (None, None, false);
+        }
+        (self.unseen_since, self.unproven_since) = (Some(since), None);
+    }
+
     fn take(&mut self, point: Point<'e>) {
         let Point { time, member, sign, .. } = point;
         let is_primary = self.primary == Some(member);
@@ -391,7 +414,9 @@ impl<'e> Tracker<'e> {
     }
 
     fn follow_promotion(&mut self, Point { time, member, sign, .. }: Point<'e>) {
-        let is_pending = |it: &&mut Outage| it.successor == member && it.promoted.is_none() && self.open.is_none();
+        let is_pending = |it: &&mut Outage| {
+            it.successor == member && it.promoted.is_none() && self.open.is_none() && self.unseen_since < it.resumed
+        };
         let Some(outage) = self.found.all.last_mut().filter(is_pending) else { return };
         if matches!(sign, Sign::Promoting | Sign::AcceptsWrites) {
             outage.promoting_until = Some(time);

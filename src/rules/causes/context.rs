@@ -273,6 +273,7 @@ impl Object for Names {
             "row" => member.and_then(|member| known.rows.get(member).cloned()).into(),
             "rows" => Value::from_object(known.rows.clone()),
             "rows_are_newer" => known.observations.state.is_newer_than(subject.period.last.map(Stamp::micros)).into(),
+            "loops_omitted" => known.observations.history.loops.are_omitted.into(),
             "initialized" => known.is_initialized.into(),
             "dcs" => known.dcs.into(),
             "has_config" => known.dynamic.is_some().into(),

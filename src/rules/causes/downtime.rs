@@ -38,6 +38,7 @@ pub(super) fn outage_of(incident: &Incident, observations: &Observations) -> Opt
 pub(super) fn resumption(episode: &Incident, observations: &Observations) -> Option<Stamp> {
     let begun = episode.time?;
     let resumed = match outage_of(episode, observations) {
+        Some(outage) if outage.ends_in_silence => observations.history.outages.led_after(outage.resumed?),
         Some(outage) => outage.split_brain_until.or(outage.resumed),
         None => {
             let (history, time) = (&observations.history, begun.micros());
@@ -61,6 +62,9 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
     };
     if outage.still_runs.is_some() {
         return None;
+    }
+    if outage.ends_in_silence {
+        return Some(at_least(0));
     }
     if let Some(both) = outage.split_brain_micros() {
         let (old, new, both) = (&outage.former, &outage.successor, duration(both / 1000));
@@ -205,7 +209,7 @@ fn blocked_commits<'o>(
     let next = dropped.get(dropped.partition_point(|it| it.time < first - DELAY_MICROS))?;
     let ((from, until), (_, timeout)) =
         (next.blocked?, next.timeout.filter(|(_, time)| next.time.min(*time) <= last + SECOND)?);
-    if observations.history.loops.is_calm_between(first, from) {
+    if observations.history.loops.may_be_calm_between(first, from) {
         return None;
     }
     Some((next, (from, until), timeout))

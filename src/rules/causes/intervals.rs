@@ -7,6 +7,7 @@ use crate::diagnosis::history::background::{is_failed_statement, new_errors};
 use crate::diagnosis::history::commit_waits::{CommitWait, commit_waits};
 use crate::diagnosis::history::service::Lack;
 use crate::logs::timeline::LogEvent;
+use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 
 pub(super) const TWO_PRIMARIES: &str = "history.two_primaries";
@@ -57,8 +58,13 @@ pub(super) fn is_series(id: &str) -> bool {
 
 pub(super) fn of(history: &History, events: &[LogEvent]) -> Vec<Interval> {
     let mut found = Vec::new();
-    let mut add = |id, member: &str, (from, until): (i64, Option<i64>), event, shortest| {
-        let (has_ended, until) = (until.is_some(), until.unwrap_or(history.end));
+    let mut add = |id, member: &str, (from, until): (i64, Option<i64>), event: usize, shortest| {
+        let (mut has_ended, mut until) = (until.is_some(), until.unwrap_or(history.end));
+        // Patroni's next healthy loop would have ended it.
+        let is_of_patroni = id == DOWN && events[event].program == Some(Program::Patroni);
+        if let Some(silence) = history.loops.silence_between(from, until).filter(|_| is_of_patroni) {
+            (has_ended, until) = (false, silence);
+        }
         if until - from >= if has_ended { shortest } else { MIN_LASTING_MICROS } {
             let member = Some(member.to_owned()).filter(|name| !name.is_empty());
             found.push(Interval { id, member, from, until, has_ended, events: vec![event] });
@@ -85,7 +91,7 @@ pub(super) fn of(history: &History, events: &[LogEvent]) -> Vec<Interval> {
         let id = if *lack == Lack::Down { DOWN } else { NOT_STREAMING };
         interruptions.iter().for_each(|it| add(id, member, (it.from, it.until), it.event, MIN_PAST_MICROS));
     }
-    for (from, index) in history.loops.past_silences(events) {
+    for (from, index) in history.loops.past_silences(events).into_iter().filter(|_| !history.loops.are_omitted) {
         let until = events[index].span().map_or(from, |(first, _)| first);
         add(SILENT, events[index].writer().unwrap_or_default(), (from, Some(until)), index, 0);
     }

@@ -46,8 +46,8 @@ pub(super) fn add(found: &mut [(Incident, Explanation)], material: &mut Material
     let last_onset = periods.iter().flatten().map(|(onset, _)| *onset).max().unwrap_or_default();
     for ((incident, explanation), period) in found.iter_mut().zip(periods) {
         let Some((onset, last)) = period else { continue };
-        explanation.is_latest = !loops.is_calm_between(last + ONSET_MICROS, i64::MAX);
-        explanation.is_newest = !loops.is_calm_between(onset + ONSET_MICROS, last_onset);
+        explanation.is_latest = !loops.may_be_calm_between(last + ONSET_MICROS, i64::MAX);
+        explanation.is_newest = !loops.may_be_calm_between(onset + ONSET_MICROS, last_onset);
         if !explanation.has_root_cause() && !explanation.chain.is_empty()
             || !incident.open.is_empty() && !incident.is_requested()
         {

@@ -115,7 +115,9 @@ impl Linker<'_, '_> {
         let (own, other, occurrence) = (self.nodes[cause].period, self.nodes[effect].period, &self.occurrences[cause]);
         let slug = self.occurrences.get(effect).map(|it| &it.page.front.slug);
         let mut effects = occurrence.page.front.explains.iter().filter(|it| Some(&it.effect) == slug);
-        let can_wait = !occurrence.subject.is_ended && effects.any(|it| WAITING_SECONDS <= it.within_seconds());
+        let may_be_over = occurrence.subject.is_ended
+            || occurrence.is_failure() && occurrence.may_have_ended_unseen(self.observations);
+        let can_wait = !may_be_over && effects.any(|it| WAITING_SECONDS <= it.within_seconds());
         let repaired = occurrence.ended_at.filter(|_| slug.is_some() && occurrence.page.front.has_logged_end());
         let aftermath = if self.is_logged_by_dcs(cause) && self.is_logged_by_dcs(effect) {
             DCS_DETECTION_MICROS

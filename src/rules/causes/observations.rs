@@ -8,7 +8,7 @@ use smol_str::{SmolStr, format_smolstr};
 
 use crate::diagnosis::history::endings::ListedState;
 use crate::diagnosis::history::line_times::LineTimes;
-use crate::diagnosis::history::{History, partitions, restarts};
+use crate::diagnosis::history::{History, omitted_loops, partitions, restarts};
 use crate::diagnosis::ticket::{Ticket, setting_names};
 use crate::diagnosis::{Action, Diagnosis, Evidence, Incident, Outcome};
 use crate::evidence::{ClusterSnapshot, ReadFrom, Snapshot};
@@ -236,12 +236,12 @@ impl Observations {
             .map(|index| (*index, &self.all[*index].event))
     }
 
-    /// Whether the cluster was healthy for a while after one period and before another.
+    /// Whether the cluster was healthy for a while after one period and before another, or the logs would not show that.
     pub(super) fn is_calm_between(&self, earlier: Period, later: Period) -> bool {
         earlier
             .last
             .zip(later.first)
-            .is_some_and(|(from, until)| self.history.loops.is_calm_between(from.micros(), until.micros()))
+            .is_some_and(|(from, until)| self.history.loops.may_be_calm_between(from.micros(), until.micros()))
     }
 
     /// When a member last logged anything; for an unknown one, when anybody did.
@@ -316,16 +316,16 @@ impl Observations {
 
     /// Adds each time that a leader's Patroni logs nothing although others go on, or it goes on itself later.
     fn add_gaps(&mut self, events: &[LogEvent], unreadable: &[UnreadableStretch]) {
+        if self.history.loops.are_omitted {
+            return;
+        }
         let mut last_of: HashMap<&str, (Stamp, Place, bool)> = HashMap::new();
         let mut gaps = Vec::new();
         for event in events.iter().filter(|event| event.program == Some(Program::Patroni) && !event.is_time_borrowed) {
             let (Some(member), Some(time), Some(until)) = (event.writer(), event.time, event.until) else { continue };
             let (last, place, leads) = last_of.entry(member).or_insert((until, event.place, false));
             if *leads && MIN_GAP_SECONDS * SECOND <= time.micros() - last.micros() {
-                let is_new_process = event.has("patroni.process_started")
-                    || event.has("patroni.thread_settings")
-                    || event.text.starts_with("Selected new etcd server")
-                    || event.text.starts_with("No PostgreSQL configuration");
+                let is_new_process = omitted_loops::begins_process(event);
                 // Scripts write unknown lines before a new process starts. Any others can be Patroni's own.
                 let middle = last.micros().midpoint(time.micros());
                 if is_new_process || !unreadable.iter().any(|it| it.covers(member, middle)) {

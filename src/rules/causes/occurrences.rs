@@ -198,8 +198,14 @@ fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations
     let is_interrupted = (is_prompt && RETRY_MICROS < pause
         || front.quiet.is_some() && 2 * SLOWEST_RETRY_MICROS < pause)
         && observations.is_calm_between(earlier.subject.period, next.period);
+    let is_of_loops =
+        earlier.is_about_start() || observations.all[next.observation].event.program == Some(Program::Patroni);
+    let times = earlier.subject.period.last.zip(next.period.first).filter(|_| is_of_loops);
+    let is_out_of_sight =
+        times.is_some_and(|(last, now)| observations.history.loops.has_silence_between(last.micros(), now.micros()));
     !has_ended
         && !is_interrupted
+        && !is_out_of_sight
         && (pause <= longest || earlier.page.front.has_logged_end() && earlier.page.front.quiet.is_none())
 }
 
@@ -290,11 +296,18 @@ impl Occurrence<'_> {
         let unconfirmed = self.page.front.unconfirmed.as_ref().filter(|_| end.is_none());
         self.is_unconfirmed |= self.has_just_begun
             || is_open_series
+            || end.is_none() && !has_failed_backup && self.may_have_ended_unseen(observations)
             || unconfirmed.is_some_and(|it| context.holds(self.page, it, &self.subject));
         if let Some(end) = self.is_ongoing().then(|| self.early_end(observations)).flatten() {
             (self.is_cut_off, self.is_unconfirmed) = (true, true);
             self.subject.period.last = period.last.map(|last| last.moved_to(last.micros().min(end)));
         }
+    }
+
+    /// Whether a silence follows it in logs that omit healthy loops.
+    pub(super) fn may_have_ended_unseen(&self, observations: &Observations) -> bool {
+        let last = self.subject.period.last.map(Stamp::micros);
+        last.is_some_and(|last| observations.history.loops.has_silence_between(last, i64::MAX))
     }
 
     /// Whether it lasts until its member is a primary, and only the log of another member shows that. The exact end is then unknown.

@@ -1,13 +1,18 @@
 """Chooses the instants at which a recording is cut, and the logs that are handed over."""
 
 import random
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from .filters import FILTERS, HEAD, LineFilter
 from .truth import Event, Recording, Sample
 
 ALL = "all"
+DATED = re.compile(rb"(?m)^\d{4}-\d\d-\d\d (?!.*Traceback)")
+EXCERPT_LINES = 30
+SILENCE_SECONDS = 15  # Without healthy loops, the logs do not show that loop_wait is shorter than its default of 10 s.
 
 
 @dataclass(frozen=True)
@@ -19,6 +24,7 @@ class Cut:
     since: float = 0
     shows_now: bool = True  # Whether the answer is judged on the present, too.
     early_end: tuple[str, float] | None = None  # A member whose logs were copied first, and when.
+    line_filter: LineFilter | None = None  # What is left of the logs of Patroni.
 
     @property
     def event(self) -> Event | None:
@@ -29,10 +35,16 @@ class Cut:
         phase = f"{'after' if self.now.healthy else 'during'}-{self.event.kind if self.event else 'start'}"
         return f"{self.recording.name}/{self.now.time - self.recording.ready:03.0f}s-{phase}/{self.subset}"
 
+    def text(self, log: str, start: float, end: float) -> bytes:
+        text = self.recording.text(log, start, end)
+        if self.line_filter and log.endswith("patroni.log"):
+            return b"".join(self.line_filter(text.splitlines(keepends=True)))
+        return text
+
     def write(self, folder: Path) -> None:
         for log in self.logs:
             end = self.early_end[1] if self.early_end and log.startswith(f"{self.early_end[0]}/") else self.now.time
-            if text := self.recording.text(log, self.since, end):
+            if text := self.text(log, self.since, end):
                 (folder / log).parent.mkdir(parents=True, exist_ok=True)
                 (folder / log).write_bytes(text)
 
@@ -126,6 +138,34 @@ def staggered(recording: Recording, seed: int) -> Iterator[Cut]:
             logs = tuple(log for log in recording.logs if log.endswith(suffix))
             shows_now = now.healthy and now.time - end > recording.ttl and not looks_lost(recording, event, member)
             yield Cut(recording, now, logs, f"early-{member}", event.start - recording.ttl, shows_now, (member, end))
+
+
+def filtered(recording: Recording, seed: int) -> Iterator[Cut]:
+    """The logs up to each instant, with few or none of Patroni's healthy loops."""
+    rng = random.Random(f"{seed} {recording.ready} filtered")
+    for now in instants(recording, rng):
+        if not (event := Cut(recording, now, ()).event):
+            continue
+        name, suffix = rng.choice(list(FILTERS)), rng.choice(["patroni.log", ".log", ".log"])
+        member = rng.choice(["", "", *now.members])
+        logs = tuple(log for log in recording.logs if log.endswith(suffix) and log.startswith(member))
+        cut = Cut(recording, now, logs, f"{name}-{member or ALL}", rng.choice([0, event.start - recording.ttl]), line_filter=FILTERS[name])
+        if any(cut.text(log, cut.since, now.time) for log in logs):
+            yield replace(cut, shows_now=shows_silence(cut))
+
+
+def shows_silence(cut: Cut) -> bool:
+    """Whether a log of Patroni begins before the last recovery, and the logs go on well after it.
+
+    Otherwise they look like logs that were copied during the failure, or like those of PostgreSQL alone.
+    A few lines look like an excerpt that somebody has shortened.
+    """
+    recovered = max((it.end for it in cut.recording.events if it.end <= cut.now.time), default=cut.recording.ready)
+    texts = {log: cut.text(log, cut.since, cut.now.time) for log in cut.logs if not log.endswith("etcd.log")}
+    has_begun = any(HEAD.search(cut.text(log, cut.since, recovered)) for log in texts)
+    if not has_begun or sum(len(DATED.findall(text)) for text in texts.values()) < EXCERPT_LINES:
+        return False
+    return any(DATED.search(text, len(cut.text(log, cut.since, recovered + SILENCE_SECONDS))) for log, text in texts.items())
 
 
 def looks_lost(recording: Recording, event: Event, member: str) -> bool:

@@ -6,7 +6,7 @@ from datetime import datetime, timezone
 from .answers import Answer, Downtime, Incident
 from .cuts import Cut
 from .truth import Event, Outage
-from .visible import failure_is_visible, leaders_in
+from .visible import failure_is_visible, leaders_in, shows_pause
 
 Falsehoods = Iterator[tuple[str, str]]
 UNNOTICED_SECONDS = 2  # The observer may miss an outage as short as this.
@@ -96,7 +96,7 @@ def about_incident(cut: Cut, incident: Incident, event: Event | None) -> Falseho
     if incident.ongoing and cut.shows_now and not cut.now.healthy and event != cut.event:
         yield "old incident reopened", "ongoing, but the cluster has been healthy since"
     for code, time in incident.roots:
-        if (other := cut.recording.event_at(time)) and other != event:
+        if (other := cut.recording.event_at(time)) and other != event and shows_pause(cut, time, incident.time or time):
             yield "cause from another event", f"root {code} is from {other.kind} at {clock(time)}"
 
 

@@ -100,7 +100,7 @@ fn add_downtimes(found: &mut [(Incident, Explanation)], episodes: usize, observa
             incident.nodes.contains(&it.former)
                 && incident
                     .time
-                    .is_some_and(|time| !observations.history.loops.is_calm_between(time.micros(), it.noticed))
+                    .is_some_and(|time| !observations.history.loops.may_be_calm_between(time.micros(), it.noticed))
                 && it.stopped.or(it.found_down).is_some()
                 && (it.resumed.is_some() || explanation.is_ongoing)
                 && explanation.can_stop_primary()
@@ -211,8 +211,11 @@ impl<'p> Maker<'_, 'p> {
         if !incident.is_requested() && incident.outcome == Outcome::Failed && !has_no_primary {
             let resumed = downtime::resumption(&incident, self.observations);
             let is_cut_off = chain.iter().any(|(it, _)| it.is_cut_off);
-            explanation.is_ongoing |=
-                resumed.is_none() && !is_cut_off && !(incident.time.is_none() && incident.winner.is_some());
+            let last = Period::of_incident(&incident).last.map(|time| time.micros());
+            let is_unseen = last.is_some_and(|it| self.observations.history.loops.has_silence_between(it, i64::MAX));
+            let is_open = resumed.is_none() && !is_cut_off && !(incident.time.is_none() && incident.winner.is_some());
+            explanation.is_ongoing |= is_open && !is_unseen;
+            explanation.is_unconfirmed |= is_open && !explanation.is_ongoing;
             explanation.has_leader_again = resumed.is_some();
             explanation.is_unconfirmed |= !explanation.is_ongoing
                 && downtime::outage_of(&incident, self.observations).is_some_and(|it| may_last(&it, self.observations));

@@ -1,0 +1,76 @@
+//! Patroni's logs lack their healthy loops, because of a setting or a filter.
+
+use crate::cli::{file, finish, folder, program};
+use crate::partial_logs::{FOLLOWS, LEADS, log_of};
+
+const DCS_FAILS: [&str; 2] = ["Error communicating with DCS", "DCS is not accessible"];
+const NOT_ALLOWED: &str = "following a different leader because I am not allowed to promote";
+const PROMOTES: &str = "promoted self to leader by acquiring session lock";
+const SILENCE: [&str; 30] = [""; 30];
+
+/// A log of Patroni with a line every 2 s, in which an empty message is a loop that logs nothing.
+fn log_with_silences(messages: &[&[&str]]) -> String {
+    String::from_iter(log_of(&messages.concat()).split_inclusive('\n').filter(|line| !line.ends_with(": \n")))
+}
+
+/// The exit code, and the answer in one line. PostgreSQL's log goes on for five minutes.
+fn answer(command: &str, case: &str, messages: &[&[&str]]) -> (i32, String) {
+    let root = folder(&format!("omitted-loops-{case}"));
+    let checkpoint = |step: usize| {
+        format!("2026-12-28 05:{:02}:{}0.000 UTC [41] LOG:  checkpoint starting: time\n", step / 6, step % 6)
+    };
+    let logs = [
+        file(&root, "pg1/patroni.log", log_with_silences(messages)),
+        file(&root, "pg1/postgresql.log", String::from_iter((0..30).map(checkpoint))),
+    ];
+    let run = finish(program(&[command, "-v"]).args(logs));
+    (run.code, Vec::from_iter(run.stdout.split_whitespace()).join(" "))
+}
+
+#[test]
+fn a_failure_is_ongoing_only_if_no_silence_follows_it() {
+    for (repetitions, word) in [(10, "UNDETERMINED"), (73, "ONGOING")] {
+        let (code, answer) = answer("diagnose", "last", &[&[FOLLOWS], &DCS_FAILS.repeat(repetitions)]);
+        assert!(code != 0 && answer.starts_with(word), "{repetitions} {answer}");
+    }
+}
+
+#[test]
+fn a_silence_keeps_two_failures_apart() {
+    let failure = DCS_FAILS.repeat(8);
+    let (_, answer) = answer("diagnose", "twice", &[&failure, &SILENCE, &failure]);
+    assert!(answer.contains("Found 2 incidents"), "{answer}");
+}
+
+#[test]
+fn a_deduplicated_heartbeat_is_neither_a_stall_nor_an_all_clear() {
+    let loop_with_line = ["Lock owner: pg1; I am pg1", "Reloading PostgreSQL configuration.", LEADS];
+    let messages = [&[LEADS][..], &SILENCE.repeat(2), &loop_with_line, &[""; 80], &loop_with_line];
+    let (code, answer) = answer("diagnose", "heartbeats", &messages);
+    assert!(code == 3 && answer.contains("log.deduplicate_heartbeat_logs") && !answer.contains("PTD403"), "{answer}");
+}
+
+#[test]
+fn no_downtime_is_measured_across_a_silence() {
+    let demotion = [LEADS, "demoting self because DCS is not accessible and I was a leader", "Demoting self (offline)"];
+    let (_, answer) =
+        answer("diagnose", "downtime", &[&demotion, &DCS_FAILS.repeat(4), &SILENCE.repeat(3), &[PROMOTES]]);
+    assert!(answer.contains("do not show for how long writes were down"), "{answer}");
+}
+
+#[test]
+fn a_silence_after_a_race_without_a_winner_is_no_recovery() {
+    for (repetitions, expected) in [(20, 3), (118, 1)] {
+        let messages = [&[FOLLOWS][..], &SILENCE, &vec![NOT_ALLOWED; repetitions]];
+        for command in ["diagnose", "report"] {
+            let (code, answer) = answer(command, "race", &messages);
+            assert!(code == expected && !answer.contains("a leader again"), "{repetitions} {code} {answer}");
+        }
+    }
+}
+
+#[test]
+fn a_race_without_a_winner_says_when_it_was_over() {
+    let (_, answer) = answer("diagnose", "race-over", &[&[FOLLOWS; 10], &[NOT_ALLOWED; 20], &[FOLLOWS; 120]]);
+    assert!(answer.contains("was promoted. The cluster had a leader again by 2026-12-28 05:01:00."), "{answer}");
+}
