@@ -74,3 +74,20 @@ fn a_race_without_a_winner_says_when_it_was_over() {
     let (_, answer) = answer("diagnose", "race-over", &[&[FOLLOWS; 10], &[NOT_ALLOWED; 20], &[FOLLOWS; 120]]);
     assert!(answer.contains("was promoted. The cluster had a leader again by 2026-12-28 05:01:00."), "{answer}");
 }
+
+#[test]
+fn the_log_level_can_change_within_a_log() {
+    let failure = DCS_FAILS.repeat(8);
+    for (first, last) in [(FOLLOWS, ""), ("", FOLLOWS)] {
+        let messages = [&[first; 10][..], &[""; 12], &failure, &SILENCE, &failure, &[last; 60]];
+        let (_, answer) = answer("diagnose", "changed", &messages);
+        assert!(answer.contains("Found 2 incidents") && !answer.starts_with("ONGOING"), "{answer}");
+    }
+}
+
+#[test]
+fn the_pauses_of_slow_loops_are_no_silences() {
+    let slow_loop = [&DCS_FAILS[..], &[""; 13]].concat();
+    let (_, answer) = answer("diagnose", "slow", &[&[FOLLOWS; 10], &slow_loop.repeat(9), &DCS_FAILS]);
+    assert!(answer.starts_with("ONGOING") && answer.contains("Found 1 incident"), "{answer}");
+}

@@ -59,8 +59,8 @@ pub struct Attempt<'m> {
     led_seconds: f64,
     /// Whether the leader key has or can have moved, although no line shows that the leader took the request up.
     is_overtaken: bool,
-    /// Whether logs that omit healthy loops have fallen silent since, so that later lines are about something else.
-    is_out_of_sight: bool,
+    /// The first event after a silence in logs that omit healthy loops. From there on, the lines are about something else.
+    unrelated_from: Option<usize>,
     /// The first loop that names another holder of the leader key, and that holder.
     moved_key: Option<(Option<Stamp>, String)>,
     /// Whether a member has logged that it leads since the leader stepped down.
@@ -301,7 +301,7 @@ impl<'m> Attempt<'m> {
         let progress = self.progress();
         let since = self.time().zip(entry.time).map(|(begun, now)| now.seconds() - begun.seconds());
         match progress {
-            _ if self.is_out_of_sight => false,
+            _ if self.unrelated_from.is_some() => false,
             Progress::Requested | Progress::SteppingDown if self.is_used_up_before(entry) => false,
             // The leader has not stepped down, so it was lost for another reason.
             Progress::Requested if entry.sign == Sign::Promoted && self.leader_went_on => false,
@@ -373,7 +373,7 @@ pub(super) fn find<'m>(
     for (entry, follows_silence) in loops.mark_silences(entries) {
         if follows_silence {
             finder.loose.clear();
-            finder.found.last_mut().into_iter().for_each(|last| last.is_out_of_sight = true);
+            finder.found.last_mut().into_iter().for_each(|last| _ = last.unrelated_from.get_or_insert(entry.event));
         }
         finder.take(entry, promotions.tenure_at(entry.event));
         finder.moment.advance(entry);
@@ -387,7 +387,7 @@ pub(super) fn find<'m>(
     }
     let mut end = events.len();
     for attempt in finder.found.iter_mut().rev() {
-        attempt.read_succession(events, end, promotions);
+        attempt.read_succession(events, attempt.unrelated_from.map_or(end, |it| it.min(end)), promotions);
         attempt.has_followed |= attempt.has_room_for_successor(events);
         // A request that the leader never took up does not end the change before it.
         if Progress::SteppingDown <= attempt.progress() {

@@ -26,6 +26,7 @@ def arguments() -> argparse.Namespace:
     kinds.add_argument("--mistakes", action="store_true", help="play those of mistakes.py")
     kinds.add_argument("--changes", action="store_true", help="play those of leader_changes.py")
     kinds.add_argument("--events", metavar="NAME,...", help="play these faults in this order; a name can repeat")
+    parser.add_argument("--deduplicate", action="store_true", help="set log.deduplicate_heartbeat_logs; needs Patroni 4.1")
     parser.add_argument("--minutes", type=float, default=12, help="default: %(default)s")
     parser.add_argument("out", type=Path, help="a new folder for the recording")
     args = parser.parse_args()

@@ -36,7 +36,7 @@ pub(crate) struct HealthyLoops {
     /// When that can have been so, although logs that omit healthy loops do not show it.
     unseen_calm: Vec<Interval>,
     shortest_silence: i64,
-    /// Whether all logs of Patroni omit healthy loops.
+    /// Whether all logs of Patroni omit healthy loops, at least for a time.
     pub are_omitted: bool,
     /// The members whose log breaks off in healthy loops, at least `ttl` before that of another member ends, each with that time.
     pub silent_since: BTreeMap<String, i64>,

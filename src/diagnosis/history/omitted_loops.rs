@@ -1,7 +1,7 @@
 //! Logs that leave out Patroni's healthy loops, because of `log.level`, `log.deduplicate_heartbeat_logs` or a filter.
 //!
 //! A failing loop logs something, so silence in such a log can be a healthy time. It can also be a stopped Patroni.
-//! It therefore keeps two failures apart, but never proves a recovery.
+//! It therefore keeps two failures apart, but never proves a recovery. The setting can change within one log.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -17,6 +17,24 @@ const MIN_RUN: usize = 3;
 /// Fewer messages are an excerpt that somebody has shortened by hand, and its pauses mean nothing.
 const MIN_MESSAGES: usize = 25;
 
+/// A loop that waits for its timeouts takes no longer than this.
+const SLOWEST_LOOP_MICROS: i64 = 120 * SECOND;
+
+/// A time in which the Patroni of one member logs nothing about its loops.
+struct Pause<'e> {
+    time: Range<i64>,
+    before: &'e LogEvent,
+    /// `None` at the end of the log.
+    after: Option<&'e LogEvent>,
+}
+
+struct MemberLog<'e> {
+    pauses: Vec<Pause<'e>>,
+    /// The start of each run of healthy loops that shows them to be logged.
+    runs: Vec<i64>,
+    ends_healthy: bool,
+}
+
 /// The silences in the logs that omit healthy loops, by member. An unknown member is `""`. Only a pause of more than `shortest` is a silence.
 pub(super) fn silences(
     events: &[LogEvent],
@@ -27,30 +45,28 @@ pub(super) fn silences(
     if of_cluster.clone().map(|it| it.count).sum::<usize>() < MIN_MESSAGES {
         return BTreeMap::new();
     }
-    let mut logs = BTreeMap::<&str, Vec<&LogEvent>>::new();
-    for event in events.iter().filter(|it| it.program == Some(Program::Patroni) && !it.is_time_borrowed) {
-        logs.entry(event.writer().unwrap_or_default()).or_default().push(event);
-    }
-    // Patroni names itself only at the level INFO. Beside a log with a name, the other lines can be part of that log.
-    if 1 < logs.len() {
-        logs.remove("");
-    }
     let end = of_cluster.filter_map(LogEvent::last_micros).max().unwrap_or_default();
-    let members = logs.len();
-    let last_lines = logs.values().map(|log| log.iter().filter(|it| !is_usual(it)).max_by_key(|it| it.last_micros()));
-    let ends_healthy = last_lines.flatten().all(|it| is_healthy(it));
-    logs.retain(|_, log| can_omit_loops(log, is_healthy));
-    let of_logs = |end| BTreeMap::from_iter(logs.iter().map(|(member, log)| (*member, of_log(log, end, shortest))));
-    let mut found = of_logs(end);
-    let count: usize = found.values().map(Vec::len).sum();
-    // Before 2.1.0 and at the level DEBUG, Patroni names the lock owner in every loop. One silence is then a stop.
-    found.retain(|member, _| 1 < count || runs(&logs[member], is_healthy).next().is_none());
-    if found.len() < members {
-        // Beside logs that have healthy loops, a log that ends early more likely shows a stopped Patroni.
-        found.values_mut().for_each(|own| own.retain(|silence| silence.end < end));
-    } else if 0 < count && ends_healthy {
-        // Nothing follows the first healthy loop, so the logs can have been copied at any later time.
-        found = of_logs(end + 2 * shortest);
+    let lines = lines_by_member(events);
+    let pauses = Vec::from_iter(lines.values().map(|own| pauses(own, shortest)));
+    // Before 2.1.0 and at the level DEBUG, Patroni names the lock owner in every loop. One long pause is then a stop.
+    let may_deduplicate =
+        1 < pauses.iter().flatten().filter(|it| shortest < it.time.end.min(end) - it.time.start).count();
+    let logs = BTreeMap::from_iter(lines.iter().zip(pauses).map(|((member, own), pauses)| {
+        let last = own.iter().filter(|it| !is_usual(it)).max_by_key(|it| it.last_micros());
+        let runs = healthy_runs(own, is_healthy, may_deduplicate);
+        (*member, MemberLog { pauses, runs, ends_healthy: last.is_none_or(|it| is_healthy(it)) })
+    }));
+    let until = |end| silences_until(&logs, end, shortest);
+    // Beside logs that have healthy loops, a log that ends early more likely shows a stopped Patroni.
+    if logs.values().any(MemberLog::ends_with_loops) {
+        return until(i64::MIN);
+    }
+    let found = until(end);
+    // Nothing follows the first healthy loop, so the logs can have been copied at any later time, unless PostgreSQL's go on.
+    let mut of_patroni = lines.values().flatten().filter(|it| !is_usual(it)).filter_map(|it| it.last_micros());
+    let is_end_unknown = of_patroni.any(|last| end - last < shortest / 2);
+    if is_end_unknown && found.values().any(|own| !own.is_empty()) && logs.values().all(|log| log.ends_healthy) {
+        return until(end + 2 * shortest);
     }
     found
 }
@@ -68,21 +84,80 @@ pub(crate) fn begins_process(event: &LogEvent) -> bool {
         || event.text.starts_with("No PostgreSQL configuration")
 }
 
+/// The pauses that can hide healthy loops. The last one of each log lasts until `end`.
+///
+/// One pause between healthy loops is a stall, unless another log omits its loops at that time.
+fn silences_until<'e>(
+    logs: &BTreeMap<&'e str, MemberLog<'_>>,
+    end: i64,
+    shortest: i64,
+) -> BTreeMap<&'e str, Vec<Range<i64>>> {
+    let (mut found, mut single) = (BTreeMap::<&str, Vec<Range<i64>>>::new(), Vec::new());
+    for (member, log) in logs {
+        let pauses =
+            log.pauses.iter().filter(|it| !it.is_stop()).map(|it| it.time.start..it.after.map_or(end, |_| it.time.end));
+        let pauses = Vec::from_iter(pauses.filter(|it| it.start + shortest < it.end));
+        let own = found.entry(member).or_default();
+        for between_runs in pauses.chunk_by(|one, other| log.runs_before(one.start) == log.runs_before(other.start)) {
+            match between_runs {
+                [pause] if 0 < log.runs_before(pause.start) => single.push((*member, pause.clone())),
+                _ => own.extend_from_slice(between_runs),
+            }
+        }
+    }
+    single.retain(|(_, pause)| {
+        let mut next = found.values().filter_map(|own| own.get(own.partition_point(|it| it.end <= pause.start)));
+        next.any(|it| it.start < pause.end)
+    });
+    single.into_iter().for_each(|(member, pause)| found.entry(member).or_default().push(pause));
+    found.values_mut().for_each(|own| own.sort_by_key(|it| it.start));
+    found.retain(|member, own| !own.is_empty() || logs[member].runs.is_empty());
+    found
+}
+
+impl Pause<'_> {
+    /// Whether Patroni had exited. An exception that ends it is printed without a level.
+    fn is_stop(&self) -> bool {
+        let is_fatal = self.before.is_error() && self.before.level.is_none_or(|level| LogLevel::Error < level);
+        is_fatal && self.after.is_some_and(begins_process)
+    }
+}
+
+impl MemberLog<'_> {
+    /// Whether a run of healthy loops follows its last pause.
+    fn ends_with_loops(&self) -> bool {
+        let last_pause = self.pauses.iter().rfind(|it| it.after.is_some()).map(|it| it.time.start);
+        last_pause < self.runs.last().copied()
+    }
+
+    fn runs_before(&self, time: i64) -> usize {
+        self.runs.partition_point(|start| *start < time)
+    }
+}
+
+fn lines_by_member(events: &[LogEvent]) -> BTreeMap<&str, Vec<&LogEvent>> {
+    let mut lines = BTreeMap::<&str, Vec<&LogEvent>>::new();
+    for event in events.iter().filter(|it| it.program == Some(Program::Patroni) && !it.is_time_borrowed) {
+        lines.entry(event.writer().unwrap_or_default()).or_default().push(event);
+    }
+    // Patroni names itself only at the level INFO. Beside a log with a name, the other lines can be part of that log.
+    if 1 < lines.len() {
+        lines.remove("");
+    }
+    lines
+}
+
 /// Patroni repeats a deduplicated heartbeat if the loop has logged something else, and then names the lock owner first.
 ///
 /// Source: patroni/log.py, `PatroniLogger.run`, 4.1.5.
-fn can_omit_loops(log: &[&LogEvent], is_healthy: fn(&LogEvent) -> bool) -> bool {
-    let owners = Vec::from_iter(log.iter().filter(|it| it.has("patroni.lock_owner")).filter_map(|it| it.span()));
+fn healthy_runs(lines: &[&LogEvent], is_healthy: fn(&LogEvent) -> bool, may_deduplicate: bool) -> Vec<i64> {
+    let owners = Vec::from_iter(lines.iter().filter(|it| it.has("patroni.lock_owner")).filter_map(|it| it.span()));
     let names_owner = |(first, last): (i64, i64)| {
         let before_end = &owners[..owners.partition_point(|(from, _)| *from < last)];
         before_end.iter().rev().take(MIN_RUN).any(|(_, until)| first < *until)
     };
-    runs(log, is_healthy).all(names_owner)
-}
-
-/// The first and the last time of each run of healthy loops.
-fn runs(log: &[&LogEvent], is_healthy: fn(&LogEvent) -> bool) -> impl Iterator<Item = (i64, i64)> {
-    log.iter().filter(move |it| is_healthy(it) && MIN_RUN <= it.count).filter_map(|it| it.span())
+    let runs = lines.iter().filter(|it| is_healthy(it) && MIN_RUN <= it.count).filter_map(|it| it.span());
+    runs.filter(|run| !(may_deduplicate && names_owner(*run))).map(|(first, _)| first).collect()
 }
 
 /// Whether such a line also comes in a healthy time, for example from the REST API.
@@ -90,32 +165,62 @@ fn is_usual(event: &LogEvent) -> bool {
     matches!(event.class, EventClass::Routine | EventClass::Client)
 }
 
-fn of_log(log: &[&LogEvent], end: i64, shortest: i64) -> Vec<Range<i64>> {
-    let mut lines = Vec::new();
-    for event in log {
-        let Some((first, last)) = event.span() else { continue };
-        let is_usual = is_usual(event);
+/// The long pauses that are no slow loops, and the endless one after the last line.
+fn pauses<'e>(lines: &[&'e LogEvent], shortest: i64) -> Vec<Pause<'e>> {
+    let mut spans = Vec::new();
+    for event in lines {
         // The first line shows that the log has begun, whatever it says.
-        if is_usual && !begins_process(event) && !lines.is_empty() {
-            continue;
+        if !is_usual(event) || begins_process(event) || spans.is_empty() {
+            spans.extend(logged_spans(event, shortest).into_iter().map(|span| (span, *event)));
         }
-        let is_dense = !is_usual && last - first <= shortest * (event.count as i64 - 1);
-        lines.push((first, if is_dense { last } else { first }, *event));
-        lines.extend((!is_usual).then_some((last, last, *event)));
     }
-    lines.sort_by_key(|(first, ..)| *first);
-    let Some(&(_, mut logged_until, mut previous)) = lines.first() else { return Vec::new() };
+    spans.sort_by_key(|(span, _)| span.start);
+    let Some((mut logged_until, mut before)) = spans.first().map(|(span, event)| (span.end, *event)) else {
+        return Vec::new();
+    };
     let mut found = Vec::new();
-    for (first, last, event) in lines {
-        // An exception that ends Patroni is printed without a level.
-        let is_fatal = previous.is_error() && previous.level.is_none_or(|level| LogLevel::Error < level);
-        if shortest < first - logged_until && !(is_fatal && begins_process(event)) {
-            found.push(logged_until..first);
+    for (span, event) in spans {
+        if shortest < span.start - logged_until {
+            found.push(Pause { time: logged_until..span.start, before, after: Some(event) });
         }
-        if logged_until <= last {
-            (logged_until, previous) = (last, event);
+        if logged_until <= span.end {
+            (logged_until, before) = (span.end, event);
         }
     }
-    found.extend((shortest < end - logged_until).then_some(logged_until..end));
-    found
+    let mut is_loop = vec![false; found.len()];
+    for index in (1..found.len()).filter(|index| are_slow_loops(&found[index - 1], &found[*index], shortest)) {
+        is_loop[index - 1..=index].fill(true);
+    }
+    let others = found.into_iter().zip(is_loop).filter(|(_, is_loop)| !is_loop).map(|(pause, _)| pause);
+    others.chain([Pause { time: logged_until..i64::MAX, before, after: None }]).collect()
+}
+
+/// The times that a run of lines fills. Only its first and its last line have a known time.
+fn logged_spans(event: &LogEvent, shortest: i64) -> Vec<Range<i64>> {
+    let Some((first, last)) = event.span() else { return Vec::new() };
+    let step = (last - first) / (event.count as i64 - 1).max(1);
+    if is_usual(event) {
+        vec![first..first]
+    } else if step <= shortest {
+        vec![first..last]
+    } else if MIN_RUN <= event.count && step <= SLOWEST_LOOP_MICROS && is_of_failing_loop(event) {
+        // Two equal pauses show the rhythm, also for a single line before the run.
+        vec![first..first, first + step..first + step, first + 2 * step..last]
+    } else {
+        vec![first..first, last..last]
+    }
+}
+
+/// Whether two pauses are equally long, and follow the same line of a failing loop.
+fn are_slow_loops(one: &Pause<'_>, other: &Pause<'_>, shortest: i64) -> bool {
+    let [first, second] = [one, other].map(|it| it.time.end - it.time.start);
+    (first - second).abs() <= first / 10
+        && second <= SLOWEST_LOOP_MICROS
+        && other.time.start - one.time.end < shortest / 2
+        && is_of_failing_loop(other.before)
+        && one.before.id == other.before.id
+}
+
+fn is_of_failing_loop(event: &LogEvent) -> bool {
+    event.class == EventClass::Failure || event.has("patroni.loop_slow")
 }

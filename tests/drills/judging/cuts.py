@@ -4,6 +4,7 @@ import random
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from math import inf
 from pathlib import Path
 
 from .filters import FILTERS, HEAD, LineFilter
@@ -25,6 +26,7 @@ class Cut:
     shows_now: bool = True  # Whether the answer is judged on the present, too.
     early_end: tuple[str, float] | None = None  # A member whose logs were copied first, and when.
     line_filter: LineFilter | None = None  # What is left of the logs of Patroni.
+    filter_period: tuple[float, float] = (0, inf)  # When the filter applies, as if a setting was changed.
 
     @property
     def event(self) -> Event | None:
@@ -36,10 +38,12 @@ class Cut:
         return f"{self.recording.name}/{self.now.time - self.recording.ready:03.0f}s-{phase}/{self.subset}"
 
     def text(self, log: str, start: float, end: float) -> bytes:
-        text = self.recording.text(log, start, end)
-        if self.line_filter and log.endswith("patroni.log"):
-            return b"".join(self.line_filter(text.splitlines(keepends=True)))
-        return text
+        first, last = max(start, self.filter_period[0]), min(end, self.filter_period[1])
+        if not self.line_filter or not log.endswith("patroni.log") or last <= first:
+            return self.recording.text(log, start, end)
+        lines = self.line_filter(self.recording.text(log, first, last).splitlines(keepends=True))
+        before = self.recording.text(log, start, first) if start < first else b""
+        return before + b"".join(lines) + self.recording.text(log, last, end)
 
     def write(self, folder: Path) -> None:
         for log in self.logs:
@@ -150,19 +154,23 @@ def filtered(recording: Recording, seed: int) -> Iterator[Cut]:
         member = rng.choice(["", "", *now.members])
         logs = tuple(log for log in recording.logs if log.endswith(suffix) and log.startswith(member))
         cut = Cut(recording, now, logs, f"{name}-{member or ALL}", rng.choice([0, event.start - recording.ttl]), line_filter=FILTERS[name])
+        # Logs that begin to omit their loops at the last event look like those of a Patroni that has stalled once.
+        if not cut.since and (earlier := [it.end for it in recording.events if it.end < event.start][:-1]):
+            change = rng.choice(earlier)
+            cut = replace(cut, filter_period=rng.choice([(0, inf), (0, change), (change, inf)]))
         if any(cut.text(log, cut.since, now.time) for log in logs):
             yield replace(cut, shows_now=shows_silence(cut))
 
 
 def shows_silence(cut: Cut) -> bool:
-    """Whether a log of Patroni begins before the last recovery, and the logs go on well after it.
+    """Whether a filtered line of Patroni comes before the last recovery, and the logs go on well after it.
 
     Otherwise they look like logs that were copied during the failure, or like those of PostgreSQL alone.
     A few lines look like an excerpt that somebody has shortened.
     """
     recovered = max((it.end for it in cut.recording.events if it.end <= cut.now.time), default=cut.recording.ready)
     texts = {log: cut.text(log, cut.since, cut.now.time) for log in cut.logs if not log.endswith("etcd.log")}
-    has_begun = any(HEAD.search(cut.text(log, cut.since, recovered)) for log in texts)
+    has_begun = any(HEAD.search(cut.text(log, max(cut.since, cut.filter_period[0]), recovered)) for log in texts)
     if not has_begun or sum(len(DATED.findall(text)) for text in texts.values()) < EXCERPT_LINES:
         return False
     return any(DATED.search(text, len(cut.text(log, cut.since, recovered + SILENCE_SECONDS))) for log, text in texts.items())

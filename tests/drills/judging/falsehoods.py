@@ -6,7 +6,7 @@ from datetime import datetime, timezone
 from .answers import Answer, Downtime, Incident
 from .cuts import Cut
 from .truth import Event, Outage
-from .visible import failure_is_visible, leaders_in, shows_pause
+from .visible import failure_is_visible, key_holders_in, leaders_in, shows_pause
 
 Falsehoods = Iterator[tuple[str, str]]
 UNNOTICED_SECONDS = 2  # The observer may miss an outage as short as this.
@@ -34,7 +34,9 @@ def about_now(cut: Cut, answer: Answer) -> Falsehoods:
     if cut.now.healthy:
         if answer.word in ("ONGOING", "CRITICAL") or any(incident.ongoing for incident in answer.incidents):
             yield "alarm after recovery", said
-        if answer.leader not in (None, *cut.now.primaries):
+        # At the level WARNING, Patroni does not log a change of the leader.
+        is_named = not cut.line_filter or any(set(cut.now.primaries) & key_holders_in(cut, log, cut.filter_period[0], cut.now.time) for log in cut.logs)
+        if is_named and answer.leader not in (None, *cut.now.primaries):
             yield "wrong leader", f"{answer.leader}, but {cut.now.primaries[0]} leads"
     elif failure_is_visible(cut):
         is_hedged = answer.word == "UNDETERMINED" or (answer.word == "WARNING" and cut.now.commit)

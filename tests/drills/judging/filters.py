@@ -11,15 +11,15 @@ HEARTBEAT = re.compile(rb" INFO: ((?:PAUSE: )?no action.*)")
 
 
 def deduplicated(lines: Iterable[bytes]) -> Iterator[bytes]:
-    """As with `log.deduplicate_heartbeat_logs`. Any other result of a loop follows a line on the lock owner, and ends the run."""
-    previous = None
+    """As with `log.deduplicate_heartbeat_logs`. A loop that logs more names the lock owner first, and its heartbeat is not remembered."""
+    previous, names_owner = None, False
     for line in lines:
         if heartbeat := HEARTBEAT.search(line):
-            is_repeated, previous = heartbeat[1] == previous, heartbeat[1]
-            if is_repeated:
+            if not names_owner and heartbeat[1] == previous:
                 continue
+            previous, names_owner = None if names_owner else heartbeat[1], False
         elif b" INFO: Lock owner: " in line:
-            previous = None
+            names_owner = True
         yield line
 
 

@@ -28,7 +28,7 @@ def run(args: Namespace) -> None:
     rng = random.Random(args.seed)
     kinds = schedule(args, rng)
     with closing(Cluster((args.patroni, args.postgresql), members=3, etcd_on_members=True)) as cluster:
-        boot(cluster, args.mode)
+        boot(cluster, args)
         observer = Observer(cluster)
         cluster.wait(observer.healthy)
         facts = {"seed": args.seed, "patroni": args.patroni, "mode": args.mode, **TIMEOUTS, "ready": time.time(), "events": []}
@@ -55,9 +55,11 @@ def schedule(args: Namespace, rng: random.Random) -> list[Callable[[Scene], Step
     return rng.sample(kinds, len(kinds))
 
 
-def boot(cluster: Cluster, mode: str) -> None:
+def boot(cluster: Cluster, args: Namespace) -> None:
     for member in cluster.members:
-        member.set(patroni_changes(mode))
+        member.set(patroni_changes(args.mode))
+        if args.deduplicate:
+            member.set({"log.deduplicate_heartbeat_logs": True})
         member.variables["TZ"] = "UTC"
     cluster.boot()
     users = [f"create user {user} password '{SECRET}'" for user in ("app", "monitor")]
