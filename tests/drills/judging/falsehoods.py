@@ -35,7 +35,8 @@ def about_now(cut: Cut, answer: Answer) -> Falsehoods:
         if answer.word in ("ONGOING", "CRITICAL") or any(incident.ongoing for incident in answer.incidents):
             yield "alarm after recovery", said
         # At the level WARNING, Patroni does not log a change of the leader.
-        is_named = not cut.line_filter or any(set(cut.now.primaries) & key_holders_in(cut, log, cut.filter_period[0], cut.now.time) for log in cut.logs)
+        holders = (key_holders_in(cut, log, cut.filter_period[0], cut.now.time) for log in cut.logs)
+        is_named = not cut.line_filter or any(it & set(cut.now.primaries) for it in holders)
         if is_named and answer.leader not in (None, *cut.now.primaries):
             yield "wrong leader", f"{answer.leader}, but {cut.now.primaries[0]} leads"
     elif failure_is_visible(cut):
