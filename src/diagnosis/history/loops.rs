@@ -66,17 +66,18 @@ impl HealthyLoops {
         let shortest_silence = omitted_loops::shortest_silence(of_any_loops.unwrap_or(DEFAULT_LOOP_MICROS));
         let silences = omitted_loops::silences(events, is_healthy_loop, shortest_silence);
         tracing::debug!("silences of over {shortest_silence} µs in logs that omit healthy loops: {silences:?}");
-        let are_omitted =
-            logs.keys().all(|member| silences.contains_key(member)) && silences.values().any(|own| !own.is_empty());
-        let silent_since = logs
+        let mut silent_since: BTreeMap<_, _> = logs
             .iter()
-            .filter(|(_, log)| breaks_off(log) && !are_omitted)
+            .filter(|(_, log)| breaks_off(log))
             .map(|(name, log)| ((*name).to_owned(), log.extent.until))
             .collect();
         let extents = logs.iter().map(|(name, log)| ((*name).to_owned(), log.extent)).collect();
         let (healthy, calm) = (healthy.collect(), calm(&logs, loop_micros));
+        let can_all_omit = logs.keys().all(|member| silences.contains_key(member));
         let mut unseen_calm = unseen_calm(logs, &silences, loop_micros);
         unseen_calm.retain(|it| shortest_silence < it.until - it.from);
+        let are_omitted = can_all_omit && !unseen_calm.is_empty();
+        silent_since.retain(|_, _| !are_omitted);
         Self { silent_since, extents, loop_micros, healthy, calm, unseen_calm, shortest_silence, are_omitted }
     }
 

@@ -65,7 +65,7 @@ pub(super) fn silences(
     // Nothing follows the first healthy loop, so the logs can have been copied at any later time, unless PostgreSQL's go on.
     let mut of_patroni = lines.values().flatten().filter(|it| !is_usual(it)).filter_map(|it| it.last_micros());
     let is_end_unknown = of_patroni.any(|last| end - last < shortest / 2);
-    if is_end_unknown && found.values().any(|own| !own.is_empty()) && logs.values().all(|log| log.ends_healthy) {
+    if is_end_unknown && found.values().flatten().any(|it| it.end < end) && logs.values().all(|log| log.ends_healthy) {
         return until(end + 2 * shortest);
     }
     found
