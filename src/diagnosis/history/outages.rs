@@ -348,14 +348,15 @@ struct Tracker<'e> {
 }
 
 impl<'e> Tracker<'e> {
-    /// What the logs show after a silence belongs to another outage.
+    /// What the logs show after a silence is not joined to the open outage.
     fn lose_sight(&mut self, since: i64) {
         let end = |outage| Outage { resumed: Some(since), is_end_inferred: true, ends_in_silence: true, ..outage };
+        // That outage can also go on, so the next one has no known start until a primary is seen.
+        (self.unseen_since, self.unproven_since) = (Some(since), self.open.is_some().then_some(since));
         if let Some(outage) = self.open.take() {
             self.found.all.push(end(outage));
             (self.primary, self.last_led, self.was_free) = (None, None, false);
         }
-        (self.unseen_since, self.unproven_since) = (Some(since), None);
     }
 
     fn take(&mut self, point: Point<'e>) {
