@@ -209,3 +209,17 @@ fn the_traceback_of_a_failed_request_is_no_damage() {
     let answer = finish(&mut program(&["diagnose", "--json", "--since", "2026-12-27 13:34:40", logs])).stdout;
     assert!(answer.contains("incidents") && !answer.contains("is damaged or unknown"), "{answer}");
 }
+
+#[test]
+fn a_message_of_postgres_is_read_even_if_its_head_is_damaged() {
+    let message = "could not connect to the primary server: connection to server at \"10.0.0.2\", port 5432 failed: Connection refused";
+    for head in ["L:  ", "FAT?L:  ", "2026-12-28 05:00:22.000 UTC [41] _____:  "] {
+        let root = folder("unreadable-head");
+        let of_postgres =
+            format!("2026-12-28 05:00:20.000 UTC [41] LOG:  restartpoint starting: time\n{head}{message}\n");
+        let logs =
+            [file(&root, "pg1/patroni.log", log_of(&[FOLLOWS; 12])), file(&root, "pg1/postgresql.log", of_postgres)];
+        let run = finish(program(&["diagnose"]).args(logs));
+        assert!(matches!(run.code, 1 | 3) && run.stdout.contains("primary"), "{head} {}", run.stdout);
+    }
+}

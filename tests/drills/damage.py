@@ -18,7 +18,7 @@ from judging.cuts import Cut
 from judging.falsehoods import about_incidents
 from judging.truth import Event, Recording
 
-HEAD = re.compile(r"^\d{4}-\d\d-\d\d [\d:.,]+ (?:UTC \[\d+\] \S* ?)?(?=[A-Z]+: )")
+HEAD = re.compile(r"^\d{4}-\d\d-\d\d [\d:.,]+ (?:UTC \[\d+\] (?:\S+ )??)?(?=[A-Z]+: )")
 TIMELINES = re.compile(r"INFO: (?:Local |primary_|master_)timeline=(\d+)")
 KEY_HOLDER = re.compile(r"following a leader \((\w+)\)|I am \((\w+)\),? the leader|Lock owner: (?!None)(\w+);")
 # A cluster with a steady leader never logs these.
@@ -42,6 +42,7 @@ GARBLES: list[Callable[[str], str]] = [
     lambda line: "x" * len(line),
     lambda line: "#" * len(line),
     lambda line: f"  ??{line[40:]}",
+    lambda line: re.sub("^.*?(?=[A-Z]:  )", "", line),
 ]
 
 

@@ -104,7 +104,13 @@ impl KnownMessage {
             text.split_once(": ")
                 .filter(|(logger, _)| !logger.contains(' ') && line.program.is_some_and(Program::is_dcs))
         };
-        Self::find(text, writer).or_else(|| Self::find(after_logger()?.1, writer)).or_else(|| {
+        // Only PostgreSQL puts two spaces after its level, so they show where the message begins even if the head is damaged.
+        let after_damaged_head = || {
+            let (_, message) = text.split_once(":  ").filter(|_| line.level.is_none() && line.supplement.is_none())?;
+            Self::find(message, Writer::Program(Program::Postgres))
+        };
+        let found = Self::find(text, writer).or_else(|| Self::find(after_logger()?.1, writer));
+        found.or_else(after_damaged_head).or_else(|| {
             (writer == Writer::AnyProgram && line.level.is_some()).then_some(())?;
             let starts = text.match_indices(' ').take(MAX_SKIPPED_WORDS).map(|(at, _)| &text[at + 1..]);
             let mut found = starts.filter_map(|text| Self::find(text, Writer::Program(Program::Patroni)));
