@@ -145,3 +145,15 @@ fn healthy_loops_separate_two_failed_starts_without_the_log_of_the_leader() {
         finish(program(&["diagnose", "--since", "2027-01-02 16:57:30", "--until", "2027-01-02 16:58:44"]).arg(log));
     assert!(run.stdout.starts_with("ONGOING") && run.stdout.contains("Found 2 incidents"), "{}", run.output());
 }
+
+#[test]
+fn a_long_run_of_slow_loops_does_not_set_the_length_of_a_loop() {
+    let line = |second: usize, text: &str| format!("2026-12-28 05:{:02}:{:02},000 {text}\n", second / 60, second % 60);
+    let on_time = |second| line(second, &format!("INFO: {FOLLOWS}"));
+    let slow = |second| on_time(second) + &line(second, "WARNING: Loop time exceeded, rescheduling immediately.");
+    let of_pg1 = String::from_iter((0..=70).step_by(5).map(slow).chain((72..=80).step_by(2).map(on_time)));
+    let reload = ["Reloading PostgreSQL configuration."];
+    let answer =
+        answer("slow-loops", &of_pg1, &[&[PG2_LEADS; 13], &reload, &[PG2_LEADS; 13], &reload, &[PG2_LEADS; 13]]);
+    assert!(answer.starts_with("RECOVERED") && answer.contains("PTD507"), "{answer}");
+}

@@ -218,10 +218,19 @@ pub(crate) fn takes_key(event: &LogEvent) -> bool {
     matches!(event.id, Some("patroni.request_fulfilled" | "patroni.promoted" | "patroni.promoted_with_lock"))
 }
 
-/// `loop_wait`, as the longest run of a line that comes once in a loop shows it.
+/// `loop_wait`, as the median time between two lines of a kind that comes once in a loop. A single run can consist of slow loops.
 fn loop_length(events: &[LogEvent], is_of_loop: impl Fn(&LogEvent) -> bool) -> Option<i64> {
-    let longest = events.iter().filter(|it| is_of_loop(it) && it.count > 2).max_by_key(|it| it.count)?;
-    interval(longest).map(|it| ((it.until - it.from) / (longest.count as i64 - 1)).max(SECOND))
+    let mut runs = Vec::from_iter(events.iter().filter(|it| is_of_loop(it) && it.count > 2).filter_map(|run| {
+        let (span, pauses) = (interval(run)?, run.count as i64 - 1);
+        Some(((span.until - span.from) / pauses, pauses))
+    }));
+    runs.sort_unstable();
+    let mut to_median = runs.iter().map(|(_, pauses)| pauses).sum::<i64>() / 2;
+    let median = runs.into_iter().find(|(_, pauses)| {
+        to_median -= pauses;
+        to_median < 0
+    });
+    median.map(|(length, _)| length.max(SECOND))
 }
 
 fn member_logs(events: &[LogEvent], loop_micros: i64) -> BTreeMap<&str, MemberLog<'_>> {
