@@ -1,7 +1,7 @@
 //! Patroni's logs lack their healthy loops, because of a setting or a filter.
 
 use crate::cli::{file, finish, folder, program};
-use crate::partial_logs::{FOLLOWS, LEADS, log_of};
+use crate::partial_logs::{FOLLOWS, LEADS, answer_on, log_of};
 
 const DCS_FAILS: [&str; 2] = ["Error communicating with DCS", "DCS is not accessible"];
 const NOT_ALLOWED: &str = "following a different leader because I am not allowed to promote";
@@ -90,4 +90,33 @@ fn the_pauses_of_slow_loops_are_no_silences() {
     let slow_loop = [&DCS_FAILS[..], &[""; 13]].concat();
     let (_, answer) = answer("diagnose", "slow", &[&[FOLLOWS; 10], &slow_loop.repeat(9), &DCS_FAILS]);
     assert!(answer.starts_with("ONGOING") && answer.contains("Found 1 incident"), "{answer}");
+}
+
+#[test]
+fn a_log_of_warnings_has_silences_however_short_it_is() {
+    let log = log_with_silences(&[&DCS_FAILS, &SILENCE, &DCS_FAILS]);
+    let answer = answer_on("omitted-loops-short", &log.replace("INFO", "ERROR"), 3);
+    assert!(answer.contains("Found 2 incidents"), "{answer}");
+}
+
+#[test]
+fn the_promotion_of_a_former_primary_does_not_end_its_outage_if_it_has_streamed_since() {
+    let of_postgres = [
+        ("00:00", "database system is ready to accept connections"),
+        ("01:00", "received fast shutdown request"),
+        ("01:01", "database system is shut down"),
+        ("01:04", "entering standby mode"),
+        ("01:04", "database system is ready to accept read-only connections"),
+        ("01:05", "started streaming WAL from primary at 0/F00000 on timeline 4"),
+        ("03:00", "received promote request"),
+        ("03:00", "selected new timeline ID: 5"),
+        ("03:00", "database system is ready to accept connections"),
+    ];
+    let of_postgres = of_postgres.map(|(time, text)| format!("2026-12-28 05:{time}.000 UTC [41] LOG:  {text}\n"));
+    let of_patroni =
+        log_with_silences(&[&[LEADS; 20], &[""; 8], &DCS_FAILS[..1], &[""; 90], &DCS_FAILS, &SILENCE, &DCS_FAILS]);
+    let root = folder("omitted-loops-streamed");
+    let logs = [file(&root, "pg1/patroni.log", of_patroni), file(&root, "pg1/postgresql.log", of_postgres.concat())];
+    let answer = finish(program(&["diagnose", "-v"]).args(logs)).stdout;
+    assert!(answer.contains("do not show for how long writes were down"), "{answer}");
 }

@@ -15,6 +15,7 @@ use crate::parse::log::{LogLevel, Program};
 const MIN_RUN: usize = 3;
 
 /// Fewer messages are an excerpt that somebody has shortened by hand, and its pauses mean nothing.
+/// That does not hold for a log that is short because of `log.level`.
 const MIN_MESSAGES: usize = 25;
 
 /// A loop that waits for its timeouts takes no longer than this.
@@ -42,7 +43,8 @@ pub(super) fn silences(
     shortest: i64,
 ) -> BTreeMap<&str, Vec<Range<i64>>> {
     let of_cluster = events.iter().filter(|it| matches!(it.program, Some(Program::Patroni | Program::Postgres)));
-    if of_cluster.clone().map(|it| it.count).sum::<usize>() < MIN_MESSAGES {
+    let has_info = events.iter().any(|it| it.program == Some(Program::Patroni) && it.level < Some(LogLevel::Warning));
+    if has_info && of_cluster.clone().map(|it| it.count).sum::<usize>() < MIN_MESSAGES {
         return BTreeMap::new();
     }
     let end = of_cluster.filter_map(LogEvent::last_micros).max().unwrap_or_default();

@@ -116,11 +116,15 @@ impl Outages {
     pub(super) fn of(events: &[LogEvent], loops: &HealthyLoops, promotions: &Promotions) -> Self {
         let (mut tracker, mut last_vacancy) = (Tracker::default(), None);
         let mut previous = i64::MAX;
+        let streams = events.iter().filter(|it| it.has("postgres.streaming_started"));
+        let mut stream_starts = Vec::from_iter(streams.filter_map(LogEvent::last_micros));
+        stream_starts.sort_unstable();
         for point in points(events, loops, promotions) {
-            // PostgreSQL logs the end of an outage even if Patroni does not.
-            if let Some(since) =
-                loops.silence_between(previous, point.time).filter(|_| point.sign != Sign::AcceptsWrites)
-            {
+            // PostgreSQL logs the end of an outage even if Patroni does not. A stream can come from a primary without a log, though.
+            let last_stream = stream_starts[..stream_starts.partition_point(|time| *time < point.time)].last();
+            let has_streamed = tracker.open.as_ref().is_some_and(|it| Some(&it.noticed) < last_stream);
+            let ends_outage = point.sign == Sign::AcceptsWrites && !has_streamed;
+            if let Some(since) = loops.silence_between(previous, point.time).filter(|_| !ends_outage) {
                 tracker.lose_sight(since);
             }
             previous = point.time;
