@@ -30,6 +30,17 @@ DAMAGES: dict[str, Callable[[bytes], bytes]] = {
     "without a time": lambda line: line[24:],
 }
 
+# What Patroni logs if a health check closes its connection early. The placeholder is the time.
+ABORTED_CHECK = b"""@WARNING: Exception happened during processing of request from 10.0.0.9:39048
+@WARNING: Traceback (most recent call last):
+  File "/usr/lib/python3.11/socketserver.py", line 691, in process_request_thread
+    self.finish_request(request, client_address)
+  File "/usr/lib/python3.11/socketserver.py", line 834, in write
+    self._sock.sendall(b)
+ConnectionResetError: [Errno 104] Connection reset by peer
+
+"""
+
 
 def incidents(patrolint: Path, cut: Cut, neighbour: Cut | None = None) -> list[Incident]:
     with tempfile.TemporaryDirectory() as scratch:
@@ -138,9 +149,30 @@ def cleared_without_a_sign(patrolint: Path, recording: Recording, seed: int) -> 
                     yield f"{cut.name}: nothing is left open if {'the end' if kept else 'all'} of {log} is {name}"
 
 
+def changed_by_health_checks(patrolint: Path, recording: Recording, seed: int) -> Iterator[str]:
+    """The errors that a proxy's health checks cause between healthy loops change no incident."""
+    rng = random.Random(seed)
+    cut = [it for it in cuts(recording, seed) if it.subset == ALL][-1]
+
+    def with_noise(share: float, loop: re.Match[bytes]) -> bytes:
+        return loop[0] + (ABORTED_CHECK.replace(b"@", loop[1]) if rng.random() < share else b"")
+
+    def told(share: float) -> set[str]:
+        with tempfile.TemporaryDirectory() as scratch:
+            cut.write(Path(scratch))
+            for log in sorted(Path(scratch).glob("*/patroni.log")):
+                log.write_bytes(re.sub(rb"(?m)^(.{24})INFO: no action.*\n", partial(with_noise, share), log.read_bytes()))
+            return set(map(facts, diagnose(patrolint, scratch)["incidents"]))
+
+    quiet = told(0)
+    for share in (0.05, 0.3, 1):
+        yield from (f"{cut.name}: health checks after {share:.0%} of the loops change {it}" for it in sorted(quiet ^ told(share)))
+
+
 def all_violations(patrolint: Path, seed: int, parts: int, recording: Recording) -> list[str]:
     return [
         *violations(patrolint, recording, seed),
+        *changed_by_health_checks(patrolint, recording, seed),
         *cleared_without_a_sign(patrolint, recording, seed),
         *ended_by_a_list(patrolint, recording, seed, parts),
         *changed_by_a_window(patrolint, recording, seed, parts),

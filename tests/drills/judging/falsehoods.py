@@ -10,6 +10,7 @@ from .visible import failure_is_visible, key_holders_in, leaders_in, shows_pause
 
 Falsehoods = Iterator[tuple[str, str]]
 UNNOTICED_SECONDS = 2  # The observer may miss an outage as short as this.
+RACE_SECONDS = 5  # A leader race with a winner takes this long if the former leader does not answer.
 
 
 def clock(time: float) -> str:
@@ -90,8 +91,21 @@ def about_names(cut: Cut, incident: Incident, event: Event) -> Falsehoods:
         yield "invented candidate", f"{incident.candidate}"
 
 
+def about_roles(cut: Cut, incident: Incident) -> Falsehoods:
+    """A replica cannot step down, and a leader race has not failed just because the logs end before its winner's line."""
+    for member, time in incident.step_downs:
+        before = cut.recording.between(time - 2 * cut.recording.loop, time)
+        if all(it.members.get(member) not in (None, "primary", "down") for it in before):
+            yield "invented demotion", f"{member} was a replica at {clock(time)}"
+    if incident.time and (incident.action, incident.outcome, incident.gate) == ("failover", "failed", "race"):
+        for it in cut.recording.promotions:
+            if 0 <= it.time - incident.time < RACE_SECONDS:
+                yield "invented failed failover", f"{it.new} won that race at {clock(it.time)}"
+
+
 def about_incident(cut: Cut, incident: Incident, event: Event | None) -> Falsehoods:
     yield from about_leader(cut, incident, event)
+    yield from about_roles(cut, incident)
     if event and incident.action in ("switchover", "failover"):
         yield from about_names(cut, incident, event)
     if incident.downtime:
