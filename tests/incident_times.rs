@@ -446,5 +446,5 @@ fn a_stalled_leader_can_resume_before_its_successor_has_logged_the_promotion() {
         + &line(123, "INFO: demoted self because failed to update leader lock in DCS");
     let successor = loops("pg2", 0..121, &following("pg1")) + &line(122, PROMOTED).replace(",000", ",040");
     let answer = run("times-stall", &["diagnose"], &[("pg1.log", stalled), ("pg2.log", successor)]);
-    assert!(answer.contains("Patroni on pg1 stalled and logged nothing for 22 s"), "{answer}");
+    assert!(answer.contains("Patroni on pg1 stalled and logged no HA loop for 22 s"), "{answer}");
 }

@@ -41,6 +41,7 @@ mod key_history;
 mod lab;
 mod logged_answers;
 mod losses;
+mod lost_leaders;
 mod motion;
 mod node_files;
 mod omitted_loops;

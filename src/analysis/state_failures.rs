@@ -27,7 +27,7 @@ pub(super) fn confirm(
             let is_of_member = it.action != Action::Join || it.names.iter().any(|name| incident.nodes.contains(name));
             it.is_broken_now && it.action == incident.action && is_of_member
         };
-        if incident.outcome == Outcome::Failed && symptoms.iter().any(is_same) {
+        if incident.is_failing() && symptoms.iter().any(is_same) {
             (explanation.is_ongoing, explanation.is_unconfirmed) = (true, false);
         }
     }

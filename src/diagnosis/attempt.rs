@@ -484,6 +484,15 @@ impl<'m> Finder<'m> {
         }
     }
 
+    /// A replica logs no lock owner in its healthy loops. If it has followed a leader for a while, earlier lines belong to another change.
+    fn forget_earlier_change(&mut self, entry: &Entry) {
+        let Some((followed, now)) = self.followed_until.zip(entry.time) else { return };
+        let limit = followed.seconds().min(now.seconds()) - SAME_SECONDS;
+        if self.loose.last().and_then(|line| line.until).is_some_and(|last| last.seconds() < limit) {
+            self.loose.clear();
+        }
+    }
+
     /// Adds a line to the attempt that it is about; a refusal without a request before it is an attempt, too.
     fn take_line(&mut self, entry: &'m Entry) {
         if let Some(last) = self.found.last_mut().filter(|last| last.takes(entry)) {
@@ -495,6 +504,7 @@ impl<'m> Finder<'m> {
             }
             return;
         }
+        self.forget_earlier_change(entry);
         self.loose.push(entry);
         if entry.sign == Sign::Fulfilled && self.shows_unlogged_switchover(entry) {
             let lines = std::mem::take(&mut self.loose);

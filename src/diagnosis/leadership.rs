@@ -463,12 +463,12 @@ impl<'m> Watch<'m> {
         own.any(shows_start)
     }
 
-    /// There is a leader: a race that took longer than it should had no winner.
-    fn led(&mut self, entry: &'m Entry) {
+    /// Whether the open race has taken longer by this time than one with a winner does.
+    fn is_race_overdue(&self, now: Option<Stamp>) -> bool {
         let begun = self.race.first().and_then(|(_, line)| line.time);
         let is_paused = self.race.iter().any(|(cause, _)| *cause == Some(Cause::Paused));
         let allowed = if is_paused { PAUSED_SECONDS } else { RACE_SECONDS };
-        let is_over = begun.zip(entry.time).is_some_and(|(begun, now)| allowed < now.seconds() - begun.seconds());
+        let is_over = begun.zip(now).is_some_and(|(begun, now)| allowed < now.seconds() - begun.seconds());
         // A race that has a winner is over after a loop or two.
         let is_repeated = |line: &Entry| {
             line.sign != Sign::NotReady
@@ -478,7 +478,12 @@ impl<'m> Watch<'m> {
                     .zip(line.until)
                     .is_some_and(|(first, last)| PAUSED_SECONDS < last.seconds() - first.seconds())
         };
-        match is_over || self.race.iter().any(|(_, line)| is_repeated(line)) {
+        is_over || self.race.iter().any(|(_, line)| is_repeated(line))
+    }
+
+    /// There is a leader: a race that took longer than it should had no winner.
+    fn led(&mut self, entry: &'m Entry) {
+        match self.is_race_overdue(entry.time) {
             true => self.end_race(entry.time),
             false => self.race.clear(),
         }
@@ -494,11 +499,12 @@ impl<'m> Watch<'m> {
         self.loss.last().is_some_and(|(_, line)| line.node == entry.node) && !self.is_promotion_near(now)
     }
 
-    /// Nobody has taken over.
+    /// Nobody has taken over. Every race has losers, so its result is unknown if the logs show only its start.
     fn end_race(&mut self, until: Option<Stamp>) {
+        let until = until.or_else(|| self.race.iter().filter_map(|(_, it)| it.until).max_by_key(|time| time.micros()));
+        let outcome = if self.is_race_overdue(until) { Outcome::Failed } else { Outcome::Unknown };
         let race = std::mem::take(&mut self.race);
         let Some((_, first)) = race.first() else { return };
-        let until = until.or_else(|| race.iter().filter_map(|(_, line)| line.until).max_by_key(|time| time.micros()));
         // Every former leader restarts as a replica while the key is free.
         let is_short = first.time.zip(until).is_none_or(|(begun, end)| end.seconds() - begun.seconds() < RACE_SECONDS);
         if is_short && race.iter().all(|(_, line)| line.sign == Sign::NotReady) {
@@ -507,7 +513,7 @@ impl<'m> Watch<'m> {
         let leader = self.leader_before_race.take();
         let leader = leader.or_else(|| self.facts.stopped_member().map(str::to_owned));
         let mut incident = incident(Action::Failover, first, leader);
-        (incident.outcome, incident.gate, incident.until) = (Outcome::Failed, Some(Gate::Race), until);
+        (incident.outcome, incident.gate, incident.until) = (outcome, Some(Gate::Race), until);
         incident.add(std::mem::take(&mut self.loss));
         let causes = race.iter().filter_map(|(cause, line)| Some((cause.clone()?, *line)));
         let mut causes: Vec<_> = causes.collect();

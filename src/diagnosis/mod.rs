@@ -334,6 +334,16 @@ impl Incident {
         }
     }
 
+    /// Whether it is a leader race of which the logs show only the start. The cluster has no leader meanwhile.
+    pub(crate) fn is_open_race(&self) -> bool {
+        self.outcome == Outcome::Unknown && self.gate == Some(Gate::Race)
+    }
+
+    /// Whether it has failed, or has left the cluster without a leader so far.
+    pub(crate) fn is_failing(&self) -> bool {
+        self.outcome == Outcome::Failed || self.is_open_race()
+    }
+
     /// Whether somebody asked for this change of the leader.
     pub(crate) fn is_requested(&self) -> bool {
         let is_answered = self.answer.is_some() || self.gate.is_some_and(|gate| gate != Gate::Race);

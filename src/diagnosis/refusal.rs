@@ -269,6 +269,9 @@ impl Search<'_> {
         }
         // The root cause in the logs can be the reason, which is better than a list of possible ones.
         let Some(refusal) = Refusal::of_leader_race(cluster, self.given) else { return };
+        if incident.is_open_race() && refusal.is_decided() {
+            incident.outcome = Outcome::Failed;
+        }
         let is_better = match incident.open.iter().any(is_unexplained) {
             true => refusal.is_decided() || !explanation.has_root_cause(),
             false => confirms_log(&refusal, incident),

@@ -206,6 +206,9 @@ fn check_first(incident: &Incident, explanation: &Explanation) -> Option<String>
              is a leader, promote nobody."
         ));
     }
+    if incident.is_open_race() {
+        return Some("Check whether the cluster has a leader now. If it has one, promote nobody.".to_owned());
+    }
     let is_pending = incident.outcome == Outcome::Unknown && incident.causes.is_empty() && incident.winner.is_none();
     let text = "Check who the leader is now, before you change anything. Patroni may still carry the request out.";
     (is_pending && incident.is_requested()).then(|| text.to_owned())
@@ -310,8 +313,9 @@ fn possible(open: &Open, explanation: &Explanation) -> String {
 
 /// What was tried or happened, in whole sentences that follow the word of [`outcome`].
 pub fn subject(incident: &Incident, explanation: &Explanation) -> String {
-    // What the user sees is the last symptom that goes on.
-    let seen = explanation.chain.iter().max_by_key(|link| (link.is_ongoing, link.is_symptom));
+    // What the user sees is the last symptom that goes on. A demotion is about the member that stepped down.
+    let is_of_demoted = |link: &ChainLink| incident.action == Action::Demotion && link.member == incident.leader;
+    let seen = explanation.chain.iter().max_by_key(|link| (link.is_ongoing, link.is_symptom, is_of_demoted(link)));
     let is_change = incident.winner.is_some()
         || incident.gate.is_some()
         || incident.is_requested()
@@ -447,6 +451,7 @@ fn leader_change(incident: &Incident, explanation: &Explanation) -> String {
         }
         (Outcome::Accepted, _, Some(_)) => "was completed".to_owned(),
         (Outcome::Accepted, _, None) => "was accepted".to_owned(),
+        _ if incident.is_open_race() => "began, but the logs show no winner of the leader race".to_owned(),
         (Outcome::Unknown, ..) if !incident.is_requested() => "has an unknown result".to_owned(),
         (Outcome::Unknown, _, Some(leader)) if incident.http_status == Some(200) && incident.time.is_none() => {
             format!("was accepted, but a list further down shows {leader} as the leader")

@@ -168,7 +168,7 @@ impl HealthyLoops {
             }
             let until = if is_healthy_loop(event) { run.until } else { run.from };
             if from <= until {
-                last_of.insert(member, (index, until));
+                last_of.insert(member, (if event.has("patroni.request_aborted") { before } else { index }, until));
             }
         }
         found
@@ -211,6 +211,23 @@ fn interval(event: &LogEvent) -> Option<Interval> {
 
 pub(super) fn is_healthy_loop(event: &LogEvent) -> bool {
     matches!(event.id, Some("patroni.leads" | "patroni.leads_standby_cluster" | "patroni.follows"))
+}
+
+/// Patroni's lines that can be the last ones of its HA loop, each with its index.
+///
+/// A run of healthy loops is folded into its first line, so it is newer than the lines that were logged during it.
+/// The REST API has its own threads, so an aborted request says nothing about the loop.
+pub(crate) fn lines_of_loops(events: &[LogEvent]) -> impl Iterator<Item = (usize, &LogEvent)> {
+    let mut healthy_until = BTreeMap::new();
+    events.iter().enumerate().filter(move |(_, event)| {
+        let Some(run) = interval(event).filter(|_| event.program == Some(Program::Patroni)) else { return false };
+        if is_healthy_loop(event) {
+            healthy_until.insert(event.writer(), run.until);
+            return true;
+        }
+        let last = if event.has("patroni.lock_owner") { run.until } else { run.from };
+        !event.has("patroni.request_aborted") && healthy_until.get(&event.writer()).is_none_or(|until| *until <= last)
+    })
 }
 
 /// Whether the writer of this line has just taken the leader key, or begins its promotion with it.

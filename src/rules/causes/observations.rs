@@ -1,5 +1,6 @@
 //! All that pages can match: the events of the timeline, and the gaps, episodes, rows of tables and findings beside them.
 
+mod gaps;
 mod silent_members;
 
 use std::collections::HashMap;
@@ -7,14 +8,11 @@ use std::collections::HashMap;
 use smol_str::{SmolStr, format_smolstr};
 
 use crate::diagnosis::history::endings::ListedState;
-use crate::diagnosis::history::line_times::LineTimes;
-use crate::diagnosis::history::{History, omitted_loops, partitions, restarts};
+use crate::diagnosis::history::{History, partitions, restarts};
 use crate::diagnosis::ticket::{Ticket, setting_names};
 use crate::diagnosis::{Action, Diagnosis, Evidence, Incident, Outcome};
 use crate::evidence::{ClusterSnapshot, ReadFrom, Snapshot};
-use crate::logs::message::catalogue::EventClass;
-use crate::logs::timeline::{LogEvent, Place};
-use crate::logs::unreadable::UnreadableStretch;
+use crate::logs::timeline::LogEvent;
 use crate::model::config::effective::CONTROLLED;
 use crate::model::postgresql::parameter::Parameter;
 use crate::parse::forms::content::ViewKind;
@@ -27,9 +25,6 @@ use crate::rules::causes::page::WAL_ARCHIVED;
 use crate::rules::finding::Severity;
 use crate::rules::problem::DescribedProblem;
 use crate::rules::traits::Trait;
-
-/// `ttl` is at least this long.
-const MIN_GAP_SECONDS: i64 = 20;
 
 /// So many events with one id are looked at on each side of a time.
 const MAX_NEIGHBOURS: usize = 40;
@@ -314,73 +309,6 @@ impl Observations {
         &mut self.all[index]
     }
 
-    /// Adds each time that a leader's Patroni logs nothing although others go on, or it goes on itself later.
-    fn add_gaps(&mut self, events: &[LogEvent], unreadable: &[UnreadableStretch]) {
-        if self.history.loops.are_omitted {
-            return;
-        }
-        let mut last_of: HashMap<&str, (Stamp, Place, bool)> = HashMap::new();
-        let mut gaps = Vec::new();
-        for event in events.iter().filter(|event| event.program == Some(Program::Patroni) && !event.is_time_borrowed) {
-            let (Some(member), Some(time), Some(until)) = (event.writer(), event.time, event.until) else { continue };
-            let (last, place, leads) = last_of.entry(member).or_insert((until, event.place, false));
-            if *leads && MIN_GAP_SECONDS * SECOND <= time.micros() - last.micros() {
-                let is_new_process = omitted_loops::begins_process(event);
-                // Scripts write unknown lines before a new process starts. Any others can be Patroni's own.
-                let middle = last.micros().midpoint(time.micros());
-                if is_new_process || !unreadable.iter().any(|it| it.covers(member, middle)) {
-                    gaps.push((member, *last, time, *place, !is_new_process));
-                }
-            }
-            // A routine line can be repeated on both sides of a gap.
-            let until = if event.class == EventClass::State { until } else { time };
-            if last.micros() <= until.micros() {
-                (*last, *place) = (until, event.place);
-            }
-            *leads = event.has("patroni.leads")
-                || event.has("patroni.leads_standby_cluster")
-                || event.has("patroni.lock_owner") && event.field("leader") == Some(member);
-        }
-        let end = events.iter().filter_map(|event| event.until).max_by_key(|time| time.micros());
-        for (member, (last, place, leads)) in last_of {
-            gaps.extend(
-                end.filter(|end| leads && MIN_GAP_SECONDS * SECOND <= end.micros() - last.micros())
-                    .map(|end| (member, last, end, place, false)),
-            );
-        }
-        gaps.sort_by_key(|(member, first, ..)| (first.micros(), *member));
-        let lines = LineTimes::of(events.iter());
-        for (member, first, last, place, has_resumed) in gaps {
-            let seconds = (last.micros() - first.micros()) / SECOND;
-            let outage = self.history.outages.since(first.micros()).first();
-            let has_survived = outage.is_some_and(|it| {
-                it.former == member
-                    && it.noticed <= last.micros()
-                    && (it.split_brain_until.is_some() || it.still_runs.is_some())
-            });
-            // The host can have stopped just before the next loop was due, and its other programs can go on a little earlier.
-            let margin = self.history.loops.loop_micros + 2 * SECOND;
-            let was_silent = lines.next(member, first.micros() + margin).is_some_and(|it| last.micros() - margin <= it)
-                && self.history.loops.has_log(member, last.micros())
-                && self.has_etcd_log(member);
-            let fields = [
-                ("seconds", Some(seconds.to_string())),
-                ("host", was_silent.then(|| "silent".to_owned())),
-                ("resumed", Some(yes_or_no(has_resumed))),
-                ("postgres", has_survived.then(|| "running".to_owned())),
-            ];
-            let gap =
-                self.add("gap.patroni".into(), Some(member), Period { first: Some(first), last: Some(last) }, fields);
-            (gap.event.place, gap.event.text, gap.has_line) =
-                (place, format!("(after this run of lines Patroni logged nothing for {seconds} s)"), true);
-        }
-    }
-
-    /// An etcd server logs a lot when it is cut off, so its silence shows that the host was not running.
-    fn has_etcd_log(&self, member: &str) -> bool {
-        self.with_id("etcd.peer_active").iter().any(|it| self.all[*it].event.writer() == Some(member))
-    }
-
     fn add_history(&mut self, events: &[LogEvent], cluster: Option<&ClusterSnapshot>) {
         for dropped in &self.history.dropped_standbys {
             if let Some((index, _)) = dropped.timeout {
@@ -442,7 +370,7 @@ impl Observations {
             );
             return;
         }
-        if !is_requested && incident.action == Action::Failover && incident.outcome == Outcome::Failed {
+        if !is_requested && incident.action == Action::Failover && incident.is_failing() {
             self.add("episode.no_leader".into(), leader, period, []);
         }
         // The others notice the loss only when the key expires, but their PostgreSQL notices it at once.

@@ -184,7 +184,7 @@ impl<'p> Maker<'_, 'p> {
             // A list of members does not settle this, because it calls any holder of the key the leader.
             explanation.is_promoting = incident.winner.as_deref().is_some_and(is_open);
             let outage = downtime::outage_of(&incident, self.observations)
-                .filter(|it| has_stepped_down && (it.resumed.is_some() || incident.outcome == Outcome::Failed));
+                .filter(|it| has_stepped_down && (it.resumed.is_some() || incident.is_failing()));
             if let Some((mut outage, clock)) = outage.zip(incident.time) {
                 outage.promoting_until = outage.promoting_until.or(outage.resumed.filter(|_| explanation.is_promoting));
                 // The candidate can have led before the former leader came back.
@@ -208,7 +208,7 @@ impl<'p> Maker<'_, 'p> {
                 }));
             }
         }
-        if !incident.is_requested() && incident.outcome == Outcome::Failed && !has_no_primary {
+        if !incident.is_requested() && incident.is_failing() && !has_no_primary {
             let resumed = downtime::resumption(&incident, self.observations);
             let is_cut_off = chain.iter().any(|(it, _)| it.is_cut_off);
             let last = Period::of_incident(&incident).last.map(|time| time.micros());
