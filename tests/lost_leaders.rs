@@ -31,6 +31,20 @@ fn a_race_has_failed_only_if_the_logs_show_more_than_its_start() {
     }
 }
 
+/// The logs show 9 s of the race, in which pg1 says that it has no watchdog. The table shows who else could win.
+#[test]
+fn a_short_race_has_failed_if_every_member_that_could_win_lacks_its_watchdog() {
+    let ticket = "fixtures/faults/required-watchdog-missing";
+    let table = std::fs::read_to_string(format!("{ticket}/cluster.txt")).unwrap();
+    let rival = "| pg3    | 10.190.218.3 | Replica | running |  5 |         0 |\n";
+    for (other_member, result) in [("", "failed, because"), (rival, "began, but")] {
+        let table = table.replace("| pg2 ", &format!("{other_member}| pg2 "));
+        let table = file(&folder("lost-leaders-watchdog"), "cluster.txt", table);
+        let answer = answer(&[table, format!("{ticket}/pg1-patroni.log"), format!("{ticket}/pg2-patroni.log")]);
+        assert!(answer.starts_with(&format!("ONGOING Failover from pg2 {result}")), "{answer}");
+    }
+}
+
 #[test]
 fn an_aborted_health_check_does_not_hide_the_stall_of_the_leader() {
     let aborted = ["Exception happened during processing of request from 10.0.0.9:39048"];

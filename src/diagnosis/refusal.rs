@@ -173,7 +173,7 @@ pub(crate) fn explain_on(
                 }
             }
             None if is_current && incident.gate == Some(Gate::Race) && explanation.is_ongoing => {
-                search.explain_leader_race(incident, explanation);
+                search.explain_leader_race(incident, explanation, &diagnosis.material);
             }
             None => {}
         }
@@ -260,7 +260,7 @@ impl Search<'_> {
         }
     }
 
-    fn explain_leader_race(&self, incident: &mut Incident, explanation: &mut Explanation) {
+    fn explain_leader_race(&self, incident: &mut Incident, explanation: &mut Explanation, material: &Material) {
         let is_unexplained = |open: &Open| matches!(open.cause, Possible::NobodyRaces | Possible::NotInSync);
         let Some(cluster) = self.whole_cluster().filter(|_| incident.action == Action::Failover) else { return };
         if let Some(leader) = cluster.leader() {
@@ -269,7 +269,7 @@ impl Search<'_> {
         }
         // The root cause in the logs can be the reason, which is better than a list of possible ones.
         let Some(refusal) = Refusal::of_leader_race(cluster, self.given) else { return };
-        if incident.is_open_race() && refusal.is_decided() {
+        if incident.is_open_race() && (refusal.is_decided() || winners_lack_watchdog(&refusal, incident, material)) {
             incident.outcome = Outcome::Failed;
         }
         let is_better = match incident.open.iter().any(is_unexplained) {
@@ -338,18 +338,27 @@ pub(crate) fn stated_reason<'a>(
         Cause::CheckpointInNextSegment(_) | Cause::NamedCandidateInQuorumMode(_) => (BlockerKind::KnownBug, None),
         Cause::QuorumMissed(_) => (BlockerKind::Quorum, None),
         Cause::SlowShutdown { leader, .. } => (BlockerKind::SlowShutdown, leader.as_ref()),
-        Cause::Watchdog(_) => {
-            let is_own = |it: &&Entry| {
-                it.sign == Sign::MyWatchdog && incident.evidence.iter().any(|line| line.place == it.place)
-            };
-            (BlockerKind::Watchdog, material.entries.iter().find(is_own).and_then(|it| it.node.as_ref()))
-        }
+        Cause::Watchdog(_) => (BlockerKind::Watchdog, members_without_watchdog(incident, material).next()),
         Cause::OtherAhead(_) => (BlockerKind::Outranked, None),
         Cause::PrimaryAlive(member) => (BlockerKind::PrimaryAlive, Some(member)),
         Cause::NotReady(member) => (BlockerKind::NotRunning, member.as_ref()),
         _ => return None,
     };
     Some((kind.name(), member.map(String::as_str).filter(|name| *name != UNNAMED_MEMBER)))
+}
+
+/// Whether each member that the state allows to win has logged in this race that its watchdog fails. No table shows that.
+fn winners_lack_watchdog(refusal: &Refusal, incident: &Incident, material: &Material) -> bool {
+    let logged = Vec::from_iter(members_without_watchdog(incident, material));
+    let mut winners = refusal.candidates.iter().filter(|it| it.kind == BlockerKind::Watchdog).peekable();
+    winners.peek().is_some() && winners.all(|it| it.member.as_ref().is_some_and(|name| logged.contains(&name)))
+}
+
+/// The members whose lines in this incident say that their own watchdog fails.
+fn members_without_watchdog<'a>(incident: &'a Incident, material: &'a Material) -> impl Iterator<Item = &'a String> {
+    let is_own =
+        |it: &&Entry| it.sign == Sign::MyWatchdog && incident.evidence.iter().any(|line| line.place == it.place);
+    material.entries.iter().filter(is_own).filter_map(|it| it.node.as_ref())
 }
 
 /// Whether the model finds the very reasons that were logged. A table can be of another moment, and then the log counts.
