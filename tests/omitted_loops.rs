@@ -120,3 +120,27 @@ fn the_promotion_of_a_former_primary_does_not_end_its_outage_if_it_has_streamed_
     let answer = finish(program(&["diagnose", "-v"]).args(logs)).stdout;
     assert!(answer.contains("do not show for how long writes were down"), "{answer}");
 }
+
+/// `log.level` becomes WARNING just after pg3 has recovered from a failed start. The other members log nothing more.
+#[test]
+fn a_log_that_has_ended_does_not_show_that_later_loops_are_logged() {
+    let root = folder("omitted-loops-others-ended");
+    let logs = ["pg1", "pg2", "pg3"].map(|member| {
+        let packed =
+            std::fs::File::open(format!("fixtures/drills/4.1.5-off-events51/{member}/patroni.log.gz")).unwrap();
+        let log = std::io::read_to_string(flate2::read::GzDecoder::new(packed)).unwrap();
+        let is_dated = |line: &&str| line.starts_with("2027-");
+        let is_kept = |line: &&str| {
+            let time = &line[11..19];
+            ("16:57:20".."16:58:10").contains(&time)
+                || ("16:58:10".."17:00:25").contains(&time) && !line.contains("INFO: ")
+        };
+        file(
+            &root,
+            &format!("{member}/patroni.log"),
+            String::from_iter(log.split_inclusive('\n').filter(is_dated).filter(is_kept)),
+        )
+    });
+    let answer = finish(program(&["diagnose"]).args(logs)).stdout;
+    assert!(answer.starts_with("UNDETERMINED") && answer.contains("Found 2 incidents"), "{answer}");
+}

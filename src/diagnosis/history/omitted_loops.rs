@@ -60,7 +60,10 @@ pub(super) fn silences(
     }));
     let until = |end| silences_until(&logs, end, shortest);
     // Beside logs that have healthy loops, a log that ends early more likely shows a stopped Patroni.
-    if logs.values().any(MemberLog::ends_with_loops) {
+    // A log that ends before the latest pause of another one does not show whether they were still logged.
+    let last_pause = logs.values().filter_map(MemberLog::last_pause).max();
+    let goes_on = |log: &MemberLog<'_>| last_pause.is_none_or(|start| start + shortest < log.end());
+    if logs.values().any(|log| log.ends_with_loops() && goes_on(log)) {
         return until(i64::MIN);
     }
     let found = until(end);
@@ -128,8 +131,17 @@ impl Pause<'_> {
 impl MemberLog<'_> {
     /// Whether a run of healthy loops follows its last pause.
     fn ends_with_loops(&self) -> bool {
-        let last_pause = self.pauses.iter().rfind(|it| it.after.is_some()).map(|it| it.time.start);
-        last_pause < self.runs.last().copied()
+        self.last_pause() < self.runs.last().copied()
+    }
+
+    /// The start of the last pause after which it goes on.
+    fn last_pause(&self) -> Option<i64> {
+        self.pauses.iter().rfind(|it| it.after.is_some()).map(|it| it.time.start)
+    }
+
+    /// When it last says anything about its loops.
+    fn end(&self) -> i64 {
+        self.pauses.last().map_or(i64::MIN, |endless| endless.time.start)
     }
 
     fn runs_before(&self, time: i64) -> usize {
