@@ -223,3 +223,33 @@ fn a_message_of_postgres_is_read_even_if_its_head_is_damaged() {
         assert!(matches!(run.code, 1 | 3) && run.stdout.contains("primary"), "{head} {}", run.stdout);
     }
 }
+
+#[test]
+fn unknown_lines_do_not_show_that_a_promotion_or_a_race_has_failed() {
+    let takes_key = ["Cleaning up failover key after acquiring leader lock..."];
+    let promotion =
+        [&[FOLLOWS; 10][..], &takes_key, &["no action. I am (pg1), the leader with the ?"; 20], &[FOLLOWS; 10]];
+    let steps_down = ["Lock owner: None; I am pg1", "not healthy enough for leader race"];
+    let promoted = ["promoted self to leader by acquiring session lock"];
+    let race = [&steps_down[..], &["no action. _ am (pg1), a secondary, and following a leader (pg2)"; 20], &promoted];
+    for (case, messages) in [("promotion", promotion.concat()), ("race", race.concat())] {
+        let log = file(&folder(&format!("unreadable-{case}-result")), "pg1.log", log_of(&messages));
+        let run = finish(program(&["diagnose", "-v"]).arg(log));
+        assert!(matches!(run.code, 1 | 3) && !run.stdout.contains(" failed"), "{case} {}", run.stdout);
+    }
+}
+
+#[test]
+fn a_line_without_a_time_does_not_date_the_end_of_an_outage() {
+    let demotion = ["demoting self because DCS is not accessible and I was a leader", "Demoting self (offline)"];
+    let promoted = ["promoted self to leader because I had the session lock"];
+    let of_patroni = [&[LEADS; 10][..], &demotion, &["DCS is not accessible"; 13], &promoted, &[LEADS; 10]];
+    let of_postgres = "2026-12-28 05:00:22.100 UTC [41] LOG:  received fast shutdown request\n\
+        2026-12-28 05:00:27.000 UTC [42] LOG:  database system is ready to accept read-only connections\n\
+        G:  database system is ready to accept connections\n";
+    let root = folder("unreadable-end-of-outage");
+    let logs =
+        [file(&root, "pg1/patroni.log", log_of(&of_patroni.concat())), file(&root, "pg1/postgresql.log", of_postgres)];
+    let answer = finish(program(&["diagnose"]).args(logs)).stdout;
+    assert!(answer.contains("Writes were down for 30 s"), "{answer}");
+}

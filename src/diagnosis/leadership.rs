@@ -501,12 +501,14 @@ impl<'m> Watch<'m> {
 
     /// Nobody has taken over. Every race has losers, so its result is unknown if the logs show only its start.
     fn end_race(&mut self, until: Option<Stamp>) {
-        let until = until.or_else(|| self.race.iter().filter_map(|(_, it)| it.until).max_by_key(|time| time.micros()));
+        let last_seen = self.race.iter().filter_map(|(_, it)| it.until).max_by_key(|time| time.micros());
+        let until = until.or(last_seen);
         let outcome = if self.is_race_overdue(until) { Outcome::Failed } else { Outcome::Unknown };
         let race = std::mem::take(&mut self.race);
         let Some((_, first)) = race.first() else { return };
-        // Every former leader restarts as a replica while the key is free.
-        let is_short = first.time.zip(until).is_none_or(|(begun, end)| end.seconds() - begun.seconds() < RACE_SECONDS);
+        // Every former leader restarts as a replica while the key is free. It says so in each loop for as long as that lasts.
+        let is_short =
+            first.time.zip(last_seen).is_none_or(|(begun, end)| end.seconds() - begun.seconds() < RACE_SECONDS);
         if is_short && race.iter().all(|(_, line)| line.sign == Sign::NotReady) {
             return;
         }

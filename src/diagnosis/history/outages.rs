@@ -290,6 +290,10 @@ fn points<'e>(events: &'e [LogEvent], loops: &HealthyLoops, promotions: &Promoti
             (follows_gap, *until) = (*until + loops.loop_micros + SECOND < first, last.max(*until));
         }
         let Some(sign) = sign(event) else { continue };
+        // A line without a time can be much later than the line before it, so Patroni's log says more.
+        if sign == Sign::AcceptsWrites && event.is_time_borrowed && loops.has_log(member, first) {
+            continue;
+        }
         if sign != Sign::Promoted || !promotions.has_failed_at(events, index) || promotions.is_vacant_at(index) {
             let has_lost_dcs = event.has("patroni.demoted_without_dcs")
                 || event.has("patroni.demotes") && matches!(event.field("mode"), Some("offline" | "immediate-nolock"));

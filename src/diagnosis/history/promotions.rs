@@ -235,7 +235,8 @@ impl Promotion {
                     event.has("postgres.promote_requested") || role(event) == Some(LoggedRole::StandbyLeader);
                 self.has_failure |= event.program == Some(Program::Patroni) && event.class == EventClass::Failure;
                 self.seen_until = self.seen_until.max(event.last_micros());
-                if event.program == Some(Program::Patroni) && self.has_all_loops_before(event) {
+                // An unknown line can be that of a loop in which it has led.
+                if event.program == Some(Program::Patroni) && event.id.is_some() && self.has_all_loops_before(event) {
                     self.logged_until = self.logged_until.max(event.last_micros());
                 }
             }
