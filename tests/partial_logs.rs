@@ -923,7 +923,7 @@ fn garbled_lines_are_no_stall_of_patroni() {
     for (filler, has_stalled) in [("", true), ("xxxxxxxx\n", false)] {
         let lines = log.split_inclusive('\n').map(|line| if line.ends_with("lost\n") { filler } else { line });
         let answer = finish(&mut program(&["diagnose", &file(&root, "patroni.log", String::from_iter(lines))])).stdout;
-        assert_eq!(answer.contains("stalled and logged nothing"), has_stalled, "{answer}");
+        assert_eq!(answer.contains("stalled and logged no HA loop"), has_stalled, "{answer}");
     }
 }
 
