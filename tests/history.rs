@@ -69,8 +69,14 @@ pub fn of_postgres(second: u32, message: &str) -> String {
     format!("2026-05-19 10:{:02}:{:02}.500 UTC [411] {message}\n", second / 60, second % 60)
 }
 
-/// The output for logs whose lines are given in any order.
+/// The output without the sentence on what was read, which names every member and the end of the logs.
 fn diagnosed(test: &str, logs: &[(&str, &[String])], options: &[&str]) -> String {
+    let sentence = regex::Regex::new(r"Read log lines of [^.]*\.\n").unwrap();
+    sentence.replace(&whole_output(test, logs, options), "").into_owned()
+}
+
+/// The output for logs whose lines are given in any order.
+fn whole_output(test: &str, logs: &[(&str, &[String])], options: &[&str]) -> String {
     let root = folder(test);
     for (name, lines) in logs {
         let mut lines: Vec<&str> = lines.iter().flat_map(|text| text.split_inclusive('\n')).collect();
@@ -1485,4 +1491,21 @@ fn three_stops_are_separate_although_they_are_equally_far_apart() {
     let answer = finish(&mut program(&["diagnose", "--until", "2027-01-02 16:20:55", log])).stdout;
     let when = answer.lines().find(|line| line.contains("When")).unwrap_or_default();
     assert!(answer.starts_with("ONGOING") && when.contains("16:20:35"), "{answer}");
+}
+
+#[test]
+fn a_diagnosis_names_the_logs_that_it_has_read_and_their_period() {
+    let patroni = [loops("pg1", 0..41, LEADS)];
+    let answer = text("history-logs-read", &patroni);
+    assert!(answer.contains("Read log lines of Patroni (pg1), from 2026-05-19 10:00:00 to 10:00:40."), "{answer}");
+    assert!(answer.contains("the REST API, PostgreSQL, the hosts"), "{answer}");
+
+    let replica = [loops("pg2", 0..41, &following("pg1"))];
+    let postgres = [of_postgres(43, "LOG:  checkpoint starting: time")];
+    let logs: [(&str, &[String]); 3] =
+        [("pg1/patroni.log", &patroni), ("pg2/patroni.log", &replica), ("pg2/postgresql.log", &postgres)];
+    let answer = Vec::from_iter(whole_output("history-logs-read-all", &logs, &[]).split_whitespace()).join(" ");
+    let read = "Read log lines of Patroni (pg1 and pg2) and PostgreSQL (pg2), from 2026-05-19 10:00:00 to 10:00:43.";
+    assert!(answer.contains(read), "{answer}");
+    assert!(answer.contains("the REST API, the running PostgreSQL servers, the hosts"), "{answer}");
 }

@@ -27,6 +27,8 @@ pub struct Coverage {
     pub layers: Vec<LayerCoverage>,
     /// Whether the DCS has a server that neither told its health nor was seen to be down.
     pub(crate) lacks_dcs_health: bool,
+    /// Whether a diagnosis has read lines of PostgreSQL. They do not count for its layer.
+    pub(crate) has_postgres_log: bool,
     /// What was taken for granted to complete the input.
     pub(crate) assumptions: Vec<InputAssumption>,
 }
@@ -118,6 +120,7 @@ impl Coverage {
             gaps,
             layers,
             lacks_dcs_health,
+            has_postgres_log: false,
             assumptions,
         }
     }

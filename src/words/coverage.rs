@@ -12,7 +12,11 @@ pub fn layers(coverage: &Coverage) -> String {
     let (checked, unchecked): (Vec<&LayerCoverage>, Vec<_>) = coverage.layers.iter().partition(|it| it.checked > 0);
     let checked: Vec<String> = checked.into_iter().map(layer).collect();
     let servers = coverage.lacks_dcs_health.then(|| "the health of the DCS servers".to_owned());
-    let unchecked: Vec<String> = servers.into_iter().chain(unchecked.into_iter().map(layer)).collect();
+    let unchecked = unchecked.into_iter().map(|it| match it.layer {
+        Layer::Postgresql if coverage.has_postgres_log => "the running PostgreSQL servers".to_owned(),
+        _ => layer(it),
+    });
+    let unchecked: Vec<String> = servers.into_iter().chain(unchecked).collect();
     match (checked.join(", ").as_str(), unchecked.join(", ").as_str()) {
         ("", unchecked) => format!("Not checked: {unchecked}."),
         (checked, "") => format!("Checked: {checked}."),

@@ -2,6 +2,7 @@
 
 pub mod json;
 mod key_changes;
+mod logs_read;
 mod order;
 mod quotation;
 pub mod text;
@@ -23,6 +24,7 @@ use crate::logs::namesakes::common_folder;
 use crate::logs::timeline::LogEvent;
 use crate::logs::unexplained;
 use crate::model::gap::STATE;
+use crate::parse::log::Program;
 use crate::report::prediction::BugRule;
 use crate::rules::causes::decisions;
 use crate::rules::causes::pages::CausePages;
@@ -199,6 +201,7 @@ impl Report {
         coverage.add_gaps(self.explanations.iter().rev().find_map(Explanation::doubt));
         let is_modelled = self.explanations.iter().any(|explanation| explanation.refusal.is_some());
         coverage.cover_diagnosis(snapshot, is_modelled);
+        coverage.has_postgres_log = material.timeline.events.iter().any(|it| it.program == Some(Program::Postgres));
         self.coverage = coverage;
     }
 

@@ -7,7 +7,7 @@ use crate::logs::unreadable::UnreadableStretch;
 use crate::report::check::help::add_help;
 use crate::report::diagnosis::order::RankedFailure;
 use crate::report::diagnosis::quotation::cut;
-use crate::report::diagnosis::{Report, is_success, key_changes, timeline};
+use crate::report::diagnosis::{Report, is_success, key_changes, logs_read, timeline};
 use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::Detail;
@@ -485,6 +485,9 @@ impl Text<'_> {
             count => format!("Found {} (only intended leader changes).", counted(count, "incident")),
         };
         self.out.paragraph(0, 0, format!("{found}{}", leader.unwrap_or_default()));
+        if let Some(logs) = logs_read::sentence(&diagnosis.material.timeline.events) {
+            self.out.paragraph(0, 2, logs);
+        }
     }
 }
 
