@@ -121,19 +121,18 @@ fn the_promotion_of_a_former_primary_does_not_end_its_outage_if_it_has_streamed_
     assert!(answer.contains("do not show for how long writes were down"), "{answer}");
 }
 
-/// `log.level` becomes WARNING just after pg3 has recovered from a failed start. The other members log nothing more.
-#[test]
-fn a_log_that_has_ended_does_not_show_that_later_loops_are_logged() {
-    let root = folder("omitted-loops-others-ended");
+/// The answer if `log.level` becomes WARNING just after pg3 has recovered from a failed start. Its next start fails, too.
+fn answer_on_failed_starts(case: &str, end_of_pg3: &str) -> String {
+    let root = folder(&format!("omitted-loops-{case}"));
     let logs = ["pg1", "pg2", "pg3"].map(|member| {
         let packed =
             std::fs::File::open(format!("fixtures/drills/4.1.5-off-events51/{member}/patroni.log.gz")).unwrap();
         let log = std::io::read_to_string(flate2::read::GzDecoder::new(packed)).unwrap();
+        let end = if member == "pg3" { end_of_pg3 } else { "17:00:25" };
         let is_dated = |line: &&str| line.starts_with("2027-");
         let is_kept = |line: &&str| {
             let time = &line[11..19];
-            ("16:57:20".."16:58:10").contains(&time)
-                || ("16:58:10".."17:00:25").contains(&time) && !line.contains("INFO: ")
+            ("16:57:20".."16:58:10").contains(&time) || ("16:58:10"..end).contains(&time) && !line.contains("INFO: ")
         };
         file(
             &root,
@@ -141,6 +140,18 @@ fn a_log_that_has_ended_does_not_show_that_later_loops_are_logged() {
             String::from_iter(log.split_inclusive('\n').filter(is_dated).filter(is_kept)),
         )
     });
-    let answer = finish(program(&["diagnose"]).args(logs)).stdout;
+    finish(program(&["diagnose"]).args(logs)).stdout
+}
+
+#[test]
+fn a_log_that_has_ended_does_not_show_that_later_loops_are_logged() {
+    let answer = answer_on_failed_starts("others-ended", "17:00:25");
     assert!(answer.starts_with("UNDETERMINED") && answer.contains("Found 2 incidents"), "{answer}");
+}
+
+#[test]
+fn a_failed_start_does_not_last_beyond_the_end_of_its_log() {
+    let answer = answer_on_failed_starts("ends-in-failed-start", "16:58:58");
+    assert!(answer.starts_with("UNDETERMINED  PostgreSQL does not start (pg3)"), "{answer}");
+    assert!(answer.contains("Found 2 incidents") && !answer.contains("ONGOING"), "{answer}");
 }

@@ -1,7 +1,7 @@
 //! Makes an observation of each interval of the history in which something did not work, so that it is an incident even if no message is known.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use crate::diagnosis::history::History;
 use crate::diagnosis::history::background::{is_failed_statement, new_errors};
@@ -60,11 +60,11 @@ pub(super) fn is_series(id: &str) -> bool {
 pub(super) fn of(history: &History, events: &[LogEvent]) -> Vec<Interval> {
     let mut found = Vec::new();
     let redirects = events.iter().filter(|it| it.has("postgres.log_redirected"));
-    let redirected_at = BTreeMap::from_iter(redirects.map(|it| (it.place.file, it.last_micros())));
+    let redirected_files = BTreeSet::from_iter(redirects.map(|it| it.place.file));
     let mut add = |id, member: &str, (from, until): (i64, Option<i64>), event: usize, shortest| {
         let (mut has_ended, mut until) = (until.is_some(), until.unwrap_or(history.end));
         // Patroni's next healthy loop would have ended it. PostgreSQL logs its start elsewhere once its logging collector runs.
-        let is_redirected = redirected_at.get(&events[event].place.file).is_some_and(|last| Some(from) < *last);
+        let is_redirected = redirected_files.contains(&events[event].place.file);
         let is_of_patroni = id == DOWN && (events[event].program == Some(Program::Patroni) || is_redirected);
         if let Some(silence) = history.loops.silence_between(from, until).filter(|_| is_of_patroni) {
             (has_ended, until) = (false, silence);
