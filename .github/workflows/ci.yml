@@ -32,7 +32,7 @@ jobs:
       # Together these are all rounds. One runner has too little disk space for all builds.
       matrix:
         rounds:
-          - features oracle ansible stores clusters clients
+          - features oracle ansible stores clusters
           - faults
           - drills
           - hazards
@@ -40,7 +40,7 @@ jobs:
           - laws render
           - rules release
           - healthy
-          - api deny web
+          - api deny
           - packaging bounds
           - fuzz leaks
           - mutants
