@@ -3,10 +3,11 @@
 use crate::decision::plan::Progress;
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
+use crate::decision::plan::goal::Goal;
 use crate::decision::plan::hindrance::Hindrance;
 use crate::decision::plan::owners;
 use crate::decision::plan::step::{Mishap, Obstacle};
-use crate::words::phrase::size;
+use crate::words::phrase::{listed, size};
 use crate::words::plan::action;
 use crate::words::simulation::exposure;
 
@@ -33,7 +34,7 @@ impl Objection {
 }
 
 /// Why there is no safe plan.
-pub fn obstacle(obstacle: &Obstacle) -> Objection {
+pub fn obstacle(obstacle: &Obstacle, goal: &Goal) -> Objection {
     if let Some((hindrance, member)) = obstacle.hindrance() {
         return hindered(hindrance, member);
     }
@@ -73,7 +74,13 @@ pub fn obstacle(obstacle: &Obstacle) -> Objection {
         )
         .with("Streaming replication does not work between major versions."),
         Obstacle::NoCandidate(leader) => Objection::new(
-            format!("no replica can replace {leader} as the leader"),
+            match goal {
+                // The other replicas were not tried.
+                Goal::SwitchSite(site) if !site.members.is_empty() => {
+                    format!("{} cannot replace {leader} as the leader", listed(&site.members))
+                }
+                _ => format!("no replica can replace {leader} as the leader"),
+            },
             "Run patrolint predict switchover on the same input to see what rules out each replica.",
         ),
         Obstacle::NoWayOut => Objection::new(

@@ -68,7 +68,9 @@ impl Report {
     /// Why it is no-go.
     pub(crate) fn objection(&self) -> Option<Objection> {
         let astray = self.progress.as_ref().filter(|progress| !progress.differences.is_empty());
-        astray.map(obstacle::deviation).or_else(|| self.plan.obstacle.as_ref().map(obstacle::obstacle))
+        astray
+            .map(obstacle::deviation)
+            .or_else(|| Some(obstacle::obstacle(self.plan.obstacle.as_ref()?, &self.plan.goal)))
     }
 
     fn assessment(&self) -> Assessment {
