@@ -11,7 +11,7 @@ fn run(words: &str, capture: &str) -> Run {
     finish(program(&words.split_whitespace().collect::<Vec<_>>()).arg(format!("fixtures/captured/{capture}")))
 }
 
-fn plan(words: &str, capture: &str) -> Value {
+pub fn plan(words: &str, capture: &str) -> Value {
     let run = run(&format!("plan {words} --format json"), capture);
     let plan = serde_json::from_str(&run.stdout).unwrap_or_else(|_| panic!("{words} {capture}: {}", run.stderr));
     assert_valid("plan.schema.json", &plan);
@@ -270,4 +270,19 @@ fn a_recovery_fails_over_before_patroni_can_promote_a_member_on_an_old_timeline(
             assert!(answer.contains("Fail over to pg2") && !answer.contains("patronictl resume"), "{answer}");
         }
     }
+}
+
+#[test]
+fn the_upstream_of_a_cascading_replica_can_be_maintained() {
+    for task in ["reboot pg3", "reboot", "upgrade --to 4.1.4", "move-dcs consul"] {
+        let plan = plan(task, "../healthy/cascade");
+        assert_eq!(plan["verdict"], "go", "{task}: {}", plan["obstacle"]);
+    }
+}
+
+#[test]
+fn an_unfit_candidate_says_nothing_about_the_other_replicas() {
+    let obstacle = |task, capture| plan(task, capture)["obstacle"].to_string();
+    assert!(obstacle("switchover --candidate pg3 --down pg3", "sync-415-3n").contains("pg3 cannot replace pg1"));
+    assert!(obstacle("switchover", "all-replicas-nofailover-415").contains("no replica can replace pg1"));
 }

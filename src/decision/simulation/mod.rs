@@ -146,7 +146,7 @@ impl Simulation {
             }
             Due::Loop => self.run_cycle(me),
         }
-        if self.changed_at == self.now {
+        if self.changed_at == self.now || self.has_waiting_cascade() {
             self.reconnect();
         }
         true

@@ -110,6 +110,14 @@ impl Simulation {
         }
     }
 
+    /// Whether a standby is not connected to its upstream, which is a streaming standby too.
+    ///
+    /// PostgreSQL refuses a standby that is ahead of it. The standby keeps trying, and connects once the upstream has caught up.
+    pub(super) fn has_waiting_cascade(&self) -> bool {
+        let waiting = self.nodes.iter().filter(|node| node.link == Link::None);
+        waiting.filter_map(|node| node.upstream).any(|upstream| self.nodes[upstream].link == Link::Streaming)
+    }
+
     /// Lets connections begin, hang and end as the nodes are now, and notes whether clients can write.
     pub(super) fn reconnect(&mut self) {
         for me in 0..self.nodes.len() {

@@ -100,6 +100,8 @@ STATES = [
     state('other: a strict pair', '4.1.5', 'on', tasks=['upgrade --to 4.0.5', 'reboot {leader}'], nodes=2, settings=STRICT),
     state('procedures: v2 to v3, passwords, stop and start', '4.1.5', 'on', tasks=['move-dcs etcd3', *PASSWORDS, 'stop'], dcs='etcd'),
     state('procedures: certificates, stop and start', '4.0.5', 'off', procedures.use_tls, [*CERTIFICATES, 'stop']),
+    state('procedures: a cascade', '4.1.5', 'off', tasks=['reboot pg2', 'move-dcs etcd3', 'reboot'],
+          tags={'pg3': {'replicatefrom': 'pg2', 'nofailover': True}}),
     state('more procedures: a strict quorum', '4.1.5', 'quorum', tasks=['move-dcs etcd3', 'stop'], settings=STRICT),
     state('more procedures: to another etcd in failsafe mode', '3.3.11', 'off', tasks=['move-dcs etcd3', 'stop'], settings=FAILSAFE),
     state('more procedures: PostgreSQL 12', '3.3.11', 'on', tasks=PASSWORDS, postgresql=12),
