@@ -224,13 +224,8 @@ impl Simulation {
         self.nodes[me].process.leads_until = self.now + self.nodes[me].ttl();
         if let Some(request) = self.request().cloned() {
             let stays = self.nodes[me].config.paused && request.leader().is_some() && request.candidate().is_some();
-            self.log(
-                me,
-                format_args!(
-                    "{} failover key after acquiring leader lock...",
-                    if stays { "Updating" } else { "Cleaning up" }
-                ),
-            );
+            let verb = if stays { "Updating" } else { "Cleaning up" };
+            self.log_line(me, (Level::Info, format!("{verb} failover key after acquiring leader lock...")));
             self.store.set_request(stays.then_some(FailoverKey { leader: None, ..request }));
         }
         self.load_cluster(me);
@@ -272,7 +267,7 @@ impl Simulation {
         match outcome {
             LeaderOutcome::Raises(raised) => return Err(raised),
             LeaderOutcome::Demotes => {
-                self.log(me, "Demoting self (graceful)");
+                self.log_line(me, (Level::Info, "Demoting self (graceful)".to_owned()));
                 let at = self.scheduled_at().unwrap_or(0).max(self.now) + self.chance.duration(Lasting::Checkpoint);
                 self.nodes[me].process.task = Some((at, Task::Checkpoint(Purpose::Handover)));
                 return Ok(true);
@@ -484,7 +479,7 @@ impl Simulation {
         }
         let is_failsafe = node.config.failsafe_mode && node.behaviours.has(Behaviour::FailsafeRace);
         if is_failsafe && self.check_failsafe_topology(me) {
-            self.feed_watchdog(me);
+            self.feed_watchdog(me, self.now);
             return self.log(
                 me,
                 "continue to run as a leader because failsafe mode is enabled and all members are accessible",

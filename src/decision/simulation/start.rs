@@ -143,7 +143,8 @@ impl Simulation {
             (true, false) => Watchdog::None,
         };
         node.process.next_loop = self.chance.between(0, node.loop_wait());
-        let until = node.process.next_loop - node.loop_wait() + node.ttl();
+        let last_loop = node.process.next_loop - node.loop_wait();
+        let until = last_loop + node.ttl();
         node.process.was_primary = seen.local.primary;
         node.process.leads_since = Some(-node.loop_wait() - SECOND);
         node.process.failsafe = primary.filter(|_| seen.local.in_failsafe).map(|primary| (primary, until));
@@ -151,7 +152,8 @@ impl Simulation {
         if world.leader() == Some(&name) {
             self.store.leader = Some((me, until));
             self.nodes[me].process.leads_until = until;
-            self.feed_watchdog(me);
+            // The loop that last renewed the key also fed the watchdog.
+            self.feed_watchdog(me, last_loop);
         }
     }
 

@@ -111,13 +111,13 @@ impl Simulation {
             self.store.change(|cluster, _| cluster.failsafe = Some(listed.clone()));
             self.load_cluster(me);
         }
-        self.feed_watchdog(me);
+        self.feed_watchdog(me, self.now);
     }
 
-    pub(super) fn feed_watchdog(&mut self, me: usize) {
+    pub(super) fn feed_watchdog(&mut self, me: usize, at: Millis) {
         let node = &mut self.nodes[me];
         let is_armed = node.watchdog == Watchdog::Works && node.postgres == Postgres::Primary && !node.config.paused;
-        node.reset_at = is_armed.then_some(self.now + node.ttl() - SAFETY_MARGIN);
+        node.reset_at = is_armed.then_some(at + node.ttl() - SAFETY_MARGIN);
     }
 
     /// Writes `/status`, and of a primary `/history`.

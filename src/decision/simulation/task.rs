@@ -56,7 +56,7 @@ impl Simulation {
         match task {
             Task::Promote if node.postgres == Postgres::Standby => {
                 self.promote(me);
-                self.feed_watchdog(me);
+                self.feed_watchdog(me, self.now);
             }
             Task::Promote => {}
             Task::Start(state) => {
