@@ -50,6 +50,7 @@ mod outside;
 mod parsers;
 mod partial_logs;
 mod pipelines;
+mod plan_steps;
 mod plans;
 mod predict;
 mod prediction_text;

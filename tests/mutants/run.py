@@ -35,6 +35,7 @@ FOLDER = "src/decision"
 TARGETS = [
     "verdicts", "quorum", "resolver", "predict", "lab", "edges", "diff", "changes", "events", "losses", "motion", "plans",
     "prediction_text", "recorded_requests", "refusals", "simulation", "ways",
+    "checkouts", "claims", "clients_path", "dcs_hosts", "green", "plan_steps", "status", "unrepaired",
 ]
 NO_JUDGES = {
     "every_row_of_the_table_is_needed",
