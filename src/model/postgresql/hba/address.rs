@@ -157,8 +157,8 @@ fn mask(address: IpAddr, length: &str) -> Option<IpAddr> {
 /// An address as `getaddrinfo` reads it without asking for names: `10.1` is 10.0.0.1.
 fn numeric(text: &str) -> Option<IpAddr> {
     if text.contains(':') {
-        let text = text.split_once('%').map_or(text, |(address, _)| address);
-        return text.parse::<Ipv6Addr>().ok().map(IpAddr::V6);
+        let (text, zone) = text.split_once('%').unwrap_or((text, "0"));
+        return text.parse().ok().filter(|address| is_valid_zone(*address, zone)).map(IpAddr::V6);
     }
     let parts: Option<Vec<u32>> = text.split('.').map(number).collect();
     let parts = parts.filter(|parts| parts.len() <= 4)?;
@@ -166,6 +166,12 @@ fn numeric(text: &str) -> Option<IpAddr> {
     let is_in_range = first.iter().all(|part| *part <= 0xff) && u64::from(*last) < 1 << (8 * (4 - first.len()));
     let bits = first.iter().enumerate().fold(*last, |bits, (index, part)| bits | part << (24 - 8 * index));
     is_in_range.then(|| Ipv4Addr::from_bits(bits).into())
+}
+
+/// Any IPv6 address can have a number as its zone. Only a link-local or interface-local one can have the name of an interface.
+fn is_valid_zone(address: Ipv6Addr, zone: &str) -> bool {
+    let is_local = address.is_unicast_link_local() || matches!(address.segments()[0] & 0xff0f, 0xff01 | 0xff02);
+    if is_local { !zone.is_empty() } else { !zone.starts_with('+') && zone.parse::<u32>().is_ok() }
 }
 
 /// A part of an address in C's notation: `0x0a`, `012`, `10`.
@@ -193,6 +199,11 @@ mod tests {
         check("012.0x10.1", Some("10.16.0.1"));
         check("167772161", Some("10.0.0.1"));
         check("fe80::1%eth0", Some("fe80::1"));
+        check("ff02::1%eth0", Some("ff02::1"));
+        check("::1%1", Some("::1"));
+        for text in ["::1%", "::1%+1", "::1%4294967296", "2001:db8::1%eth0", "ff05::1%eth0", "fe80::1%"] {
+            check(text, None);
+        }
         for text in ["10.0.0.300", "10.0.0.1.2", "db1", "", "10.0.0.", "0x", "256.1"] {
             check(text, None);
         }
