@@ -448,3 +448,21 @@ fn a_stalled_leader_can_resume_before_its_successor_has_logged_the_promotion() {
     let answer = run("times-stall", &["diagnose"], &[("pg1.log", stalled), ("pg2.log", successor)]);
     assert!(answer.contains("Patroni on pg1 stalled and logged no HA loop for 22 s"), "{answer}");
 }
+
+#[test]
+fn a_leader_that_starts_read_only_has_not_recovered_before_its_promotion() {
+    let patroni = loops("pg1", 0..100, LEADS)
+        + &line(100, "WARNING: Postgresql is not running.")
+        + &line(101, "INFO: starting as readonly because i had the session lock");
+    let postgres = of_postgres(95, "LOG:  server process (PID 52) was terminated by signal 6: Aborted")
+        + &of_postgres(95, "LOG:  terminating any other active server processes")
+        + &of_postgres(102, "LOG:  database system is ready to accept read only connections");
+    let diagnosed = |test, patroni| {
+        run(test, &["diagnose"], &[("pg1-patroni.log", patroni), ("pg1-postgresql.log", postgres.clone())])
+    };
+    let early = diagnosed("times-read-only", patroni.clone());
+    assert!(early.contains("PTD102") && !early.contains("RECOVERED"), "{early}");
+    let promoted = patroni + &line(103, "INFO: promoted self to leader because I had the session lock");
+    let late = diagnosed("times-read-only-promoted", promoted + &loops("pg1", 104..200, LEADS));
+    assert!(late.contains("RECOVERED") && !late.contains("ONGOING"), "{late}");
+}

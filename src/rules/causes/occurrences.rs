@@ -561,6 +561,7 @@ impl Occurrence<'_> {
                     .around(id, self.subject.period.last)
                     .filter(|(index, _)| observations.all[*index].has_line);
                 let found = found.filter(|(_, event)| self.is_ended_by(event, &last.event, name == "starts"));
+                let found = found.filter(|(_, event)| name != "starts" || !self.awaits_promotion(event, observations));
                 ends.extend(found.map(|(_, event)| {
                     event.time.into_iter().chain(self.subject.period.last).max_by_key(|time| time.micros())
                 }));
@@ -575,6 +576,18 @@ impl Occurrence<'_> {
         };
         let own_end = ends.into_iter().min_by_key(|time| time.map(Stamp::micros));
         own_end.or_else(|| self.subject.period.last.filter(is_replaced).map(Some))
+    }
+
+    /// Whether the event is a read-only start of the leader. A leader is back only when Patroni has promoted it again.
+    ///
+    /// Source: patroni/ha.py, `Ha.recover`, 2.1.7.
+    fn awaits_promotion(&self, event: &LogEvent, observations: &Observations) -> bool {
+        let Some(((failed, _), (_, ready))) = self.subject.period.micros().zip(event.span()) else { return false };
+        event.has("postgres.ready_read_only")
+            && observations.around("patroni.starts_read_only", event.until).any(|(_, start)| {
+                start.writer() == event.writer()
+                    && start.span().is_some_and(|(first, last)| failed <= last && first <= ready)
+            })
     }
 
     /// Whether it has been repeated while Patroni reported healthy loops, and up to the last of them. Those loops then prove no end.
