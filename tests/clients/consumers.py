@@ -190,9 +190,10 @@ class Pipelines(unittest.TestCase):
     def test_more_findings_than_the_services_take(self):
         folder = servers.folder / "large"
         for number in range(260):
-            # One rule lists at most 20,000 findings, so each key is both unknown and repeated.
+            # One rule lists at most 10,000 findings, so there are unknown keys, repeated keys and unknown parameters.
             # A mistake that several files share is one finding, so each file has keys of its own.
             keys = "".join(f"key_{number}_{key}: 1\nkey_{number}_{key}: 2\n" for key in range(60))
+            keys += "postgresql:\n  parameters:\n" + "".join(f"    setting_{number}_{key}: 1\n" for key in range(60))
             write(folder / f"{number}/patroni.yml", MISTAKES.replace("demo", f"demo{number}") + keys)
         outputs = [f"--output={kind}={folder}.{kind}" for kind in ("sarif", "junit")]
         patrolint("check", "--quiet", *outputs, ".", folder=folder)
