@@ -44,6 +44,11 @@ def keystrokes(program):
     text = CONFIGURATION.replace('  pg_hba:\n', ''.join(f'    # for application {it}\n    app.limit_{it}: {it}\n' for it in more) + '  pg_hba:\n' +
                                  ''.join(f'    - hostssl db{it} app{it} 10.1.{it % 250}.0/24 scram-sha-256\n' for it in more))
     with subprocess.Popen([program, 'lsp', '--isolated'], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as server:
+        for message in {'id': 0, 'method': 'initialize', 'params': {'capabilities': {}}}, {'method': 'initialized', 'params': {}}:
+            body = json.dumps({'jsonrpc': '2.0', **message}).encode()
+            server.stdin.write(b'Content-Length: %d\r\n\r\n%s' % (len(body), body))
+        server.stdin.flush()
+        server.stdout.read(int(server.stdout.readline().split()[1]) + 2)
         for number in range(100):
             typed = text.replace('nofailover', f'nofailover{number % 10}')
             file, method = {'uri': 'file:///patroni.yml', 'version': number}, 'didChange' if number else 'didOpen'
