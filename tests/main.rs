@@ -73,6 +73,7 @@ mod simulation;
 mod staggered_logs;
 mod states;
 mod status;
+mod stopped_leaders;
 mod tickets;
 mod timeline;
 mod unreadable_logs;

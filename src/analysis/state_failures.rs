@@ -25,7 +25,8 @@ pub(super) fn confirm(
     {
         let is_same = |it: &Symptom| {
             let is_of_member = it.action != Action::Join || it.names.iter().any(|name| incident.nodes.contains(name));
-            it.is_broken_now && it.action == incident.action && is_of_member
+            let is_its_outage = it.action == Action::Write && explanation.lacks_primary;
+            it.is_broken_now && (it.action == incident.action && is_of_member || is_its_outage)
         };
         if incident.is_failing() && symptoms.iter().any(is_same) {
             (explanation.is_ongoing, explanation.is_unconfirmed) = (true, false);

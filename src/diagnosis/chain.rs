@@ -25,6 +25,8 @@ pub struct Explanation {
     pub(crate) may_be_requested: bool,
     /// For how long no member accepted writes.
     pub(crate) writes_down: Option<WritesDown>,
+    /// Whether it is a failure of the primary, and nothing shows a working primary since.
+    pub(crate) lacks_primary: bool,
     /// Whether a leader was replaced because somebody stopped it, which is no failure.
     pub is_routine: bool,
     /// What it cost: downtime, data loss, split-brain, lost redundancy.

@@ -67,6 +67,8 @@ pub(crate) struct Outages {
     pub all: Vec<Outage>,
     /// From when until when a run of lines shows that the cluster has a leader.
     led: Vec<(i64, i64)>,
+    /// The last working primary and when it stopped, if the logs end without one.
+    last_stop: Option<(String, i64)>,
 }
 
 /// What a line says about the primary.
@@ -78,6 +80,8 @@ enum Sign<'e> {
     Leads(i64),
     /// A healthy loop of the leader while its PostgreSQL refuses clients.
     LeadsInShutdown,
+    /// The holder of the leader key starts PostgreSQL as a standby.
+    StartsReadOnly,
     AcceptsWrites,
     HasStandby,
     Demotes,
@@ -177,6 +181,7 @@ impl Outages {
         }
         note_unproven_terms(&mut tracker.found.all, promotions);
         note_survivors(&mut tracker.found.all, events, loops);
+        tracker.found.last_stop = last_stop(&tracker.found.all, stream_starts.last().copied());
         tracker.found
     }
 
@@ -190,6 +195,11 @@ impl Outages {
         self.since(time).first().is_some_and(|it| it.resumed.is_some() && it.onset() <= time + SECOND)
     }
 
+    /// Whether the member has stopped as the primary by this time, and no later line shows a working primary.
+    pub(crate) fn has_no_primary_after(&self, member: &str, time: i64) -> bool {
+        self.last_stop.as_ref().is_some_and(|(former, stopped)| former == member && *stopped <= time)
+    }
+
     /// When the cluster is next seen with a leader. That is this time itself if it has one then.
     pub(crate) fn led_after(&self, time: i64) -> Option<i64> {
         let (earlier, later) = self.led.split_at(self.led.partition_point(|(from, _)| *from < time));
@@ -198,6 +208,23 @@ impl Outages {
         }
         later.first().map(|(from, _)| *from)
     }
+}
+
+/// The leader that is not shown to accept writes again, and when it stopped.
+///
+/// Patroni starts a crashed leader as a standby, and logs its promotion before that runs. If each promotion fails, the leader has
+/// several outages without a primary between them. Source: patroni/ha.py, `Ha.recover` and `Ha.enforce_master_role`, 2.1.7.
+fn last_stop(outages: &[Outage], last_stream: Option<i64>) -> Option<(String, i64)> {
+    let leader = &outages.last()?.former;
+    let is_unproven = |it: &&Outage| {
+        it.former == *leader
+            && it.promoted.is_none()
+            && (it.resumed.is_none() || it.successor == *leader && !it.is_end_inferred)
+            // A stream comes from a primary, even if the log of that primary is missing.
+            && last_stream < Some(it.noticed)
+    };
+    let stops = outages.iter().rev().take_while(is_unproven).filter_map(|it| it.stopped.or(it.found_down));
+    Some((leader.clone(), stops.last()?))
 }
 
 /// Two outages can be one if no log shows a primary between them.
@@ -252,6 +279,7 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
         "patroni.promote_in_progress" => Sign::Promoting,
         "postgres.standby_synchronous" => Sign::HasStandby,
         "postgres.ready" => Sign::AcceptsWrites,
+        "patroni.starts_read_only" => Sign::StartsReadOnly,
         "patroni.demotes" | "patroni.demoted_without_dcs" => Sign::Demotes,
         "postgres.shutdown_requested" => Sign::ShutsDown,
         "postgres.terminating_after_crash" | "postgres.postmaster_died" => Sign::Crashes,
@@ -389,7 +417,7 @@ impl<'e> Tracker<'e> {
                 self.primary = Some(member);
                 self.stop(point);
             }
-            Sign::LeadsInShutdown if is_primary || self.primary.is_none() => {
+            Sign::LeadsInShutdown | Sign::StartsReadOnly if is_primary || self.primary.is_none() => {
                 self.primary = Some(member);
                 self.stop(Point { sign: Sign::FoundDown, ..point });
             }

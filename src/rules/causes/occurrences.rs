@@ -60,6 +60,8 @@ pub(super) struct Occurrence<'p> {
     pub has_just_begun: bool,
     /// Whether its logs end while it lasts, well before those of the other members. It is then unconfirmed, too.
     pub is_cut_off: bool,
+    /// Whether it is a failure of the primary, and nothing shows a working primary since. It has not ended then.
+    pub lacks_primary: bool,
     /// Whether it has kept coming back, and the logs end too soon to show that this has stopped.
     pub recurs: bool,
     /// Whether it stands for many short failures, with a recovery after each.
@@ -160,6 +162,7 @@ fn of_page<'p>(
                     is_unconfirmed: false,
                     has_just_begun: false,
                     is_cut_off: false,
+                    lacks_primary: false,
                     recurs: false,
                     is_flapping: false,
                 });
@@ -265,7 +268,10 @@ impl Occurrence<'_> {
                 .iter()
                 .any(|it| timeouts::is_open(&observations.all[*it].event, self.page, end.is_some(), observations));
         let is_masked = end.is_some() && (has_open_timeout || self.is_masked_by_healthy_loops(observations));
-        let end = end.filter(|_| !is_masked).map(|time| time.map(|time| self.end_by(time, observations)));
+        self.lacks_primary = self.leaves_no_primary(end.flatten().or(period.last), observations);
+        let is_back_without_writes = end.is_some() && self.lacks_primary;
+        let end = end.filter(|_| !is_masked && !is_back_without_writes);
+        let end = end.map(|time| time.map(|time| self.end_by(time, observations)));
         (self.subject.is_ended, self.ended_at) = (end.is_some(), end.flatten());
         self.is_unconfirmed = end.is_none()
             && interval.is_none()
@@ -296,6 +302,7 @@ impl Occurrence<'_> {
         let unconfirmed = self.page.front.unconfirmed.as_ref().filter(|_| end.is_none());
         self.is_unconfirmed |= self.has_just_begun
             || is_open_series
+            || is_back_without_writes
             || end.is_none() && !has_failed_backup && self.may_have_ended_unseen(observations)
             || unconfirmed.is_some_and(|it| context.holds(self.page, it, &self.subject));
         if let Some(end) = self.is_ongoing().then(|| self.early_end(observations)).flatten() {
@@ -561,7 +568,6 @@ impl Occurrence<'_> {
                     .around(id, self.subject.period.last)
                     .filter(|(index, _)| observations.all[*index].has_line);
                 let found = found.filter(|(_, event)| self.is_ended_by(event, &last.event, name == "starts"));
-                let found = found.filter(|(_, event)| name != "starts" || !self.awaits_promotion(event, observations));
                 ends.extend(found.map(|(_, event)| {
                     event.time.into_iter().chain(self.subject.period.last).max_by_key(|time| time.micros())
                 }));
@@ -578,16 +584,13 @@ impl Occurrence<'_> {
         own_end.or_else(|| self.subject.period.last.filter(is_replaced).map(Some))
     }
 
-    /// Whether the event is a read-only start of the leader. A leader is back only when Patroni has promoted it again.
-    ///
-    /// Source: patroni/ha.py, `Ha.recover`, 2.1.7.
-    fn awaits_promotion(&self, event: &LogEvent, observations: &Observations) -> bool {
-        let Some(((failed, _), (_, ready))) = self.subject.period.micros().zip(event.span()) else { return false };
-        event.has("postgres.ready_read_only")
-            && observations.around("patroni.starts_read_only", event.until).any(|(_, start)| {
-                start.writer() == event.writer()
-                    && start.span().is_some_and(|(first, last)| failed <= last && first <= ready)
-            })
+    /// Whether its member has stopped as the primary, and neither the logs nor a later state show a primary after this time.
+    fn leaves_no_primary(&self, time: Option<Stamp>, observations: &Observations) -> bool {
+        let Some((member, time)) = self.subject.member.as_deref().zip(time.map(Stamp::micros)) else { return false };
+        self.page.front.incident == Some(Action::Join)
+            && self.page.front.can_stop_primary()
+            && observations.history.outages.has_no_primary_after(member, time)
+            && !observations.state.is_newer_than(Some(time))
     }
 
     /// Whether it has been repeated while Patroni reported healthy loops, and up to the last of them. Those loops then prove no end.

@@ -52,6 +52,7 @@ impl<'p> Maker<'_, 'p> {
         let links =
             chain.iter().take(MAX_LINKS).map(|(it, strength)| self.link(it, *strength, !effects.contains(&it.node)));
         let mut explanation = Explanation { chain: links.collect(), is_ongoing, ..Explanation::default() };
+        explanation.lacks_primary = chain.iter().any(|(it, _)| it.is_failure() && it.lacks_primary);
         // The end of a later effect confirms that of its cause. The end of the same failure on another member does not.
         let last_end = |own: &Occurrence<'_>| {
             let others = chain
@@ -64,6 +65,7 @@ impl<'p> Maker<'_, 'p> {
                 && it.is_unconfirmed
                 && (it.has_just_begun
                     || it.is_cut_off
+                    || it.lacks_primary
                     || it.outlasts_restart(self.observations)
                     || last_end(it) < it.subject.period.last.map(|it| it.micros()))
         };
@@ -78,7 +80,10 @@ impl<'p> Maker<'_, 'p> {
         for (occurrence, strength) in chain.iter().take(MAX_LINKS) {
             let (front, subject) = (&occurrence.page.front, &occurrence.subject);
             let impact = front.impact.as_ref().map(|impact| self.context.text(occurrence.page, impact, subject));
+            // A page describes a member that is down or one that has recovered. A leader that may run as a standby is neither.
+            let is_in_between = occurrence.lacks_primary && occurrence.is_unconfirmed && !front.states_data_loss;
             let impact = impact.filter(|text| !text.is_empty() && !occurrence.is_harmless && !occurrence.is_flapping);
+            let impact = impact.filter(|_| !is_in_between);
             explanation.states_data_loss |= front.states_data_loss && impact.is_some();
             add_new(&mut explanation.impact, impact);
             // A later link that goes on needs its own fix, unless it is only a symptom.

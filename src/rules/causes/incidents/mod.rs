@@ -102,12 +102,13 @@ fn add_downtimes(found: &mut [(Incident, Explanation)], episodes: usize, observa
                     .time
                     .is_some_and(|time| !observations.history.loops.may_be_calm_between(time.micros(), it.noticed))
                 && it.stopped.or(it.found_down).is_some()
-                && (it.resumed.is_some() || explanation.is_ongoing)
+                && (it.resumed.is_some() || explanation.is_ongoing || explanation.lacks_primary)
                 && explanation.can_stop_primary()
         };
         let Some(mut outage) = outage.filter(|it| is_own(it) && taken.insert(it.noticed)) else { continue };
         downtime::note_demotion(&mut outage, incident.time.filter(|_| incident.action == Action::Demotion));
         explanation.is_unconfirmed |= !explanation.is_ongoing && may_last(&outage, observations);
+        outage.promoting_until = outage.promoting_until.or(outage.resumed.filter(|_| explanation.lacks_primary));
         explanation.add_downtime(incident.time.and_then(|clock| downtime::impact(&outage, clock)));
     }
     downtime::add_blocked_commits(&mut found[episodes..], observations);
