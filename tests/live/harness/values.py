@@ -30,4 +30,5 @@ def alternatives(row):
     if row["vartype"] in ("integer", "real"):
         return numbers(row)
     values = {"bool": ["on", "off"], "enum": row["enumvals"], "string": STRINGS.get(row["name"], [])}[row["vartype"]]
-    return [value for value in values if value != row["setting"]]
+    # While archive_mode is off, archive_command shows "(disabled)". Only reset_val has its configured value.
+    return [value for value in values if value not in (row["setting"], row["reset_val"])]

@@ -85,7 +85,9 @@ def apply(stage, name, text, report):
 def replica_starts(stage):
     """Restarts a replica, and returns whether it comes back while the leader takes writes."""
     stage.replica.restart_postgresql()
-    return stage.replica.sql("SELECT 1") and not stage.write_error(f"host={stage.primary.address} user=postgres")
+    # A change of search_path would hide the table from this client, although the leader takes writes.
+    dsn = f"host={stage.primary.address} user=postgres options='-c search_path=public'"
+    return stage.replica.sql("SELECT 1") and not stage.write_error(dsn)
 
 
 def judge(stage, name, value):
