@@ -155,3 +155,13 @@ fn a_failed_start_does_not_last_beyond_the_end_of_its_log() {
     assert!(answer.starts_with("UNDETERMINED  PostgreSQL does not start (pg3)"), "{answer}");
     assert!(answer.contains("Found 2 incidents") && !answer.contains("ONGOING"), "{answer}");
 }
+
+#[test]
+fn the_member_that_logs_a_refusal_was_the_leader_then() {
+    let refusal = "manual failover: no healthy members found, failover is not possible";
+    for before in [&[][..], &[FOLLOWS; 5]] {
+        let messages = [before, &SILENCE, &[refusal], &[LEADS; 10], &SILENCE, &[FOLLOWS; 10]];
+        let (_, answer) = answer("diagnose", "refusal", &messages);
+        assert!(answer.contains("Failover from pg1 was refused"), "{answer}");
+    }
+}

@@ -221,6 +221,16 @@ impl<'m> Attempt<'m> {
             && events.get(before.event..=promotion.event).is_some_and(loses_sight_of_key)
     }
 
+    /// Only the leader logs a refusal. That shows who led even if the loops before it are missing.
+    ///
+    /// Source: patroni/ha.py, `Ha.process_manual_failover_from_leader`, 4.0.5.
+    fn note_refusing_leader(&mut self) {
+        let refusal = self.lines.iter().find(|line| refuses(line.sign) && line.sign != Sign::Stale);
+        if let Some(writer) = refusal.and_then(|line| line.node.clone()) {
+            self.moment.leader = Some(writer);
+        }
+    }
+
     /// Reads who got the leader key, in the lines before the event `end`.
     fn read_succession(&mut self, events: &[LogEvent], end: usize, promotions: &Promotions) {
         let is_step = |line: &&&Entry| matches!(line.sign, Sign::StepsDown | Sign::Demotes | Sign::Fulfilled);
@@ -387,6 +397,7 @@ pub(super) fn find<'m>(
     }
     let mut end = events.len();
     for attempt in finder.found.iter_mut().rev() {
+        attempt.note_refusing_leader();
         attempt.read_succession(events, attempt.unrelated_from.map_or(end, |it| it.min(end)), promotions);
         attempt.has_followed |= attempt.has_room_for_successor(events);
         // A request that the leader never took up does not end the change before it.
