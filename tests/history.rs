@@ -1509,3 +1509,14 @@ fn a_diagnosis_names_the_logs_that_it_has_read_and_their_period() {
     assert!(answer.contains(read), "{answer}");
     assert!(answer.contains("the REST API, the running PostgreSQL servers, the hosts"), "{answer}");
 }
+
+#[test]
+fn a_repeating_error_that_has_missed_one_turn_is_neither_ongoing_nor_over() {
+    let locked_out = |second| of_postgres(second, "FATAL:  role \"shop\" is not permitted to log in");
+    for (end, word) in [(145, "ONGOING"), (148, "UNDETERMINED"), (152, "RECOVERED")] {
+        let last = of_postgres(end, "LOG:  checkpoint starting: time");
+        let lines = [loops("pg1", 0..end, LEADS), repeated(120..141, 5, locked_out), last];
+        let answer = diagnosed("history-missed-turn", &[("pg1.log", &lines)], &[]);
+        assert!(answer.starts_with(word) && answer.contains("PTD624"), "{end}: {answer}");
+    }
+}

@@ -14,7 +14,7 @@ const MIN_REPETITIONS: usize = 5;
 const MIN_SERIES_MICROS: i64 = 5 * SECOND;
 
 /// A series has ended after two of its intervals, and at least this long.
-const MIN_PAUSE_MICROS: i64 = 6 * SECOND;
+pub(crate) const MIN_PAUSE_MICROS: i64 = 6 * SECOND;
 
 /// The second line of a series can come one HA loop after the first.
 const FIRST_PAUSE_MICROS: i64 = 12 * SECOND;

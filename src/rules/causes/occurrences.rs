@@ -240,9 +240,10 @@ impl Occurrence<'_> {
         // A standby that stays stalled makes the primary log nothing more.
         let may_be_stalled = self.observations.iter().any(|it| may_be_stall(&observations.all[*it].event));
         let is_retried = self.is_retried(observations) && !may_be_stalled && self.would_be_seen(observations);
-        let is_open_series = self.ends_with_its_log(observations)
-            && matches!(interval, Some((true, _)))
-            && observations.all[self.subject.observation].ids.iter().any(|id| is_series(id));
+        let is_open_series = observations.all[self.subject.observation].ids.iter().any(|id| is_series(id))
+            && interval.as_ref().is_some_and(|(has_ended, _)| {
+                if *has_ended { self.ends_with_its_log(observations) } else { self.is_overdue(observations) }
+            });
         let is_untried = silence.is_some() && !is_retried && !has_failed_backup;
         let back = self.return_to_service(observations);
         // A member also serves while its archiver fails. Only the archiver's own log shows what it did after the start.

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use crate::diagnosis::history::background::MIN_PAUSE_MICROS;
 use crate::diagnosis::history::service::Lack;
 use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::observations::Observations;
@@ -32,6 +33,13 @@ impl Occurrence<'_> {
     pub(super) fn interval(&self) -> Option<i64> {
         let (first, last) = self.subject.period.micros()?;
         (1 < self.subject.count).then(|| (last - first) / (self.subject.count as i64 - 1))
+    }
+
+    /// Whether its next line was due before the logs end. One missing line shows neither that it lasts nor that it has ended.
+    pub(super) fn is_overdue(&self, observations: &Observations) -> bool {
+        self.subject.period.last.zip(self.interval()).is_some_and(|(last, interval)| {
+            last.micros() + MIN_PAUSE_MICROS.max(interval * 3 / 2) < observations.history.end
+        })
     }
 
     /// How long it can take until a failure that lasts is logged again. Only the archiver sleeps for long, and a restart wakes it.
