@@ -165,3 +165,25 @@ fn the_member_that_logs_a_refusal_was_the_leader_then() {
         assert!(answer.contains("Failover from pg1 was refused"), "{answer}");
     }
 }
+
+#[test]
+fn a_refusal_of_an_unknown_member_is_not_given_to_a_later_leader() {
+    let root = folder("omitted-loops-unknown-writer");
+    let refusal = "manual failover: no healthy members found, failover is not possible";
+    file(&root, "a.log", log_with_silences(&[&[refusal]]));
+    file(&root, "b.log", log_with_silences(&[&SILENCE.repeat(4), &[PROMOTES], &[LEADS; 10]]));
+    let answer = finish(program(&["diagnose", "-v"]).arg(root)).stdout;
+    assert!(answer.contains("REFUSED") && !answer.contains("from pg1 was refused"), "{answer}");
+}
+
+#[test]
+fn a_refused_login_is_no_incident_while_the_loop_of_patroni_runs_without_an_error() {
+    let root = folder("omitted-loops-refused-login");
+    let refused = "2026-12-28 05:00:09.000 UTC [41] FATAL:  password authentication failed for user \"monitor\"\n";
+    file(&root, "pg1/postgresql.log", refused);
+    assert!(finish(program(&["diagnose"]).arg(&root)).stdout.contains("PTD155"));
+    let change = ["Lock owner: pg1; I am pg1", "Assigning synchronous standby status to ['pg2']"];
+    file(&root, "pg1/patroni.log", log_with_silences(&[&change]));
+    let run = finish(program(&["diagnose"]).arg(&root));
+    assert!(run.code == 3 && !run.stdout.contains("PTD155"), "{}", run.stdout);
+}

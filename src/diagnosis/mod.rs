@@ -222,7 +222,8 @@ impl Diagnosis {
         let promotions = Promotions::of(&material.timeline.events);
         let loops = HealthyLoops::of(&material.timeline.events);
         let attempts = attempt::find(&material, &promotions, &loops, session.tried);
-        let mut incidents: Vec<Incident> = attempts.iter().map(|attempt| concluded(attempt, facts)).collect();
+        let mut incidents: Vec<Incident> =
+            attempts.iter().map(|attempt| concluded(attempt, &promotions, facts)).collect();
         let refused =
             attempts.iter().zip(&incidents).filter_map(|(attempt, it)| RefusedRequest::of(attempt, it)).collect();
         incidents.extend(leadership::incidents(&material, &attempts, &promotions, &loops, facts));
@@ -254,11 +255,12 @@ impl Diagnosis {
 }
 
 /// What became of an attempt, and why.
-fn concluded(attempt: &Attempt<'_>, facts: &Facts<'_>) -> Incident {
+fn concluded(attempt: &Attempt<'_>, promotions: &Promotions, facts: &Facts<'_>) -> Incident {
     let progress = attempt.progress();
     let action = if attempt.kind == Some(Kind::Failover) { Action::Failover } else { Action::Switchover };
-    // Once the leader has stepped down, the member that leads now can be its successor.
-    let present_leader = || facts.leader().filter(|_| progress < Progress::SteppingDown);
+    // Once the leader has stepped down or a new term has begun, the member that leads now can be a successor.
+    let has_later_term = attempt.time().is_some_and(|time| promotions.has_new_primary_since(time.micros()));
+    let present_leader = || facts.leader().filter(|_| progress < Progress::SteppingDown && !has_later_term);
     let mut incident = Incident {
         time: attempt.time(),
         leader: attempt.leader().or_else(present_leader).map(str::to_owned),
