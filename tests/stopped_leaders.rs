@@ -77,3 +77,27 @@ fn a_stream_shows_that_another_member_has_become_the_primary() {
         &(postgres + &of_postgres(103, "LOG:  started streaming WAL from primary at 0/5000000 on timeline 2"))
     ));
 }
+
+#[test]
+fn no_chapter_of_a_report_says_ok_below_an_open_incident() {
+    let root = recording("stopped-leader-report", "00:49:46.543", Some("No space left"));
+    let answer = finish(program(&["report"]).arg(root)).stdout;
+    assert!(!answer.lines().any(|line| line.starts_with("OK")), "{answer}");
+    let answer = Vec::from_iter(answer.split_whitespace()).join(" ");
+    assert!(answer.contains("== Findings Apart from what the chapter Incidents shows"), "{answer}");
+    assert!(answer.contains("finished with code=-6. PostgreSQL does not start"), "{answer}");
+}
+
+#[test]
+fn the_log_of_postgresql_alone_shows_that_a_crashed_primary_is_still_read_only() {
+    for until in ["00:49:40.866", "00:49:42.035", "00:49:46.338", "00:49:46.543"] {
+        let root = recording("stopped-leader-postgresql", until, Some("No space left"));
+        let log = fs::read_to_string(root.join("pg1-postgresql.log")).unwrap();
+        let ready = "2027-01-04 00:49:47.000 UTC [245] LOG:  database system is ready to accept connections\n";
+        for name in ["pg1-postgresql.log", "unnamed.log"] {
+            let answer = |log: &str| finish(program(&["diagnose"]).arg(file(&root, name, log))).stdout;
+            assert!(answer(&log).starts_with("UNDETERMINED"), "until {until}: {}", answer(&log));
+            assert!(answer(&(log.clone() + ready)).starts_with("RECOVERED"), "until {until}, {name}");
+        }
+    }
+}

@@ -12,6 +12,7 @@ use thiserror::Error;
 use crate::assessment::{Answer, Assessment};
 use crate::decision::quorum::QuorumReport;
 use crate::report::catalogue::{self, CatalogueEntry};
+use crate::report::check::summary::Placement;
 use crate::report::document::{Document, html, markdown, mermaid, svg, text};
 use crate::report::fleet::line::{Line, Subject};
 use crate::report::monitoring::{self, Service, write_nagios, write_prometheus};
@@ -258,6 +259,10 @@ impl Report<'_> {
             Self::Overview(report) => ("State", overview::text::document(report, detail)),
             Self::Fleet(summary) => ("Fleet", summary.document(detail)),
             Self::Chapters(chapters) => {
+                let has_trouble = chapters.iter().any(|chapter| match &chapter.report {
+                    Ok(Self::Diagnosis(it)) => !it.answer().assess(Some(&it.coverage)).is_good(),
+                    _ => false,
+                });
                 let mut all = Vec::new();
                 for Chapter { title, report, .. } in chapters {
                     let mut chapter = Document::default();
@@ -265,6 +270,9 @@ impl Report<'_> {
                         // The reader of a page cannot ask for -v, and its chapters are folded.
                         Ok(report @ (Self::Prediction(_) | Self::Quorum(_))) if format == Format::Html => {
                             chapter = report.document(format, Detail::Full)?.1;
+                        }
+                        Ok(Self::Findings(report)) if has_trouble => {
+                            chapter = check::text::document_at(Placement::AfterIncidents, report, detail);
                         }
                         Ok(report) => chapter = report.document(format, detail)?.1,
                         Err(why) => chapter.paragraph(0, 0, format!("Not available: {why}.")),

@@ -181,7 +181,12 @@ impl Outages {
         }
         note_unproven_terms(&mut tracker.found.all, promotions);
         note_survivors(&mut tracker.found.all, events, loops);
-        tracker.found.last_stop = last_stop(&tracker.found.all, stream_starts.last().copied());
+        let last_stream = stream_starts.last().copied();
+        tracker.found.last_stop = if tracker.primary.is_none() && tracker.found.all.is_empty() {
+            last_crashed_primary(events, last_stream)
+        } else {
+            last_stop(&tracker.found.all, last_stream)
+        };
         tracker.found
     }
 
@@ -225,6 +230,19 @@ fn last_stop(outages: &[Outage], last_stream: Option<i64>) -> Option<(String, i6
     };
     let stops = outages.iter().rev().take_while(is_unproven).filter_map(|it| it.stopped.or(it.found_down));
     Some((leader.clone(), stops.last()?))
+}
+
+/// The same for logs that name no leader. Only a server that last ran as a primary logs a crash recovery.
+///
+/// Source: src/backend/access/transam/xlogrecovery.c, `InitWalRecovery`, PostgreSQL 15.
+fn last_crashed_primary(events: &[LogEvent], last_stream: Option<i64>) -> Option<(String, i64)> {
+    let last_ready = events.iter().filter(|it| it.has("postgres.ready")).filter_map(LogEvent::last_micros).max();
+    let last_primary = last_ready.max(last_stream);
+    events.iter().filter(|it| it.has("postgres.crash_recovery")).find_map(|event| {
+        let (first, last) = event.span()?;
+        let time = [first, last].into_iter().find(|time| last_primary < Some(*time))?;
+        Some((event.writer().unwrap_or_default().to_owned(), time))
+    })
 }
 
 /// Two outages can be one if no log shows a primary between them.

@@ -14,7 +14,7 @@ pub mod markup;
 mod merging;
 mod notes;
 pub mod sarif;
-mod summary;
+pub(super) mod summary;
 pub mod text;
 
 use std::sync::OnceLock;

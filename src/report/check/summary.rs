@@ -20,8 +20,22 @@ use crate::words::phrase::{counted, listed};
 /// So many facts, and so many names of one fact, are listed of those that are missing.
 const MAX_NAMES: usize = 5;
 
+/// What the reader has been told before the findings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Placement {
+    /// Nothing that is wrong or in doubt.
+    Alone,
+    /// An incident or a doubt in the logs, beside which the findings must give no all-clear.
+    AfterIncidents,
+}
+
 /// Adds the counts, or that there is no problem.
-pub(super) fn add_headline(report: &Report<'_>, groups: &[FindingGroup<'_>], out: &mut Document<'_>) {
+pub(super) fn add_headline(
+    report: &Report<'_>,
+    groups: &[FindingGroup<'_>],
+    placement: Placement,
+    out: &mut Document<'_>,
+) {
     let subject = cluster_names(report).unwrap_or_else(|| inputs(report));
     if let Some(worst) = groups.iter().map(|it| it.first().severity).max().filter(|it| *it != Severity::Note) {
         let counts = Tone::Severity(worst).of(listed(&counts(groups)));
@@ -44,6 +58,10 @@ pub(super) fn add_headline(report: &Report<'_>, groups: &[FindingGroup<'_>], out
     } else {
         let new = if report.suppressed.iter().any(|it| it.by == By::Baseline) { "new " } else { "" };
         let caveat = if report.checked < report.unknown.len() { ", but most rules need more input" } else { "" };
+        if placement == Placement::AfterIncidents {
+            let text = format!("Apart from what the chapter Incidents shows, the rules found no {new}problem{caveat}.");
+            return out.line(Role::Verdict, 0, "", Some(2), text);
+        }
         format!("No {new}problems found in {subject}{caveat}.")
     };
     out.verdict(report.answer().assess(Some(&report.coverage())).cell(), &text);

@@ -8,6 +8,7 @@ use crate::parse::tree::Span;
 use crate::report::check::grouping::{FindingGroup, distinct, grouped, grouped_by};
 use crate::report::check::help::add_help;
 use crate::report::check::known_bugs::KnownBugs;
+use crate::report::check::summary::Placement;
 use crate::report::check::{Report, notes, summary};
 use crate::report::document::{Block, Cell, Document, Role};
 use crate::report::palette::Tone;
@@ -27,11 +28,16 @@ const ROWS_OF_NOTES_AND_SUMMARY: usize = 11;
 ///
 /// Findings with the same content for several nodes are shown and counted once.
 pub fn document<'a>(report: &'a Report<'_>, detail: Detail) -> Document<'a> {
+    document_at(Placement::Alone, report, detail)
+}
+
+/// The same as one chapter of several.
+pub(crate) fn document_at<'a>(placement: Placement, report: &'a Report<'_>, detail: Detail) -> Document<'a> {
     let mut out = Document::of_lines();
     let groups = grouped(report.findings.iter().filter(|finding| finding.latent_in.is_none()), report.snapshot);
     let mut closing = Vec::new();
     if detail != Detail::Brief {
-        summary::add_headline(report, &groups, &mut out);
+        summary::add_headline(report, &groups, placement, &mut out);
         out.gap();
         closing = summary::closing_lines(report, &groups, detail);
     }

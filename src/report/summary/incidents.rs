@@ -79,7 +79,10 @@ impl<'a> FailedIncident<'a> {
 
     pub fn root_cause(&self) -> Option<String> {
         if self.explanation.has_root_cause() && !words::is_race_first(self.incident) {
-            return self.explanation.chain.first().map(|link| link.message.clone());
+            // A message can end with a quoted error, and more sentences follow it in the summary.
+            let with_full_stop =
+                |text: &str| format!("{text}{}", if text.ends_with(['.', '?', '!']) { "" } else { "." });
+            return self.explanation.chain.first().map(|link| with_full_stop(&link.message));
         }
         words::causes(self.incident, self.explanation).into_iter().next()
     }

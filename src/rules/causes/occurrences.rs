@@ -587,7 +587,8 @@ impl Occurrence<'_> {
 
     /// Whether its member has stopped as the primary, and neither the logs nor a later state show a primary after this time.
     fn leaves_no_primary(&self, time: Option<Stamp>, observations: &Observations) -> bool {
-        let Some((member, time)) = self.subject.member.as_deref().zip(time.map(Stamp::micros)) else { return false };
+        let Some(time) = time.map(Stamp::micros) else { return false };
+        let member = self.subject.member.as_deref().unwrap_or_default();
         self.page.front.incident == Some(Action::Join)
             && self.page.front.can_stop_primary()
             && observations.history.outages.has_no_primary_after(member, time)
