@@ -190,3 +190,29 @@ fn a_member_whose_last_promotion_was_cancelled_gets_no_go() {
         assert!(other.starts_with("GO") && other.contains("from pg3 to pg1"), "{other}");
     }
 }
+
+#[test]
+fn no_plan_promotes_a_member_whose_own_answer_makes_patroni_refuse() {
+    // The state is `unknown` if the query behind the REST API fails, while the member key still says that PostgreSQL runs.
+    for state in ["unknown", "starting", "stopped", "start failed"] {
+        let root = folder("claims-no-position");
+        for member in ["pg1", "pg2"] {
+            let name = format!("rest/{member}/patroni.json");
+            file(&root, &name, fs::read_to_string(format!("{HEALTHY}/{name}")).expect("the recording"));
+        }
+        let patroni = json!({"version": "4.1.5", "scope": "demo", "name": "pg3"});
+        file(
+            &root,
+            "rest/pg3/patroni.json",
+            json!({"state": state, "role": "replica", "patroni": patroni}).to_string(),
+        );
+        let input = [format!("{HEALTHY}/dcs"), root.join("rest").display().to_string()];
+        assert!(run("predict switchover --candidate pg3", &input).stdout.starts_with("REFUSED"), "{state}");
+        let named = run("plan switchover --candidate pg3", &input);
+        assert!(named.code != 0 && !named.stdout.contains("Not understood"), "{state}: {}", named.stdout);
+        for command in ["plan switchover", "plan reboot pg1"] {
+            let plan = run(command, &input);
+            assert!(plan.code != 0 || plan.stdout.contains("from pg1 to pg2"), "{state}, {command}: {}", plan.stdout);
+        }
+    }
+}
