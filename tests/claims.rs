@@ -191,22 +191,44 @@ fn a_member_whose_last_promotion_was_cancelled_gets_no_go() {
     }
 }
 
+/// The healthy recording, in which one member answers with this state and no WAL position.
+fn without_position(test: &str, changed: &str, state: &str) -> [String; 2] {
+    let root = folder(test);
+    for member in ["pg1", "pg2", "pg3"] {
+        let name = format!("rest/{member}/patroni.json");
+        let recorded = fs::read_to_string(format!("{HEALTHY}/{name}")).expect("the recording");
+        let mut answer: Value = serde_json::from_str(&recorded).expect("JSON");
+        if member == changed {
+            answer = json!({"state": state, "role": answer["role"], "patroni": answer["patroni"]});
+        }
+        file(&root, &name, answer.to_string());
+    }
+    [format!("{HEALTHY}/dcs"), root.join("rest").display().to_string()]
+}
+
+#[test]
+fn a_failed_query_of_the_rest_api_shows_neither_a_stopped_nor_a_working_postgresql() {
+    for member in ["pg1", "pg2", "pg3"] {
+        let input = without_position("claims-failed-query", member, "unknown");
+        for command in ["status", "quorum", "predict crash", "predict switchover", "plan switchover"] {
+            let answer = run(command, &input);
+            let text = Vec::from_iter(answer.stdout.split_whitespace()).join(" ");
+            assert_ne!(answer.code, 0, "{member}, {command}: {text}");
+            for claim in ["not running", "is down", "writes fail", "accepts no writes", "would not work"] {
+                assert!(!text.contains(claim), "{member}, {command}: {text}");
+            }
+        }
+        // A member asks only the others over the REST API, so Patroni still promotes pg3.
+        let crash = run("predict crash", &input).stdout;
+        assert!(Vec::from_iter(crash.split_whitespace()).join(" ").contains("pg3 is promoted"), "{member}: {crash}");
+    }
+}
+
 #[test]
 fn no_plan_promotes_a_member_whose_own_answer_makes_patroni_refuse() {
     // The state is `unknown` if the query behind the REST API fails, while the member key still says that PostgreSQL runs.
     for state in ["unknown", "starting", "stopped", "start failed"] {
-        let root = folder("claims-no-position");
-        for member in ["pg1", "pg2"] {
-            let name = format!("rest/{member}/patroni.json");
-            file(&root, &name, fs::read_to_string(format!("{HEALTHY}/{name}")).expect("the recording"));
-        }
-        let patroni = json!({"version": "4.1.5", "scope": "demo", "name": "pg3"});
-        file(
-            &root,
-            "rest/pg3/patroni.json",
-            json!({"state": state, "role": "replica", "patroni": patroni}).to_string(),
-        );
-        let input = [format!("{HEALTHY}/dcs"), root.join("rest").display().to_string()];
+        let input = without_position("claims-no-position", "pg3", state);
         assert!(run("predict switchover --candidate pg3", &input).stdout.starts_with("REFUSED"), "{state}");
         let named = run("plan switchover --candidate pg3", &input);
         assert!(named.code != 0 && !named.stdout.contains("Not understood"), "{state}: {}", named.stdout);

@@ -57,6 +57,11 @@ impl Comparison<'_> {
         if scope.is_some_and(|scope| scope != cluster.scope) && cluster.is_read_at_once {
             return Some(format!("it is from another cluster than {}, so check the address of {name}", cluster.name()));
         }
+        // Patroni's query also fails if PostgreSQL hangs or has just crashed, and the key does not show that yet.
+        let runs = self.states.get(name).is_some_and(|own| own.state == Some("running"));
+        if runs && text(answer, "state") == Some("unknown") && !cluster.has_newer_sql(name) {
+            return Some(format!("it shows the state unknown, but {name} is running by its key in the DCS"));
+        }
         // Without a confirmed leader key, the rules already report what the members see.
         let is_confirmed = !cluster.is_read_through_members && !cluster.dcs.as_ref()?.is_unconfirmed();
         let leader = cluster.leader().filter(|_| is_confirmed)?;

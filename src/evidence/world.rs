@@ -731,6 +731,7 @@ fn node(
     };
     let member = member.map(|(member, _)| member);
     let mut local = match json {
+        Some(json) if status.has_failed_query() => local_after_failed_query(json, &status, member),
         Some(json) => local_by_rest(json, &status),
         None => local_by_key(member),
     };
@@ -744,7 +745,8 @@ fn node(
     let is_paused = json.and_then(|json| json.at(&["xlog", "paused"])).is_some_and(|node| python::truthy(&node.value));
     let restores = replication_state == Some("in archive recovery") && !is_paused;
     let published = local.tags.clone();
-    let primary = answer.as_ref().filter(|_| status_origin == Origin::Rest).map(primary_answer);
+    let shows_postgresql = status_origin == Origin::Rest && !status.has_failed_query();
+    let primary = answer.as_ref().filter(|_| shows_postgresql).map(primary_answer);
     let is_stopping = answer.as_ref().and_then(|answer| answer.get("state")).and_then(Node::as_str) == Some("stopping");
     let answer = answer.map(Arc::new);
     WorldNode {
@@ -846,6 +848,12 @@ fn local_by_rest(json: &Node, status: &MemberStatus) -> LocalState {
         server_version: int(json.get("server_version")).and_then(|version| u32::try_from(version).ok()),
         tags,
     }
+}
+
+/// Such an answer says nothing about PostgreSQL. The member key does, because the HA loop writes it from its own query.
+fn local_after_failed_query(json: &Node, status: &MemberStatus, member: Option<&Member>) -> LocalState {
+    let LocalState { running, starting, primary, timeline, lsn, .. } = local_by_key(member);
+    LocalState { running, starting, primary, timeline, lsn, ..local_by_rest(json, status) }
 }
 
 /// The tags of a node's own configuration, which are those that it publishes; none where they cannot be read.

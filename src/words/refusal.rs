@@ -98,6 +98,9 @@ pub fn repairs(refusal: &Refusal, scope: &str) -> Vec<Advice> {
     let repair = |blocker: &Blocker| {
         let name = blocker.member.as_deref().unwrap_or_default();
         let text = match blocker.kind {
+            BlockerKind::Unreachable if words.has_failed_query(name) => {
+                format!("Read Patroni's log on {name} to see why its REST API cannot query PostgreSQL.")
+            }
             BlockerKind::Unreachable => {
                 format!("Check the network, the firewall and restapi.connect_address of {name}.")
             }
@@ -171,6 +174,9 @@ impl Words<'_> {
                     "{name} has the tag nofailover (or failover_priority 0).{}",
                     self.quoted_tag(name, "nofailover")
                 )
+            }
+            BlockerKind::Unreachable if self.has_failed_query(name) => {
+                format!("The REST API of {name} could not query PostgreSQL, so it reported no WAL position.")
             }
             BlockerKind::Unreachable if self.refusal.gate == Gate::Race => {
                 "The replicas cannot reach each other's REST API, so none gets enough votes.".to_owned()
@@ -256,8 +262,13 @@ impl Words<'_> {
             BlockerKind::Lag => self.shown_lag(name).is_some() || self.timelines(name).is_some(),
             BlockerKind::Timeline => self.timelines(name).is_some(),
             BlockerKind::NotRunning => true,
+            BlockerKind::Unreachable => self.has_failed_query(name),
             _ => false,
         }
+    }
+
+    fn has_failed_query(&self, name: &str) -> bool {
+        self.refusal.world.nodes.get(name).is_some_and(|node| node.status().has_failed_query())
     }
 
     /// The lag of a member in bytes, if the input shows it and it can be too much.

@@ -152,6 +152,9 @@ pub fn silence(why: &Silence) -> String {
         Silence::NotJson => "its REST response is not JSON",
         Silence::NotMapping => "its REST response is not a JSON object",
         Silence::NoRole => "its REST response has no role",
+        Silence::NotRunning(_) if why.is_failed_query() => {
+            "its REST API cannot query PostgreSQL (state 'unknown'), so it reports no WAL position"
+        }
         Silence::NotRunning(state) => {
             let state = state.as_ref().map(|state| format!(" (state '{state}')")).unwrap_or_default();
             return format!("its PostgreSQL is not running{state}, so it reports no WAL position");

@@ -252,7 +252,8 @@ impl Simulation {
     fn answers(&self, me: usize) -> Answers {
         let mut answers = Answers::default();
         for (member, named) in self.nodes.iter().enumerate() {
-            let Some(node) = self.answering(me, member).map(|node| &self.nodes[node]).filter(|node| node.runs()) else {
+            let answering = self.answering(me, member).map(|node| &self.nodes[node]);
+            let Some(node) = answering.filter(|node| node.runs() && !node.faults.query_fails) else {
                 continue;
             };
             let in_recovery = node.postgres == Postgres::Standby;
@@ -351,7 +352,7 @@ impl Simulation {
             true => node.postgres == if node.config.standby_cluster { Postgres::Standby } else { Postgres::Primary },
             false => node.link == Link::Streaming && !node.lags(),
         };
-        works && self.serves_api(me) && self.is_published(me)
+        works && self.serves_api(me) && !node.faults.query_fails && self.is_published(me)
     }
 
     /// Whether the leader has nothing to change in `/sync` and `synchronous_standby_names`.

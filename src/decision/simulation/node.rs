@@ -159,6 +159,8 @@ pub(super) struct Faults {
     pub patroni_hangs: bool,
     pub postgres_hangs: bool,
     pub receiver_hangs: bool,
+    /// Its REST API cannot query PostgreSQL, and so reports no WAL position. The cause is unknown, so nothing repairs it.
+    pub query_fails: bool,
     /// It cannot stream with its data directory.
     pub is_stuck: bool,
     /// It reaches nothing, and nothing reaches it.

@@ -136,7 +136,8 @@ impl Simulation {
             (false, false) => Postgres::Stopped,
         };
         node.address_of = address_of.filter(|_| (seen.serves_api || !runs) && answers.echoing_port(&name).is_none());
-        node.faults = Faults { patroni_hangs: seen.stalled_seconds.is_some(), unreached, ..Faults::default() };
+        let (patroni_hangs, query_fails) = (seen.stalled_seconds.is_some(), seen.status().has_failed_query());
+        node.faults = Faults { patroni_hangs, query_fails, unreached, ..Faults::default() };
         node.watchdog = match (seen.local.watchdog_healthy, node.upkeep.requires_watchdog) {
             (false, _) => Watchdog::Missing,
             (true, true) => Watchdog::Works,

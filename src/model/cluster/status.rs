@@ -52,6 +52,15 @@ pub enum Silence {
     Lost,
 }
 
+impl Silence {
+    /// Whether Patroni believes that PostgreSQL runs, and only the query behind its REST API has failed.
+    ///
+    /// Source: patroni/api.py, `RestApiHandler.get_postgresql_status`, 2.0.0 to 4.1.5.
+    pub(crate) fn is_failed_query(&self) -> bool {
+        matches!(self, Self::NotRunning(Some(state)) if state == "unknown")
+    }
+}
+
 /// The `timeline` of a REST answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReportedTimeline {
@@ -88,6 +97,11 @@ impl Limitation {
 }
 
 impl MemberStatus {
+    /// See [`Silence::is_failed_query`].
+    pub(crate) fn has_failed_query(&self) -> bool {
+        matches!(self, Self::Unreachable(why) if why.is_failed_query())
+    }
+
     /// Reads the body of an answer as a release with `behaviours` does; `None`: it was not JSON.
     ///
     /// Source: patroni/ha.py, `_MemberStatus.from_api_response`: until 2.1.5 the role decides whether it is a primary, then
