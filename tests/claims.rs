@@ -225,6 +225,49 @@ fn a_failed_query_of_the_rest_api_shows_neither_a_stopped_nor_a_working_postgres
 }
 
 #[test]
+fn responses_without_the_dcs_give_no_all_clear_beside_a_failure() {
+    assert!(run("check", &[format!("{HEALTHY}/rest")]).exits(0).stdout.starts_with("OK"));
+    for state in ["unknown", "starting", "stopped", "start failed"] {
+        for member in ["pg1", "pg2"] {
+            let [_, responses] = without_position("claims-responses-alone", member, state);
+            for command in ["check", "status", "report", "diagnose"] {
+                let answer = run(command, std::slice::from_ref(&responses));
+                let text = Vec::from_iter(answer.stdout.split_whitespace()).join(" ");
+                assert_ne!(answer.code, 0, "{member}, {state}, {command}: {text}");
+                assert!(!text.contains("OK "), "{member}, {state}, {command}: {text}");
+                let failure = if state == "unknown" { "cannot query PostgreSQL" } else { "is not running" };
+                assert!(text.contains(failure), "{member}, {state}, {command}: {text}");
+                assert!(state != "unknown" || !text.contains("not running"), "{member}, {command}: {text}");
+            }
+        }
+    }
+}
+
+#[test]
+fn responses_alone_tell_failsafe_mode_from_its_echo_on_the_replicas() {
+    let check = |capture: &str, members: &[&str]| {
+        let response = |member| format!("fixtures/captured/failsafe-415-{capture}/rest/{member}/patroni.json");
+        let answer = run("check", &Vec::from_iter(members.iter().map(response)));
+        (answer.code, Vec::from_iter(answer.stdout.split_whitespace()).join(" "))
+    };
+    let (code, text) = check("etcd-down", &["pg1", "pg2", "pg3"]);
+    assert!(code == 1 && text.contains("the primary pg1 cannot reach the DCS"), "{text}");
+    let (code, text) = check("after-etcd-restart", &["pg1", "pg2", "pg3"]);
+    assert!(code == 0 && text.contains("pg2, pg3 still reported failsafe mode"), "{text}");
+    // Only the primary knows that the outage is over.
+    assert_eq!(check("after-etcd-restart", &["pg2", "pg3"]).0, 1);
+}
+
+#[test]
+fn a_primary_that_does_not_run_is_not_called_a_replica() {
+    let [_, responses] = without_position("claims-stopped-primary", "pg1", "stopped");
+    let answer: Value = serde_json::from_str(&run("status --json", &[responses]).stdout).expect("JSON");
+    assert_valid("status.schema.json", &answer);
+    let roles = Vec::from_iter(answer["members"].as_array().expect("a list").iter().map(|it| &it["role"]));
+    assert_eq!(roles, ["primary", "replica", "replica"]);
+}
+
+#[test]
 fn no_plan_promotes_a_member_whose_own_answer_makes_patroni_refuse() {
     // The state is `unknown` if the query behind the REST API fails, while the member key still says that PostgreSQL runs.
     for state in ["unknown", "starting", "stopped", "start failed"] {

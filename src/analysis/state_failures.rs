@@ -3,11 +3,9 @@
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::state::Symptom;
 use crate::diagnosis::{Action, Diagnosis, Incident, Outcome};
-use crate::evidence::{ClusterSnapshot, Dcs, ReadFrom, RestAnswer, Snapshot};
+use crate::evidence::{ClusterSnapshot, Dcs, ReadFrom, Snapshot};
 use crate::model::gap::{CoverageGap, GapKind, STATE};
 use crate::parse::forms::content::ViewKind;
-use crate::parse::python;
-use crate::parse::tree::Node;
 use crate::rules::problem::DescribedProblem;
 
 /// If the logs end in a failure and do not show whether it lasts, the same kind of failure in the state shows that it does.
@@ -79,18 +77,9 @@ pub(super) fn doubt(
     } else if let Some(Symptom { message, code, .. }) = passing.iter().find(|it| !is_told(&it.names)) {
         format!("{message} ({code}); run patronictl list again to see whether this lasts")
     } else {
-        let (member, _) = cluster.rest.iter().find(|(member, it)| is_idle(cluster, member, it))?;
-        format!("PostgreSQL on {member} does not run or does not replay, by its REST response; add its logs")
+        return cluster.rest.keys().find_map(|member| cluster.response_doubt(member));
     };
     Some(CoverageGap::new(STATE, GapKind::Unexplained, reason))
-}
-
-/// The rules on members need their keys, so they do not judge a response that stands alone.
-fn is_idle(cluster: &ClusterSnapshot, member: &str, answer: &RestAnswer) -> bool {
-    let RestAnswer::Answered { json: Some(json), .. } = answer else { return false };
-    let is_stopped = json.get("state").and_then(Node::as_str).is_some_and(|state| state != "running");
-    let is_paused = json.at(&["xlog", "paused"]).is_some_and(|flag| python::truthy(&flag.value));
-    (is_stopped || is_paused) && !cluster.logged_answers.contains(member)
 }
 
 fn has_keys_of_logs(cluster: &ClusterSnapshot) -> bool {

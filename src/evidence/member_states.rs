@@ -79,6 +79,39 @@ impl ClusterSnapshot {
         Some(CoverageGap::new(STATE, GapKind::Unexplained, reason))
     }
 
+    /// The gap if a member's own REST response shows that its PostgreSQL does not work, or may not.
+    pub(crate) fn response_doubt(&self, name: &str) -> Option<CoverageGap> {
+        let answer = self.own_answer(name)?;
+        let is_paused = answer.at(&["xlog", "paused"]).is_some_and(|flag| python::truthy(&flag.value));
+        let failure = match text(answer, "state") {
+            Some("unknown") => format!("Patroni on {name} cannot query PostgreSQL"),
+            Some(state) if state != RUNNING => format!("PostgreSQL on {name} is not running"),
+            _ if is_paused => format!("WAL replay is paused on {name}"),
+            _ => return None,
+        };
+        Some(CoverageGap::new(STATE, GapKind::Unexplained, format!("{failure}, by its REST response; add its logs")))
+    }
+
+    /// The rules on members need their keys, so they do not judge a response that stands alone.
+    pub(crate) fn unjudged_responses(&self) -> impl Iterator<Item = CoverageGap> {
+        self.rest.keys().filter(|name| self.member_key(name).is_none()).filter_map(|name| self.response_doubt(name))
+    }
+
+    /// Whether a leader holds its key. Without the DCS, a primary's response shows that, unless a member doubts it.
+    ///
+    /// Source: patroni/ha.py, `Failsafe.is_active`, 4.1.5. Only the primary's flag ends with the outage.
+    pub(crate) fn has_leader_in_dcs(&self) -> bool {
+        if self.dcs.as_ref().is_some_and(|dcs| dcs.settles_state() && !dcs.is_unconfirmed()) {
+            return self.leader().is_some();
+        }
+        let answers = || self.rest.keys().filter_map(|name| self.own_answer(name));
+        let is_set = |answer: &Node, flag: &str| answer.get(flag).is_some_and(|flag| python::truthy(&flag.value));
+        let mut primaries = answers().filter(|answer| answer.at(&["xlog", "location"]).is_some()).peekable();
+        primaries.peek().is_some()
+            && primaries.all(|answer| !is_set(answer, "failsafe_mode_is_active"))
+            && answers().all(|answer| !is_set(answer, "cluster_unlocked"))
+    }
+
     /// The leader's lists, the least direct first. One that the other has outdated is left out.
     pub(super) fn standby_lists(&self) -> Vec<StandbyList<'_>> {
         let Some(leader) = self.leader() else { return Vec::new() };

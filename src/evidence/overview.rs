@@ -234,8 +234,10 @@ impl Collector<'_> {
         let overruling = self.states.get(name).filter(|it| it.is_overruled).and_then(|it| it.replication_state);
         let overruling = overruling.map(|value| Voice { value: value.to_owned(), place: String::new() });
         let state = stated(&["replication_state", "state"]);
+        let roles = stated(&["role"]);
+        let role = self.role(name, node, roles.iter().flatten().next());
         vec![
-            Known::of(Topic::Role, std::iter::once(self.role(name, node)).chain(stated(&["role"]))),
+            Known::of(Topic::Role, std::iter::once(role).chain(roles)),
             Known::of(Topic::State, [silent, overruling].into_iter().chain(state)),
             Known::of(Topic::Timeline, stated(&["timeline"])),
             Known::of(Topic::Lag, [self.lag(name, node)]),
@@ -246,11 +248,12 @@ impl Collector<'_> {
     }
 
     /// Its role by the keys that decide.
-    fn role(&self, name: &str, node: &WorldNode) -> Option<Voice> {
+    fn role(&self, name: &str, node: &WorldNode, stated: Option<&Voice>) -> Option<Voice> {
         let reading = self.world.read_by_leader();
         let config = reading.config();
         let cluster = reading.cluster().ok()?;
         let hides_leader = |dcs: &Dcs| dcs.lacks_leader_object() || !dcs.settles("leader");
+        let is_leader_unknown = self.snapshot.dcs.as_ref().is_none_or(hides_leader);
         let (value, from) = match name {
             _ if self.snapshot.leader() == Some(name) => {
                 (if config.standby_cluster { "standby leader" } else { "leader" }, "leader")
@@ -258,8 +261,10 @@ impl Collector<'_> {
             _ if cluster.sync.matches(name) => {
                 (if config.quorum_commit_mode { "quorum standby" } else { "sync standby" }, "sync")
             }
-            _ if node.local.primary && self.snapshot.dcs.as_ref().is_none_or(hides_leader) => ("primary", ""),
+            _ if node.local.primary && is_leader_unknown => ("primary", ""),
             _ if node.local.primary => ("primary without the leader key", ""),
+            // A leader whose PostgreSQL is down can still hold the key, so only the member's own word is left.
+            _ if is_leader_unknown && stated.is_none_or(|role| role.value != "replica") => return None,
             _ => ("replica", ""),
         };
         let place = self.key(from).map(|key| self.place(key.span)).unwrap_or_default();

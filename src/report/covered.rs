@@ -61,9 +61,12 @@ impl<'a> CoveredReport<'a> {
     pub(crate) fn new(report: Report<'a>, snapshot: &Snapshot, voided: &[VoidedGuarantee]) -> Self {
         let mut coverage = own_coverage(&report).unwrap_or_else(|| Coverage::of(snapshot));
         if let Report::Chapters(chapters) = &report {
-            let own = chapters.iter().filter_map(|chapter| own_coverage(chapter.report.as_ref().ok()?));
-            // The chapters on the state answer what the diagnosis leaves open about it.
-            coverage.add_gaps(own.flat_map(|own| own.gaps).filter(|gap| gap.input != STATE));
+            for part in chapters.iter().filter_map(|chapter| chapter.report.as_ref().ok()) {
+                // The chapters on the state answer what the diagnosis leaves open about it.
+                let is_answered = |gap: &CoverageGap| gap.input == STATE && matches!(part, Report::Diagnosis(_));
+                let gaps = own_coverage(part).into_iter().flat_map(|own| own.gaps);
+                coverage.add_gaps(gaps.filter(|gap| !is_answered(gap)));
+            }
             for chapter in chapters {
                 // The other chapters explain no error in a log, so the diagnosis decides which ones remain.
                 if let Ok(Report::Diagnosis(diagnosis)) = &chapter.report

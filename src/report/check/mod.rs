@@ -185,6 +185,7 @@ impl<'a> Report<'a> {
             let gap = |missing| CoverageGap::new(&rule.code, GapKind::LimitReached, format!("there are {missing}"));
             coverage.gaps.extend(stopped.map(gap));
         }
+        coverage.add_gaps(self.snapshot.clusters.iter().flat_map(|cluster| cluster.unjudged_responses()));
         coverage
     }
 

@@ -205,9 +205,11 @@ pub fn failsafe_members(subject: &Subject<'_>) -> Found {
             names.push(name.clone());
         }
     }
-    let primary = scene.world().and_then(|world| Failsafe::of(world)?.primary).unwrap_or_default();
-    let is_unconfirmed = scene.cluster.and_then(|cluster| cluster.dcs.as_ref()).is_some_and(|dcs| dcs.is_unconfirmed());
-    let hit = hit.with("primary", primary).with("is_unconfirmed", is_unconfirmed);
+    let is_primary = |name: &&String| scene.rest_json(name).is_some_and(|it| it.at(&["xlog", "location"]).is_some());
+    let primary = scene.world().and_then(|world| Failsafe::of(world)?.primary);
+    let primary = primary.or_else(|| names.iter().find(is_primary).cloned()).unwrap_or_default();
+    let has_ended = scene.cluster.is_some_and(|cluster| cluster.has_leader_in_dcs());
+    let hit = hit.with("primary", primary).with("has_ended", has_ended);
     Ok(if names.is_empty() { Vec::new() } else { vec![hit.with("names", names)] })
 }
 
