@@ -71,8 +71,9 @@ def record(release, scenario, tables):
     pasted = {'list': forms['list'], 'show_config': config if isinstance(config, str) and config.strip() else None}
     if not is_steady(scenario['dcs']):
         pasted['list'] = None
+    keys = with_steady_quorum(scenario['dcs']) if 'Quorum Standby' in forms['list'] else scenario['dcs']
     return {'id': scenario['id'], 'patroni': release, 'now': scenario.get('now'), 'texts': texts, 'pasted': pasted,
-            'dcs': {key: value for key, value in scenario['dcs'].items() if value is not None}}
+            'dcs': {key: value for key, value in keys.items() if value is not None}}
 
 
 def is_regular(dcs):
@@ -134,6 +135,15 @@ def is_sync_kept(dcs):
     quorum = sync.get('quorum') or 0
     is_of_members = len(set(voters)) == len(voters) and all(name != leader and f'members/{name}' in dcs for name in voters)
     return is_of_leader and is_on and is_of_members and isinstance(quorum, int) and (quorum == 0 or quorum < len(voters))
+
+
+def with_steady_quorum(dcs):
+    """The keys with the quorum that Patroni's QuorumStateResolver leaves alone. No table shows the quorum, and patrolint says that
+    it assumes this one."""
+    sync, count = read(dcs, 'sync', {}), str(read(dcs, 'config', {}).get('synchronous_node_count'))
+    voters = [name for name in str(sync.get('sync_standby') or '').split(',') if name]
+    wanted = max(int(count), 1) if count.isdigit() else 1
+    return dcs | {'sync': json.dumps(sync | {'quorum': max(len(voters) - wanted, 0)})}
 
 
 def without_borders(table):
