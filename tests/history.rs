@@ -734,6 +734,28 @@ fn a_standby_whose_slot_has_timed_out_is_out_of_service_until_it_streams_again()
 }
 
 #[test]
+fn a_timeout_is_over_when_the_primary_names_that_standby_as_synchronous() {
+    let timeout = of_postgres(100, "LOG:  terminating walsender process due to replication timeout")
+        + &of_postgres(100, "STATEMENT:  START_REPLICATION SLOT \"pg_2\" 0/3000000 TIMELINE 1");
+    let names = |second, standby: &str| {
+        of_postgres(second, &format!("LOG:  standby \"{standby}\" is now a candidate for quorum synchronous standby"))
+    };
+    for (standby, is_ongoing) in [("pg-2", false), ("pg-3", true)] {
+        let logs = [
+            ("pg-1/patroni.log", &[loops("pg-1", 0..600, LEADS)][..]),
+            ("pg-1/postgresql.log", &[names(6, "pg-2"), timeout.clone(), names(130, standby)]),
+            ("pg-2/patroni.log", &[loops("pg-2", 0..600, &following("pg-1"))]),
+            (
+                "pg-2/postgresql.log",
+                &[of_postgres(5, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1")],
+            ),
+        ];
+        let answer = diagnosed("history-standby-named-again", &logs, &[]);
+        assert_eq!(answer.starts_with("ONGOING"), is_ongoing, "{standby}: {answer}");
+    }
+}
+
+#[test]
 fn the_timeout_of_a_standby_without_a_slot_ends_only_when_that_standby_streams_again() {
     let streams = |second| of_postgres(second, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1");
     let lost =

@@ -167,6 +167,14 @@ fn the_member_that_logs_a_refusal_was_the_leader_then() {
 }
 
 #[test]
+fn a_second_promotion_does_not_inherit_the_former_leader_of_a_cancelled_one() {
+    let cancelled = [PROMOTES, "Leader key released", "Promotion cancelled because the pre-promote script failed"];
+    let messages = [&["Lock owner: pg3; I am pg1"][..], &SILENCE, &cancelled, &SILENCE.repeat(2), &[PROMOTES]];
+    let (_, answer) = answer("diagnose", "second-promotion", &messages);
+    assert!(answer.contains("Found 2 incidents") && !answer.contains("pg3 → pg1"), "{answer}");
+}
+
+#[test]
 fn a_refusal_of_an_unknown_member_is_not_given_to_a_later_leader() {
     let root = folder("omitted-loops-unknown-writer");
     let refusal = "manual failover: no healthy members found, failover is not possible";

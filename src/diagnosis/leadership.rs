@@ -343,7 +343,9 @@ impl<'m> Watch<'m> {
         let leader = lost_leader.or_else(|| self.moment.leader.clone().filter(is_former));
         let has_led_last = entry.node.is_some() && self.last_healthy_leader == entry.node.as_deref();
         // If no line shows that the winner lost its key, the former leader is the one before its last term.
-        let is_stale = has_kept_key || has_led_last && self.moment.leader == entry.node;
+        let is_stale = has_kept_key
+            || has_led_last && self.moment.leader == entry.node
+            || self.moment.was_promoted_last(entry.node.as_deref());
         let leader = leader.or_else(|| self.moment.former_leader.clone().filter(|name| is_former(name) && !is_stale));
         if is_back || has_kept_key && leader.is_none() {
             let request = UnloggedRequest::for_unfit_member(self.events, entry, leader.filter(|_| is_back));

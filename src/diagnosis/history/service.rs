@@ -1,6 +1,6 @@
 //! The times in which a member that had worked was down, or did not stream.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnosis::history::returns::unlogged_returns;
 use crate::diagnosis::history::roles::{LoggedRole, role};
@@ -80,10 +80,14 @@ impl Service {
             own.extend((!has_run).then_some((shutdown.from - 1, shutdown.event, true)));
             own.push((shutdown.from, shutdown.event, false));
         }
+        let replies = standby_replies(&timeline.events);
         for (member, time, event) in stalls {
             let own = points.entry((member, Lack::NotStreaming)).or_default();
             // The timeout shows that it had streamed, even if its log begins later.
             own.extend([(time - 1, event, true), (time, event, false)]);
+            own.extend(
+                replies.range((member, time + 1, 0)..).next().filter(|it| it.0 == member).map(|it| (it.1, it.2, true)),
+            );
         }
         for standbys in dropped {
             for member in &standbys.members {
@@ -113,6 +117,19 @@ impl Service {
         let own = self.0.get(&(member.to_owned(), lack))?;
         own.get(own.partition_point(|it| it.until.is_some_and(|until| until < time))).copied()
     }
+}
+
+/// Each standby with a time and an event at which a primary has named it as synchronous. It does so on a reply from the standby.
+///
+/// Source: src/backend/replication/syncrep.c, `SyncRepReleaseWaiters`, PostgreSQL 15.
+fn standby_replies(events: &[LogEvent]) -> BTreeSet<(&str, i64, usize)> {
+    let mut replies = BTreeSet::new();
+    for (index, event) in events.iter().enumerate().filter(|(_, it)| it.has("postgres.standby_synchronous")) {
+        if let Some((standby, (first, last))) = event.field("standby").zip(event.span()) {
+            replies.extend([(standby, first, index), (standby, last, index)]);
+        }
+    }
+    replies
 }
 
 /// When the next file is overdue, after so many were restored from `first` to `last`.
