@@ -175,6 +175,14 @@ fn a_second_promotion_does_not_inherit_the_former_leader_of_a_cancelled_one() {
 }
 
 #[test]
+fn two_promotions_of_one_member_are_not_one_long_wait() {
+    let promotion = [PROMOTES, "updated leader lock during promote"];
+    let reloads = ["", "", "Reloading PostgreSQL configuration."].repeat(10);
+    let (_, answer) = answer("diagnose", "two-promotions", &[&promotion, &reloads, &promotion, &[LEADS; 80]]);
+    assert!(answer.contains("The last leader seen is pg1") && !answer.contains("still waiting"), "{answer}");
+}
+
+#[test]
 fn a_refusal_of_an_unknown_member_is_not_given_to_a_later_leader() {
     let root = folder("omitted-loops-unknown-writer");
     let refusal = "manual failover: no healthy members found, failover is not possible";

@@ -174,6 +174,20 @@ fn of_page<'p>(
     found
 }
 
+/// Whether a wait for a promotion was over before the next line that can end one, because the logs lack the loops between them.
+///
+/// The member has then taken the leader key anew, or PostgreSQL was ready just before Patroni logged the wait.
+fn is_end_of_other_wait(wait: &LogEvent, end: Option<Stamp>, observations: &Observations) -> bool {
+    let Some((_, last)) = wait.span().filter(|_| wait.has("patroni.promote_in_progress")) else { return false };
+    let has_logged = |id: &str, from: i64, until: i64| {
+        let mut own = observations.around(id, wait.until).filter(|(_, it)| it.writer() == wait.writer());
+        own.any(|(_, it)| it.span().is_some_and(|(time, _)| from < time && time <= until))
+    };
+    let end = end.map_or(i64::MAX, Stamp::micros);
+    has_logged("patroni.promoted", last, end)
+        || last + RETRY_MICROS < end && end < i64::MAX && has_logged("postgres.ready", last - SECOND, last)
+}
+
 fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations) -> bool {
     if earlier.is_interval {
         return false;
@@ -582,6 +596,9 @@ impl Occurrence<'_> {
                     || last.event.writer().is_some_and(|member| promotions.has_lost_key_after(member, time)))
         };
         let own_end = ends.into_iter().min_by_key(|time| time.map(Stamp::micros));
+        if is_end_of_other_wait(&last.event, own_end.flatten(), observations) {
+            return Some(self.subject.period.last);
+        }
         own_end.or_else(|| self.subject.period.last.filter(is_replaced).map(Some))
     }
 
