@@ -192,7 +192,8 @@ fn a_member_whose_last_promotion_was_cancelled_gets_no_go() {
 }
 
 /// The healthy recording, in which one member answers with this state and no WAL position.
-fn without_position(test: &str, changed: &str, state: &str) -> [String; 2] {
+fn without_position(test: &str, changed: &str, state: impl Into<Value>) -> [String; 2] {
+    let state: Value = state.into();
     let root = folder(test);
     for member in ["pg1", "pg2", "pg3"] {
         let name = format!("rest/{member}/patroni.json");
@@ -253,9 +254,44 @@ fn responses_alone_tell_failsafe_mode_from_its_echo_on_the_replicas() {
     let (code, text) = check("etcd-down", &["pg1", "pg2", "pg3"]);
     assert!(code == 1 && text.contains("the primary pg1 cannot reach the DCS"), "{text}");
     let (code, text) = check("after-etcd-restart", &["pg1", "pg2", "pg3"]);
-    assert!(code == 0 && text.contains("pg2, pg3 still reported failsafe mode"), "{text}");
+    assert!(code == 3 && text.contains("pg2, pg3 reported failsafe mode, but the primary did not"), "{text}");
     // Only the primary knows that the outage is over.
     assert_eq!(check("after-etcd-restart", &["pg2", "pg3"]).0, 1);
+}
+
+#[test]
+fn no_input_of_unknown_age_overrules_failsafe_mode() {
+    for (flagged, expected) in [("pg1", 1), ("pg2", 3)] {
+        let root = folder("claims-failsafe");
+        for member in ["pg1", "pg2", "pg3"] {
+            let name = format!("rest/{member}/patroni.json");
+            let recorded = fs::read_to_string(format!("{HEALTHY}/{name}")).expect("the recording");
+            let mut answer: Value = serde_json::from_str(&recorded).expect("JSON");
+            if member == flagged {
+                answer["failsafe_mode_is_active"] = json!(true);
+            }
+            file(&root, &name, answer.to_string());
+        }
+        let input = [root.join("rest").display().to_string(), format!("{HEALTHY}/dcs")];
+        for input in [&input[..1], &input] {
+            run("check", input).exits(expected);
+            for command in ["status", "report", "diagnose", "plan switchover", "quorum"] {
+                let answer = run(command, input);
+                assert_ne!(answer.code, 0, "{flagged}, {command}, {input:?}: {}", answer.stdout);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_response_with_neither_a_state_nor_a_wal_position_gives_no_all_clear() {
+    for state in [json!(7), Value::Null] {
+        let [_, responses] = without_position("claims-no-state", "pg2", state.clone());
+        for command in ["check", "status", "report", "diagnose"] {
+            let answer = run(command, std::slice::from_ref(&responses));
+            assert_ne!(answer.code, 0, "{state}, {command}: {}", answer.stdout);
+        }
+    }
 }
 
 #[test]

@@ -20,7 +20,10 @@ impl ClusterSnapshot {
         if self.rest.is_empty() && self.probes.sql.is_empty() {
             return Vec::new();
         }
-        let Some(dcs) = self.dcs.as_ref().filter(|dcs| dcs.settles_state()) else { return Vec::new() };
+        let of_failsafe = self
+            .replica_in_failsafe_mode()
+            .map(|name| gap(Source::RestApi, name, "it shows failsafe mode, but the input about the leader does not"));
+        let Some(dcs) = self.dcs.as_ref().filter(|dcs| dcs.settles_state()) else { return Vec::from_iter(of_failsafe) };
         let stored = dcs.keys.get("config").and_then(|key| key.json.as_deref()?.as_mapping());
         let config = stored.map(|it| GlobalConfig::read(Some(it), Behaviours::of(PatroniVersion::newest())));
         let comparison = Comparison { cluster: self, states: self.member_states(), config };
@@ -33,7 +36,9 @@ impl ClusterSnapshot {
             let claim = comparison.states.keys().find_map(|name| comparison.in_list(name, &list))?;
             Some(gap(list.source, self.leader()?, &claim))
         });
-        of_answers.chain(of_roles).chain(of_lists).collect()
+        let mut gaps = Vec::from_iter(of_answers);
+        gaps.extend(of_failsafe.filter(|_| gaps.is_empty()));
+        gaps.into_iter().chain(of_roles).chain(of_lists).collect()
     }
 }
 

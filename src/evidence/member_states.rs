@@ -15,6 +15,7 @@ use crate::parse::tree::Node;
 
 pub(crate) const STREAMING: &str = "streaming";
 const RUNNING: &str = "running";
+const FAILSAFE_FLAG: &str = "failsafe_mode_is_active";
 
 /// The first release that publishes `replication_state`.
 const PUBLISHES_REPLICATION_STATE: PatroniVersion = PatroniVersion::new(3, 0, 4);
@@ -87,6 +88,7 @@ impl ClusterSnapshot {
             Some("unknown") => format!("Patroni on {name} cannot query PostgreSQL"),
             Some(state) if state != RUNNING => format!("PostgreSQL on {name} is not running"),
             _ if is_paused => format!("WAL replay is paused on {name}"),
+            None if !is_set(answer, "xlog") => format!("{name} has no WAL position"),
             _ => return None,
         };
         Some(CoverageGap::new(STATE, GapKind::Unexplained, format!("{failure}, by its REST response; add its logs")))
@@ -97,19 +99,33 @@ impl ClusterSnapshot {
         self.rest.keys().filter(|name| self.member_key(name).is_none()).filter_map(|name| self.response_doubt(name))
     }
 
+    /// A replica that reports failsafe mode, if what shows the end of the outage can be older than that report.
+    pub(super) fn replica_in_failsafe_mode(&self) -> Option<&str> {
+        let is_flagged = |name: &&String| self.own_answer(name).is_some_and(|it| is_set(it, FAILSAFE_FLAG));
+        let name = self.rest.keys().find(is_flagged)?;
+        let is_known_to_be_over = self.is_read_at_once && self.shows_dcs();
+        (self.has_leader_in_dcs() && !is_known_to_be_over).then_some(name)
+    }
+
     /// Whether a leader holds its key. Without the DCS, a primary's response shows that, unless a member doubts it.
     ///
     /// Source: patroni/ha.py, `Failsafe.is_active`, 4.1.5. Only the primary's flag ends with the outage.
     pub(crate) fn has_leader_in_dcs(&self) -> bool {
-        if self.dcs.as_ref().is_some_and(|dcs| dcs.settles_state() && !dcs.is_unconfirmed()) {
-            return self.leader().is_some();
-        }
         let answers = || self.rest.keys().filter_map(|name| self.own_answer(name));
-        let is_set = |answer: &Node, flag: &str| answer.get(flag).is_some_and(|flag| python::truthy(&flag.value));
-        let mut primaries = answers().filter(|answer| answer.at(&["xlog", "location"]).is_some()).peekable();
-        primaries.peek().is_some()
-            && primaries.all(|answer| !is_set(answer, "failsafe_mode_is_active"))
-            && answers().all(|answer| !is_set(answer, "cluster_unlocked"))
+        let primaries = || answers().filter(|answer| answer.at(&["xlog", "location"]).is_some());
+        // The key of a primary that is cut off stays for up to ttl seconds.
+        if primaries().any(|answer| is_set(answer, FAILSAFE_FLAG)) {
+            false
+        } else if self.shows_dcs() {
+            self.leader().is_some()
+        } else {
+            primaries().next().is_some() && answers().all(|answer| !is_set(answer, "cluster_unlocked"))
+        }
+    }
+
+    /// Whether the DCS itself answered.
+    pub(crate) fn shows_dcs(&self) -> bool {
+        self.dcs.as_ref().is_some_and(|dcs| dcs.settles_state() && !dcs.is_unconfirmed())
     }
 
     /// The leader's lists, the least direct first. One that the other has outdated is left out.
@@ -216,6 +232,10 @@ fn replication_state(answer: &Node) -> Option<&str> {
         let is_in_recovery = answer.at(&["xlog", "replayed_location"]).is_some();
         (is_in_recovery && PUBLISHES_REPLICATION_STATE <= release).then_some("")
     })
+}
+
+fn is_set(answer: &Node, flag: &str) -> bool {
+    answer.get(flag).is_some_and(|flag| python::truthy(&flag.value))
 }
 
 pub(super) fn text<'n>(document: &'n Node, field: &str) -> Option<&'n str> {

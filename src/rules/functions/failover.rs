@@ -210,6 +210,7 @@ pub fn failsafe_members(subject: &Subject<'_>) -> Found {
     let primary = primary.or_else(|| names.iter().find(is_primary).cloned()).unwrap_or_default();
     let has_ended = scene.cluster.is_some_and(|cluster| cluster.has_leader_in_dcs());
     let hit = hit.with("primary", primary).with("has_ended", has_ended);
+    let hit = hit.with("shows_dcs", scene.cluster.is_some_and(|cluster| cluster.shows_dcs()));
     Ok(if names.is_empty() { Vec::new() } else { vec![hit.with("names", names)] })
 }
 
