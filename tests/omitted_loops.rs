@@ -183,6 +183,29 @@ fn two_promotions_of_one_member_are_not_one_long_wait() {
 }
 
 #[test]
+fn a_promotion_is_slow_only_for_as_long_as_a_log_shows_it() {
+    let waited = |waits: usize, ready: &[&str]| {
+        let root = folder("omitted-loops-wait");
+        let wait = vec!["updated leader lock during promote"; waits];
+        let line = |time| format!("2026-12-28 {time} UTC [41] LOG:  database system is ready to accept connections\n");
+        let patroni = log_with_silences(&[&[PROMOTES], &wait, &SILENCE, &[LEADS; 10]]);
+        let mut logs = vec![file(&root, "pg1/patroni.log", patroni)];
+        if !ready.is_empty() {
+            logs.push(file(&root, "pg1/postgresql.log", String::from_iter(ready.iter().map(line))));
+        }
+        let answer = finish(program(&["diagnose"]).args(logs)).stdout;
+        let answer = Vec::from_iter(answer.split_whitespace()).join(" ");
+        assert!(answer.contains("Failover to pg1 was completed"), "{answer}");
+        let (_, rest) = answer.split_once("still waiting for its promotion after about ")?;
+        rest.split(' ').next()?.parse::<u32>().ok()
+    };
+    assert_eq!(waited(1, &[]), None);
+    assert_eq!(waited(21, &[]), Some(40));
+    assert_eq!(waited(1, &["05:00:52.000"]), Some(50));
+    assert_eq!(waited(1, &["05:00:01.900", "05:00:52.000"]), None);
+}
+
+#[test]
 fn a_refusal_of_an_unknown_member_is_not_given_to_a_later_leader() {
     let root = folder("omitted-loops-unknown-writer");
     let refusal = "manual failover: no healthy members found, failover is not possible";

@@ -176,7 +176,7 @@ fn of_page<'p>(
 
 /// Whether a wait for a promotion was over before the next line that can end one, because the logs lack the loops between them.
 ///
-/// The member has then taken the leader key anew, or PostgreSQL was ready just before Patroni logged the wait.
+/// Patroni logs the wait in every loop. After its last such line, only PostgreSQL's own log can show that the wait went on.
 fn is_end_of_other_wait(wait: &LogEvent, end: Option<Stamp>, observations: &Observations) -> bool {
     let Some((_, last)) = wait.span().filter(|_| wait.has("patroni.promote_in_progress")) else { return false };
     let has_logged = |id: &str, from: i64, until: i64| {
@@ -184,8 +184,10 @@ fn is_end_of_other_wait(wait: &LogEvent, end: Option<Stamp>, observations: &Obse
         own.any(|(_, it)| it.span().is_some_and(|(time, _)| from < time && time <= until))
     };
     let end = end.map_or(i64::MAX, Stamp::micros);
+    let is_shown_by_postgresql =
+        || has_logged("postgres.ready", last, end) && !has_logged("postgres.ready", last - SECOND, last);
     has_logged("patroni.promoted", last, end)
-        || last + RETRY_MICROS < end && end < i64::MAX && has_logged("postgres.ready", last - SECOND, last)
+        || last + RETRY_MICROS < end && end < i64::MAX && !is_shown_by_postgresql()
 }
 
 fn goes_on(earlier: &Occurrence<'_>, next: &Subject, observations: &Observations) -> bool {
