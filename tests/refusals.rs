@@ -128,6 +128,24 @@ fn a_gate_is_blamed_only_for_what_it_checks() {
 }
 
 #[test]
+fn a_tag_that_the_release_does_not_read_hides_no_fault() {
+    let paste = |tags: &str| {
+        let table = table(&[&format!("db2 | Replica | running | 3 | 0 | {tags}")]);
+        format!("We run Patroni 2.1.7.\n{}", switchover("db2", &table, FAILED))
+    };
+    assert_eq!(blockers(&paste("")), [vec![], HIDDEN.to_vec()]);
+    assert_eq!(blockers(&paste("failover_priority: 0")), blockers(&paste("")));
+}
+
+#[test]
+fn an_old_timeline_is_the_cause_whichever_check_a_release_makes_first() {
+    let table = table(&["db2 | Replica | running | 2 | 0 |"]);
+    let paste = switchover("db2", &table, FAILED).replace("switchover", "failover").replace("Switchover", "Failover");
+    let config = format!("{DEFAULTS}synchronous_mode: true\ncheck_timeline: true\n");
+    assert_eq!(blockers(&(paste + &config)), [vec!["timeline db2"], vec![]]);
+}
+
+#[test]
 fn a_request_is_judged_on_its_own_table() {
     let then = table(&["db2 | Sync Standby | streaming | 3 | 0 |", "db3 | Replica | streaming | 3 | 0 | nosync: true"]);
     let later = table(&["db2 | Replica | stopped | | unknown |", "db3 | Sync Standby | streaming | 3 | 0 |"]);

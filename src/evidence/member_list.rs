@@ -21,7 +21,7 @@ const SHOWS_RESTART_REASON: PatroniVersion = PatroniVersion::new(3, 3, 0);
 const SHOWS_QUORUM: PatroniVersion = PatroniVersion::new(4, 0, 0);
 /// The first release with the columns "Receive LSN" and "Replay LSN" instead of "Lag in MB".
 const SHOWS_POSITIONS: PatroniVersion = PatroniVersion::new(4, 1, 0);
-/// These releases leave the system identifier out of the title.
+/// These releases leave the system identifier out of the title. A title without it proves nothing, because people remove it.
 const WITHOUT_IDENTIFIER: std::ops::RangeInclusive<PatroniVersion> =
     PatroniVersion::new(3, 0, 1)..=PatroniVersion::new(3, 1, 0);
 

@@ -174,7 +174,7 @@ impl WorldNode {
     fn status_for(&self, behaviours: Behaviours) -> MemberStatus {
         match &self.answer {
             Some(answer) => MemberStatus::read(Some(answer), behaviours),
-            None => self.status.clone(),
+            None => self.status.clone().for_release(behaviours),
         }
     }
 }

@@ -230,7 +230,7 @@ fn of_leader(world: &World, cluster: &Cluster, leader: &Standpoint, request: &Re
         }
     }
     // Some releases refuse a candidate outside `/sync` before they look at its lag and its timeline, and the others do not.
-    let is_outside = |it: &&Blocker| it.kind == BlockerKind::NotSync && leader.view().config.quorum_commit_mode;
+    let is_outside = |it: &&Blocker| matches!(it.kind, BlockerKind::NotSync | BlockerKind::NoSync);
     for name in exclusions.iter().filter(is_outside).filter_map(|it| it.member.as_deref()) {
         if world.is_lagging(name) {
             blockers.push(BlockerKind::Lag.of(name));

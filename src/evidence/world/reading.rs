@@ -55,7 +55,7 @@ impl Reading {
     }
 
     pub(super) fn answer(&mut self, name: &str, status: MemberStatus) {
-        Arc::make_mut(&mut self.answers).set(name, status);
+        Arc::make_mut(&mut self.answers).set(name, status.for_release(self.behaviours));
     }
 }
 

@@ -140,6 +140,13 @@ impl Tags {
         self
     }
 
+    /// Drops the priorities if a release with `behaviours` does not read them.
+    pub(super) fn drop_unknown(&mut self, behaviours: Behaviours) {
+        if !behaviours.has(Behaviour::FailoverPriority) {
+            (self.failover_priority, self.sync_priority) = (None, None);
+        }
+    }
+
     /// `Tags.nofailover`
     pub fn nofailover(&self) -> bool {
         self.nofailover.unwrap_or_else(|| self.failover_priority.is_some_and(|priority| priority <= 0))

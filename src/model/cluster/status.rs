@@ -154,6 +154,14 @@ impl MemberStatus {
         }
     }
 
+    /// The same answer without the tags that a release with `behaviours` does not know.
+    pub(crate) fn for_release(mut self, behaviours: Behaviours) -> Self {
+        if let Self::Reachable { tags: Ok(tags), .. } = &mut self {
+            tags.drop_unknown(behaviours);
+        }
+        self
+    }
+
     /// `failover_limitation()`
     ///
     /// # Errors
