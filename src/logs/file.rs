@@ -357,7 +357,7 @@ impl Reader {
         let recognised = Recognised {
             kind: if is_damaged { Some(Kind::UNREADABLE) } else { Kind::of(line, message.as_ref()) },
             is_damaged,
-            has_more_text: message.as_ref().is_some_and(KnownMessage::has_text_after_loop),
+            has_more_text: message.as_ref().is_some_and(KnownMessage::has_text_after_end),
             own_name: own_name.map(SmolStr::from),
             program: message.as_ref().map(|it| it.entry.program),
         };

@@ -175,13 +175,18 @@ impl KnownMessage {
         goes_on && NAMED.beginning_like(&self.text).any(is_longer)
     }
 
-    /// Whether a sentence follows the result of a loop. That is a line of its own which looked like the rest of a wrapped one.
-    pub(crate) fn has_text_after_loop(&self) -> bool {
+    /// Whether a sentence follows the whole message. That is a line of its own which looked like the rest of a wrapped one.
+    pub(crate) fn has_text_after_end(&self) -> bool {
         /// A field of `log.format` is shorter, or has signs around it.
         const MIN_BYTES: usize = 20;
         let rest = self.rest().trim_start();
         let is_text = MIN_BYTES <= rest.len() && rest.starts_with(char::is_alphabetic) && !rest.contains('=');
-        is_text && self.definition().is_some_and(|it| it.class == EventClass::State)
+        // The name of a message can be given to its beginning, so only the source shows where it ends.
+        let is_whole =
+            |entry: &CatalogueEntry| entry.wording.fill(&self.text).is_some_and(|it| it.end == self.filling.end);
+        is_text
+            && self.entry.program == Program::Patroni
+            && (self.definition().is_some_and(|it| it.class == EventClass::State) || self.recorded().any(is_whole))
     }
 
     /// The same message as it was recorded from the source, with its place there.
