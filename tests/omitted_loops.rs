@@ -175,6 +175,16 @@ fn a_second_promotion_does_not_inherit_the_former_leader_of_a_cancelled_one() {
 }
 
 #[test]
+fn a_failover_has_not_failed_if_another_member_can_have_won_in_a_silence() {
+    let cancelled = [PROMOTES, "Leader key released", "Promotion cancelled because the pre-promote script failed"];
+    let messages = [&["Lock owner: pg3; I am pg1"][..], &SILENCE, &cancelled, &SILENCE.repeat(2), &[FOLLOWS; 60]];
+    let log = file(&folder("omitted-loops-unseen-winner"), "pg1/patroni.log", log_with_silences(&messages));
+    let answer = finish(&mut program(&["diagnose", "--json", &log])).stdout;
+    let answer: serde_json::Value = serde_json::from_str(&answer).expect("JSON");
+    assert_eq!(answer["incidents"][0]["outcome"], "unknown", "{answer}");
+}
+
+#[test]
 fn two_promotions_of_one_member_are_not_one_long_wait() {
     let promotion = [PROMOTES, "updated leader lock during promote"];
     let reloads = ["", "", "Reloading PostgreSQL configuration."].repeat(10);

@@ -221,6 +221,13 @@ impl<'p> Maker<'_, 'p> {
             explanation.is_unconfirmed |= !explanation.is_ongoing
                 && downtime::outage_of(&incident, self.observations).is_some_and(|it| may_last(&it, self.observations));
             incident.until = resumed.or(incident.until);
+            // After a cancelled promotion, another member can have taken over while the logs were silent.
+            let loops = &self.observations.history.loops;
+            if was_given_back
+                && last.zip(resumed).is_some_and(|(from, to)| loops.has_silence_between(from, to.micros()))
+            {
+                incident.outcome = Outcome::Unknown;
+            }
             if incident.action == Action::Demotion {
                 self.date_demotion(&mut incident, &chain);
             }
