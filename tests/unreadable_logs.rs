@@ -151,6 +151,14 @@ fn text_that_looks_like_the_rest_of_a_wrapped_loop_is_not_lost() {
 }
 
 #[test]
+fn text_that_looks_like_the_rest_of_any_other_message_is_not_lost() {
+    let log = log_of(&[LEADS, LEADS, LEADS, "Reloading PostgreSQL configuration."]);
+    answer_on("unreadable-rest", &log, 0);
+    let answer = answer_on("unreadable-rest", &(log + &format!("{}\n", "x".repeat(77)).repeat(3)), 3);
+    assert!(answer.contains("patroni.log:4 is damaged or unknown"), "{answer}");
+}
+
+#[test]
 fn an_outage_that_ends_in_unreadable_lines_has_no_exact_length() {
     let demotion = ["demoting self because DCS is not accessible and I was a leader", "Demoting self (offline)"];
     let log = log_of(&[&[LEADS; 4][..], &demotion, &["ein Ergebnis"; 8], &[LEADS; 4]].concat());
@@ -252,4 +260,31 @@ fn a_line_without_a_time_does_not_date_the_end_of_an_outage() {
         [file(&root, "pg1/patroni.log", log_of(&of_patroni.concat())), file(&root, "pg1/postgresql.log", of_postgres)];
     let answer = finish(program(&["diagnose"]).args(logs)).stdout;
     assert!(answer.contains("Writes were down for 30 s"), "{answer}");
+}
+
+#[test]
+fn a_line_without_a_time_does_not_date_the_start_of_an_outage() {
+    let demotion = ["demoting self because DCS is not accessible and I was a leader", "Demoting self (offline)"];
+    let promoted = ["promoted self to leader because I had the session lock"];
+    let of_patroni = [&[LEADS; 10][..], &["DCS is not accessible"; 5], &demotion, &promoted, &[LEADS; 10]];
+    let downtime = |later: &str| {
+        let of_postgres = format!("2026-12-28 05:00:19.000 UTC [41] LOG:  checkpoint starting: time\n{later}");
+        let root = folder("unreadable-start-of-outage");
+        let of_patroni = file(&root, "pg1/patroni.log", log_of(&of_patroni.concat()));
+        let answer = finish(program(&["diagnose", &of_patroni]).arg(file(&root, "pg1/postgresql.log", of_postgres)));
+        answer.stdout.lines().find(|line| line.contains("Writes were down")).expect("the downtime").to_owned()
+    };
+    assert_eq!(downtime("G:  received fast shutdown request\n"), downtime(""));
+}
+
+#[test]
+fn a_leader_that_could_not_renew_its_key_can_have_been_replaced_long_before() {
+    let log = "2026-12-28 05:00:00,400 INFO: Lock owner: pg1; I am pg1\n\
+        2026-12-28 05:00:00,550 ERROR: failed to update leader lock\n\
+        2026-12-28 05:00:00,551 INFO: Demoting self (immediate-noloc\n\
+        2026-12-28 05:00:00.610 UTC [41] LOG:  received immediate shutdown request\n\
+        2026-12-28 05:00:00,670 INFO: Lock owner: pg2; I am pg1\n\
+        2026-12-28 05:00:01,240 INFO: running pg_rewind from pg2\n";
+    let answer = finish(program(&["diagnose"]).arg(file(&folder("unreadable-mode"), "pg1.log", log))).stdout;
+    assert!(answer.contains("could not renew") && !answer.contains("Writes were down for up to"), "{answer}");
 }

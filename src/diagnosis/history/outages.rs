@@ -324,7 +324,7 @@ fn sign(event: &LogEvent) -> Option<Sign<'_>> {
 
 fn points<'e>(events: &'e [LogEvent], loops: &HealthyLoops, promotions: &Promotions) -> Vec<Point<'e>> {
     let (mut points, mut logged_until) = (Vec::new(), HashMap::new());
-    let mut stopped_at = HashMap::new();
+    let (mut stopped_at, mut renewal_failed_at) = (HashMap::new(), HashMap::new());
     for (index, event) in events.iter().enumerate() {
         let member = event.writer().unwrap_or_default();
         let Some((first, last)) = event.span() else { continue };
@@ -335,13 +335,17 @@ fn points<'e>(events: &'e [LogEvent], loops: &HealthyLoops, promotions: &Promoti
             let until = logged_until.entry(member).or_insert(i64::MIN);
             (follows_gap, *until) = (*until + loops.loop_micros + SECOND < first, last.max(*until));
         }
+        if event.has("patroni.key_not_renewed") {
+            renewal_failed_at.insert(member, first);
+        }
         let Some(sign) = sign(event) else { continue };
         // A line without a time can be much later than the line before it, so Patroni's log says more.
-        if sign == Sign::AcceptsWrites && event.is_time_borrowed && loops.has_log(member, first) {
+        if event.program == Some(Program::Postgres) && event.is_time_borrowed && loops.has_log(member, first) {
             continue;
         }
         if sign != Sign::Promoted || !promotions.has_failed_at(events, index) || promotions.is_vacant_at(index) {
             let has_lost_dcs = event.has("patroni.demoted_without_dcs")
+                || renewal_failed_at.get(member).is_some_and(|time| first < time + CHANGE_MICROS)
                 || event.has("patroni.demotes") && matches!(event.field("mode"), Some("offline" | "immediate-nolock"));
             let point = |time| Point {
                 time,
