@@ -295,6 +295,38 @@ fn a_response_with_neither_a_state_nor_a_wal_position_gives_no_all_clear() {
 }
 
 #[test]
+fn no_response_gets_an_all_clear_beside_a_failure_that_it_reports() {
+    let failures = [
+        ("pg1", json!({"cluster_unlocked": true}), "pg1 sees no leader key"),
+        ("pg2", json!({"cluster_unlocked": true}), "pg2 sees no leader key"),
+        ("pg2", json!({"state": null, "xlog": "??"}), "pg2 has no WAL position"),
+        ("pg2", json!({"state": null, "xlog": {"paused": false}}), "pg2 has no WAL position"),
+        ("pg2", json!({"replication_state": null}), "pg2 does not stream"),
+        ("pg2", json!({"replication_state": "in archive recovery"}), "pg2 does not stream"),
+        ("pg1", json!({"watchdog_failed": true}), "the watchdog of pg1 does not work"),
+        ("pg3", json!({"database_system_identifier": "7"}), "pg3 has another system identifier than pg1"),
+    ];
+    for (changed, fields, reason) in failures {
+        let root = folder("claims-reported-failure");
+        for member in ["pg1", "pg2", "pg3"] {
+            let name = format!("rest/{member}/patroni.json");
+            let recorded = fs::read_to_string(format!("{HEALTHY}/{name}")).expect("the recording");
+            let mut answer: Value = serde_json::from_str(&recorded).expect("JSON");
+            for (field, value) in fields.as_object().expect("a mapping").iter().filter(|_| member == changed) {
+                answer[field] = value.clone();
+            }
+            file(&root, &name, answer.to_string());
+        }
+        for command in ["check", "status", "report", "diagnose"] {
+            let answer = run(command, &[root.join("rest").display().to_string()]);
+            let text = Vec::from_iter(answer.stdout.split_whitespace()).join(" ");
+            assert_ne!(answer.code, 0, "{fields}, {command}: {text}");
+            assert!(command != "check" || text.contains(reason), "{fields}: {text}");
+        }
+    }
+}
+
+#[test]
 fn a_primary_that_does_not_run_is_not_called_a_replica() {
     let [_, responses] = without_position("claims-stopped-primary", "pg1", "stopped");
     let answer: Value = serde_json::from_str(&run("status --json", &[responses]).stdout).expect("JSON");

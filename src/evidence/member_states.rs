@@ -80,7 +80,7 @@ impl ClusterSnapshot {
         Some(CoverageGap::new(STATE, GapKind::Unexplained, reason))
     }
 
-    /// The gap if a member's own REST response shows that its PostgreSQL does not work, or may not.
+    /// The gap if a member's own REST response shows that it does not work, or may not.
     pub(crate) fn response_doubt(&self, name: &str) -> Option<CoverageGap> {
         let answer = self.own_answer(name)?;
         let is_paused = answer.at(&["xlog", "paused"]).is_some_and(|flag| python::truthy(&flag.value));
@@ -88,10 +88,42 @@ impl ClusterSnapshot {
             Some("unknown") => format!("Patroni on {name} cannot query PostgreSQL"),
             Some(state) if state != RUNNING => format!("PostgreSQL on {name} is not running"),
             _ if is_paused => format!("WAL replay is paused on {name}"),
-            None if !is_set(answer, "xlog") => format!("{name} has no WAL position"),
+            None if !has_position(answer) => format!("{name} has no WAL position"),
+            _ if is_set(answer, "cluster_unlocked") && self.has_primary_without_failsafe() => {
+                format!("{name} sees no leader key")
+            }
+            _ if self.member_key(name).is_none() => self.failure_without_key(name, answer)?,
             _ => return None,
         };
         Some(CoverageGap::new(STATE, GapKind::Unexplained, format!("{failure}, by its REST response; add its logs")))
+    }
+
+    /// PTL452 and PTL501 report a missing leader key in all other cases.
+    fn has_primary_without_failsafe(&self) -> bool {
+        let answers = || self.rest.keys().filter_map(|name| self.own_answer(name));
+        let leads = |answer| matches!(text(answer, "role"), Some("primary" | "master" | "standby_leader"));
+        answers().any(leads) && !answers().any(|answer| is_set(answer, FAILSAFE_FLAG))
+    }
+
+    /// What a rule would report about this response if the member's key were in the input.
+    fn failure_without_key(&self, name: &str, answer: &Node) -> Option<String> {
+        let has_tag = |tag| answer.get("tags").is_some_and(|tags| is_set(tags, tag));
+        let is_replica = text(answer, "role") == Some("replica");
+        let identifier = |answer| text(answer, "database_system_identifier");
+        let has_other_database = |other: &&String| {
+            let pair = identifier(answer).zip(self.own_answer(other).and_then(identifier));
+            pair.is_some_and(|(own, theirs)| own != theirs)
+        };
+        // Without a leader, no replica can stream, and a rule reports that.
+        let should_stream = is_replica && !has_tag("nostream") && !is_set(answer, "cluster_unlocked");
+        if should_stream && replication_state(answer).is_some_and(|state| state != STREAMING) {
+            Some(format!("{name} does not stream"))
+        } else if is_set(answer, "watchdog_failed") && !(is_replica && has_tag("nofailover")) {
+            Some(format!("the watchdog of {name} does not work"))
+        } else {
+            let other = self.rest.keys().filter(|other| other.as_str() < name).find(has_other_database)?;
+            Some(format!("{name} has another system identifier than {other}"))
+        }
     }
 
     /// The rules on members need their keys, so they do not judge a response that stands alone.
@@ -232,6 +264,11 @@ fn replication_state(answer: &Node) -> Option<&str> {
         let is_in_recovery = answer.at(&["xlog", "replayed_location"]).is_some();
         (is_in_recovery && PUBLISHES_REPLICATION_STATE <= release).then_some("")
     })
+}
+
+fn has_position(answer: &Node) -> bool {
+    let position = |field| python::int(&answer.at(&["xlog", field])?.value);
+    ["location", "received_location", "replayed_location"].into_iter().any(|field| position(field).is_some())
 }
 
 fn is_set(answer: &Node, flag: &str) -> bool {
