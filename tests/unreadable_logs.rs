@@ -124,6 +124,21 @@ fn the_start_of_a_container_or_of_a_copy_is_no_damage() {
 }
 
 #[test]
+fn a_start_does_not_account_for_damaged_lines_of_patroni_before_it() {
+    let start = ["Lock owner: None; I am pg1", "starting as a secondary", "postmaster pid=789"];
+    let promotion = ["promoted self to leader by acquiring session lock", LEADS, LEADS];
+    let clean = [&start[..], &promotion].concat();
+    answer_on("unreadable-before-start", &log_of(&clean), 0);
+    let log = log_of(&[&["no action. _ am (pg1), the leader with the lock"; 3][..], &clean].concat());
+    let without_times = String::from_iter(log.split_inclusive('\n').map(|line| &line[24..]));
+    for log in [log.replacen("INFO", "____", 3), without_times] {
+        let run = finish(&mut program(&["diagnose", &file(&folder("unreadable-before-start"), "patroni.log", &log)]));
+        let answer = Vec::from_iter(run.stdout.split_whitespace()).join(" ");
+        assert!(run.code != 0 && answer.contains("patroni.log:1 is damaged or unknown"), "{answer}");
+    }
+}
+
+#[test]
 fn a_file_without_any_known_line_is_no_all_clear() {
     for name in ["postgresql.log", "notes"] {
         let junk = file(&folder("unreadable-junk"), name, "xxxxxxxx\nxxxxxxxx\nxxxxxxxx\n");

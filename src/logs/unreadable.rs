@@ -50,6 +50,8 @@ pub(super) enum Legibility {
     UnknownFormat,
     /// An unknown line without a level.
     UnknownText,
+    /// The same, but it begins with a time such as Patroni writes.
+    DamagedHead,
     /// PostgreSQL has no loops by which to judge its unknown lines, so they are only counted.
     UnknownOfPostgres,
     Irrelevant,
@@ -71,6 +73,7 @@ struct Pending {
     messages: Option<Lines>,
     formats: Option<Lines>,
     texts: Option<Lines>,
+    damaged_heads: Option<Lines>,
     has_step: bool,
     has_routine: bool,
 }
@@ -109,6 +112,7 @@ impl Legibility {
     pub(super) fn of_unknown(line: &Line) -> Self {
         let is_of_other_process =
             line.process.as_deref().is_some_and(|name| !name.contains("patroni") && !name.starts_with("python"));
+        let has_patroni_form = |time: Stamp| time.has_fraction() && time.offset_seconds().is_none();
         match line.level {
             Some(LogLevel::Debug) => Self::Irrelevant,
             // Patroni logs the traceback of a failed request without a message.
@@ -118,6 +122,7 @@ impl Legibility {
             _ if line.program.is_some_and(|it| it != Program::Patroni) || is_of_other_process => Self::Irrelevant,
             Some(_) if line.has_patroni_format || line.time.is_none() => Self::UnknownMessage,
             Some(_) => Self::UnknownFormat,
+            None if line.time.is_some_and(has_patroni_form) && line.host.is_none() => Self::DamagedHead,
             None => Self::UnknownText,
         }
     }
@@ -131,7 +136,8 @@ impl Tracker {
             Legibility::HealthyLoop => {
                 self.last_result.clone_from(&line.text);
                 self.has_default_format = line.has_patroni_format;
-                match (self.take_suspects(), self.last_loop.replace(now).filter(|_| !now.goes_back)) {
+                let own_lines = self.own_lines_before_first_loop(now);
+                match (self.take_suspects().or(own_lines), self.last_loop.replace(now).filter(|_| !now.goes_back)) {
                     (Some(lines), Some(from)) => self.add(Position::Middle, Lines { from, until: now.time, ..lines }),
                     (Some(lines), None) if !lines.can_be_cut => {
                         let from = if lines.from.time.is_some() { lines.from } else { now };
@@ -169,6 +175,9 @@ impl Tracker {
             Legibility::UnknownMessage => [&mut self.pending.messages, &mut self.in_a_row].into_iter().for_each(extend),
             Legibility::UnknownFormat => extend(&mut self.pending.formats),
             Legibility::UnknownText => extend(&mut self.pending.texts),
+            Legibility::DamagedHead => {
+                [&mut self.pending.texts, &mut self.pending.damaged_heads].into_iter().for_each(extend)
+            }
             _ => return,
         }
         self.last_unknown = line.number;
@@ -208,11 +217,17 @@ impl Tracker {
 
     /// The unknown lines since the last healthy loop that nothing accounts for.
     fn take_suspects(&mut self) -> Option<Lines> {
-        let Pending { messages, formats, texts, has_step, has_routine } = std::mem::take(&mut self.pending);
+        let Pending { messages, formats, texts, has_step, has_routine, .. } = std::mem::take(&mut self.pending);
         // The scripts of a container write before Patroni's first line.
         let is_start = has_routine && self.last_loop.is_none();
         let others = formats.filter(|_| !self.has_default_format).or(texts).filter(|_| !is_start);
         messages.into_iter().chain(others).filter(|_| !has_step).min_by_key(|it| (it.can_be_cut, it.number))
+    }
+
+    /// Unknown lines in Patroni's own form, without a time that limits them. They can hide all that led to a start.
+    fn own_lines_before_first_loop(&self, now: Reading) -> Option<Lines> {
+        let without_times = self.pending.messages.filter(|_| now.time.is_none());
+        self.pending.damaged_heads.or(without_times).filter(|_| self.last_loop.is_none())
     }
 
     fn begin_step(&mut self, line: &Line, now: Reading) {
