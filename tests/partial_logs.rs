@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::Read;
+
+use flate2::read::GzDecoder;
 
 use crate::cli::{file, finish, folder, program};
 
@@ -373,9 +376,17 @@ fn a_key_holder_that_answers_as_a_replica_is_not_named_as_the_former_leader() {
 #[test]
 fn a_key_holder_is_named_as_the_former_leader_only_if_it_was_followed_for_some_time() {
     let takeover = ["promoted self to leader by acquiring session lock", LEADS];
-    for (loops, title) in [(2, "Failover to pg1"), (12, "Failover pg2 → pg1")] {
-        let answer = answer_on("partial-logs-brief", &log_of(&[&vec![FOLLOWS; loops][..], &takeover].concat()), 3);
-        assert!(answer.contains(title), "{answer}");
+    let is_silent = ["Request failed to pg2: GET http://10.0.0.2:8008/patroni (Connection refused)"];
+    // In the recording of the next test, members hold the key for longer than twelve of these loops and stay replicas.
+    for (loops, race, title) in [
+        (2, &[][..], "Failover to pg1"),
+        (12, &[], "Failover to pg1"),
+        (12, &is_silent, "Failover pg2 → pg1"),
+        (40, &[], "Failover pg2 → pg1"),
+    ] {
+        let log = log_of(&[&vec![FOLLOWS; loops][..], race, &takeover].concat());
+        let run = finish(&mut program(&["diagnose", &file(&folder("partial-logs-brief"), "patroni.log", log)]));
+        assert!(matches!(run.code, 1 | 3) && run.stdout.contains(title), "{loops} loops: {}", run.stdout);
     }
 }
 
@@ -1121,4 +1132,31 @@ fn a_later_restart_does_not_date_the_stop_of_a_leader_that_stepped_down() {
     ];
     let answer = finish(program(&["diagnose"]).args(logs)).stdout;
     assert!(answer.contains("The logs do not show for how long writes were down"), "{answer}");
+}
+
+/// Runs `diagnose` on some logs of a drill in which pg3 stops at 04:28:06, and pg1 takes 55 s to be promoted after 04:28:47.
+fn answer_on_two_changes(logs: &[&str], period: [&str; 2]) -> String {
+    let root = folder(&format!("partial-logs-two-changes-{}", logs.len()));
+    let excerpt = |log: &&str| {
+        let path = format!("fixtures/drills/4.1.5-quorum-changes128932300/{log}.log.gz");
+        let mut text = String::new();
+        GzDecoder::new(fs::File::open(path).expect("a log")).read_to_string(&mut text).expect("gzip");
+        let since = if log.ends_with("patroni") { "04:28:20" } else { period[0] };
+        let is_within = |line: &&str| line.get(11..19).is_some_and(|time| (since..period[1]).contains(&time));
+        file(&root, &format!("{log}.log"), String::from_iter(text.split_inclusive('\n').filter(is_within)))
+    };
+    let answer = finish(program(&["diagnose"]).args(logs.iter().map(excerpt))).exits(3).stdout;
+    Vec::from_iter(answer.split_whitespace()).join(" ")
+}
+
+#[test]
+fn a_slow_promotion_is_seen_if_one_member_logs_the_election_and_another_the_new_timeline() {
+    let answer = answer_on_two_changes(&["pg2/patroni", "pg3/patroni", "pg3/postgresql"], ["04:28:20", "04:29:56"]);
+    assert!(answer.contains("they show no primary for 55 s"), "{answer}");
+}
+
+#[test]
+fn a_switchover_does_not_account_for_a_promotion_before_its_request() {
+    let answer = answer_on_two_changes(&["pg2/patroni", "pg2/postgresql"], ["04:28:08", "04:29:56"]);
+    assert!(answer.contains("at 2027-01-03 04:28:08, and nothing shows what happened"), "{answer}");
 }

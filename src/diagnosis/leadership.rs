@@ -358,9 +358,10 @@ impl<'m> Watch<'m> {
             self.found.extend(self.unless_known(UnloggedRequest::for_unfit_member(self.events, entry, None)));
             return;
         }
-        let leader = leader.filter(|name| {
-            !has_only_held_key(name, &self.events[..=entry.event], self.promotions, is_cancelled || !loss.is_empty())
-        });
+        // A member also releases the leader key if its promotion fails.
+        let has_failed = is_cancelled || loss.iter().any(|(_, line)| line.sign != Sign::Released);
+        let leader =
+            leader.filter(|name| !has_only_held_key(name, &self.events[..=entry.event], self.promotions, has_failed));
         let mut incident = incident(Action::Failover, loss.first().map_or(entry, |(_, line)| line), leader);
         (incident.outcome, incident.winner) = (Outcome::Accepted, entry.node.clone());
         incident.add(loss);

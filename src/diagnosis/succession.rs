@@ -95,9 +95,13 @@ pub(super) fn has_only_held_key(member: &str, events: &[LogEvent], promotions: &
     if last_role.is_some_and(|it| !shows_leading(it) && Some(now - MAX_PAUSE_MICROS) <= it.last_micros()) {
         return true;
     }
+    // The responses in the leader race tell whether the holder stayed a replica. Without them, a slow script is just as possible.
+    let is_open = !has_failed && !shows_responses(events, now);
+    let is_open = is_open && !promotions.is_proven_between(member, now - MAX_PAUSE_MICROS, now);
+    let brief = if is_open { MAX_PAUSE_MICROS } else { BRIEF_MICROS };
     let (mut has_held, mut is_replica, mut is_silent) = (false, false, false);
     for (index, event) in events.iter().enumerate().rev().take(MAX_EVENTS) {
-        let is_recent = event.span().is_some_and(|(first, _)| now - first <= BRIEF_MICROS);
+        let is_recent = event.span().is_some_and(|(first, _)| now - first <= brief);
         let is_own = event.writer() == Some(member);
         if is_own && event.id.is_some_and(|id| id.starts_with("patroni.demote")) {
             return false;
@@ -126,4 +130,10 @@ pub(super) fn has_only_held_key(member: &str, events: &[LogEvent], promotions: &
     }
     // The logs begin after it took the key. Those that follow it for a moment do not show that it was the primary.
     is_replica || has_held && !has_failed
+}
+
+/// Whether a member has asked another one for its state just before `now`.
+fn shows_responses(events: &[LogEvent], now: i64) -> bool {
+    let mut recent = events.iter().rev().take(MAX_EVENTS).filter(|it| Some(now - BRIEF_MICROS) <= it.last_micros());
+    recent.any(|it| it.has("patroni.member_answered") || it.has("patroni.member_silent"))
 }

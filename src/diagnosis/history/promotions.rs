@@ -146,6 +146,11 @@ impl Promotions {
         self.terms.first_proof(member, time) > Some(time)
     }
 
+    /// Whether this member was shown as a primary by `until`, in a term that lasted until `since` at least.
+    pub(crate) fn is_proven_between(&self, member: &str, since: i64, until: i64) -> bool {
+        self.terms.first_proof(member, since).is_some_and(|time| time <= until)
+    }
+
     /// Whether any member is first seen as the primary of a term at this time or later.
     pub(crate) fn has_new_primary_since(&self, time: i64) -> bool {
         Some(time) <= self.terms.last_proof()

@@ -95,8 +95,13 @@ impl<'d> Account<'d> {
             let timeline = line.field("timeline").filter(|_| line.program == Some(Program::Postgres));
             // The first such line after a move of the leader key is no handover, so this one shows another promotion.
             let is_later = is_timeline_check(line) && self.used_by.contains(&line.writer());
+            let period =
+                Period::of_incident(self.incident).micros().filter(|_| line.program == Some(Program::Postgres));
+            let is_earlier =
+                period.zip(line.last_micros()).is_some_and(|((first, _), time)| time + SAME_MICROS < first);
             return self.is_direct(handover)
                 && !is_later
+                && !is_earlier
                 && timeline.is_none_or(|number| *self.timeline.get_or_insert(number) == number)
                 && (handover.change().is_none() || self.used_by.insert(line.writer()));
         }

@@ -22,10 +22,9 @@ pub(crate) struct LatePrimary {
 pub(super) fn of(terms: &[Term<'_>], known: &Terms) -> Vec<LatePrimary> {
     // A long pause in a log ends a term, although the holder can have kept the key.
     let mut next_holders = HashMap::new();
-    let lasting = terms
-        .iter()
-        .rev()
-        .filter(|term| next_holders.insert(term.witness, term.holder) == Some(term.holder) || term.proven_at.is_some());
+    let lasting = terms.iter().rev().filter(|term| {
+        next_holders.insert(term.witness, term.holder) == Some(term.holder) || known.is_proven_by_any_witness(term)
+    });
     let proofs = terms.iter().filter_map(|term| term.proven_at).collect();
     lasting.filter_map(|term| late_primary(term, known, &proofs)).collect()
 }

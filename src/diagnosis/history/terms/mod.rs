@@ -143,6 +143,13 @@ impl Terms {
         later.map(|term| term.proven_at).min()
     }
 
+    /// The member that saw the election need not be the one that sees the promotion.
+    fn is_proven_by_any_witness(&self, term: &Term<'_>) -> bool {
+        let own = self.proven.get(term.holder).map_or(&[][..], Vec::as_slice);
+        let mut later = own[own.partition_point(|it| it.until < term.since)..].iter().take(MAX_WITNESSES);
+        term.proven_at.is_some() || later.any(|it| it.since <= term.until + LOOP_MICROS)
+    }
+
     /// Whether a line shows that this member was a primary at this time or later.
     pub(super) fn is_proven_since(&self, member: &str, time: i64) -> bool {
         self.proven.get(member).and_then(|own| own.last()).is_some_and(|term| time <= term.until)
