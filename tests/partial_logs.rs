@@ -1160,3 +1160,39 @@ fn a_switchover_does_not_account_for_a_promotion_before_its_request() {
     let answer = answer_on_two_changes(&["pg2/patroni", "pg2/postgresql"], ["04:28:08", "04:29:56"]);
     assert!(answer.contains("at 2027-01-03 04:28:08, and nothing shows what happened"), "{answer}");
 }
+
+#[test]
+fn a_rewind_without_its_change_of_the_leader_is_no_all_clear() {
+    let rewind = ["Postgresql is not running.", "running pg_rewind from pg2", "pg_rewind exit code=0"];
+    let log = log_of(&[&rewind[..], &["starting as a secondary"], &[FOLLOWS; 3]].concat());
+    let answer = answer_on("partial-logs-rewind", &log, 3);
+    assert!(answer.contains("do not show why it had diverged"), "{answer}");
+}
+
+#[test]
+fn the_downtime_has_no_upper_bound_if_the_logs_begin_after_the_leader_was_cut_off() {
+    let steps_down = ["Error communicating with DCS", "demoted self because DCS is not accessible and I was a leader"];
+    let sees_change = ["Lock owner: pg2; I am pg1", "Local timeline=3 lsn=0/F177C0", "primary_timeline=4", FOLLOWS];
+    let waits =
+        ["Lock owner: pg1; I am pg1", "DCS is not accessible", "DCS is not accessible", "DCS is not accessible"];
+    let log = log_of(&[&waits[..1], &steps_down, &waits[1..], &sees_change].concat());
+    let run = finish(&mut program(&["diagnose", "--json", &file(&folder("partial-logs-cut-off"), "pg1.log", log)]));
+    let answer: serde_json::Value = serde_json::from_str(&run.stdout).expect("JSON");
+    let bounds = &answer["incidents"][0]["writes_down"];
+    assert!(bounds.is_object() && bounds["max_seconds"].is_null(), "{answer}");
+}
+
+#[test]
+fn a_silent_member_is_not_the_former_leader_if_the_winner_can_have_been_that() {
+    let race = [
+        "Request failed to pg2: GET http://10.0.0.2:8008/patroni (Connection refused)",
+        "promoted self to leader by acquiring session lock",
+        LEADS,
+    ];
+    let garbled = ["no action. _ am (pg1), the leader with the lock"; 6];
+    for (before, is_named) in [(&[][..], true), (&garbled, false), (&["Patroni global thread_pool_size = 5"], false)] {
+        let log = file(&folder("partial-logs-silent"), "patroni.log", log_of(&[before, &race].concat()));
+        let answer = finish(&mut program(&["diagnose", &log])).stdout;
+        assert_eq!(answer.contains("Failover pg2 → pg1"), is_named, "{before:?}: {answer}");
+    }
+}

@@ -139,6 +139,14 @@ fn a_start_does_not_account_for_damaged_lines_of_patroni_before_it() {
 }
 
 #[test]
+fn a_start_accounts_for_the_output_of_scripts_but_not_for_an_unknown_message_of_patroni() {
+    let log = |message| log_of(&["Postgresql is not running.", message, "starting as a secondary", FOLLOWS, FOLLOWS]);
+    answer_on("unreadable-in-start", &log("postmaster pid=7").replacen('\n', "\nmounting the volume\n", 1), 0);
+    let answer = answer_on("unreadable-in-start", &log("doing crash recovery in a single user ?"), 3);
+    assert!(answer.contains("patroni.log:2 is damaged or unknown"), "{answer}");
+}
+
+#[test]
 fn a_file_without_any_known_line_is_no_all_clear() {
     for name in ["postgresql.log", "notes"] {
         let junk = file(&folder("unreadable-junk"), name, "xxxxxxxx\nxxxxxxxx\nxxxxxxxx\n");

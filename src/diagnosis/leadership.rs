@@ -17,6 +17,7 @@ use crate::logs::material::{Entry, Material};
 use crate::logs::moment::Moment;
 use crate::logs::sign::Sign;
 use crate::logs::timeline::LogEvent;
+use crate::logs::unreadable::UnreadableStretch;
 use crate::model::cluster::Limitation;
 use crate::model::version::PatroniVersion;
 use crate::parse::log::Stamp;
@@ -57,8 +58,12 @@ pub(super) fn incidents(
         last = last.max(it.last_time()?.seconds());
         Some(RequestedChange { begun: it.time()?.seconds(), last, winner: it.winner(), is_followed: it.is_followed })
     });
-    let mut watch =
-        Watch { events: &material.timeline.events, changes: changes.collect(), ..Watch::new(facts, promotions) };
+    let mut watch = Watch {
+        events: &material.timeline.events,
+        unreadable: &material.unreadable,
+        changes: changes.collect(),
+        ..Watch::new(facts, promotions)
+    };
     let promoted = material.entries.iter().filter(|entry| entry.sign == Sign::Promoted);
     watch.promotion_times = promoted.filter_map(|entry| entry.time).map(Stamp::seconds).collect();
     for (entry, follows_silence) in loops.mark_silences(&material.entries) {
@@ -99,6 +104,7 @@ struct RequestedChange<'m> {
 struct Watch<'m> {
     facts: &'m Facts<'m>,
     events: &'m [LogEvent],
+    unreadable: &'m [UnreadableStretch],
     promotions: &'m Promotions,
     found: Vec<Incident>,
     moment: Moment,
@@ -127,6 +133,7 @@ impl<'m> Watch<'m> {
         Self {
             facts,
             events: &[],
+            unreadable: &[],
             promotions,
             found: Vec::new(),
             moment: Moment::default(),
@@ -439,7 +446,7 @@ impl<'m> Watch<'m> {
         let suspects: BTreeSet<String> = loss.iter().filter_map(|(cause, line)| lost(cause, line)).collect();
         let mut seen = seen.into_iter().flatten();
         let is_doubtful = 1 < suspects.len()
-            || match self.has_just_started(promotion) {
+            || match self.has_just_started(promotion) || self.can_have_missed_leader(promotion) {
                 // The leader that it last saw can be an old one. If it saw none, the whole cluster may have been restarted.
                 true => seen.next().is_none(),
                 false => seen.any(|name| Some(name) != promotion.node.as_ref()),
@@ -455,6 +462,18 @@ impl<'m> Watch<'m> {
             Cause::LeaderSilent(name) => leaders.contains(name) || !(is_doubtful || is_candidate(name)),
             _ => true,
         });
+    }
+
+    /// Whether no line names a leader, and the member's log is unreadable before this line or shows a restart of Patroni.
+    fn can_have_missed_leader(&self, entry: &Entry) -> bool {
+        let is_earlier = |it: &UnreadableStretch| {
+            it.member == entry.node
+                && it.span.zip(entry.time).is_none_or(|((from, _), now)| from.micros() <= now.micros())
+        };
+        let mut before = self.events[..entry.event].iter().rev().take(MAX_EVENTS);
+        let has_restarted = before.any(|it| it.writer() == entry.node.as_deref() && it.has("patroni.process_started"));
+        let is_unknown = self.moment.leader.is_none() && self.moment.former_leader.is_none();
+        is_unknown && (has_restarted || self.unreadable.iter().any(is_earlier))
     }
 
     /// Whether the member started its PostgreSQL shortly before a line.

@@ -1,7 +1,7 @@
 //! Finds the unknown lines in Patroni's log that can be damaged lines of Patroni itself.
 //!
 //! Scripts and libraries write into the same log. Their output comes between loops that are on time, or with a step such as a start.
-//! Unknown lines anywhere else can hide a failure, whatever they look like.
+//! Unknown lines anywhere else can hide a failure, whatever they look like. So can those in Patroni's own format during a step.
 
 use crate::logs::clocks::reading::Reading;
 use crate::logs::message::catalogue::EventClass;
@@ -73,7 +73,8 @@ struct Pending {
     messages: Option<Lines>,
     formats: Option<Lines>,
     texts: Option<Lines>,
-    damaged_heads: Option<Lines>,
+    /// Those of the above that look like Patroni's own lines. No step accounts for them.
+    look_alikes: Option<Lines>,
     has_step: bool,
     has_routine: bool,
 }
@@ -136,8 +137,9 @@ impl Tracker {
             Legibility::HealthyLoop => {
                 self.last_result.clone_from(&line.text);
                 self.has_default_format = line.has_patroni_format;
-                let own_lines = self.own_lines_before_first_loop(now);
-                match (self.take_suspects().or(own_lines), self.last_loop.replace(now).filter(|_| !now.goes_back)) {
+                // In a log without times, any message can be Patroni's.
+                let without_times = self.pending.messages.filter(|_| now.time.is_none());
+                match (self.take_suspects().or(without_times), self.last_loop.replace(now).filter(|_| !now.goes_back)) {
                     (Some(lines), Some(from)) => self.add(Position::Middle, Lines { from, until: now.time, ..lines }),
                     (Some(lines), None) if !lines.can_be_cut => {
                         let from = if lines.from.time.is_some() { lines.from } else { now };
@@ -174,11 +176,12 @@ impl Tracker {
         match legibility {
             Legibility::UnknownMessage => [&mut self.pending.messages, &mut self.in_a_row].into_iter().for_each(extend),
             Legibility::UnknownFormat => extend(&mut self.pending.formats),
-            Legibility::UnknownText => extend(&mut self.pending.texts),
-            Legibility::DamagedHead => {
-                [&mut self.pending.texts, &mut self.pending.damaged_heads].into_iter().for_each(extend)
-            }
+            Legibility::UnknownText | Legibility::DamagedHead => extend(&mut self.pending.texts),
             _ => return,
+        }
+        if legibility == Legibility::DamagedHead || legibility == Legibility::UnknownMessage && line.has_patroni_format
+        {
+            extend(&mut self.pending.look_alikes);
         }
         self.last_unknown = line.number;
         if legibility != Legibility::UnknownFormat || !self.has_default_format {
@@ -217,17 +220,17 @@ impl Tracker {
 
     /// The unknown lines since the last healthy loop that nothing accounts for.
     fn take_suspects(&mut self) -> Option<Lines> {
-        let Pending { messages, formats, texts, has_step, has_routine, .. } = std::mem::take(&mut self.pending);
+        let Pending { messages, formats, texts, look_alikes, has_step, has_routine } =
+            std::mem::take(&mut self.pending);
         // The scripts of a container write before Patroni's first line.
         let is_start = has_routine && self.last_loop.is_none();
         let others = formats.filter(|_| !self.has_default_format).or(texts).filter(|_| !is_start);
-        messages.into_iter().chain(others).filter(|_| !has_step).min_by_key(|it| (it.can_be_cut, it.number))
-    }
-
-    /// Unknown lines in Patroni's own form, without a time that limits them. They can hide all that led to a start.
-    fn own_lines_before_first_loop(&self, now: Reading) -> Option<Lines> {
-        let without_times = self.pending.messages.filter(|_| now.time.is_none());
-        self.pending.damaged_heads.or(without_times).filter(|_| self.last_loop.is_none())
+        messages
+            .into_iter()
+            .chain(others)
+            .filter(|_| !has_step)
+            .chain(look_alikes)
+            .min_by_key(|it| (it.can_be_cut, it.number))
     }
 
     fn begin_step(&mut self, line: &Line, now: Reading) {

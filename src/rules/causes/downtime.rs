@@ -109,7 +109,8 @@ pub(super) fn impact(outage: &Outage, clock: Stamp) -> Option<(String, Option<Wr
         if is_end_known && latest - resumed <= DELAY_MICROS {
             return Some(of_isolated_primary(outage, shortest, resumed));
         }
-        if is_end_known {
+        // Its commits can have hung since its last healthy loop.
+        if is_end_known || DELAY_MICROS <= longest {
             let Some(led) = outage.last_led else { return Some(at_least(shortest)) };
             longest = latest - led;
         }

@@ -56,6 +56,7 @@ pub(super) fn gap(diagnosis: &Diagnosis, explanations: &[Explanation], history: 
     }));
     let reason = (named_changes(&untold, events).or_else(|| Some(quoted(untold.last()?, events))))
         .or_else(|| untold_crash(&accounts, events, since))
+        .or_else(|| untold_divergence(&accounts, events, since))
         .or_else(|| untold_delay(&accounts, history, events, since))
         .or_else(|| unknown_candidate(&accounts, events, since))?;
     Some(CoverageGap::new("the logs", GapKind::Unexplained, reason))
@@ -165,6 +166,15 @@ fn untold_crash(accounts: &[Account<'_>], events: &[LogEvent], since: i64) -> Op
     let is_told = accounts.iter().any(|it| !it.is_success && it.span.0 <= time && since <= it.span.1);
     (since <= time && !is_told)
         .then(|| format!("{}, and they do not show the crash; add the earlier logs", logged(line)))
+}
+
+/// Only a member with WAL that the leader lacks is rewound. It can come back long after the change that left it behind.
+fn untold_divergence(accounts: &[Account<'_>], events: &[LogEvent], since: i64) -> Option<String> {
+    let line = events.iter().rfind(|it| matches!(it.id, Some("patroni.rewind_started" | "rewind.diverged")))?;
+    let time = line.last_micros().unwrap_or(i64::MAX);
+    let is_told = accounts.iter().any(|it| it.span.0 <= time && since <= it.span.1);
+    (since <= time && !is_told)
+        .then(|| format!("{}, and they do not show why it had diverged; add the earlier logs", logged(line)))
 }
 
 /// Only the new leader logs that its promotion is slow. Without those lines, the times still show that it can have been.
