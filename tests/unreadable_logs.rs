@@ -147,6 +147,12 @@ fn a_start_accounts_for_the_output_of_scripts_but_not_for_an_unknown_message_of_
 }
 
 #[test]
+fn a_message_that_a_capture_has_masked_is_no_damage() {
+    let reload = ["Changed archive_command from ***", "Reloading PostgreSQL configuration."];
+    answer_on("unreadable-masked", &log_of(&[&[FOLLOWS; 4][..], &reload, &[FOLLOWS; 4]].concat()), 0);
+}
+
+#[test]
 fn a_file_without_any_known_line_is_no_all_clear() {
     for name in ["postgresql.log", "notes"] {
         let junk = file(&folder("unreadable-junk"), name, "xxxxxxxx\nxxxxxxxx\nxxxxxxxx\n");
