@@ -153,6 +153,14 @@ fn a_message_that_a_capture_has_masked_is_no_damage() {
 }
 
 #[test]
+fn a_mask_does_not_account_for_an_unknown_message() {
+    for masked in ["doing crash recovery in a single user ***", "***"] {
+        let start = ["Postgresql is not running.", masked, "starting as a secondary"];
+        answer_on("unreadable-masked-unknown", &log_of(&[&start[..], &[FOLLOWS; 3]].concat()), 3);
+    }
+}
+
+#[test]
 fn a_file_without_any_known_line_is_no_all_clear() {
     for name in ["postgresql.log", "notes"] {
         let junk = file(&folder("unreadable-junk"), name, "xxxxxxxx\nxxxxxxxx\nxxxxxxxx\n");

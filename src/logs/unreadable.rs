@@ -16,8 +16,6 @@ const MAX_STRETCHES: usize = 64;
 /// The length of the time and the level in Patroni's default format.
 const HEAD_BYTES: usize = 30;
 
-const MASK: &str = "***";
-
 /// Where unknown lines stand among the known ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Position {
@@ -181,9 +179,8 @@ impl Tracker {
             Legibility::UnknownText | Legibility::DamagedHead => extend(&mut self.pending.texts),
             _ => return,
         }
-        // A capture hides all that follows a possible secret, which can make a known message unknown.
-        let is_own_message = line.has_patroni_format && !line.text.contains(MASK);
-        if legibility == Legibility::DamagedHead || legibility == Legibility::UnknownMessage && is_own_message {
+        if legibility == Legibility::DamagedHead || legibility == Legibility::UnknownMessage && line.has_patroni_format
+        {
             extend(&mut self.pending.look_alikes);
         }
         self.last_unknown = line.number;

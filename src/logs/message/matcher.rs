@@ -311,6 +311,7 @@ fn single_blanks(text: &str) -> Cow<'_, str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::logs::message::vocabulary::Vocabulary;
 
     fn id(text: &str, writer: Writer) -> Option<&'static str> {
         Some(KnownMessage::find(text, writer)?.definition()?.id)
@@ -326,6 +327,25 @@ mod tests {
         };
         let missed: Vec<&str> = NAMED.entries.iter().filter(is_missed).map(|entry| entry.wording.source).collect();
         assert!(missed.is_empty(), "{missed:#?}");
+    }
+
+    #[test]
+    fn every_message_of_patroni_is_still_known_in_a_capture() {
+        let is_lost = |entry: &&CatalogueEntry| {
+            let value = |blank: &Blank| if blank.name == "parameter" { "archive_command" } else { "7" };
+            let blanks = entry.wording.blanks.iter();
+            let text = blanks.fold(entry.wording.start.to_owned(), |text, it| text + value(it) + it.after);
+            let event = |text: &str| {
+                KnownMessage::find(text, Writer::Program(entry.program)).map(|it| it.definition().map(|it| it.id))
+            };
+            event(&Vocabulary::default().redacted(&text)) != event(&text)
+        };
+        let entries = NAMED.entries.iter().chain(&RECORDED.entries).filter(|entry| entry.program == Program::Patroni);
+        // The catalogue names each form of a message such as `{}ed over`.
+        let entries =
+            entries.filter(|entry| !entry.wording.blanks.iter().any(|it| it.after.starts_with(char::is_lowercase)));
+        let lost: Vec<&str> = entries.filter(is_lost).map(|entry| entry.wording.source).collect();
+        assert!(lost.is_empty(), "{lost:#?}");
     }
 
     #[test]

@@ -36,8 +36,8 @@ const QUOTATIONS: [(&str, &str, Content); 23] = [
 
 /// The parts of a line that are not shown, in no order.
 pub fn hidden(line: &str) -> Vec<Range<usize>> {
-    let mut found = Vec::from_iter(changed_value(line).map(|start| start..line.len()));
-    found.extend(removed_value(line));
+    let mut found = changed_values(line);
+    found.extend(removed_value(line).into_iter().flatten());
     for (before, behind, content) in QUOTATIONS.into_iter().filter(|(before, ..)| line.contains(before)) {
         let Some((_, rest)) = line.split_once(before) else { continue };
         let Some(length) = rest.rfind(behind) else { continue };
@@ -48,22 +48,37 @@ pub fn hidden(line: &str) -> Vec<Range<usize>> {
 }
 
 /// The value of a parameter that Patroni drops. Its name is hidden too if no setting can have it, because it may then be a misplaced value.
-fn removed_value(line: &str) -> Option<Range<usize>> {
+fn removed_value(line: &str) -> Option<[Range<usize>; 2]> {
     let (_, rest) = line.split_once("Removing unexpected parameter=")?;
     let (start, quotation) = (line.len() - rest.len(), &rest[..rest.rfind(" from the config")?]);
-    let is_name = |name: &str| name.bytes().all(|byte| byte.is_ascii_lowercase() || matches!(byte, b'_' | b'.'));
-    let hidden =
-        quotation.split_once(" value=").filter(|(name, _)| is_name(name)).map_or(quotation, |(_, value)| value);
-    Some(start + quotation.len() - hidden.len()..start + quotation.len())
+    let (name, value) = quotation.split_once(" value=").unwrap_or(("", quotation));
+    let is_name = name.bytes().all(|byte| byte.is_ascii_lowercase() || matches!(byte, b'_' | b'.'));
+    let end = start + quotation.len();
+    Some([start..start + if is_name { 0 } else { name.len() }, end - value.len()..end])
 }
 
-/// Where the values begin in a message on a changed parameter that can hold a secret.
-fn changed_value(line: &str) -> Option<usize> {
-    [("Changed ", " from "), ("parameter \"", "\" changed to ")].into_iter().find_map(|(before, behind)| {
+/// The values in a message on a changed parameter that can hold a secret. The words around them stay, so that the message is still known.
+fn changed_values(line: &str) -> Vec<Range<usize>> {
+    let values = |before: &str, behind: &str| {
         let (name, values) = line.contains(before).then(|| line.split_once(before)?.1.split_once(behind))??;
         let is_free = name.ends_with("_command") || name.ends_with("conninfo") || name.contains('.');
-        (is_free || is_secret_key(name)).then_some(line.len() - values.len())
-    })
+        (is_free || is_secret_key(name)).then_some((line.len() - values.len(), values))
+    };
+    let mut found = Vec::new();
+    if let Some((start, values)) = values("Changed ", " from ") {
+        let notes = [" (restart might be required)", " (restart required)"];
+        let values = notes.into_iter().find_map(|note| values.strip_suffix(note)).unwrap_or(values);
+        let end = start + values.len();
+        match values.split_once(" to ") {
+            Some((former, value)) => found.extend([start..start + former.len(), end - value.len()..end]),
+            None => found.push(start..end),
+        }
+    }
+    if let Some((start, value)) = values("parameter \"", "\" changed to ") {
+        let quote = usize::from(2 < value.len() && value.starts_with('"') && value.ends_with('"'));
+        found.push(start + quote..line.len() - quote);
+    }
+    found
 }
 
 #[cfg(test)]
@@ -82,8 +97,14 @@ mod tests {
                 "post_init script /init.sh *** returned non-zero code 1",
             ),
             ("pre_promote script `/fence sesame` exited with 1", "pre_promote script `/fence ***` exited with 1"),
-            ("Changed archive_command from 'a' to 'b sesame'", "Changed archive_command from ***"),
-            ("LOG:  parameter \"app.salt\" changed to \"sesame\"", "LOG:  parameter \"app.salt\" changed to ***"),
+            ("Changed archive_command from 'a' to 'b sesame'", "Changed archive_command from *** to ***"),
+            ("Changed app.salt from 'sesame to open", "Changed app.salt from *** to ***"),
+            ("Changed app.salt from a to b (restart required)", "Changed app.salt from *** to *** (restart required)"),
+            ("LOG:  parameter \"app.salt\" changed to \"sesame\"", "LOG:  parameter \"app.salt\" changed to \"***\""),
+            (
+                "Removing unexpected parameter=Sesame value=7 from the config",
+                "Removing unexpected parameter=*** value=*** from the config",
+            ),
             ("STATEMENT:  SELECT decrypt(a, 'sesame')\nnext", "STATEMENT: ***\nnext"),
             ("Changed work_mem from '4MB' to '8MB'", "Changed work_mem from '4MB' to '8MB'"),
         ] {
