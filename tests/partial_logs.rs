@@ -1170,6 +1170,21 @@ fn a_rewind_without_its_change_of_the_leader_is_no_all_clear() {
 }
 
 #[test]
+fn a_position_beyond_the_history_of_the_primary_is_no_all_clear() {
+    let history =
+        "primary: history=3\t0/F000A0\tno recovery target specified\n4\t0/10E25B8\tno recovery target specified";
+    let log = |own: &str| {
+        let start = ["Postgresql is not running.", own, "primary_timeline=5", history, "starting as a secondary"];
+        log_of(&[&start[..], &[FOLLOWS; 3]].concat())
+    };
+    for own in ["Local timeline=4 lsn=0/1100028", "Local timeline=3 lsn=0/F000A8", "Local timeline=6 lsn=0/10E25B8"] {
+        let answer = answer_on("partial-logs-diverged", &log(own), 3);
+        assert!(answer.contains("do not show why it had diverged"), "{answer}");
+    }
+    answer_on("partial-logs-not-diverged", &log("Local timeline=4 lsn=0/10E25B8"), 0);
+}
+
+#[test]
 fn the_downtime_has_no_upper_bound_if_the_logs_begin_after_the_leader_was_cut_off() {
     let steps_down = ["Error communicating with DCS", "demoted self because DCS is not accessible and I was a leader"];
     let sees_change = ["Lock owner: pg2; I am pg1", "Local timeline=3 lsn=0/F177C0", "primary_timeline=4", FOLLOWS];

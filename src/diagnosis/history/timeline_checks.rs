@@ -25,9 +25,10 @@ pub(super) struct TimelineCheck<'e> {
     pub previous: Option<usize>,
     until: Option<i64>,
     own: Option<u32>,
+    last_own: Option<&'e LogEvent>,
     primary: Option<&'e LogEvent>,
     earlier_primary: Option<&'e LogEvent>,
-    has_history: bool,
+    history: Option<&'e LogEvent>,
 }
 
 #[derive(Clone, Copy)]
@@ -54,6 +55,27 @@ pub(super) fn timeline(event: &LogEvent) -> Option<u32> {
     event.field("timeline")?.parse().ok()
 }
 
+pub(crate) fn position(event: &LogEvent) -> Option<u64> {
+    parse_lsn(event.field("lsn")?)
+}
+
+fn parse_lsn(text: &str) -> Option<u64> {
+    let (high, low) = text.split_once('/')?;
+    Some(u64::from(u32::from_str_radix(high, 16).ok()?) << 32 | u64::from(u32::from_str_radix(low, 16).ok()?))
+}
+
+/// Where the primary's history leaves a timeline.
+fn switchpoint(history: &LogEvent, timeline: u32) -> Option<u64> {
+    let entries = history.field("history")?.replace("#011", " ");
+    let words = Vec::from_iter(entries.split_whitespace());
+    words.windows(2).find_map(|pair| parse_lsn(pair[1]).filter(|_| pair[0].parse() == Ok(timeline)))
+}
+
+/// The line with the position of the last member that had WAL which the primary lacks.
+pub(crate) fn last_divergence(events: &[LogEvent]) -> Option<&LogEvent> {
+    of(events).into_iter().rfind(TimelineCheck::has_diverged)?.last_own
+}
+
 /// The checks of all members.
 pub(super) fn of(events: &[LogEvent]) -> Vec<TimelineCheck<'_>> {
     let (mut checks, mut last_checks) = (Vec::<TimelineCheck<'_>>::new(), HashMap::<_, usize>::new());
@@ -74,10 +96,10 @@ pub(super) fn of(events: &[LogEvent]) -> Vec<TimelineCheck<'_>> {
         let check = &mut checks[last_checks[&event.writer()]];
         check.until = check.until.max(until);
         match step {
-            Step::Own => check.own = check.own.or_else(|| timeline(event)),
+            Step::Own => (check.own, check.last_own) = (check.own.or_else(|| timeline(event)), Some(event)),
             Step::Primary => (check.event, check.primary) = (index, Some(event)),
-            Step::History if check.primary.is_some() => check.has_history = true,
-            Step::History => (check.event, check.has_history) = (index, true),
+            Step::History if check.primary.is_some() => check.history = Some(event),
+            Step::History => (check.event, check.history) = (index, Some(event)),
         }
     }
     checks
@@ -86,7 +108,8 @@ pub(super) fn of(events: &[LogEvent]) -> Vec<TimelineCheck<'_>> {
 impl TimelineCheck<'_> {
     /// Whether the lines prove that the replica already had the primary's timeline.
     pub(super) fn is_up_to_date(&self) -> bool {
-        !self.has_history && self.primary.and_then(timeline).is_some_and(|primary| primary <= self.own.unwrap_or(1))
+        self.history.is_none()
+            && self.primary.and_then(timeline).is_some_and(|primary| primary <= self.own.unwrap_or(1))
     }
 
     /// Whether the lines prove that the primary has no new timeline.
@@ -94,19 +117,28 @@ impl TimelineCheck<'_> {
         match (self.primary, self.earlier_primary) {
             (Some(primary), Some(earlier)) => timeline(primary) <= timeline(earlier),
             // A result that repeats the earlier one is part of that run.
-            (None, Some(earlier)) => !self.has_history && self.until <= earlier.last_micros(),
+            (None, Some(earlier)) => self.history.is_none() && self.until <= earlier.last_micros(),
             (_, None) => self.is_up_to_date(),
         }
     }
 
+    /// Whether the replica is on a later timeline than the primary, or beyond the point at which the primary left its own.
+    fn has_diverged(&self) -> bool {
+        let Some((own, lsn)) = self.last_own.and_then(|line| Some((timeline(line)?, position(line)))) else {
+            return false;
+        };
+        self.primary.and_then(timeline).is_some_and(|primary| primary < own)
+            || self.history.and_then(|line| switchpoint(line, own)).is_some_and(|end| Some(end) < lsn)
+    }
+
     fn has_result(&self) -> bool {
-        self.primary.is_some() || self.has_history
+        self.primary.is_some() || self.history.is_some()
     }
 
     fn goes_on_with(&self, step: Step, time: Option<i64>) -> bool {
         let is_within = |micros| time <= self.until.map(|until| until + micros);
         match step {
-            Step::History if self.has_result() => !self.has_history && is_within(QUERY_MICROS),
+            Step::History if self.has_result() => self.history.is_none() && is_within(QUERY_MICROS),
             _ => !self.has_result() && is_within(MAX_DELAY_MICROS),
         }
     }

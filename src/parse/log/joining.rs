@@ -169,7 +169,7 @@ impl OpenMessage {
                 self.take_traceback_line(text, true, 0)
             }
             Part::Text if frame(text).is_some() && self.can_have_traceback() => self.take_traceback_line(text, true, 0),
-            Part::Text if self.goes_on_with_history(text) => true,
+            Part::Text if self.goes_on_with_history(text) => append(Some(&mut self.line.text), text),
             _ if !is_indented || self.line.level.is_none() && self.line.supplement.is_none() => false,
             Part::Text if self.is_one_line() => false,
             Part::Text if self.line.program.is_some() => append(Some(&mut self.line.text), text),

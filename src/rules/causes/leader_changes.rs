@@ -7,7 +7,7 @@ use std::collections::HashSet;
 use crate::diagnosis::chain::{Explanation, is_success};
 use crate::diagnosis::history::History;
 use crate::diagnosis::history::handovers::Handover;
-use crate::diagnosis::history::timeline_checks::is_timeline_check;
+use crate::diagnosis::history::timeline_checks::{is_timeline_check, last_divergence};
 use crate::diagnosis::{Action, Diagnosis, Incident, Outcome};
 use crate::logs::timeline::LogEvent;
 use crate::model::gap::{CoverageGap, GapKind};
@@ -168,9 +168,10 @@ fn untold_crash(accounts: &[Account<'_>], events: &[LogEvent], since: i64) -> Op
         .then(|| format!("{}, and they do not show the crash; add the earlier logs", logged(line)))
 }
 
-/// Only a member with WAL that the leader lacks is rewound. It can come back long after the change that left it behind.
+/// A rewind or a timeline check shows a member with WAL that the leader lacks. It can come back long after the change that left it behind.
 fn untold_divergence(accounts: &[Account<'_>], events: &[LogEvent], since: i64) -> Option<String> {
-    let line = events.iter().rfind(|it| matches!(it.id, Some("patroni.rewind_started" | "rewind.diverged")))?;
+    let rewind = events.iter().rfind(|it| matches!(it.id, Some("patroni.rewind_started" | "rewind.diverged")));
+    let line = last_divergence(events).into_iter().chain(rewind).max_by_key(|line| line.last_micros())?;
     let time = line.last_micros().unwrap_or(i64::MAX);
     let is_told = accounts.iter().any(|it| it.span.0 <= time && since <= it.span.1);
     (since <= time && !is_told)
