@@ -1170,18 +1170,22 @@ fn a_rewind_without_its_change_of_the_leader_is_no_all_clear() {
 }
 
 #[test]
-fn a_position_beyond_the_history_of_the_primary_is_no_all_clear() {
-    let history =
-        "primary: history=3\t0/F000A0\tno recovery target specified\n4\t0/10E25B8\tno recovery target specified";
-    let log = |own: &str| {
-        let start = ["Postgresql is not running.", own, "primary_timeline=5", history, "starting as a secondary"];
-        log_of(&[&start[..], &[FOLLOWS; 3]].concat())
-    };
-    for own in ["Local timeline=4 lsn=0/1100028", "Local timeline=3 lsn=0/F000A8", "Local timeline=6 lsn=0/10E25B8"] {
-        let answer = answer_on("partial-logs-diverged", &log(own), 3);
-        assert!(answer.contains("do not show why it had diverged"), "{answer}");
+fn a_position_that_is_not_in_the_history_of_the_primary_is_no_all_clear() {
+    let history = "2\t0/F000A0\tno recovery target specified\n4\t0/10E25B8\tno recovery target specified";
+    let under_rsyslog = history.replace('\t', "#011");
+    for history in [history, &under_rsyslog, &under_rsyslog.replace('\n', "#012")] {
+        let log = |timeline: u32, lsn: &str| {
+            let (own, history) =
+                (format!("Local timeline={timeline} lsn={lsn}"), format!("primary: history={history}"));
+            let start = ["Postgresql is not running.", &own, "primary_timeline=5", &history, "starting as a secondary"];
+            log_of(&[&start[..], &[FOLLOWS; 3]].concat())
+        };
+        for (timeline, lsn) in [(4, "0/1100028"), (2, "0/F000A8"), (3, "0/F000A0"), (6, "0/10E25B8")] {
+            let answer = answer_on("partial-logs-diverged", &log(timeline, lsn), 3);
+            assert!(answer.contains("do not show that the primary has this WAL"), "{answer}");
+        }
+        answer_on("partial-logs-not-diverged", &log(4, "0/10E25B8"), 0);
     }
-    answer_on("partial-logs-not-diverged", &log("Local timeline=4 lsn=0/10E25B8"), 0);
 }
 
 #[test]

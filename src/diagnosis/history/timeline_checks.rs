@@ -66,12 +66,11 @@ fn parse_lsn(text: &str) -> Option<u64> {
 
 /// Where the primary's history leaves a timeline.
 fn switchpoint(history: &LogEvent, timeline: u32) -> Option<u64> {
-    let entries = history.field("history")?.replace("#011", " ");
-    let words = Vec::from_iter(entries.split_whitespace());
+    let words = Vec::from_iter(history.field("history")?.split_whitespace());
     words.windows(2).find_map(|pair| parse_lsn(pair[1]).filter(|_| pair[0].parse() == Ok(timeline)))
 }
 
-/// The line with the position of the last member that had WAL which the primary lacks.
+/// The line with the position of the last member whose WAL was not in the primary's history.
 pub(crate) fn last_divergence(events: &[LogEvent]) -> Option<&LogEvent> {
     of(events).into_iter().rfind(TimelineCheck::has_diverged)?.last_own
 }
@@ -122,13 +121,13 @@ impl TimelineCheck<'_> {
         }
     }
 
-    /// Whether the replica is on a later timeline than the primary, or beyond the point at which the primary left its own.
+    /// Whether the replica is on a later timeline than the primary, or the quoted history does not reach its position.
     fn has_diverged(&self) -> bool {
         let Some((own, lsn)) = self.last_own.and_then(|line| Some((timeline(line)?, position(line)))) else {
             return false;
         };
         self.primary.and_then(timeline).is_some_and(|primary| primary < own)
-            || self.history.and_then(|line| switchpoint(line, own)).is_some_and(|end| Some(end) < lsn)
+            || self.history.is_some_and(|line| switchpoint(line, own) < lsn)
     }
 
     fn has_result(&self) -> bool {

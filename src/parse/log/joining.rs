@@ -51,6 +51,9 @@ impl Joiner {
         if !std::mem::replace(&mut self.follows_bare_time, is_bare_time) && is_bare_time {
             return;
         }
+        if quotes_history(&line.text) {
+            line.text = without_escapes(&line.text);
+        }
         // Most messages of a long log are one line with a head, and follow one like it.
         if let [open] = self.open.as_mut_slice()
             && open.part == Part::Text
@@ -169,7 +172,7 @@ impl OpenMessage {
                 self.take_traceback_line(text, true, 0)
             }
             Part::Text if frame(text).is_some() && self.can_have_traceback() => self.take_traceback_line(text, true, 0),
-            Part::Text if self.goes_on_with_history(text) => append(Some(&mut self.line.text), text),
+            Part::Text if self.goes_on_with_history(text) => append(Some(&mut self.line.text), &without_escapes(text)),
             _ if !is_indented || self.line.level.is_none() && self.line.supplement.is_none() => false,
             Part::Text if self.is_one_line() => false,
             Part::Text if self.line.program.is_some() => append(Some(&mut self.line.text), text),
@@ -186,15 +189,14 @@ impl OpenMessage {
     /// Patroni quotes a timeline history with one line for each timeline, and with dots for those that it leaves out.
     fn goes_on_with_history(&self, text: &str) -> bool {
         let is_entry = || {
-            let text = text.replace("#011", " ");
+            let text = without_escapes(text);
             let mut words = text.split_whitespace();
             let has_timeline = words.next().is_some_and(|word| word.parse::<u32>().is_ok());
             let position = words.next().and_then(|word| word.split_once('/'));
             has_timeline
                 && position.is_some_and(|(high, low)| [high, low].iter().all(|it| u32::from_str_radix(it, 16).is_ok()))
         };
-        ["primary: history=", "master: history="].iter().any(|start| self.line.text.starts_with(start))
-            && (text == "..." || is_entry())
+        quotes_history(&self.line.text) && (text == "..." || is_entry())
     }
 
     /// At the level INFO, Patroni goes on in further lines only to quote a program: `pg_controldata:`, `stderr=…`.
@@ -330,6 +332,15 @@ fn add(parts: &mut Vec<String>, text: &str) -> bool {
         parts.push(text.to_owned());
     }
     true
+}
+
+fn quotes_history(text: &str) -> bool {
+    text.starts_with("primary: history=") || text.starts_with("master: history=")
+}
+
+/// rsyslog writes a tab and a line break as octal numbers.
+fn without_escapes(text: &str) -> String {
+    text.replace("#011", " ").replace("#012", " ")
 }
 
 fn append(part: Option<&mut String>, text: &str) -> bool {

@@ -174,8 +174,10 @@ fn untold_divergence(accounts: &[Account<'_>], events: &[LogEvent], since: i64) 
     let line = last_divergence(events).into_iter().chain(rewind).max_by_key(|line| line.last_micros())?;
     let time = line.last_micros().unwrap_or(i64::MAX);
     let is_told = accounts.iter().any(|it| it.span.0 <= time && since <= it.span.1);
+    // The quoted history can have lost some of its lines.
+    let missing = if is_timeline_check(line) { "that the primary has this WAL" } else { "why it had diverged" };
     (since <= time && !is_told)
-        .then(|| format!("{}, and they do not show why it had diverged; add the earlier logs", logged(line)))
+        .then(|| format!("{}, and they do not show {missing}; add the earlier logs", logged(line)))
 }
 
 /// Only the new leader logs that its promotion is slow. Without those lines, the times still show that it can have been.
