@@ -70,6 +70,21 @@ fn a_change_belongs_to_its_inventory() {
 }
 
 #[test]
+fn a_keyword_beside_a_role_does_not_hide_a_variable_of_that_name() {
+    let top = folder("checkouts-role-keyword");
+    for (side, port) in [("old", 5432), ("new", 5433)] {
+        let root = top.join(side);
+        file(&root, "site.yml", "- hosts: db\n  roles:\n    - {role: patroni, port: 2222}\n");
+        file(&root, "roles/patroni/tasks/main.yml", "- template: {src: patroni.yml.j2, dest: /etc/patroni.yml}\n");
+        file(&root, "roles/patroni/templates/patroni.yml.j2", TEMPLATE.replace("5432", "{{ port }}"));
+        file(&root, "hosts.ini", "[db]\nash\nelm\n");
+        file(&root, "group_vars/db.yml", format!("{VARIABLES}port: {port}\n"));
+    }
+    let changes = diff(&top, &["old", "new"]).1["changes"].to_string();
+    assert!(changes.contains("0.0.0.0:5433") && !changes.contains("2222"), "{changes}");
+}
+
+#[test]
 fn an_unknown_value_changes_with_its_origin() {
     let (_, report) = edited("checkouts-unknown", "prod/group_vars/db.yml", "eth0", "eth1");
     assert_eq!(report["changes"][0]["key"], "postgresql.connect_address");

@@ -6,7 +6,38 @@ use crate::deployment::ansible::repository::{Repository, joined};
 use crate::parse::tree::Node;
 
 /// The keys of an entry of `roles` that are no parameters of the role.
-const ROLE_KEYWORDS: [&str; 8] = ["role", "name", "vars", "when", "tags", "become", "become_user", "environment"];
+///
+/// Source: ansible-core 2.19, `RoleInclude.fattributes`.
+const ROLE_KEYWORDS: [&str; 28] = [
+    "any_errors_fatal",
+    "become",
+    "become_exe",
+    "become_flags",
+    "become_method",
+    "become_user",
+    "check_mode",
+    "collections",
+    "connection",
+    "debugger",
+    "delegate_facts",
+    "delegate_to",
+    "diff",
+    "environment",
+    "ignore_errors",
+    "ignore_unreachable",
+    "module_defaults",
+    "name",
+    "no_log",
+    "port",
+    "remote_user",
+    "role",
+    "run_once",
+    "tags",
+    "throttle",
+    "timeout",
+    "vars",
+    "when",
+];
 
 impl<'a> Run<'a> {
     /// The folder of the role that an entry of `roles` or `dependencies` names.
