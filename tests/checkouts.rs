@@ -85,6 +85,22 @@ fn a_keyword_beside_a_role_does_not_hide_a_variable_of_that_name() {
 }
 
 #[test]
+fn a_dependency_sees_the_variable_of_a_role_instead_of_that_of_its_entry() {
+    let top = folder("checkouts-role-dependency");
+    for (side, size) in [("old", "2GB"), ("new", "3GB")] {
+        let root = top.join(side);
+        project(&root);
+        let roles = "  roles:\n    - {role: tuning, vars: {size: 9GB}}\n  tasks:";
+        file(&root, "site.yml", PLAYBOOK.replace("  tasks:", roles));
+        file(&root, "roles/tuning/meta/main.yml", "dependencies: [base]\n");
+        file(&root, "roles/tuning/vars/main.yml", format!("size: {size}\n"));
+        file(&root, "roles/base/tasks/main.yml", "- set_fact: {buffers: '{{ size }}'}\n");
+    }
+    let changes = diff(&top, &["old", "new"]).1["changes"].to_string();
+    assert!(changes.contains("3GB") && !changes.contains("9GB"), "{changes}");
+}
+
+#[test]
 fn an_unknown_value_changes_with_its_origin() {
     let (_, report) = edited("checkouts-unknown", "prod/group_vars/db.yml", "eth0", "eth1");
     assert_eq!(report["changes"][0]["key"], "postgresql.connect_address");

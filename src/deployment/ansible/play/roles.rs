@@ -1,6 +1,6 @@
 //! Roles, with their dependencies, defaults and parameters.
 
-use crate::deployment::ansible::definition::layer;
+use crate::deployment::ansible::definition::{Layer, layer};
 use crate::deployment::ansible::play::{MAX_DEPTH, Run, Surroundings, items_of, variables_of};
 use crate::deployment::ansible::repository::{Repository, joined};
 use crate::parse::tree::Node;
@@ -84,16 +84,25 @@ impl<'a> Run<'a> {
         self.add_variables_of_role(folder, &mut inner, 0);
         inner.variables.extend(own);
         inner.targets = self.where_it_holds(entry, &inner, inner.targets.clone());
-        self.tasks_of_role(folder, "main", inner);
+        // In its dependencies, the variables of the role outrank those of the entry.
+        let inherited = self.repository.variables_of(folder, "vars", "main");
+        self.tasks_of_role(folder, "main", inner, &inherited);
     }
 
     pub(super) fn role(&mut self, folder: &'a str, tasks: &str, around: &Surroundings<'a>) {
         let mut inner = around.clone();
         self.add_variables_of_role(folder, &mut inner, 0);
-        self.tasks_of_role(folder, tasks, inner);
+        self.tasks_of_role(folder, tasks, inner, &[]);
     }
 
-    pub(super) fn tasks_of_role(&mut self, folder: &'a str, tasks: &str, around: Surroundings<'a>) {
+    /// Runs the dependencies of a role, which also get the `inherited` variables, and then its own tasks.
+    pub(super) fn tasks_of_role(
+        &mut self,
+        folder: &'a str,
+        tasks: &str,
+        around: Surroundings<'a>,
+        inherited: &[Layer],
+    ) {
         self.templar.count_step();
         if MAX_DEPTH < around.depth || around.targets.is_empty() || self.templar.is_spent() {
             return;
@@ -102,7 +111,9 @@ impl<'a> Run<'a> {
         let inner = around.inside(folder);
         let (file, dependencies) = self.dependencies(folder);
         self.within(file, |run| {
-            dependencies.iter().for_each(|entry| run.listed_role(entry, &Surroundings { file, ..inner.clone() }));
+            let mut around = Surroundings { file, ..inner.clone() };
+            around.variables.extend_from_slice(inherited);
+            dependencies.iter().for_each(|entry| run.listed_role(entry, &around));
         });
         let paths = Repository::candidates(&inner.folders[..1], "tasks", tasks);
         if let Some(file) = paths.first().and_then(|path| repository.with_extension(path)) {

@@ -225,7 +225,7 @@ impl<'a> Run<'a> {
             self.add_variables_of_role(folder, &mut inner, 0);
             // Those of the task outrank those of the role.
             inner.variables.extend(variables_of(around.file, task.node));
-            self.tasks_of_role(folder, &tasks, inner);
+            self.tasks_of_role(folder, &tasks, inner, &[]);
         }
     }
 
