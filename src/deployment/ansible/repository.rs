@@ -193,12 +193,19 @@ pub(super) fn shared_depth(one: &str, other: &str) -> usize {
         .count()
 }
 
-/// The folder of the role whose tasks or defaults a file holds.
+/// The folder of the role whose tasks, variables or dependencies a file holds.
 fn role_of(path: &str) -> Option<&str> {
     let folder =
         path.ends_with(".yml").then(|| directory(path)).or_else(|| path.strip_suffix(".yaml").map(directory))?;
     let folder = folder.strip_suffix("/main").unwrap_or(folder);
-    matches!(folder.rsplit('/').next(), Some("tasks" | "defaults")).then(|| directory(folder))
+    let mut names = folder.rsplit('/');
+    let is_of_role = match names.next() {
+        Some("tasks" | "defaults") => true,
+        // A playbook and a collection have such folders, too.
+        Some("vars" | "meta") => names.nth(1) == Some("roles"),
+        _ => false,
+    };
+    is_of_role.then(|| directory(folder))
 }
 
 pub(super) fn is_of_variables(path: &str) -> bool {
