@@ -311,7 +311,6 @@ fn single_blanks(text: &str) -> Cow<'_, str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::logs::message::vocabulary::Vocabulary;
 
     fn id(text: &str, writer: Writer) -> Option<&'static str> {
         Some(KnownMessage::find(text, writer)?.definition()?.id)
@@ -330,7 +329,10 @@ mod tests {
     }
 
     #[test]
+    #[cfg(feature = "online")]
     fn every_message_of_patroni_is_still_known_in_a_capture() {
+        use crate::logs::message::vocabulary::Vocabulary;
+
         let is_lost = |entry: &&CatalogueEntry| {
             let value = |blank: &Blank| if blank.name == "parameter" { "archive_command" } else { "7" };
             let blanks = entry.wording.blanks.iter();
