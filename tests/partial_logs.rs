@@ -1184,7 +1184,14 @@ fn a_position_that_is_not_in_the_history_of_the_primary_is_no_all_clear() {
             let answer = answer_on("partial-logs-diverged", &log(timeline, lsn), 3);
             assert!(answer.contains("do not show that the primary has this WAL"), "{answer}");
         }
-        answer_on("partial-logs-not-diverged", &log(4, "0/10E25B8"), 0);
+        let healthy = log(4, "0/10E25B8");
+        answer_on("partial-logs-not-diverged", &healthy, 0);
+        for lsn in ["0/", "0", "", "0/11??028", "***"] {
+            answer_on("partial-logs-unreadable-position", &log(4, lsn), 3);
+        }
+        for (number, unreadable) in ["=4", "=5"].into_iter().flat_map(|it| ["=?", "=***"].map(|other| (it, other))) {
+            answer_on("partial-logs-unreadable-timeline", &healthy.replace(number, unreadable), 3);
+        }
     }
 }
 

@@ -153,6 +153,27 @@ fn a_message_that_a_capture_has_masked_is_no_damage() {
 }
 
 #[test]
+fn a_change_that_can_have_lost_its_restart_note_is_no_all_clear() {
+    let expect = |change: &str, code| {
+        let reload = [change, "Reloading PostgreSQL configuration."];
+        answer_on("unreadable-change", &log_of(&[&[FOLLOWS; 4][..], &reload, &[FOLLOWS; 4]].concat()), code);
+    };
+    for name in ["max_connections", "pg_stat_statements.max"] {
+        for values in ["***", "100 to", "'100' to '20"] {
+            expect(&format!("Changed {name} from {values}"), 3);
+        }
+        for values in ["'100' to '200'", "100 to 200", "*** to ***"] {
+            for note in [" (", " (restart mi", " (re?tart might be required)", " ?restart might be required)"] {
+                expect(&format!("Changed {name} from {values}{note}"), 3);
+            }
+            // Patroni logs this when a parameter is set back to its running value.
+            expect(&format!("Changed {name} from {values}"), 0);
+        }
+    }
+    expect("Changed synchronous_standby_names from pg2 to ANY 1 (pg2,pg3)", 0);
+}
+
+#[test]
 fn a_mask_does_not_account_for_an_unknown_message() {
     for masked in ["doing crash recovery in a single user ***", "***"] {
         let start = ["Postgresql is not running.", masked, "starting as a secondary"];

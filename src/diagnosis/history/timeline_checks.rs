@@ -70,9 +70,9 @@ fn switchpoint(history: &LogEvent, timeline: u32) -> Option<u64> {
     words.windows(2).find_map(|pair| parse_lsn(pair[1]).filter(|_| pair[0].parse() == Ok(timeline)))
 }
 
-/// The line with the position of the last member whose WAL was not in the primary's history.
+/// The line with the position of the last member whose WAL the logs do not show in the primary's history.
 pub(crate) fn last_divergence(events: &[LogEvent]) -> Option<&LogEvent> {
-    of(events).into_iter().rfind(TimelineCheck::has_diverged)?.last_own
+    of(events).into_iter().rfind(TimelineCheck::may_have_diverged)?.last_own
 }
 
 /// The checks of all members.
@@ -122,12 +122,13 @@ impl TimelineCheck<'_> {
     }
 
     /// Whether the replica is on a later timeline than the primary, or the quoted history does not reach its position.
-    fn has_diverged(&self) -> bool {
-        let Some((own, lsn)) = self.last_own.and_then(|line| Some((timeline(line)?, position(line)))) else {
-            return false;
-        };
-        self.primary.and_then(timeline).is_some_and(|primary| primary < own)
-            || self.history.is_some_and(|line| switchpoint(line, own) < lsn)
+    /// A number that cannot be read can hide either.
+    fn may_have_diverged(&self) -> bool {
+        let Some(line) = self.last_own.filter(|line| line.id == Some("patroni.local_timeline")) else { return false };
+        let is_not_behind = |primary| Some(timeline(line)? <= timeline(primary)?);
+        let reaches_position = |history| Some(position(line)? <= switchpoint(history, timeline(line)?)?);
+        self.primary.is_some_and(|primary| is_not_behind(primary) != Some(true))
+            || self.history.is_some_and(|history| reaches_position(history) != Some(true))
     }
 
     fn has_result(&self) -> bool {

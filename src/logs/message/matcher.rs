@@ -6,6 +6,7 @@ use crate::logs::message::catalogue::{
     Catalogue, CatalogueEntry, EntryOrigin, EventClass, EventDefinition, NAMED, RECORDED, TRANSLATED,
 };
 use crate::logs::message::wording::{Blank, FieldType, Filling};
+use crate::model::postgresql::parameter::Parameter;
 use crate::parse::log::{Line, LogLevel, Program};
 
 /// Of a message so much is matched, in bytes.
@@ -144,11 +145,12 @@ impl KnownMessage {
     }
 
     /// Whether it is a line of a healthy HA loop that has lost its end, a name, or the break before the next line,
-    /// or a garbled request, or only the beginning of a milestone.
+    /// or a garbled request or number, or only the beginning of a milestone or of a change.
     pub(crate) fn is_damaged(&self) -> bool {
-        let Some(definition) = self.definition().filter(|_| self.entry.program == Program::Patroni) else {
+        if self.entry.program != Program::Patroni {
             return false;
-        };
+        }
+        let Some(definition) = self.definition() else { return self.has_garbled_number() };
         let is_level = |word: &str| word.strip_suffix(':').and_then(LogLevel::named).is_some();
         let is_garbled = |text: &str| text.contains(['?', char::REPLACEMENT_CHARACTER]);
         let is_lost = |name: &str| matches!(name, "" | "None") || is_garbled(name);
@@ -157,11 +159,31 @@ impl KnownMessage {
             "patroni.no_action" => self.rest().starts_with('.'),
             "patroni.paused_without_leader" if self.rest().starts_with(',') || !self.is_paused => true,
             "patroni.change_requested" => self.fields().any(|(_, text)| is_garbled(text)),
+            "patroni.parameter_changed" => self.may_have_lost_restart_note(),
             _ if definition.class != EventClass::State => self.begins_milestone(),
             _ if self.rest().split(' ').any(is_level) => true,
             "patroni.lock_owner" => self.field("self").is_some_and(is_lost),
             _ => self.fields().any(|(_, name)| is_lost(name)),
         }
+    }
+
+    /// Recorded wordings take any text. One that fits where the same named wording does not has no number where that needs one.
+    fn has_garbled_number(&self) -> bool {
+        let is_number = |blank: &Blank| matches!(blank.kind, FieldType::Number | FieldType::Lsn);
+        NAMED.beginning_like(&self.text).any(|named| {
+            named.definition().is_some_and(|it| matches!(it.class, EventClass::Notice | EventClass::Milestone))
+                && named.wording.literals().eq(self.entry.wording.literals())
+                && named.wording.blanks.iter().all(is_number)
+        })
+    }
+
+    /// Only a whole line shows that a parameter which can need a restart was set back to its running value.
+    fn may_have_lost_restart_note(&self) -> bool {
+        let definitions = self.field("parameter").map_or(&[][..], Parameter::definitions);
+        let is_whole = |(blank, text): (&Blank, &str)| blank.is_quoted() || !text.contains(['\'', '(', ')']);
+        let has_values = self.field("value").is_some() && self.fields().all(is_whole);
+        (definitions.is_empty() || definitions.iter().any(Parameter::needs_restart))
+            && (!has_values || self.text.ends_with(" to") || self.rest().starts_with(" ("))
     }
 
     /// `Cleaning up failover key` is a refusal, and a longer message with that beginning is a success.

@@ -67,7 +67,9 @@ fn changed_values(line: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     if let Some((start, values)) = values("Changed ", " from ") {
         let notes = [" (restart might be required)", " (restart required)"];
-        let values = notes.into_iter().find_map(|note| values.strip_suffix(note)).unwrap_or(values);
+        // The beginning of a note stays, too, because it shows that the line was cut.
+        let note = values.rfind(" (").filter(|at| notes.iter().any(|note| note.starts_with(&values[*at..])));
+        let values = &values[..note.unwrap_or(values.len())];
         let end = start + values.len();
         match values.split_once(" to ") {
             Some((former, value)) => found.extend([start..start + former.len(), end - value.len()..end]),
@@ -100,6 +102,8 @@ mod tests {
             ("Changed archive_command from 'a' to 'b sesame'", "Changed archive_command from *** to ***"),
             ("Changed app.salt from 'sesame to open", "Changed app.salt from *** to ***"),
             ("Changed app.salt from a to b (restart required)", "Changed app.salt from *** to *** (restart required)"),
+            ("Changed app.salt from a to b (restart mi", "Changed app.salt from *** to *** (restart mi"),
+            ("Changed app.salt from a to b (sesame)", "Changed app.salt from *** to ***"),
             ("LOG:  parameter \"app.salt\" changed to \"sesame\"", "LOG:  parameter \"app.salt\" changed to \"***\""),
             (
                 "Removing unexpected parameter=Sesame value=7 from the config",
