@@ -336,6 +336,25 @@ fn a_line_without_a_time_does_not_date_the_start_of_an_outage() {
 }
 
 #[test]
+fn a_line_without_a_time_does_not_date_an_incident() {
+    let refused = "could not connect to the primary server: connection to server at \"10.0.0.2\", port 5432 failed: Connection refused";
+    let root = folder("unreadable-start-of-incident");
+    let undated = format!("2026-12-28 01:00:00.000 UTC [41] LOG:  checkpoint starting: time\nL:  {refused}\n");
+    let undated = file(&root, "pg3/postgresql.log", undated);
+    let dated = file(&root, "pg1/postgresql.log", format!("2026-12-28 05:00:00.000 UTC [42] FATAL:  {refused}\n"));
+
+    let answer = finish(&mut program(&["diagnose", &undated])).stdout;
+    assert!(answer.contains("after 2026-12-28 01:00:00"), "{answer}");
+
+    let run = finish(&mut program(&["diagnose", "--json", &undated, &dated]));
+    let answer: serde_json::Value = serde_json::from_str(&run.stdout).expect("JSON");
+    let incident = &answer["incidents"][0];
+    assert_eq!(incident["time"], "2026-12-28T05:00:00.000Z", "{answer}");
+    assert_eq!(incident["evidence"].as_array().map(Vec::len), Some(2), "{answer}");
+    assert!(!incident.to_string().contains("01:00:00"), "{incident}");
+}
+
+#[test]
 fn a_leader_that_could_not_renew_its_key_can_have_been_replaced_long_before() {
     let log = "2026-12-28 05:00:00,400 INFO: Lock owner: pg1; I am pg1\n\
         2026-12-28 05:00:00,550 ERROR: failed to update leader lock\n\

@@ -10,6 +10,7 @@ use crate::diagnosis::facts::Facts;
 use crate::diagnosis::refusal;
 use crate::diagnosis::session::Session;
 use crate::diagnosis::ticket::{Ticket, has_description, has_prose_outside_readme};
+use crate::diagnosis::undated::UndatedLines;
 use crate::evidence::LoadOptions;
 use crate::evidence::WholeLogs;
 use crate::evidence::assumed::Assumed;
@@ -158,6 +159,7 @@ impl Analysis {
         let mut left_out = Vec::from_iter(session.left_out());
         let known = Facts::collect(cluster, &material.entries, &snapshot.mentioned_releases, self.given);
         let given = Given { patroni: self.given.patroni.or(known.stated), ..self.given };
+        let undated = UndatedLines::of(&material.timeline.events);
         let (mut diagnosis, refused) = Diagnosis::of(material, session, &known);
         left_out.extend(diagnosis.keep_first_causes());
         let checked = self.check();
@@ -227,6 +229,9 @@ impl Analysis {
         report
             .left_out
             .extend(snapshot.problems.iter().filter(|it| it.is_bound()).map(ToString::to_string).chain(left_out));
+        for (incident, explanation) in report.diagnosis.incidents.iter_mut().zip(&mut report.explanations) {
+            undated.remove_times(incident, explanation);
+        }
         let ongoing = ongoing_incidents::beside_state(report.explained(), || checked.voided);
         if let [cluster] = self.snapshot.clusters.as_mut_slice() {
             cluster.ongoing_incidents = ongoing;

@@ -56,6 +56,8 @@ pub struct Explanation {
     /// If the cause is not known: the messages that are new at its onset, and the last change before it.
     pub(crate) leads: Vec<Evidence>,
     pub(crate) last_change: Option<Evidence>,
+    /// Whether none of its lines has a time, so that the time of the incident is only a lower bound.
+    pub(crate) is_start_borrowed: bool,
     /// Whether no healthy stretch follows its last line.
     pub(crate) is_latest: bool,
     /// Whether no healthy stretch lies between its start and that of a later incident.

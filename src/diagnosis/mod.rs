@@ -23,6 +23,7 @@ pub mod session;
 pub mod state;
 mod succession;
 pub mod ticket;
+pub(crate) mod undated;
 mod unlogged_request;
 
 use std::collections::BTreeSet;

@@ -175,7 +175,8 @@ impl Text<'_> {
             let RankedFailure { number, incident, explanation, .. } = same[0];
             let count = if same.len() > 1 { format!(" ({} times)", same.len()) } else { String::new() };
             let time = incident.time.map(|time| time.to_string()).unwrap_or_default();
-            let head = format!("{number:>2}  {}  ", time.strip_prefix(day).unwrap_or(&time));
+            let after = if explanation.is_start_borrowed { "after " } else { "" };
+            let head = format!("{number:>2}  {after}{}  ", time.strip_prefix(day).unwrap_or(&time));
             self.out.line(Role::Field, 2, head, Some(6), words::in_one_line(incident, explanation) + &count);
         }
         self.out.gap();
@@ -444,7 +445,7 @@ impl Text<'_> {
             event.exceptions.last().filter(|it| **it != event.text).map(|it| format!(" ({it})")).unwrap_or_default();
         let line = Evidence {
             place: event.place,
-            time: event.time,
+            time: event.time.filter(|_| !event.is_time_borrowed),
             node: event.writer().map(str::to_owned),
             text: format!("{}{exception}", event.text),
         };
@@ -502,6 +503,7 @@ pub(crate) fn period((incident, explanation): Explained<'_>, others: &[Explained
         Some(end) => format!("{start} to {end}"),
         None => start.clone(),
     };
+    let period = if explanation.is_start_borrowed { format!("after {period}") } else { period };
     Some(period + &count.map(|count| format!(", {count}")).unwrap_or_default())
 }
 
