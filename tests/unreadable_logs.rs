@@ -354,6 +354,52 @@ fn a_line_without_a_time_does_not_date_an_incident() {
     assert!(!incident.to_string().contains("01:00:00"), "{incident}");
 }
 
+const DISK_IS_FULL: &str = "PANIC:  could not write to file \"pg_wal/xlogtemp.1\": No space left on device";
+const CHECKPOINT: &str = "LOG:  checkpoint starting: time";
+
+/// Diagnoses ten minutes of healthy loops beside these lines of PostgreSQL. An empty time stands for a line that has lost it.
+fn beside_healthy_loops(name: &str, lines: &[(&str, &str)], options: &[&str]) -> String {
+    let root = folder(name);
+    let healthy = |it: usize| format!("2026-12-28 01:{:02}:{}0,100 INFO: {FOLLOWS}\n", it / 6, it % 6);
+    let patroni = file(&root, "pg1/patroni.log", (0..=60).map(healthy).collect::<String>());
+    let line = |(time, text): &(&str, &str)| match *time {
+        "" => format!("{text}\n"),
+        time => format!("2026-12-28 {time}.000 UTC [41] {text}\n"),
+    };
+    let postgres = file(&root, "pg1/postgresql.log", lines.iter().map(line).collect::<String>());
+    finish(program(&["diagnose", &patroni, &postgres]).args(options)).stdout
+}
+
+#[test]
+fn a_failure_without_a_time_has_ended_only_if_healthy_loops_follow_the_next_dated_line() {
+    let alone = [("01:00:00", CHECKPOINT)];
+    let after_dated_one = [("01:00:00", DISK_IS_FULL)];
+    let after_undated_one = [("01:00:00", CHECKPOINT), ("", DISK_IS_FULL), ("01:00:01", CHECKPOINT)];
+
+    for before in [&alone[..], &after_dated_one, &after_undated_one] {
+        for (after, verdict) in [
+            (&[][..], "UNDETERMINED"),
+            (&[("01:09:59", CHECKPOINT)], "UNDETERMINED"),
+            (&[("01:01:00", CHECKPOINT)], "RECOVERED"),
+        ] {
+            let lines = [before, &[("", DISK_IS_FULL)], after].concat();
+            let answer = beside_healthy_loops("unreadable-end-of-incident", &lines, &[]);
+            assert!(answer.starts_with(verdict), "{lines:?}\n{answer}");
+        }
+    }
+}
+
+#[test]
+fn a_failure_without_a_time_is_kept_if_it_can_lie_in_the_window() {
+    let answer = |next: &str| {
+        let lines = [("01:00:00", CHECKPOINT), ("", DISK_IS_FULL), (next, CHECKPOINT)];
+        beside_healthy_loops("unreadable-window", &lines, &["--since", "5m"])
+    };
+
+    assert!(answer("01:06:00").contains("No space left"), "{}", answer("01:06:00"));
+    assert!(!answer("01:04:00").contains("No space left"), "{}", answer("01:04:00"));
+}
+
 #[test]
 fn a_leader_that_could_not_renew_its_key_can_have_been_replaced_long_before() {
     let log = "2026-12-28 05:00:00,400 INFO: Lock owner: pg1; I am pg1\n\

@@ -94,7 +94,19 @@ impl LastAnswers {
         self.by_member.into_values().filter_map(|(line, Reading { time, clock, .. }, stream)| {
             let message = KnownMessage::of_line(&line);
             let kind = Kind::of(&line, message.as_ref())?;
-            Some(Run { line, message, kind, file: 0, stream, clock, time, until: time, count: 0, member: None })
+            Some(Run {
+                line,
+                message,
+                kind,
+                file: 0,
+                stream,
+                clock,
+                time,
+                until: time,
+                max_delay_micros: 0,
+                count: 0,
+                member: None,
+            })
         })
     }
 }

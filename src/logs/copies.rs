@@ -32,6 +32,7 @@ pub(super) fn merge(runs: Vec<Run>) -> Vec<Run> {
         *of_streams.entry(run.stream).or_default() += run.count;
         original.count = of_streams.values().copied().max().unwrap_or(original.count);
         original.until = original.until.into_iter().chain(run.until).max_by_key(|time| time.micros());
+        original.max_delay_micros = original.max_delay_micros.max(run.max_delay_micros);
         original.member = original.member.take().or(run.member);
         original.line.host = original.line.host.take().or(run.line.host);
     }

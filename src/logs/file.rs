@@ -258,6 +258,9 @@ impl Reader {
         self.log.logged_lines += usize::from(line.is_logged());
         let mut stream = self.stream(&line.host);
         let reading = self.log.clocks.read(&line, stream);
+        if line.time.is_some() && !reading.goes_back {
+            self.log.streams[stream].open.undated.close(reading, &mut self.log.runs);
+        }
         if reading.goes_back {
             stream = self.begin_stream(line.host.clone());
             self.log.clocks.read(&line, stream);
@@ -286,7 +289,8 @@ impl Reader {
             kind.key = SAME_END_OF_WAL;
         }
         self.note(&line, kind, stream, &reading, message.as_ref());
-        let occurrence = Occurrence { kind, time: reading.time, clock: reading.clock, side };
+        let is_undated = line.time.is_none() && reading.time.is_some() && !self.log.streams[stream].has_patroni;
+        let occurrence = Occurrence { kind, time: reading.time, is_undated, clock: reading.clock, side };
         if kind.key == SLOW_STATEMENT {
             self.log.streams[stream].open.close_before_longer_statement(&line, &self.log.runs);
         }
@@ -526,9 +530,24 @@ impl Reader {
         line.details.iter_mut().chain(&mut line.exceptions).for_each(|text| *text = cut(text));
         // The details of an application's error quote its data.
         line.details.retain(|_| kind.class != EventClass::Client);
-        let run = Run { line, message, kind, file: 0, stream, clock, time: first, until: time, count, member: None };
+        let run = Run {
+            line,
+            message,
+            kind,
+            file: 0,
+            stream,
+            clock,
+            time: first,
+            until: time,
+            max_delay_micros: 0,
+            count,
+            member: None,
+        };
         self.runs_bytes += run.bytes();
         self.log.runs.push(run);
+        if occurrence.is_undated {
+            self.log.streams[stream].open.undated.add(self.log.runs.len() - 1, &mut self.log.runs);
+        }
         if MAX_RUNS_BYTES < self.runs_bytes {
             self.log.dropped += folding::drop_oldest(&mut self.log.runs);
             self.log.streams.iter_mut().for_each(|stream| stream.open.close_all());

@@ -7,6 +7,7 @@ use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::KnownMessage;
 use crate::logs::options::Side;
 use crate::logs::run::{BACKUP_KEYS, Kind, Run, SLOW_STATEMENT, milliseconds};
+use crate::logs::undated::UndatedRuns;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Line, Stamp};
 
@@ -32,6 +33,7 @@ pub(super) struct OpenRuns {
     recovered: Option<Stamp>,
     /// When Patroni last logged the result of a loop, a step or a failure.
     last_of_patroni: Option<Stamp>,
+    pub undated: UndatedRuns,
 }
 
 /// What a stream has logged up to some line.
@@ -109,6 +111,8 @@ pub(super) struct NewRun {
 pub(super) struct Occurrence {
     pub kind: Kind,
     pub time: Option<Stamp>,
+    /// Whether `time` is only a lower bound.
+    pub is_undated: bool,
     pub clock: Option<usize>,
     pub side: Side,
 }
@@ -166,7 +170,10 @@ impl OpenRuns {
                 let Some(flood) = of_client.and_then(|now| floods::split_off(run, &mut open.burst, now)) else {
                     run.count += 1;
                     if time.map(Stamp::micros) >= run.until.map(Stamp::micros) {
-                        run.until = time;
+                        (run.until, run.max_delay_micros) = (time, 0);
+                    }
+                    if occurrence.is_undated {
+                        self.undated.add(open.index, runs);
                     }
                     return None;
                 };
@@ -201,6 +208,7 @@ impl OpenRuns {
 
     pub(super) fn close_all(&mut self) {
         self.by_key = HashMap::default();
+        self.undated = UndatedRuns::default();
     }
 }
 

@@ -209,7 +209,7 @@ impl Material {
         let has_window = context.options.since.is_some() || context.options.until.is_some();
         let Merged { timeline, reported, answers, damaged_answers, extents, unreadable, window } =
             merger.finish(&self.files, context);
-        if has_window && timeline.events.iter().all(|event| window.begins_after(event.until)) {
+        if has_window && timeline.events.iter().all(|event| window.begins_after_event(event)) {
             self.obstacles.push(CoverageGap::new(
                 "the logs",
                 GapKind::CutShort,
@@ -255,7 +255,7 @@ impl Material {
         let all = std::mem::take(&mut self.timeline.events).into_iter().enumerate();
         let kept: Vec<usize>;
         (kept, self.timeline.events) = all
-            .filter(|(index, it)| !self.window.begins_after(it.until) || self.unexplained.binary_search(index).is_ok())
+            .filter(|(index, it)| !self.window.begins_after_event(it) || self.unexplained.binary_search(index).is_ok())
             .unzip();
         let renumber = |index: &mut usize| kept.binary_search(index).map(|new| *index = new).is_ok();
         self.entries.retain_mut(|entry| renumber(&mut entry.event));
@@ -276,7 +276,7 @@ impl Material {
         self.unexplained = others.map(|(index, _)| index).collect();
         self.errors.clear();
         let errors = self.unexplained.iter().map(|index| &self.timeline.events[*index]);
-        errors.filter(|it| !self.window.begins_after(it.until)).for_each(|it| count(&mut self.errors, it));
+        errors.filter(|it| !self.window.begins_after_event(it)).for_each(|it| count(&mut self.errors, it));
         self.unexplained.retain(|index| !is_harmless(*index));
         let events = &self.timeline.events;
         self.unexplained

@@ -298,6 +298,7 @@ fn event(run: &Run, parts: &[MessageParts], masker: &Masker, redaction: Redactio
         time: run.time,
         until: run.until,
         is_time_borrowed: line.time.is_none() && run.time.is_some(),
+        max_delay_micros: run.max_delay_micros,
         count: run.count,
         place: run.place(),
         text: cut(&text),

@@ -25,6 +25,7 @@ pub(crate) mod run;
 pub mod sign;
 pub(crate) mod source;
 pub mod timeline;
+mod undated;
 pub mod unexplained;
 pub(crate) mod unknown_lines;
 pub(crate) mod unreadable;

@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use crate::logs::message::masking::Redaction;
+use crate::logs::timeline::LogEvent;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::{DAY, SECOND};
 
@@ -97,6 +98,11 @@ impl Window {
     /// Whether it begins after this time. What has no time can lie in any window.
     pub(crate) fn begins_after(self, time: Option<Stamp>) -> bool {
         time.zip(self.since).is_some_and(|(time, since)| time.micros() < since.micros())
+    }
+
+    /// The same for the latest time at which an event can have been written.
+    pub(crate) fn begins_after_event(self, event: &LogEvent) -> bool {
+        event.latest_micros().zip(self.since).is_some_and(|(latest, since)| latest < since.micros())
     }
 }
 

@@ -46,6 +46,8 @@ pub(super) struct Run {
     pub clock: Option<usize>,
     pub time: Option<Stamp>,
     pub until: Option<Stamp>,
+    /// See [`LogEvent::max_delay_micros`](crate::logs::timeline::LogEvent).
+    pub max_delay_micros: i64,
     pub count: usize,
     pub member: Option<SmolStr>,
 }
@@ -63,7 +65,19 @@ impl Run {
     /// A run that counts no line, and only marks a time in a stream.
     pub(super) fn marker(key: u64, stream: usize, Reading { time, clock, .. }: Reading) -> Self {
         let (line, kind) = (Line::default(), Kind { id: None, class: EventClass::Routine, key });
-        Self { line, message: None, kind, file: 0, stream, clock, time, until: time, count: 0, member: None }
+        Self {
+            line,
+            message: None,
+            kind,
+            file: 0,
+            stream,
+            clock,
+            time,
+            until: time,
+            max_delay_micros: 0,
+            count: 0,
+            member: None,
+        }
     }
 
     pub(super) fn is_marker(&self, key: u64) -> bool {

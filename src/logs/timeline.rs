@@ -55,6 +55,9 @@ pub struct LogEvent {
     pub until: Option<Stamp>,
     /// Whether the line has no time, so that `time` is that of the line before it.
     pub is_time_borrowed: bool,
+    /// How long after `until` it can have been written, because its last line has no time. `i64::MAX` if no time follows that line.
+    /// It is 0 in Patroni's log, where the loops show the time.
+    pub(crate) max_delay_micros: i64,
     /// How often it was written. If files overlap in part, it is at least this.
     pub count: usize,
     /// Where it was first written.
@@ -166,6 +169,7 @@ impl LogEvent {
             time,
             until,
             is_time_borrowed: false,
+            max_delay_micros: 0,
             count: 1,
             place: Place { file: 0, line: 0 },
             text: String::new(),
@@ -193,6 +197,11 @@ impl LogEvent {
     /// When it was last written, in microseconds since 1970.
     pub(crate) fn last_micros(&self) -> Option<i64> {
         self.span().map(|(_, last)| last)
+    }
+
+    /// The latest time at which it can have been written, in microseconds since 1970.
+    pub(crate) fn latest_micros(&self) -> Option<i64> {
+        Some(self.last_micros()?.saturating_add(self.max_delay_micros))
     }
 
     /// The name of the system's reason for this error, such as `no_space`.

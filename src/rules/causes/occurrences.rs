@@ -284,7 +284,9 @@ impl Occurrence<'_> {
                 .observations
                 .iter()
                 .any(|it| timeouts::is_open(&observations.all[*it].event, self.page, end.is_some(), observations));
-        let is_masked = end.is_some() && (has_open_timeout || self.is_masked_by_healthy_loops(observations));
+        let is_masked = end.is_some_and(|end| {
+            has_open_timeout || self.is_masked_by_healthy_loops(observations) || self.may_be_newer(end, observations)
+        });
         self.lacks_primary = self.leaves_no_primary(end.flatten().or(period.last), observations);
         let is_back_without_writes = end.is_some() && self.lacks_primary;
         let end = end.filter(|_| !is_masked && !is_back_without_writes);
@@ -380,6 +382,17 @@ impl Occurrence<'_> {
             && last - first <= self.subject.count as i64 * observations.history.loops.loop_micros * 3 / 2
             && !observations.history.loops.has_log(member, last + SECOND)
             && results.any(|(_, it)| it.span().is_some_and(|(time, _)| first < time && time < last))
+    }
+
+    /// Whether one of its lines has no time, and can be newer than all that shows its end.
+    fn may_be_newer(&self, end: Option<Stamp>, observations: &Observations) -> bool {
+        let events = self.observations.iter().map(|it| &observations.all[*it].event);
+        let Some(latest) = events.filter(|it| 0 < it.max_delay_micros).filter_map(|it| it.latest_micros()).max() else {
+            return false;
+        };
+        let (latest, loops) = (latest.min(observations.history.end), &observations.history.loops);
+        end.or(self.subject.period.last).is_some_and(|end| end.micros() + loops.loop_micros < latest)
+            && self.subject.member.as_deref().is_none_or(|member| loops.healthy_after(member, latest).is_none())
     }
 
     /// Whether it is a state of the host, such as a full disk, and the member came back before anybody could have repaired it.

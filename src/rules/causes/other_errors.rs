@@ -111,5 +111,5 @@ fn set_aside_other_programs(material: &mut Material, observations: &Observations
         }
     };
     let unrelated = material.unexplained.extract_if(.., has_no_bearing).map(|index| &events[index]);
-    material.unrelated_errors = unrelated.filter(|it| !material.window.begins_after(it.until)).map(|it| it.count).sum();
+    material.unrelated_errors = unrelated.filter(|it| !material.window.begins_after_event(it)).map(|it| it.count).sum();
 }

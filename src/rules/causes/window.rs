@@ -1,12 +1,12 @@
 //! Applies `--since` to a finished diagnosis. The earlier lines are part of the history, so a failure that began in them can last.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::history::History;
 use crate::logs::material::Material;
-use crate::logs::timeline::LogEvent;
+use crate::logs::timeline::{LogEvent, Place};
 use crate::parse::log::Program;
 use crate::rules::causes::downtime;
 use crate::rules::causes::observations::{Observations, Period};
@@ -14,13 +14,20 @@ use crate::rules::causes::observations::{Observations, Period};
 /// Drops the incidents and the errors that were over when the window began.
 pub(super) fn select(diagnosis: &mut Diagnosis, explanations: &mut Vec<Explanation>, observations: &Observations) {
     let Some(since) = diagnosis.material.window.since.map(|time| time.micros()) else { return };
+    let events = diagnosis.material.timeline.events.iter();
+    let undated = events.filter(|it| 0 < it.max_delay_micros && Some(since) <= it.latest_micros());
+    let may_be_within: BTreeSet<Place> = undated.map(|it| it.place).collect();
     let all = diagnosis.incidents.drain(..).zip(explanations.drain(..));
     let kept = all.filter(|(incident, explanation)| {
         let Some((_, last)) = Period::of_incident(incident).micros() else { return true };
         let links = explanation.chain.iter().filter_map(|link| Some(link.until?.micros()));
         let outage = explanation.writes_down.and_then(|_| downtime::outage_of(incident, observations));
         let mut ends = links.chain([last]).chain(outage.map(|it| it.resumed.unwrap_or(i64::MAX)));
-        explanation.is_ongoing || explanation.is_unconfirmed || ends.any(|end| since <= end)
+        let mut lines = incident.evidence.iter().chain(explanation.chain.iter().filter_map(|it| it.evidence.as_ref()));
+        explanation.is_ongoing
+            || explanation.is_unconfirmed
+            || ends.any(|end| since <= end)
+            || lines.any(|line| may_be_within.contains(&line.place))
     });
     (diagnosis.incidents, *explanations) = kept.unzip();
     drop_past_errors(&mut diagnosis.material, &observations.history, since);
@@ -38,6 +45,6 @@ fn drop_past_errors(material: &mut Material, history: &History, since: i64) {
     };
     material.unexplained.retain(|index| {
         let event = &events[*index];
-        event.last_micros().is_none_or(|last| since <= last || !is_over(event, last))
+        event.latest_micros().is_none_or(|last| since <= last || !is_over(event, last))
     });
 }
