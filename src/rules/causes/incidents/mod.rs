@@ -75,9 +75,13 @@ pub(super) fn make(
         found.extend(guessed.into_iter().filter_map(|nodes| maker.of_group(nodes)));
     }
     diagnosis.material.entries = all_entries;
-    let explanations;
-    (diagnosis.incidents, explanations) = in_order_of_time(found, |(incident, _)| incident.time).into_iter().unzip();
-    explanations
+    // Unlike `unzip`, `collect` reuses the room of `found`. This is where a diagnosis needs the most memory.
+    diagnosis.incidents.reserve_exact(found.len());
+    let move_incident = |(incident, explanation)| {
+        diagnosis.incidents.push(incident);
+        explanation
+    };
+    in_order_of_time(found, |(incident, _)| incident.time).into_iter().map(move_incident).collect()
 }
 
 /// Gives each outage that is no change of the leader to the first incident of the member that was the primary.
