@@ -1222,3 +1222,32 @@ fn a_silent_member_is_not_the_former_leader_if_the_winner_can_have_been_that() {
         assert_eq!(answer.contains("Failover pg2 → pg1"), is_named, "{before:?}: {answer}");
     }
 }
+
+#[test]
+fn an_election_is_not_the_first_one_if_the_winner_has_no_start() {
+    const FREE: &str = "Lock owner: None; I am pg2";
+    const STARTS: &str = "postmaster pid=806";
+    let root = folder("partial-logs-running-winner");
+    let (reload, follows) =
+        ("Reloading PostgreSQL configuration.", "no action. I am (pg2), a secondary, and following a leader (pg1)");
+    // The winner's first loop comes after the other member's start, or before it.
+    for beginning in [[FREE, STARTS, reload, reload], [FREE, reload, reload, STARTS]] {
+        let other = file(&root, "pg2.log", log_of(&[&beginning[..], &[follows; 8]].concat()));
+        for (line, word) in [(STARTS, "OK"), (reload, "UNDETERMINED")] {
+            let winner = file(&root, "pg1.log", log_of(&[&[reload, line][..], &[LEADS; 10]].concat()));
+            let answer = finish(program(&["diagnose"]).args([&winner, &other])).stdout;
+            assert!(answer.starts_with(word), "{answer}");
+        }
+    }
+}
+
+#[test]
+fn a_paused_replica_that_leads_later_was_promoted() {
+    let root = folder("partial-logs-paused-replica");
+    let paused_leader = format!("PAUSE: {LEADS}");
+    for (line, word) in [(paused_leader.as_str(), "OK"), ("PAUSE: no action. I am (pg1)", "UNDETERMINED")] {
+        let log = file(&root, "pg1.log", log_of(&[&[line; 3][..], &[LEADS; 8]].concat()));
+        let answer = finish(program(&["diagnose"]).arg(&log)).stdout;
+        assert!(answer.starts_with(word), "{answer}");
+    }
+}

@@ -70,6 +70,8 @@ struct MemberLog<'e> {
     /// Before 2.1.0, only the line with the lock owner names the leader.
     lock_owner: Option<&'e str>,
     has_started: bool,
+    /// Whether it has been a replica without a leader to follow since its last healthy loop.
+    follows_nobody: bool,
     open: Option<Handover>,
 }
 
@@ -161,7 +163,7 @@ fn interruptions<'e>(roles: &[Point<'e>], is_usual: fn(Sign<'_>) -> bool) -> Vec
     let mut last_holder = None;
     let mut found = Vec::from_iter(roles.iter().copied().filter(|point| {
         let has_moved = point.holder().is_some_and(|name| last_holder.replace(name).is_some_and(|last| last != name));
-        has_moved || !is_usual(point.sign) && !matches!(point.sign, Sign::KeyIsHeldBy(_))
+        has_moved || !is_usual(point.sign) && !matches!(point.sign, Sign::KeyIsHeldBy(_) | Sign::FollowsNobody)
     }));
     found.sort_by_key(|point| point.index);
     found
@@ -186,24 +188,28 @@ fn points(events: &[LogEvent]) -> Vec<Point<'_>> {
     }
     points.sort_by_key(|(time, _)| *time);
     let mut points = Vec::from_iter(points.into_iter().map(|(_, point)| point));
-    if has_waiting_member(&points) {
+    if has_running_member(&points) {
         points.iter_mut().for_each(|point| point.is_first_start = false);
     }
     points
 }
 
-/// Whether a member follows a leader soon after the first start in the logs, without a start of its own.
+/// Whether a member runs before or soon after the first start in the logs, without a start of its own.
 /// The cluster was then not stopped as a whole, and that member can have waited for a leader for any time.
-fn has_waiting_member(points: &[Point<'_>]) -> bool {
-    let Some(first) = points.iter().position(|point| point.sign == Sign::Starts) else { return false };
-    let until = points[first].time.map(|time| time + MAX_DELAY_MICROS);
+fn has_running_member(points: &[Point<'_>]) -> bool {
+    let Some(first) = points.iter().find(|point| point.sign == Sign::Starts) else { return false };
+    let until = first.time.map(|time| time + MAX_DELAY_MICROS);
     let mut started = BTreeSet::new();
-    for point in points[first..].iter().take_while(|point| point.time <= until) {
+    for point in points.iter().take_while(|point| point.time <= until) {
         match (point.sign, point.event.writer()) {
             // A new cluster has no past, and a start without a name can be that of any member.
             (Sign::Starts, name) if name.is_none() || point.event.has("patroni.initialized") => return false,
             (Sign::Starts, Some(name)) => _ = started.insert(name),
-            (Sign::Follows(_), Some(name)) if !started.contains(name) => return true,
+            // Patroni has found a primary that was started without it.
+            (_, Some(name)) if point.event.has("patroni.key_acquired") => _ = started.insert(name),
+            (Sign::Leads | Sign::Follows(_) | Sign::FollowsNobody, Some(name)) if !started.contains(name) => {
+                return true;
+            }
             _ => {}
         }
     }
@@ -259,7 +265,14 @@ impl<'e> MemberLog<'e> {
                 if has_moved(leader) || has_new_role {
                     self.add(point, Strength::Key);
                 }
+                if std::mem::take(&mut self.follows_nobody) && point.sign == Sign::Leads {
+                    self.add(point, Strength::Promotion);
+                }
                 return self.end(Steady { leader, run: point.event }, point.time);
+            }
+            Sign::FollowsNobody => {
+                self.follows_nobody = point.event.writer().is_some();
+                return None;
             }
             Sign::KeyIsHeldBy(_) => {
                 self.lock_owner = holder;

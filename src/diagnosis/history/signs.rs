@@ -7,6 +7,8 @@ use crate::logs::timeline::LogEvent;
 pub(super) enum Sign<'e> {
     Leads,
     Follows(Option<&'e str>),
+    /// A replica in a pause. Either there is no leader, or it has a tag such as `nostream`.
+    FollowsNobody,
     KeyIsHeldBy(&'e str),
     KeyIsFree,
     LosesRace,
@@ -25,6 +27,7 @@ pub(super) fn sign(event: &LogEvent) -> Option<Sign<'_>> {
         ("patroni", name) => match name {
             "leads" | "leads_standby_cluster" => Sign::Leads,
             "follows" => Sign::Follows(leader()),
+            "paused_without_leader" => Sign::FollowsNobody,
             "lock_owner" => leader().map_or(Sign::KeyIsFree, Sign::KeyIsHeldBy),
             "not_healthiest" | "not_allowed_to_promote" | "not_ready_for_race" | "race_skipped" => Sign::KeyIsFree,
             "own_lag" | "own_timeline_behind" | "own_timeline_unknown" | "other_ahead" => Sign::KeyIsFree,
@@ -51,7 +54,7 @@ pub(crate) fn shows_start(event: &LogEvent) -> bool {
 /// Whether a line shows that its member does not have the leader key, or is giving it up.
 pub(super) fn lacks_key(event: &LogEvent) -> bool {
     sign(event).is_some_and(|sign| match sign {
-        Sign::Follows(_) | Sign::KeyIsFree | Sign::LosesRace | Sign::Demotes => true,
+        Sign::Follows(_) | Sign::FollowsNobody | Sign::KeyIsFree | Sign::LosesRace | Sign::Demotes => true,
         Sign::KeyIsHeldBy(holder) => event.writer().is_some_and(|writer| writer != holder),
         Sign::Leads | Sign::Promotes | Sign::Starts | Sign::NewTimeline => false,
     })
