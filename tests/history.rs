@@ -1542,3 +1542,18 @@ fn a_repeating_error_that_has_missed_one_turn_is_neither_ongoing_nor_over() {
         assert!(answer.starts_with(word) && answer.contains("PTD624"), "{end}: {answer}");
     }
 }
+
+#[test]
+fn the_same_symptom_on_two_members_is_one_incident_only_at_one_time() {
+    let stalls = |second| {
+        [
+            of_postgres(5, "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1"),
+            of_postgres(second, "FATAL:  terminating walreceiver due to timeout"),
+        ]
+    };
+    for (second, count) in [(102, 1), (175, 2)] {
+        let logs = [("pg-2/postgresql.log", &stalls(100)[..]), ("pg-3/postgresql.log", &stalls(second))];
+        let answer = as_json("history-two-symptoms", &logs);
+        assert_eq!(answer["incidents"].as_array().unwrap().len(), count, "{answer}");
+    }
+}

@@ -14,6 +14,7 @@ use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::{Action, Check, Diagnosis, Incident, Open, Outcome, Possible, released_causes};
 use crate::logs::material::{Entry, in_order_of_time};
 use crate::parse::log::LogLevel;
+use crate::parse::log::stamp::SECOND;
 use crate::rules::causes::context::Context;
 use crate::rules::causes::linking::Graph;
 use crate::rules::causes::observations::{Observations, Period};
@@ -28,6 +29,9 @@ use crate::words::phrase::size;
 const MAX_LINKS: usize = 12;
 const MAX_CANDIDATES: usize = 4;
 const MAX_COMMANDS: usize = 8;
+
+/// The members show the symptom of one failure within this time of each other, as their loops and status messages are 10 s apart.
+const SAME_SYMPTOM_MICROS: i64 = 15 * SECOND;
 
 /// Replaces the episodes of a diagnosis by all incidents in order of time, and returns the explanation of each.
 pub(super) fn make(
@@ -335,17 +339,20 @@ impl<'p> Maker<'_, 'p> {
         failing(Action::Write).next().is_some() || !away.is_empty() && others.all(|member| away.contains(member))
     }
 
-    /// One mistake that stops several members in the same way is one incident.
+    /// One mistake that stops several members in the same way is one incident. A symptom can have another cause each time.
     fn joined(&self, groups: &[&BTreeSet<usize>]) -> Vec<BTreeSet<usize>> {
         let (mut joined, mut places) = (Vec::<BTreeSet<usize>>::new(), HashMap::new());
         for &nodes in groups {
             let chain = self.ordered(nodes);
             let is_ongoing = chain.iter().any(|(it, _)| it.is_ongoing());
-            let root = chain.first().and_then(|(root, _)| Some((self.fact(root)?, root.subject.period)));
+            let root = chain.first().and_then(|(root, _)| Some((self.fact(root)?, root)));
             let mut at = joined.len();
-            if let Some((fact, period)) = root {
+            if let Some((fact, root)) = root {
+                let period = root.subject.period;
                 let earlier = places.entry((fact, is_ongoing)).or_insert((at, period));
-                if !is_ongoing && earlier.1.distance(period) != Some(0) {
+                let distance = earlier.1.distance(period);
+                let is_other_symptom = root.page.front.symptom && distance.is_some_and(|it| SAME_SYMPTOM_MICROS < it);
+                if is_other_symptom || !is_ongoing && distance != Some(0) {
                     *earlier = (at, period);
                 }
                 at = earlier.0;
