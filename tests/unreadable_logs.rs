@@ -212,8 +212,12 @@ fn text_that_looks_like_the_rest_of_a_wrapped_loop_is_not_lost() {
 fn text_that_looks_like_the_rest_of_any_other_message_is_not_lost() {
     let log = log_of(&[LEADS, LEADS, LEADS, "Reloading PostgreSQL configuration."]);
     answer_on("unreadable-rest", &log, 0);
-    let answer = answer_on("unreadable-rest", &(log + &format!("{}\n", "x".repeat(77)).repeat(3)), 3);
-    assert!(answer.contains("patroni.log:4 is damaged or unknown"), "{answer}");
+    // A row of one sign is known to be a line of its own.
+    for (last, line) in [("y", 4), ("x", 5)] {
+        let rows = format!("{}{last}\n", "x".repeat(76)).repeat(3);
+        let answer = answer_on("unreadable-rest", &format!("{log}{rows}"), 3);
+        assert!(answer.contains(&format!("patroni.log:{line} is damaged or unknown")), "{answer}");
+    }
 }
 
 #[test]
@@ -410,4 +414,30 @@ fn a_leader_that_could_not_renew_its_key_can_have_been_replaced_long_before() {
         2026-12-28 05:00:01,240 INFO: running pg_rewind from pg2\n";
     let answer = finish(program(&["diagnose"]).arg(file(&folder("unreadable-mode"), "pg1.log", log))).stdout;
     assert!(answer.contains("could not renew") && !answer.contains("Writes were down for up to"), "{answer}");
+}
+
+#[test]
+fn an_indented_line_with_the_rest_of_a_head_is_no_part_of_the_message_before_it() {
+    let head = "2026-12-28 05:00:20.000 UTC [41]";
+    let text = format!(
+        "{head} FATAL:  password authentication failed for user \"monitor\"\n\
+         {head} DETAIL:  Password does not match for user \"monitor\".\n  \
+         ??:  could not receive data from WAL stream: server closed the connection unexpectedly\n"
+    );
+    let log = file(&folder("unreadable-indented-head"), "pg1/postgresql.log", text);
+    let run = finish(program(&["diagnose", "--timeline", "--format", "json"]).arg(log));
+    let answer: serde_json::Value = serde_json::from_str(&run.stdout).unwrap();
+    let events = answer["timeline"].as_array().unwrap();
+    let loss = events.iter().find(|event| event["line"] == 3).expect(&run.stdout);
+    assert_eq!(loss["time_is_borrowed"], true, "{loss}");
+}
+
+#[test]
+fn a_row_of_one_sign_is_not_the_rest_of_a_wrapped_line() {
+    let messages = ["switchover: demoting myself", "promoted self to leader by acquiring session lock"];
+    let rule = "x".repeat(78);
+    let text = String::from_iter(log_of(&messages).lines().map(|line| format!("{line}\n{rule}\n")));
+    let log = file(&folder("unreadable-rules"), "pg1.log", text);
+    let answer = finish(program(&["diagnose", "--timeline"]).arg(log)).stdout;
+    assert!(answer.contains("switchover: demoting myself\n"), "{answer}");
 }

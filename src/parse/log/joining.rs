@@ -175,6 +175,9 @@ impl OpenMessage {
             Part::Text if self.goes_on_with_history(text) => append(Some(&mut self.line.text), &without_escapes(text)),
             _ if !is_indented || self.line.level.is_none() && self.line.supplement.is_none() => false,
             Part::Text if self.is_one_line() => false,
+            Part::Text | Part::Detail if self.line.program == Some(Program::Postgres) && has_rest_of_head(next) => {
+                false
+            }
             Part::Text if self.line.program.is_some() => append(Some(&mut self.line.text), text),
             Part::Text => {
                 self.part = Part::Detail;
@@ -291,6 +294,12 @@ fn is_plain_message(line: &Line) -> bool {
         && line.level.is_some()
         && line.supplement.is_none()
         && line.text.starts_with(|first: char| first.is_ascii_lowercase())
+}
+
+/// Whether a line begins like what is left of `FATAL:  `. PostgreSQL indents the further lines of a message with a tab.
+fn has_rest_of_head(line: &Line) -> bool {
+    let head = line.text.trim_start_matches(' ').split_once(":  ");
+    head.is_some_and(|(level, _)| !level.contains(char::is_whitespace))
 }
 
 fn begins_traceback(text: &str) -> bool {

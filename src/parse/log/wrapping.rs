@@ -71,6 +71,12 @@ fn shows_wrapping(broken: &[(&Row, &Row)], width: usize) -> bool {
         || (width <= MAIL_WIDTH || matches!(width, 100 | 120 | 132)) && broken.iter().all(|(_, next)| goes_on(next))
 }
 
+/// Whether a row is one sign repeated, more often than the digits of any number in a message.
+fn is_rule(text: &str) -> bool {
+    const MIN_LENGTH: usize = 25;
+    MIN_LENGTH <= text.len() && text.chars().all(|sign| text.starts_with(sign))
+}
+
 fn is_unbalanced(text: &str) -> bool {
     let count = |sign: char| text.matches(sign).count();
     count('"') % 2 == 1 || count(')') < count('(') || count('}') < count('{')
@@ -108,6 +114,7 @@ impl Row {
             || line.process.is_some()
             || text.is_empty()
             || is_status
+            || is_rule(&text)
             || STARTS.iter().any(|start| text.starts_with(start));
         Self { width: text.chars().count(), text, has_head, stands_alone }
     }
