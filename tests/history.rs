@@ -1557,3 +1557,14 @@ fn the_same_symptom_on_two_members_is_one_incident_only_at_one_time() {
         assert_eq!(answer["incidents"].as_array().unwrap().len(), count, "{answer}");
     }
 }
+
+#[test]
+fn a_member_whose_promotion_is_not_seen_to_end_is_no_former_leader() {
+    let promoted = |second| line(second, "INFO: promoted self to leader by acquiring session lock");
+    for (of_first, leader) in [(String::new(), Value::Null), (loops("pg2", 30..50, LEADS), "pg2".into())] {
+        let logs = [("pg2/patroni.log", &[promoted(20), of_first][..]), ("pg1/patroni.log", &[promoted(80)])];
+        let answer = as_json("history-unproven-leader", &logs);
+        let last = answer["incidents"].as_array().unwrap().iter().find(|it| it["winner"] == "pg1").unwrap();
+        assert_eq!(last["leader"], leader, "{answer}");
+    }
+}

@@ -68,6 +68,7 @@ pub(super) fn make(
     let mut in_incidents = of_episodes.iter().chain(groups).flatten().copied().collect();
     maker.add_intervals(&mut in_incidents, &mut found);
     add_downtimes(&mut found, of_episodes.len(), observations);
+    forget_unproven_leaders(&mut found[..of_episodes.len()]);
     maker.add_flapping(&mut in_incidents, &mut found);
     leads::add(&mut found, &mut diagnosis.material, observations);
     keep_other_errors(&mut diagnosis.material, graph, observations, in_incidents, &found);
@@ -122,6 +123,17 @@ fn add_downtimes(found: &mut [(Incident, Explanation)], episodes: usize, observa
     downtime::add_blocked_commits(&mut found[episodes..], observations);
     for (incident, explanation) in &mut found[episodes..] {
         downtime::add_relapses(incident, explanation, observations, &mut taken);
+    }
+}
+
+/// The winner of a change is the former leader of the next failover only if its promotion is seen to end. It can have been cancelled.
+fn forget_unproven_leaders(episodes: &mut [(Incident, Explanation)]) {
+    let mut unproven = None;
+    for (incident, explanation) in episodes.iter_mut().filter(|(it, _)| it.winner.is_some()) {
+        if !incident.is_requested() && incident.leader == unproven && incident.leader != incident.winner {
+            incident.leader = None;
+        }
+        unproven = incident.winner.clone().filter(|_| explanation.is_promoting && incident.leader != incident.winner);
     }
 }
 
@@ -349,11 +361,13 @@ impl<'p> Maker<'_, 'p> {
             let mut at = joined.len();
             if let Some((fact, root)) = root {
                 let period = root.subject.period;
-                let earlier = places.entry((fact, is_ongoing)).or_insert((at, period));
+                let is_dated = |index: &usize| !self.observations.all[*index].event.is_time_borrowed;
+                let is_dated_symptom = root.page.front.symptom && root.observations.iter().all(is_dated);
+                let earlier = places.entry((fact, is_ongoing)).or_insert((at, period, is_dated_symptom));
                 let distance = earlier.1.distance(period);
-                let is_other_symptom = root.page.front.symptom && distance.is_some_and(|it| SAME_SYMPTOM_MICROS < it);
+                let is_other_symptom = is_dated_symptom && earlier.2 && Some(SAME_SYMPTOM_MICROS) < distance;
                 if is_other_symptom || !is_ongoing && distance != Some(0) {
-                    *earlier = (at, period);
+                    *earlier = (at, period, is_dated_symptom);
                 }
                 at = earlier.0;
             }
