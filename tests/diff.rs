@@ -4,6 +4,7 @@ use crate::schema;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use patrolint::decision::change::steps::{Step, Turn};
 use patrolint::{Analysis, File, Options};
 
 use crate::folder::folder;
@@ -679,6 +680,29 @@ fn steps(topic: &str, files: &[(&str, &str)], arguments: &[&str]) -> Vec<String>
     let steps = document["steps"].as_array().expect("a list");
     let told = |name: &str, step: &serde_json::Value| step[name].as_str().unwrap_or_default().to_owned();
     steps.iter().map(|step| format!("{} | {}", told("what", step), told("command", step))).collect()
+}
+
+#[test]
+fn the_library_names_the_nodes_of_each_restart() {
+    let analysis = |connections: u32| {
+        let config = format!(r#"{{"postgresql": {{"parameters": {{"max_connections": {connections}}}}}}}"#);
+        let text = keys(&config, &["pg1", "pg2", "pg3"], "");
+        let root = folder("diff", &format!("turns-{connections}"), &[("keys.txt", &text)]);
+        Analysis::of(File::read(&[root.display().to_string()]).unwrap(), Options::default()).unwrap()
+    };
+    let restart = |nodes: &[&str], turn| Step::RestartPostgresql {
+        nodes: nodes.iter().map(|name| name.to_string()).collect(),
+        turn,
+    };
+    let (few, many) = (analysis(100), analysis(200));
+    assert_eq!(
+        few.diff(&many).unwrap().steps[1..],
+        [restart(&["pg2", "pg3"], Turn::StandbysFirst), restart(&["pg1"], Turn::PrimaryAfterStandbys)]
+    );
+    assert_eq!(
+        many.diff(&few).unwrap().steps[1..],
+        [restart(&["pg1"], Turn::PrimaryFirst), restart(&["pg2", "pg3"], Turn::StandbysAfterPrimary)]
+    );
 }
 
 const FILE: &str = "scope: demo\nname: pg1\npostgresql: {data_dir: /data}\n";

@@ -113,6 +113,14 @@ fn a_bug_is_only_possible_until_the_version_is_known() {
 }
 
 #[test]
+fn the_bug_is_not_blamed_for_a_request_without_a_candidate() {
+    let shown = table(&["db2 | Quorum Standby | streaming | 3 | 0 |", "db3 | Quorum Standby | stopped | | unknown |"]);
+    let request = switchover("db2", &shown, FAILED).replace(" --candidate db2", "");
+    let paste = format!("Patroni 4.0.5\n{request}{}", quorum_config());
+    assert_eq!(blockers(&paste), [vec!["quorum -", "not-running db3"], vec![]]);
+}
+
+#[test]
 fn a_gate_is_blamed_only_for_what_it_checks() {
     let lagging = table(&["db2 | Replica | streaming | 3 | 50 |", "db3 | Replica | streaming | 3 | 0 |"]);
     assert_eq!(blockers(&(switchover("db2", &lagging, FAILED) + DEFAULTS)), [vec!["lag db2"], vec![]]);
