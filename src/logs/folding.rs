@@ -1,6 +1,6 @@
 //! Folds the repetitions in one stream of lines into runs, so that memory depends on what happened and not on the size of a log.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use crate::logs::floods::{self, Burst};
 use crate::logs::message::catalogue::EventClass;
@@ -244,31 +244,45 @@ fn goes_on(run: &Run, pause_before: i64, occurrence: Occurrence) -> bool {
     pause <= longest && run.clock == occurrence.clock && first.offset_seconds() == now.offset_seconds()
 }
 
-/// Drops the older half of the runs of the stream that has most, but for the first ones of each kind. Returns how many lines they stood for.
+/// Drops half of the runs of the stream that has most: those that ended first. Returns how many lines they stood for.
+///
+/// The first failures of each kind go last, because they can be the root cause. So does the last run of each event, because it shows what
+/// is true at the end of the log, also of a failure that stays.
 pub(super) fn drop_oldest(runs: &mut Vec<Run>) -> usize {
-    const KEPT_OF_KIND: usize = 2;
-    const MAX_KINDS: usize = 1_000;
     let mut counts: HashMap<usize, usize> = HashMap::new();
     runs.iter().for_each(|run| *counts.entry(run.stream).or_default() += 1);
     let Some((&largest, &count)) = counts.iter().max_by_key(|(stream, count)| (**count, **stream)) else { return 0 };
-    // If no stream stands out, all of them lose their older half.
+    // If no stream stands out, they lose their older half together.
     let is_even = count < runs.len() / 8;
-    let is_meant = |run: &Run| run.stream == largest || is_even;
-    let (mut left, mut dropped, mut seen) =
-        (runs.iter().filter(|run| is_meant(run)).count().div_ceil(2), 0, HashMap::new());
-    runs.retain(|run| {
-        if left == 0 || !is_meant(run) {
-            return true;
+    let mut candidates = Vec::from_iter((0..runs.len()).filter(|index| is_even || runs[*index].stream == largest));
+    let end_of = |index: usize| (runs[index].until.map(Stamp::micros), index);
+    let first_failures = first_failures(runs, &candidates);
+    candidates.sort_by_key(|index| end_of(*index));
+    let last_of_events: HashMap<_, usize> =
+        candidates.iter().map(|index| ((runs[*index].stream, runs[*index].kind.id), *index)).collect();
+    let precious: HashSet<usize> = first_failures.into_iter().chain(last_of_events.into_values()).collect();
+    candidates.sort_by_key(|index| precious.contains(index));
+    candidates.truncate(candidates.len().div_ceil(2));
+    let dropped_lines = candidates.iter().map(|index| runs[*index].count).sum();
+    let dropped: HashSet<usize> = candidates.into_iter().collect();
+    let mut indexes = 0..;
+    runs.retain(|_| indexes.next().is_some_and(|index| !dropped.contains(&index)));
+    dropped_lines
+}
+
+/// Those of the `candidates` that are among the first failures of their kind.
+fn first_failures(runs: &[Run], candidates: &[usize]) -> Vec<usize> {
+    const KEPT_OF_KIND: usize = 2;
+    const MAX_KINDS: usize = 1_000;
+    let mut by_kind: HashMap<u64, Vec<usize>> = HashMap::new();
+    for &index in candidates.iter().filter(|index| runs[**index].kind.class == EventClass::Failure) {
+        if by_kind.len() == MAX_KINDS {
+            break;
         }
-        let is_first = run.kind.class == EventClass::Failure && seen.len() < MAX_KINDS.min(left) && {
-            let of_kind = seen.entry(run.kind.key).or_insert(0);
-            *of_kind += 1;
-            *of_kind <= KEPT_OF_KIND
-        };
-        if !is_first {
-            (left, dropped) = (left - 1, dropped + run.count);
+        let first = by_kind.entry(runs[index].kind.key).or_default();
+        if first.len() < KEPT_OF_KIND {
+            first.push(index);
         }
-        is_first
-    });
-    dropped
+    }
+    by_kind.into_values().flatten().collect()
 }
