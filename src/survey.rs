@@ -4,7 +4,7 @@ use crate::analysis::{Analysis, AnalysisError, File, Options};
 use crate::decision::api::{Kind, Request};
 use crate::decision::prediction::{Question, Via};
 use crate::evidence::Dcs;
-use crate::evidence::WholeLogs;
+use crate::logs::options::LogOptions;
 use crate::report::covered::CoveredReport;
 use crate::report::format::{Chapter, Report};
 use crate::report::summary::Summary;
@@ -35,7 +35,7 @@ impl Survey {
     /// Those of [`Analysis::of`], unless the files show an incident.
     pub fn of(files: Vec<File>, options: Options) -> Result<Self, AnalysisError> {
         let files = files.into_iter().map(|File(file)| file).collect();
-        let mut analysis = Analysis::with_logs(files, WholeLogs::default(), &options, Default::default())?;
+        let mut analysis = Analysis::with_logs(files, LogOptions::default(), &options, Default::default())?;
         let diagnosis = analysis.take_diagnosis(None, &[]);
         Ok(Self::new(analysis, diagnosis))
     }

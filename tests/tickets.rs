@@ -307,7 +307,7 @@ fn a_log_that_powershell_saved_gets_the_same_diagnosis() {
         report.write(Format::Text, Look::new(false, None), Detail::Usual, &mut out).expect("memory takes it");
         String::from_utf8(out).expect("it is text")
     };
-    let wide = diagnosed(log.encode_utf16().flat_map(u16::to_le_bytes).collect());
+    let wide = diagnosed(format!("\u{feff}{log}").encode_utf16().flat_map(u16::to_le_bytes).collect());
     assert!(wide.contains("1 incident"), "{wide}");
     assert_eq!(wide, diagnosed(log.into_bytes()));
 }

@@ -12,7 +12,6 @@ use crate::diagnosis::session::Session;
 use crate::diagnosis::ticket::{Ticket, has_description, has_prose_outside_readme};
 use crate::diagnosis::undated::UndatedLines;
 use crate::evidence::LoadOptions;
-use crate::evidence::WholeLogs;
 use crate::evidence::assumed::Assumed;
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::node::Given;
@@ -71,7 +70,7 @@ impl Analysis {
         logs: LogOptions,
     ) -> Result<diagnosis::Report, AnalysisError> {
         let files = files.into_iter().map(|File(file)| file).collect();
-        Ok(Self::with_logs(files, WholeLogs::new(logs), &options, Budget::default())?.take_diagnosis(None, &[]))
+        Ok(Self::with_logs(files, logs, &options, Budget::default())?.take_diagnosis(None, &[]))
     }
 
     /// Makes the printed commands use this configuration, which is a word of the shell.
@@ -83,12 +82,12 @@ impl Analysis {
     /// Loads an input with all lines of its logs.
     pub(crate) fn with_logs(
         files: Vec<RawFile>,
-        logs: WholeLogs,
+        logs: LogOptions,
         options: &Options,
         budget: Budget,
     ) -> Result<Self, AnalysisError> {
         let load =
-            LoadOptions { budget, wanted: options.scope.clone(), whole_logs: Some(logs), ..LoadOptions::default() };
+            LoadOptions { budget, wanted: options.scope.clone(), diagnosis: Some(logs), ..LoadOptions::default() };
         let mut snapshot =
             Snapshot::load(files, load).map_err(|SnapshotError::Nothing { help }| AnalysisError::Nothing { help })?;
         if let Some(newer) = snapshot.problems.iter().find(|it| matches!(it.problem, Problem::NewerFormat(_))) {

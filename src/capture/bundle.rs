@@ -71,7 +71,7 @@ mod tests {
         };
         let bytes = bundle(files.clone());
         assert_eq!(bytes, bundle(files.into_iter().rev().collect()));
-        let read = archive::files("b", &bytes).expect("it is an archive");
+        let read = archive::files("b", &bytes, 1 << 20).expect("it is an archive");
         let names: Vec<&str> = read.iter().map(|file| file.name.as_str()).collect();
         assert_eq!(names, ["b/demo/capture.json", "b/demo/rest/pg1/patroni.json"]);
         assert_eq!(read[1].bytes, b"abc");

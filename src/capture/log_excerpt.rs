@@ -7,7 +7,7 @@ use jiff::tz::TimeZone;
 
 use crate::input::online::clock::{self, Stopwatch};
 use crate::input::online::log_files::LogFile;
-use crate::parse::encoding;
+use crate::input::text::LineDecoder;
 use crate::parse::log::stamp::{DateForm, SECOND};
 use crate::parse::log::{Line, LogLevel, Stamp, end_of, read_line, read_stream};
 
@@ -180,12 +180,9 @@ impl Excerpt {
             let add = &mut |line| as_plain_text(&line).lines().for_each(|line| self.add(line, selection));
             return read_stream(source, add).map(drop);
         }
-        let mut bytes = Vec::new();
+        let (mut bytes, mut decoder) = (Vec::new(), LineDecoder::default());
         while next_line(&mut source, &mut bytes)? {
-            match str::from_utf8(&bytes) {
-                Ok(line) => self.add(line, selection),
-                Err(_) => self.add(&encoding::utf8_or_latin1(&bytes), selection),
-            }
+            self.add(&decoder.decode(&bytes), selection);
         }
         Ok(())
     }
@@ -271,14 +268,12 @@ fn time_of(line: &str) -> Option<Stamp> {
 
 /// The next whole lines, which are about a block together; none at the end.
 fn read_block(source: &mut impl BufRead) -> io::Result<String> {
-    let (mut block, mut line) = (String::new(), Vec::new());
+    let (mut block, mut line) = (Vec::new(), Vec::new());
     while block.len() < BLOCK_BYTES && next_line(source, &mut line)? {
-        match str::from_utf8(&line) {
-            Ok(line) => block.extend([line, "\n"]),
-            Err(_) => block.extend([&*encoding::utf8_or_latin1(&line), "\n"]),
-        }
+        block.extend_from_slice(&line);
+        block.push(b'\n');
     }
-    Ok(block)
+    Ok(LineDecoder::default().decode(&block).into_owned())
 }
 
 /// Reads the start of the next line, and returns whether there is one.

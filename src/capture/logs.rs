@@ -7,13 +7,13 @@ use crate::capture::files::pretty;
 use crate::capture::log_excerpt::Period;
 use crate::capture::{Picture, file_name};
 use crate::input::bounds::MAX_LOGS_BYTES;
+use crate::input::offline::room::Room;
 use crate::input::source_map::one_line;
-use crate::input::{RawFile, Unread, offline};
+use crate::input::{RawFile, offline, text};
 use crate::logs::message::masking::Masker;
 use crate::logs::message::matcher::KnownMessage;
 use crate::logs::message::vocabulary::Vocabulary;
 use crate::parse::capture_additions::LogSources;
-use crate::parse::encoding;
 use crate::parse::format_version::CAPTURE_VERSION;
 use crate::parse::log::{end_of, read_text, start_of};
 
@@ -88,7 +88,8 @@ impl Picture {
         let mut masker = self.masker();
         let prefix = format!("{}/", folder.trim_start_matches("./").trim_end_matches('/'));
         let (mut left_out, mut bytes_left) = (Vec::new(), MAX_LOGS_BYTES);
-        for file in files.into_iter().flat_map(offline::unpacked) {
+        let mut room = Room::beside(&files);
+        for file in files.into_iter().flat_map(|file| offline::unpacked(file, &mut room)) {
             let parts = file.name.strip_prefix(&prefix).unwrap_or(&file.name).split('/');
             let path = parts.filter(|part| !part.is_empty()).map(file_name).collect::<Vec<_>>().join("/");
             let text = match text_of_log(file) {
@@ -138,17 +139,10 @@ impl Picture {
 ///
 /// Why the file is not kept.
 fn text_of_log(file: RawFile) -> Result<String, String> {
-    match file.unread {
-        Some(
-            Unread::Skipped(reason) | Unread::Deselected(reason) | Unread::Exceeds(reason) | Unread::Failed(reason),
-        ) => return Err(reason),
-        Some(Unread::Excluded(what)) => return Err(format!("it is {what}")),
-        None => {}
+    if let Some(unread) = file.unread {
+        return Err(unread.reason());
     }
-    let text = match encoding::utf16(&file.bytes) {
-        Some(decoded) => decoded.text,
-        None => String::from_utf8(file.bytes).unwrap_or_else(|error| encoding::latin1(error.as_bytes()).text),
-    };
+    let text = text::decode(&file.bytes).text.into_owned();
     if is_log(&text) { Ok(text) } else { Err("it is not a log".to_owned()) }
 }
 

@@ -13,7 +13,6 @@ use crate::capture::key_history::KEY_HISTORY;
 use crate::capture::logs::{MemberLogs, SOURCES};
 use crate::capture::{Picture, file_name};
 use crate::input::RawFile;
-use crate::input::bounds::MAX_TOTAL_BYTES;
 use crate::input::child_process::Termination;
 use crate::input::offline::archive;
 use crate::input::online::ssh::{self, Ssh, SshError};
@@ -137,7 +136,7 @@ impl Picture {
 
     /// Takes the known kinds of files from a member's capture. Their names are made here.
     fn merge(&mut self, member: &RemoteMember, archive: &[u8]) -> Result<MemberLogs, RemoteError> {
-        let files = archive::files_beside("", archive, MAX_TOTAL_BYTES - MAX_UNPACKED_BYTES);
+        let files = archive::files("", archive, MAX_UNPACKED_BYTES);
         let files =
             files.filter(|files| files.iter().all(|file| file.unread.is_none())).ok_or(RemoteError::NoCapture)?;
         let own = file_name(&member.name);

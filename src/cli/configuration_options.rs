@@ -16,6 +16,7 @@ use crate::input::offline;
 #[cfg(feature = "online")]
 use crate::input::online::discovery::{self, DaemonEnvironment};
 use crate::input::source_map::SourceMap;
+use crate::input::text::{self, TextEncoding};
 use crate::model::config::effective::Environment;
 use crate::model::version::PatroniVersion;
 
@@ -269,8 +270,12 @@ fn with_environment(
 fn read_environment(sources: &mut SourceMap, name: &str) -> Result<Environment, Failure> {
     let mut text = String::new();
     for file in offline::read_all(std::slice::from_ref(&name.to_owned()))? {
-        text =
-            String::from_utf8(file.bytes).map_err(|_| Failure::new(format!("cannot read {name}: it is not UTF-8")))?;
+        let decoded = text::decode(&file.bytes);
+        // A password in a guessed encoding would be another password.
+        if matches!(decoded.encoding, TextEncoding::Guessed(_)) {
+            return Err(Failure::new(format!("cannot read {name}: it is not UTF-8")));
+        }
+        text = decoded.text.into_owned();
     }
     Ok(Environment::read(sources, name, &text))
 }

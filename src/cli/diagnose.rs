@@ -13,7 +13,7 @@ use crate::cli::online_hint::OnlineHint;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
 use crate::cli::rule_options::RuleOptions;
 use crate::cli::what_if_options::SetOption;
-use crate::cli::{Exit, Failure, whole_logs};
+use crate::cli::{Exit, Failure};
 use crate::evidence::node::Given;
 #[cfg(feature = "online")]
 use crate::input::offline;
@@ -106,8 +106,8 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         RedactOption::Standard => Redaction::Standard,
         RedactOption::Strict => Redaction::Strict,
     };
-    let options = LogOptions { since, until: arguments.until, redaction };
-    let (logs, mut files) = whole_logs::read(&arguments.paths, options)?;
+    let logs = LogOptions { since, until: arguments.until, redaction };
+    let mut files = offline::read(&arguments.paths)?;
     #[cfg(feature = "online")]
     if let (None, Some(path)) = (&captured, arguments.live.configuration_path()) {
         files.extend(offline::read_configuration(path)?);

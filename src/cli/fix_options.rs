@@ -9,8 +9,8 @@ use crate::analysis::Analysis;
 use crate::cli::Failure;
 use crate::cli::files::{leaves_named_folders, rewrite};
 use crate::input::bounds::MAX_FILE_BYTES;
-use crate::input::offline;
 use crate::input::source_map::{SourceId, one_line};
+use crate::input::{offline, text};
 use crate::parse::edit::{self, Fix, Rewritten};
 use crate::rules::finding::Finding;
 
@@ -75,7 +75,10 @@ impl FixOptions {
             let name = sources.get(id).name.clone();
             let rewritten = edit::apply(sources, id, &fixes)?;
             let before = offline::read_regular(&name, MAX_FILE_BYTES).ok()?;
-            let content = rewritten.of_file(&before)?.to_vec();
+            // A byte order mark is no part of the text, and stays.
+            let (mark, text) = text::split_mark(&before);
+            let with_mark = || Some([mark, rewritten.of_file(text)?].concat());
+            let content = rewritten.of_file(&before).map(<[u8]>::to_vec).or_else(with_mark)?;
             Some(Change {
                 is_outside: leaves_named_folders(&name, paths),
                 name,

@@ -24,17 +24,16 @@ use crate::cli::site;
 #[cfg(feature = "online")]
 use crate::cli::ticket_options::TicketOptions;
 use crate::cli::what_if_options::{SetOption, WhatIfOptions, of_member};
-use crate::cli::whole_logs;
 use crate::cli::{Exit, Failure};
 use crate::evidence::assumed::Assumed;
 use crate::evidence::node::Given;
-use crate::evidence::{ClusterSnapshot, Skipped, Snapshot, SnapshotError};
-use crate::evidence::{LoadOptions, WholeLogs};
+use crate::evidence::{ClusterSnapshot, LoadOptions, Skipped, Snapshot, SnapshotError};
 use crate::input::bounds::{Budget, DEFAULT_MEMORY_MIB};
 use crate::input::offline::revision::Past;
 use crate::input::offline::{self, Entries, InputError};
 use crate::input::render::{Job, Programs, Renderer};
 use crate::input::{RawFile, Unread};
+use crate::logs::options::LogOptions;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::time::{ParsedTime, parse_time};
 use crate::model::version::{PatroniVersion, VersionError};
@@ -294,18 +293,16 @@ impl InputOptions {
 
     /// Like [`Self::load`] with all lines of all logs. Its problems are not printed, because a diagnosis may understand more.
     pub(super) fn load_with_logs(&self) -> Result<Snapshot, Failure> {
-        let live = self.live_files()?.unwrap_or_default();
-        let (logs, files) = whole_logs::read(&self.paths, Default::default())?;
-        Ok(self.snapshot_of(live.into_iter().chain(self.selection.apply(files)).collect(), Some(logs), None)?.0)
+        Ok(self.snapshot_of(self.files()?, Some(LogOptions::default()), None)?.0)
     }
 
     fn snapshot_of(
         &self,
         files: Vec<RawFile>,
-        whole_logs: Option<WholeLogs>,
+        diagnosis: Option<LogOptions>,
         node: Option<&str>,
     ) -> Result<(Snapshot, Option<usize>), Failure> {
-        let prints_problems = whole_logs.is_none();
+        let prints_problems = diagnosis.is_none();
         let mut snapshot = if self.paths.is_empty() && !self.is_live() {
             Snapshot::default()
         } else {
@@ -318,7 +315,7 @@ impl InputOptions {
             self.resolved_choice().assemble(
                 files,
                 &self.paths,
-                LoadOptions { whole_logs, only_deployed, renderer, ..LoadOptions::default() },
+                LoadOptions { diagnosis, only_deployed, renderer, ..LoadOptions::default() },
             )?
         };
         let given = self.choice.given().unwrap_or_default();
@@ -453,10 +450,7 @@ impl InputOptions {
     pub(super) fn of_fleet(&self, name: &str, files: Option<Vec<RawFile>>) -> Result<Snapshot, Failure> {
         let paths = [name.to_owned()];
         let files = match files {
-            Some(files) => files
-                .into_iter()
-                .flat_map(|file| if file.named { offline::unpacked(file) } else { vec![file] })
-                .collect(),
+            Some(files) => files,
             None => self.selection.read(&paths)?,
         };
         let snapshot = Some(self.choice.assemble(files, &paths, LoadOptions::default())?)

@@ -51,7 +51,6 @@ mod wait;
 #[cfg(feature = "online")]
 mod watch;
 mod what_if_options;
-mod whole_logs;
 
 use std::ffi::OsString;
 use std::io::{self, Write};

@@ -15,7 +15,7 @@ use crate::cli::sql_options::SqlDefault;
 #[cfg(feature = "online")]
 use crate::cli::ticket_options::TicketOptions;
 use crate::cli::{Exit, Failure};
-use crate::input::offline;
+use crate::input::{offline, text};
 use crate::parse::format_version::NewerFormat;
 use crate::report::format::Report;
 use crate::report::plan::{self, json};
@@ -85,11 +85,10 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let input = &arguments.options.input;
     let Some(name) = &arguments.check else { return Err(task::unknown(input.paths.first())) };
     let files = offline::read(std::slice::from_ref(name))?;
-    if let Some(file) = files.first() {
-        NewerFormat::check_json("a plan", &file.bytes, json::SCHEMA_VERSION)
-            .map_err(|newer| Failure::new(format!("cannot read {name}: {newer}")).with_help(NewerFormat::HELP))?;
-    }
-    let recorded = files.first().and_then(|file| json::read(&file.bytes)).ok_or_else(|| {
+    let text = files.first().map(|file| text::decode(&file.bytes).text).unwrap_or_default();
+    NewerFormat::check_json("a plan", text.as_bytes(), json::SCHEMA_VERSION)
+        .map_err(|newer| Failure::new(format!("cannot read {name}: {newer}")).with_help(NewerFormat::HELP))?;
+    let recorded = json::read(text.as_bytes()).ok_or_else(|| {
         Failure::new(format!("{name} cannot be read as a plan with the verdict GO"))
             .with_help("save one with patrolint plan TASK -o plan.json")
     })?;

@@ -3,7 +3,7 @@
 use clap::{Args, ValueEnum};
 
 use crate::cli::Failure;
-use crate::input::offline;
+use crate::input::{offline, text};
 use crate::rules::causes::page::CausePage;
 use crate::rules::causes::pages::CausePages;
 use crate::rules::finding::Severity;
@@ -83,12 +83,11 @@ fn refusal(errors: Vec<PageError>) -> Failure {
 pub fn read_pages(paths: &[String]) -> Result<Vec<(String, String)>, Failure> {
     let mut pages = Vec::new();
     for file in offline::read_all(paths)?.into_iter().filter(|file| !file.is_excluded()) {
+        let text = text::decode(&file.bytes).text;
         // Markdown without front matter in a folder is documentation.
-        let is_page = file.name.ends_with(".md") && (paths.contains(&file.name) || file.bytes.starts_with(b"---"));
+        let is_page = file.name.ends_with(".md") && (paths.contains(&file.name) || text.starts_with("---"));
         if is_page || file.name.ends_with(".yaml") {
-            let text = String::from_utf8(file.bytes)
-                .map_err(|_| Failure::new(format!("cannot read {}: it is not UTF-8", file.name)))?;
-            pages.push((file.name, text));
+            pages.push((file.name, text.into_owned()));
         }
     }
     if pages.is_empty() {

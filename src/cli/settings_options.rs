@@ -7,8 +7,8 @@ use clap::Args;
 
 use crate::cli::Failure;
 use crate::evidence::{ReadFile, Snapshot};
-use crate::input::offline;
 use crate::input::source_map::SourceMap;
+use crate::input::{offline, text};
 use crate::rules::baseline::Baseline;
 use crate::rules::settings::{FILE_NAMES, Home, Settings};
 
@@ -111,7 +111,7 @@ pub fn read_baseline(name: &str) -> Result<Baseline, Failure> {
 fn read(name: &str, file: &Path) -> Result<String, Failure> {
     let bytes = offline::read_regular(&file.to_string_lossy(), MAX_BYTES)
         .map_err(|error| Failure::new(format!("cannot read {name}: {error}")))?;
-    String::from_utf8(bytes).map_err(|_| Failure::new(format!("cannot read {name}: it is not UTF-8")))
+    Ok(text::decode(&bytes).text.into_owned())
 }
 
 /// The folder that a path is, or lies in.

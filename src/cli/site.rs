@@ -10,8 +10,8 @@ use serde_json::json;
 
 use crate::capture::{Picture, Target};
 use crate::cli::Failure;
-use crate::input::offline;
 use crate::input::online::ssh;
+use crate::input::{offline, text};
 
 const FILE: &str = "patrolint/site.yml";
 const MAX_BYTES: u64 = 1 << 20;
@@ -67,7 +67,7 @@ pub(super) fn options(scope: &str) -> Result<ClusterOptions, Failure> {
         let bytes =
             offline::read_regular(&path.to_string_lossy(), MAX_BYTES).map_err(|it| failure(offline::reason(&it)))?;
         // The parser's message can quote a connection string.
-        let site: Option<Site> = serde_yaml::from_slice(&bytes).map_err(|error| {
+        let site: Option<Site> = serde_yaml::from_str(&text::decode(&bytes).text).map_err(|error| {
             failure(format!("line {} is not valid", error.location().map_or(1, |it| it.line())))
                 .with_help("below clusters, each cluster takes client_dsn, and the lists sql_trust and proxies")
         })?;

@@ -17,6 +17,10 @@ pub mod services;
 pub mod shell_variables;
 pub mod tracing;
 
+use crate::input::bounds::MAX_CONFIGURATION_BYTES;
+use crate::input::offline::exclusion::IGNORED;
+use crate::input::{RawFile, Unread};
+
 use crate::parse::tree::Node;
 
 /// Why a file that is part of a cycle of includes cannot be evaluated.
@@ -37,4 +41,23 @@ impl Place {
     fn of(file: &str, node: &Node) -> Self {
         Self { file: file.to_owned(), start: node.span.start, end: node.span.end }
     }
+}
+
+/// Why a file that a tool loads as YAML cannot be used.
+fn obstacle(file: &RawFile) -> Option<String> {
+    match &file.unread {
+        Some(Unread::Excluded(IGNORED)) => Some(format!("it is {IGNORED} (name it to have it read)")),
+        // The user, or the tool itself, leaves these out.
+        Some(Unread::Excluded(_) | Unread::Deselected(_) | Unread::Packed(_) | Unread::Binary) => None,
+        Some(unread) => Some(unread.reason()),
+        None if MAX_CONFIGURATION_BYTES < file.bytes.len() => {
+            Some(format!("it is larger than {} MiB", MAX_CONFIGURATION_BYTES >> 20))
+        }
+        None => str::from_utf8(&file.bytes).is_err().then(|| "it is not UTF-8".to_owned()),
+    }
+}
+
+/// What an obstacle means for the answer.
+fn checked_without(obstacle: &str) -> String {
+    format!("{obstacle}, so the configuration was checked without it")
 }

@@ -90,7 +90,9 @@ pub struct Evaluation {
     /// The bounds that were reached: a file, and what is not used.
     pub left_out: Vec<(String, String)>,
     /// The files that could have changed the result but cannot be used, each with the reason.
-    pub unusable: Vec<(String, &'static str)>,
+    pub unusable: Vec<(String, String)>,
+    /// The files that could have changed the result but are encrypted.
+    pub encrypted: Vec<String>,
     /// The files that look like a configuration and are never deployed, each with what it is.
     pub unused: Vec<(String, &'static str)>,
 }

@@ -112,6 +112,9 @@ impl Coverage {
         let mut servers = clusters().filter_map(|cluster| cluster.dcs.as_ref()).flat_map(|dcs| &dcs.servers);
         let lacks_dcs_health = servers.any(|server| server.not_checked.is_some() && server.error.is_none());
         let mut assumptions = InputAssumption::of_snapshot(snapshot);
+        if !snapshot.encrypted_files.is_empty() {
+            assumptions.push(InputAssumption::HarmlessVault(snapshot.encrypted_files.clone()));
+        }
         let can_be_clear = gaps.is_empty() && clusters().all(|cluster| cluster.logged_failures.is_empty());
         assumptions.extend(snapshot.skipped_lines.clone().filter(|_| can_be_clear));
         Self {
@@ -128,7 +131,8 @@ impl Coverage {
     /// Adds what predictions on the only cluster take for granted, beyond what rules do.
     pub(crate) fn cover_predictions(&mut self, snapshot: &Snapshot) {
         if let [cluster] = snapshot.clusters.as_slice() {
-            self.assumptions.retain(|it| matches!(it, InputAssumption::HarmlessLines { .. }));
+            self.assumptions
+                .retain(|it| matches!(it, InputAssumption::HarmlessLines { .. } | InputAssumption::HarmlessVault(_)));
             let others = InputAssumption::of_predictions(cluster).into_iter().chain(InputAssumption::of_logs(snapshot));
             self.assumptions.splice(..0, others);
         }
@@ -143,7 +147,7 @@ impl Coverage {
             InputAssumption::DefaultSettings | InputAssumption::HarmlessLines { .. } => false,
             InputAssumption::SteadyQuorum(_) => explains_refusal && !has_defaults,
             InputAssumption::Releases(_) => explains_refusal,
-            InputAssumption::OneCluster(_) => true,
+            InputAssumption::OneCluster(_) | InputAssumption::HarmlessVault(_) => true,
         });
     }
 

@@ -14,6 +14,8 @@ pub enum InputAssumption {
     Releases(InferredReleases),
     /// These folders or files have the logs of one cluster.
     OneCluster(Vec<String>),
+    /// These encrypted files set nothing that matters.
+    HarmlessVault(Vec<String>),
     /// The lines of the logs that were skipped hide no failure.
     HarmlessLines {
         /// The file with the first of them.

@@ -70,7 +70,7 @@ use crate::parse::pod_owner::{Operator, PodOwner};
 use crate::parse::tree::{Mapping, Node, Span};
 
 use crate::deployment::daemons::pod::PodFact;
-pub use crate::evidence::assemble::{LoadOptions, SnapshotError, WholeLogs};
+pub use crate::evidence::assemble::{LoadOptions, SnapshotError};
 pub use crate::evidence::overlay::{Lacking, Overlaid, OverlayError};
 pub use crate::parse::dump::{DcsKind, DcsServer};
 
@@ -101,6 +101,8 @@ pub struct Snapshot {
     pub origin_files: Vec<SourceId>,
     /// What identifies its files and nodes in another checkout.
     pub checkout: checkout::Checkout,
+    /// The files that a deployment loads and that are encrypted.
+    pub encrypted_files: Vec<String>,
     /// The releases that the repository pins for these configurations.
     pub pins: Vec<pins::UsedPin>,
     /// Files that state something that is used, in the order in which they were read.

@@ -28,7 +28,7 @@ fn newer_description(file: &RawFile) -> Option<DocumentError> {
     if file.name.rsplit('/').next() != Some("capture.json") || file.bytes.len() > MAX_DESCRIPTION_BYTES {
         return None;
     }
-    let text = std::str::from_utf8(&file.bytes).ok()?.trim_start_matches('\u{feff}');
+    let text = &crate::input::text::decode(&file.bytes).text;
     let newer = NewerFormat::check_capture(&json::parse(SourceId(0), text).ok()?).err()?;
     Some(DocumentError { name: file.name.clone(), problem: newer.into(), is_known_form: true })
 }

@@ -3,10 +3,14 @@
 /// What a run may take, unless the user allows more.
 pub const DEFAULT_MEMORY_MIB: usize = 256;
 
-/// The largest file that is read, in bytes.
+/// The largest file that is kept in memory, in bytes. A larger log is streamed.
 pub const MAX_FILE_BYTES: u64 = 64 << 20;
-/// The largest sum of all files of one run, unpacked, in bytes.
+/// The largest sum of the files that one run keeps in memory, in bytes.
 pub const MAX_TOTAL_BYTES: u64 = 128 << 20;
+/// An archive may unpack to so many times its size, beyond [`MAX_TOTAL_BYTES`].
+pub const MAX_EXPANSION: u64 = 1000;
+/// A line of a log is read up to this length, in bytes.
+pub const MAX_LINE_BYTES: usize = 1 << 20;
 /// The largest number of files, and of directories, that a directory or an archive may hold.
 pub const MAX_FILES: usize = 100_000;
 /// How many directories below a named one are entered.
@@ -157,8 +161,8 @@ impl Budget {
     }
 }
 
-/// So much of the end of a log is read if the whole is too large for a command, in bytes.
-pub const MAX_TAIL_BYTES: usize = 4 << 20;
+/// The largest log that is also searched as a whole for pasted commands and tables, in bytes.
+pub const MAX_PASTED_BYTES: usize = 4 << 20;
 
 /// The logs of so many clusters are used in one run.
 pub const MAX_LOGGED_CLUSTERS: usize = 200;

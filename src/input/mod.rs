@@ -10,6 +10,11 @@ pub mod offline;
 pub mod online;
 pub mod render;
 pub mod source_map;
+pub mod text;
+
+use std::sync::Arc;
+
+use crate::input::offline::container::{Container, DeferredFile};
 
 /// A file as it was read, not yet understood.
 #[derive(Clone, Default)]
@@ -21,11 +26,11 @@ pub struct RawFile {
     pub bytes: Vec<u8>,
     /// Whether the user named this very file (then it must be understood), or it was found in a directory.
     pub named: bool,
-    /// Why `bytes` is empty although the file may not be.
+    /// Why `bytes` is not the content of the file.
     pub unread: Option<Unread>,
 }
 
-/// Why a file that was found in a directory was not read.
+/// Why a file was not read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unread {
     /// It is left out, because it is this: hidden, for example.
@@ -38,12 +43,38 @@ pub enum Unread {
     Exceeds(String),
     /// The operating system refused, for this reason.
     Failed(String),
+    /// It did not fit into memory, and can be streamed.
+    Deferred(DeferredFile),
+    /// It is an archive in a directory, and can be unpacked. Its bytes are only a digest.
+    Packed(Arc<Container>),
+    /// It is no text, so no reader needs it. Its bytes are only a digest.
+    Binary,
+}
+
+impl Unread {
+    /// The reason as a clause, such as "it is hidden".
+    pub fn reason(&self) -> String {
+        match self {
+            Self::Skipped(reason) | Self::Deselected(reason) | Self::Exceeds(reason) | Self::Failed(reason) => {
+                reason.clone()
+            }
+            Self::Excluded(what) => format!("it is {what}"),
+            Self::Deferred(deferred) => deferred.reason(),
+            Self::Packed(_) => "it is an archive".to_owned(),
+            Self::Binary => "it is binary".to_owned(),
+        }
+    }
 }
 
 impl RawFile {
     /// Whether only its name was read, because it is hidden or no part of its repository.
     pub(crate) fn is_excluded(&self) -> bool {
         matches!(self.unread, Some(Unread::Excluded(_)))
+    }
+
+    /// Whether its bytes only show its format, and whether it has changed.
+    pub(crate) fn is_digest(&self) -> bool {
+        matches!(self.unread, Some(Unread::Packed(_) | Unread::Binary))
     }
 }
 

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::hash::BuildHasher;
-use std::io::{self, BufRead};
+use std::io::{self, Read};
 
 use foldhash::quality::RandomState;
 use smol_str::SmolStr;
 
-use crate::input::RawFile;
 use crate::input::bounds::MAX_LINES;
+use crate::input::{RawFile, text};
 use crate::logs::answers::LastAnswers;
 use crate::logs::clocks::reading::{ClockReader, Reading};
 use crate::logs::folding::{self, NewRun, Occurrence, OpenRuns};
@@ -20,7 +20,6 @@ use crate::logs::pasted_text::{PastedText, TextRole, is_ellipsis, is_marked};
 use crate::logs::run::{Kind, Run, SAME_END_OF_WAL, SLOW_STATEMENT, cut, followed_timeline};
 use crate::logs::unknown_lines;
 use crate::logs::unreadable::{Legibility, Tracker};
-use crate::parse::encoding;
 use crate::parse::log::{self, Host, Line, Obstacles, Program, Stamp};
 use crate::parse::wrapping::prints_file;
 
@@ -29,6 +28,9 @@ pub(super) const MAX_RUNS_BYTES: usize = 48 << 20;
 
 /// Of the lines that no program logged so much is kept, in bytes.
 const MAX_OTHER_BYTES: usize = 8 << 20;
+
+/// A log without messages can have so many lines of remarks.
+const MAX_REMARKS: usize = 2;
 
 const MAX_STREAMS: usize = 20_000;
 const MAX_PIDS: usize = 1_000;
@@ -64,6 +66,9 @@ pub struct FileLog {
     /// Whether there is text that is no output of a logging program.
     has_prose: bool,
     has_messages: bool,
+    has_known_message: bool,
+    /// Whether the head of any line is that of PostgreSQL, or names Patroni.
+    has_server_line: bool,
     last_logged_line: usize,
 }
 
@@ -133,12 +138,7 @@ impl FileLog {
     /// Reads a file that is in memory.
     pub fn of_bytes(name: &str, bytes: &[u8], options: LogOptions) -> Self {
         let mut reader = Reader::new(name, options);
-        let mut read = |text: &str| log::read_text(text, &mut |line| reader.take(line));
-        let obstacles = match (encoding::utf16(bytes), str::from_utf8(bytes)) {
-            (Some(decoded), _) => read(&decoded.text),
-            (None, Ok(text)) => read(text),
-            (None, Err(_)) => read(&encoding::utf8_or_latin1(bytes)),
-        };
+        let obstacles = log::read_text(&text::decode(bytes).text, &mut |line| reader.take(line));
         reader.drop_cut_name();
         reader.keep_empty_log();
         FileLog { obstacles, ..reader.log }
@@ -149,7 +149,7 @@ impl FileLog {
     /// # Errors
     ///
     /// The file cannot be read on.
-    pub fn of_stream(name: &str, source: impl BufRead, options: LogOptions) -> io::Result<Self> {
+    pub fn of_stream(name: &str, source: impl Read, options: LogOptions) -> io::Result<Self> {
         let mut reader = Reader::new(name, options);
         let obstacles = log::read_stream(source, &mut |line| reader.take(line))?;
         Ok(FileLog { obstacles, ..reader.log })
@@ -168,6 +168,14 @@ impl FileLog {
     /// Whether any line is a known message or has a level. Otherwise nothing would show that a line reports a failure.
     pub(crate) fn has_messages(&self) -> bool {
         self.has_messages
+    }
+
+    /// Whether it is a log of Patroni or PostgreSQL, by its lines or its name, in which no message is known. It can hide any failure.
+    pub(crate) fn is_not_understood(&self) -> bool {
+        let name = self.name.rsplit('/').next().unwrap_or_default().to_lowercase();
+        let is_named_so = name.contains(".log") && (name.starts_with("patroni") || name.starts_with("postgres"));
+        let has_lines = self.has_log() || MAX_REMARKS < self.other_lines.len();
+        !self.has_known_message && has_lines && (self.has_server_line || is_named_so)
     }
 
     /// The first of the unknown lines and their number, unless the file is known to be the log of another program.
@@ -250,6 +258,8 @@ impl Reader {
             return self.track_text(&line);
         }
         self.log.has_messages |= line.level.is_some() || recognised.program.is_some();
+        self.log.has_known_message |= recognised.program.is_some();
+        self.log.has_server_line |= matches!(line.program, Some(Program::Patroni | Program::Postgres));
         self.follows_blank = false;
         if let Some((first, count)) = self.pasted.take_message(&line.text, line.is_logged()) {
             self.count_unknown(first, count, false);
@@ -482,7 +492,6 @@ impl Reader {
 
     /// A log without lines still belongs to a member. It can hold a remark instead, such as journalctl's `-- No entries --`.
     fn keep_empty_log(&mut self) {
-        const MAX_REMARKS: usize = 2;
         let FileLog { name, streams, other_lines, .. } = &self.log;
         let is_remark = name.contains(".log") || name.ends_with(".txt") && other_lines.len() <= MAX_REMARKS;
         if streams.is_empty() && (other_lines.is_empty() || is_remark) {

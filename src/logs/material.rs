@@ -1,14 +1,12 @@
 //! What a diagnosis is made from: the timeline of all logs, and its events as the episodes of Patroni read them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, BufRead, Read};
 
-use crate::input::bounds::MAX_FILE_BYTES;
 use crate::logs::answers::{DamagedAnswer, LoggedAnswer};
 use crate::logs::extents::LogExtent;
 use crate::logs::file::FileLog;
 use crate::logs::merging::{LogContext, Merged, Merger};
-use crate::logs::options::{LogOptions, Window};
+use crate::logs::options::Window;
 use crate::logs::sign::{self, Sign};
 use crate::logs::source::Source;
 use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
@@ -107,29 +105,6 @@ pub struct Material {
 }
 
 impl Material {
-    /// Reads a file, and gives every line that is no log's to `other`; returns whether the file is nothing but a log.
-    ///
-    /// # Errors
-    ///
-    /// The file cannot be read on.
-    pub fn read(
-        &mut self,
-        name: &str,
-        mut source: impl BufRead,
-        mut other: impl FnMut(Place, &str),
-    ) -> io::Result<bool> {
-        let mut start = Vec::new();
-        let log = if (source.by_ref().take(MAX_FILE_BYTES).read_to_end(&mut start)? as u64) < MAX_FILE_BYTES {
-            FileLog::of_bytes(name, &start, LogOptions::default())
-        } else {
-            FileLog::of_stream(name, start.as_slice().chain(source), LogOptions::default())?
-        };
-        log.other_lines.iter().for_each(|(line, text)| other(Place { file: self.files.len(), line: *line }, text));
-        let is_only_log = log.is_only_log();
-        self.add(log);
-        Ok(is_only_log)
-    }
-
     /// Adds a file that was read.
     pub(crate) fn add(&mut self, log: FileLog) {
         let (cut_lines, answers) = (if log.has_log() { log.obstacles.cut_lines } else { 0 }, log.answers.dropped);

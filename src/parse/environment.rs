@@ -30,7 +30,7 @@ pub struct Variables {
 /// Source: systemd, `parse_env_file_internal` and `env_name_is_valid`, 255.
 pub fn read(text: &str) -> Variables {
     let mut found = Variables::default();
-    let mut rest = text.trim_start_matches('\u{feff}');
+    let mut rest = text;
     while !rest.is_empty() {
         let trimmed = rest.trim_start();
         let line = trimmed.split(['\n', '\r']).next().unwrap_or_default();
@@ -66,13 +66,11 @@ pub fn read(text: &str) -> Variables {
 /// The largest text that is taken for a file of variables, in bytes.
 const MAX_BYTES: usize = 1 << 20;
 
-/// The text of a file that consists of `NAME=value` lines; `None`: it is another one.
-pub fn text_of_variables(bytes: &[u8]) -> Option<&str> {
-    let text = std::str::from_utf8(bytes).ok().filter(|text| text.len() <= MAX_BYTES)?;
+/// Whether a file consists of `NAME=value` lines.
+pub fn sets_only_variables(text: &str) -> bool {
     let mut lines =
         text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', ';'])).peekable();
-    lines.peek()?;
-    lines.all(is_assignment).then_some(text)
+    text.len() <= MAX_BYTES && lines.peek().is_some() && lines.all(is_assignment)
 }
 
 /// Whether a line sets a variable with a name in capitals.

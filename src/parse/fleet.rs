@@ -11,7 +11,8 @@ use serde::Deserialize;
 
 use crate::input::RawFile;
 use crate::input::bounds::MAX_FILE_BYTES;
-use crate::input::offline::fleet::{Piece, Visit, peek};
+use crate::input::offline::archive::peek;
+use crate::input::offline::fleet::{Piece, Visit};
 use crate::parse::dump::KeyPath;
 
 /// A line of JSON Lines that holds several files, each a text or JSON.

@@ -6,7 +6,7 @@ use mail_parser::decoders::html::html_to_text;
 use mail_parser::{Message, MessageParser, MimeHeaders, PartType};
 use regex::Regex;
 
-use crate::input::RawFile;
+use crate::input::{RawFile, text};
 
 /// So many mails can be attached to each other.
 const MAX_DEPTH: usize = 4;
@@ -16,11 +16,14 @@ const HEADER_BYTES: usize = 16 << 10;
 
 /// The text of a mail under the mail's name, and each attachment below that name; `None`: the file is neither a mail nor a page.
 pub fn unwrapped(file: &RawFile) -> Option<Vec<RawFile>> {
+    if file.unread.is_some() {
+        return None;
+    }
     let mut files = Vec::new();
     if is_mail(&file.bytes) {
         add_parts(&MessageParser::default().parse(&file.bytes)?, &file.name, 0, &mut files);
     } else if file.named && is_page(&file.bytes) {
-        files.push((file.name.clone(), text_of_html(&String::from_utf8_lossy(&file.bytes)).into_bytes()));
+        files.push((file.name.clone(), text_of_html(&text::decode(&file.bytes).text).into_bytes()));
     }
     let raw = |(name, bytes)| RawFile { name, bytes, named: file.named, unread: None };
     (!files.is_empty()).then(|| files.into_iter().map(raw).collect())

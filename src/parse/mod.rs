@@ -12,7 +12,6 @@ pub mod dateutil;
 pub mod deployment;
 pub mod dump;
 pub mod edit;
-pub mod encoding;
 pub mod environment;
 pub mod fleet;
 pub mod format_version;

@@ -2,33 +2,32 @@
 
 use std::borrow::Cow;
 
-use crate::input::{RawFile, has_timed_lines};
-use crate::parse::encoding;
+use crate::input::{RawFile, has_timed_lines, text};
 use crate::parse::forms::{FileName, may_be_output};
 
 /// The file without a mail header, a fence or a `cat` command around it, and with line feeds. A node's configuration stays as Patroni would read it.
 pub fn unwrapped(file: RawFile) -> RawFile {
     let name = FileName::of(&file.name, file.named);
-    if !may_be_output(name) && !is_pasted_yaml(&file, name) {
+    if file.unread.is_some() || !may_be_output(name) && !name.is_yaml() {
         return file;
     }
-    let decoded = encoding::utf16(&file.bytes).map(|decoded| decoded.text);
-    let Some(text) = decoded.as_deref().or_else(|| str::from_utf8(&file.bytes).ok()) else { return file };
+    let text = text::decode(&file.bytes).text;
+    if name.is_yaml() && !is_pasted_yaml(&text) {
+        return file;
+    }
     let has_only_returns = !text.contains('\n') && text.contains('\r');
-    let text = if has_only_returns { Cow::Owned(text.replace('\r', "\n")) } else { Cow::Borrowed(text) };
-    let inner = content(text.trim_start_matches('\u{feff}'), name);
-    let is_changed = has_only_returns || decoded.is_some() && name.is_json();
-    match inner.or_else(|| is_changed.then(|| text.into_owned())) {
+    let text = if has_only_returns { Cow::Owned(text.replace('\r', "\n")) } else { text };
+    let inner = content(&text, name);
+    match inner.or_else(|| has_only_returns.then(|| text.into_owned())) {
         Some(text) => RawFile { bytes: text.into_bytes(), ..file },
         None => file,
     }
 }
 
 /// Whether it is YAML below a prompt or a fence, such as the output of `patronictl show-config`, and no node's configuration.
-fn is_pasted_yaml(file: &RawFile, name: FileName<'_>) -> bool {
-    let mut lines = str::from_utf8(&file.bytes).unwrap_or_default().lines();
-    name.is_yaml()
-        && lines.next().is_some_and(|first| first.starts_with("```") || typed_command(first).is_some())
+fn is_pasted_yaml(text: &str) -> bool {
+    let mut lines = text.lines();
+    lines.next().is_some_and(|first| first.starts_with("```") || typed_command(first).is_some())
         && !lines.any(|line| line.starts_with("scope:") || line.starts_with("restapi:"))
 }
 

@@ -272,7 +272,6 @@ impl Page {
     ///
     /// The author's: no front matter, a missing or unknown key, a value of a wrong type.
     pub fn read(name: &str, text: &str) -> Result<Self, PageError> {
-        let text = text.trim_start_matches('\u{feff}');
         let error = |line: usize, message: &str| PageError { page: name.to_owned(), line, message: message.to_owned() };
         let first_line = text.lines().next().unwrap_or_default();
         if first_line.trim_end() != "---" {

@@ -57,6 +57,10 @@ pub fn assumption(assumption: &InputAssumption) -> String {
             "The logs in {} are of one cluster, because their members have the same names. If they are not, pass each by itself.",
             one_line(&crate::words::phrase::listed(folders))
         ),
+        InputAssumption::HarmlessVault(files) => format!(
+            "No setting is overridden in {}, which Ansible Vault has encrypted.",
+            one_line(&crate::words::phrase::listed(files))
+        ),
         InputAssumption::HarmlessLines { file, first, count } => format!(
             "No failure is hidden in {} of the logs, first at {}:{first}.",
             crate::words::phrase::counted(*count, "unknown line"),

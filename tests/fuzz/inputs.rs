@@ -36,7 +36,8 @@ pub fn parse(bytes: &[u8], turn: usize) {
     let whole = String::from_utf8_lossy(bytes);
     let (name, text) = whole.strip_prefix(HEAD).and_then(|rest| rest.split_once(" <==\n")).unwrap_or(("-", &whole));
     let bytes = bytes.get(whole.len() - text.len()..).unwrap_or(bytes);
-    let files = offline::unpacked(RawFile { name: name.to_owned(), bytes: bytes.to_vec(), named: true, unread: None });
+    let file = RawFile { name: name.to_owned(), bytes: bytes.to_vec(), named: true, unread: None };
+    let files = offline::unpacked(file, &mut offline::room::Room::default());
     match turn % TURNS {
         0 => drop(fleet::cut(name, &mut &*bytes, &mut |_| Ok(()))),
         1 => drop(Environment::read(&mut SourceMap::default(), name, text)),

@@ -25,7 +25,6 @@ use crate::deployment::ansible::project::Projects;
 use crate::deployment::ansible::repository::Repository;
 use crate::deployment::rendering::Evaluation;
 use crate::input::RawFile;
-use crate::input::bounds::MAX_CONFIGURATION_BYTES;
 
 /// What the Ansible projects among the files would write for Patroni and PostgreSQL.
 pub fn evaluate(files: &[RawFile]) -> Evaluation {
@@ -39,7 +38,5 @@ pub fn evaluate(files: &[RawFile]) -> Evaluation {
     }
     // Molecule has playbooks and inventories of its own, which deploy nothing.
     let is_of_test = |file: &RawFile| file.name.split('/').any(|folder| folder == "molecule");
-    let usable = files.iter().filter(|file| file.bytes.len() <= MAX_CONFIGURATION_BYTES && !is_of_test(file));
-    let texts = usable.filter_map(|file| Some((file.name.as_str(), std::str::from_utf8(&file.bytes).ok()?)));
-    Projects::evaluate(&Arc::new(Repository::new(texts)))
+    Projects::evaluate(&Arc::new(Repository::new(files.iter().filter(|file| !is_of_test(file)))))
 }

@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use tracing::debug;
 
-use crate::deployment::RECURSIVE;
 use crate::deployment::ansible::hosts::Hosts;
 use crate::deployment::ansible::inventory::{Inventory, is_inventory};
 use crate::deployment::ansible::output::is_configuration;
@@ -18,6 +17,7 @@ use crate::deployment::ansible::repository::{Repository, shared_depth};
 use crate::deployment::ansible::templar::Templar;
 use crate::deployment::file_kind::file_name;
 use crate::deployment::rendering::{Evaluation, RenderedFile, Rendering};
+use crate::deployment::{RECURSIVE, checked_without};
 use crate::parse::deployment::PREFIX;
 use crate::parse::path::directory;
 use crate::parse::tree::Node;
@@ -217,13 +217,14 @@ impl<'a> Projects<'a> {
     fn finish(self, playbook: Option<&str>) -> Evaluation {
         let Self { repository, templar, mut renderings, service_files, inputs, pending, cut_inventories, .. } = self;
         let broken = repository.broken_files().filter(|_| !renderings.is_empty());
-        let broken = broken.map(|path| (path, "it is not valid YAML, so the configuration was checked without it"));
+        let broken = broken.map(|(path, obstacle)| (path, checked_without(obstacle)));
         let unrendered = pending.into_iter().filter(|path| repository.role_around(path).is_some());
         let unrendered =
-            unrendered.map(|path| (path, "it cannot be rendered, so it was checked without its variables"));
+            unrendered.map(|path| (path, "it cannot be rendered, so it was checked without its variables".to_owned()));
         let mut unusable: Vec<_> = broken.chain(unrendered).map(|(path, reason)| (path.to_owned(), reason)).collect();
         let recursive = repository.files().filter(|(path, _)| !renderings.is_empty() && repository.is_recursive(path));
-        unusable.extend(recursive.map(|(path, _)| (path.to_owned(), RECURSIVE)));
+        unusable.extend(recursive.map(|(path, _)| (path.to_owned(), RECURSIVE.to_owned())));
+        let encrypted = repository.encrypted_files().filter(|_| !renderings.is_empty()).map(str::to_owned).collect();
         let mut inputs: BTreeMap<String, String> =
             inputs.into_iter().map(|(path, what)| (path, what.to_owned())).collect();
         // A unit or a container may set in the environment what the file lacks.
@@ -249,6 +250,7 @@ impl<'a> Projects<'a> {
             inputs: inputs.into_iter().collect(),
             left_out,
             unusable,
+            encrypted,
             unused: Vec::new(),
         }
     }

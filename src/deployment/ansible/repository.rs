@@ -8,6 +8,9 @@ use std::sync::{Arc, OnceLock};
 use crate::deployment::ansible::definition::{Layer, layer};
 use crate::deployment::ansible::jinja::UNKNOWN;
 use crate::deployment::ansible::variable_file;
+use crate::deployment::obstacle;
+use crate::input::RawFile;
+use crate::input::bounds::MAX_CONFIGURATION_BYTES;
 use crate::parse::path::{directory, resolved};
 use crate::parse::tree::Node;
 
@@ -25,23 +28,55 @@ pub(super) struct Repository {
 }
 
 struct File {
+    /// It is empty if the file was not read.
     text: Arc<str>,
+    /// Why Ansible, or patrolint, cannot load it as YAML, apart from its syntax.
+    obstacle: Option<String>,
+    /// Whether any run has asked for its variables.
+    is_needed: AtomicBool,
     tree: OnceLock<Option<Node>>,
     variables: OnceLock<Layer>,
     is_read_as_variables: AtomicBool,
     is_recursive: AtomicBool,
 }
 
-impl Repository {
-    pub fn new<'a>(files: impl Iterator<Item = (&'a str, &'a str)>) -> Self {
-        let file = |text: &str| File {
-            text: text.into(),
+impl File {
+    /// `None` if Ansible has no use for the file.
+    fn of(file: &RawFile) -> Option<Self> {
+        let obstacle = obstacle(file);
+        let is_read = file.unread.is_none() && file.bytes.len() <= MAX_CONFIGURATION_BYTES;
+        // A file that was not read still hides the defaults that it overrides.
+        let may_hide_defaults = obstacle.is_some() && is_of_variables(&file.name);
+        if !is_read && !may_hide_defaults {
+            return None;
+        }
+        Some(Self {
+            text: if is_read { String::from_utf8_lossy(&file.bytes).into() } else { Arc::default() },
+            obstacle,
+            is_needed: AtomicBool::new(false),
             tree: OnceLock::new(),
             variables: OnceLock::new(),
             is_read_as_variables: AtomicBool::new(false),
             is_recursive: AtomicBool::new(false),
+        })
+    }
+
+    /// Whether Ansible loads it, and not only patrolint while it looks for playbooks.
+    fn is_loaded(&self, path: &str) -> bool {
+        let is_known_folder = |name| matches!(name, "group_vars" | "host_vars" | "defaults" | "vars" | "tasks");
+        let is_playbook = || {
+            self.text.lines().any(|line| line.starts_with("- hosts:") || line.starts_with("- name:"))
+                && !path.contains("templates/")
         };
-        let files: BTreeMap<String, File> = files.map(|(path, text)| (path.to_owned(), file(text))).collect();
+        let looks_loaded = || path.rsplit('/').skip(1).take(2).any(is_known_folder) || is_playbook();
+        self.is_needed.load(Relaxed) || self.tree.get().is_some() && looks_loaded()
+    }
+}
+
+impl Repository {
+    pub fn new<'a>(files: impl Iterator<Item = &'a RawFile>) -> Self {
+        let files: BTreeMap<String, File> =
+            files.filter_map(|file| Some((file.name.clone(), File::of(file)?))).collect();
         let roles = files.keys().filter_map(|path| role_of(path)).map(str::to_owned).collect();
         Self { files, roles }
     }
@@ -62,24 +97,28 @@ impl Repository {
 
     /// The variables in a file.
     pub fn variables(&self, path: &str) -> Option<Layer> {
-        let (file, mapping) = (self.files.get(path)?, self.tree(path)?.as_mapping()?);
+        let file = self.files.get(path)?;
+        file.is_needed.store(true, Relaxed);
+        let mapping = self.tree(path)?.as_mapping()?;
         file.is_read_as_variables.store(true, Relaxed);
         Some(Arc::clone(file.variables.get_or_init(|| layer(path, mapping.effective()))))
     }
 
-    /// The files of variables, tasks and plays that were needed and are not valid YAML.
-    pub fn broken_files(&self) -> impl Iterator<Item = &str> {
-        let is_of_ansible = |path: &str, text: &str| {
-            let is_known_folder = |name| matches!(name, "group_vars" | "host_vars" | "defaults" | "vars" | "tasks");
-            let is_playbook = || {
-                text.lines().any(|line| line.starts_with("- hosts:") || line.starts_with("- name:"))
-                    && !path.contains("templates/")
-            };
-            !text.contains("$ANSIBLE_VAULT;")
-                && (path.rsplit('/').skip(1).take(2).any(is_known_folder) || is_playbook())
-        };
-        let failed = self.files.iter().filter(|(_, file)| matches!(file.tree.get(), Some(None)));
-        failed.filter(move |(path, file)| is_of_ansible(path, &file.text)).map(|(path, _)| path.as_str())
+    /// The files of variables, tasks and plays that were needed and cannot be loaded, each with the reason.
+    pub fn broken_files(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.loaded_files().filter(|(_, file)| !variable_file::is_encrypted(&file.text)).filter_map(|(path, file)| {
+            let syntax = matches!(file.tree.get(), Some(None)).then_some("it is not valid YAML");
+            Some((path, file.obstacle.as_deref().or(syntax)?))
+        })
+    }
+
+    /// The files that were needed, and that Ansible Vault has encrypted as a whole.
+    pub fn encrypted_files(&self) -> impl Iterator<Item = &str> {
+        self.loaded_files().filter(|(_, file)| variable_file::is_encrypted(&file.text)).map(|(path, _)| path)
+    }
+
+    fn loaded_files(&self) -> impl Iterator<Item = (&str, &File)> {
+        self.files.iter().filter(|(path, file)| file.is_loaded(path)).map(|(path, file)| (path.as_str(), file))
     }
 
     /// Notes that a file includes itself without end.
@@ -227,10 +266,15 @@ fn fits(pattern: &str, path: &str) -> bool {
 mod tests {
     use super::*;
 
+    fn of_empty_files(paths: &[&str]) -> Repository {
+        let files = Vec::from_iter(paths.iter().map(|path| RawFile { name: (*path).to_owned(), ..RawFile::default() }));
+        Repository::new(files.iter())
+    }
+
     #[test]
     fn a_name_with_an_unknown_part_fits_each_file_that_it_may_be() {
         let paths = ["r/vars/Debian.yml", "r/vars/RedHat.yml", "r/vars/main.yml", "r/tasks/main.yml"];
-        let repository = Repository::new(paths.into_iter().map(|path| (path, "")));
+        let repository = of_empty_files(&paths);
         let find = |name: &str| repository.find(&["r".to_owned()], "vars", name);
         assert_eq!(find(&format!("{UNKNOWN}.yml")), paths[..2]);
         assert_eq!(find("main.yml"), [paths[2]]);
@@ -241,7 +285,7 @@ mod tests {
     #[test]
     fn the_nearest_role_of_a_name_counts() {
         let paths = ["a/roles/db/tasks/main.yml", "b/roles/db/tasks/main.yml"];
-        let repository = Repository::new(paths.into_iter().map(|path| (path, "")));
+        let repository = of_empty_files(&paths);
         assert_eq!(repository.role("b/site.yml", "acme.infra.db"), Some("b/roles/db"));
         assert_eq!(repository.role_around("a/roles/db/templates/x.j2"), Some("a/roles/db"));
     }

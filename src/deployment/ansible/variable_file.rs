@@ -14,12 +14,11 @@ const VAULT_HEADER: &str = "$ANSIBLE_VAULT";
 /// A `!vault` value becomes a string that starts with `$ANSIBLE_VAULT`, and an `!unsafe` value an ordinary string.
 /// Returns `None` if the whole file is encrypted, or if Ansible cannot load it.
 pub(super) fn parse(text: &str) -> Option<Node> {
-    let start = text.trim_start_matches('\u{feff}').trim_start();
-    if start.starts_with(VAULT_HEADER) {
+    if is_encrypted(text) {
         return None;
     }
     // Ansible tries JSON first, which allows tabs where YAML does not.
-    if start.starts_with(['{', '['])
+    if text.trim_start().starts_with(['{', '['])
         && let Ok(document) = json::parse(SourceId(0), text)
     {
         return Some(document);
@@ -31,6 +30,11 @@ pub(super) fn parse(text: &str) -> Option<Node> {
     };
     let load = |text: &str| yaml::parse_with_string_tags(SourceId(0), text, prefix_of).ok();
     load(text).or_else(|| load(&with_inner_tabs_as_spaces(text)))
+}
+
+/// Whether Ansible Vault has encrypted the whole file.
+pub(super) fn is_encrypted(text: &str) -> bool {
+    text.trim_start().starts_with(VAULT_HEADER)
 }
 
 /// Ansible reads with libyaml, which accepts a tab between the parts of a line. Our parser follows PyYAML, which does not.

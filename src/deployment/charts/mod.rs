@@ -30,11 +30,11 @@ use crate::deployment::charts::texts::{Texts, mentions_patroni};
 use crate::deployment::charts::writer::{Traced, Writer};
 use crate::deployment::rendering::{Evaluation, PartKind, RenderedPart, Rendering};
 use crate::deployment::tracing::{self, Tracer};
-use crate::deployment::{Place, RECURSIVE};
+use crate::deployment::{Place, RECURSIVE, checked_without, obstacle};
 use crate::input::RawFile;
 use crate::input::render::{Job, Renderer};
 use crate::input::source_map::SourceId;
-use crate::parse::forms::Vocabulary;
+use crate::parse::forms::{FileName, Vocabulary};
 use crate::parse::secrets::is_secret_key;
 use crate::parse::tree::{Node, Span};
 
@@ -65,10 +65,29 @@ pub fn evaluate(
     }
     evaluator.add_overlays(&Kustomizations::of(&texts));
     let Results { mut evaluation, failures, of_charts, of_overlays, .. } = evaluator.results;
+    evaluation.unusable.extend(unusable_files_of_charts(files, &texts, &charts));
     let input = |what: &str, file: &SourceId| (texts.path(*file).to_owned(), what.to_owned());
     evaluation.inputs.extend(of_charts.iter().map(|file| input("a template or values of a Helm chart", file)));
     evaluation.inputs.extend(of_overlays.difference(&of_charts).map(|file| input("a part of a kustomization", file)));
     (evaluation, failures)
+}
+
+/// The values and templates of Patroni's charts that cannot be used, each with the reason.
+fn unusable_files_of_charts(files: &[RawFile], texts: &Texts<'_>, charts: &Charts<'_>) -> Vec<(String, String)> {
+    let unusable = |file: &RawFile| {
+        let chart = charts.around(&file.name)?;
+        let path = &file.name[chart.folder.len()..];
+        let is_template = path.starts_with("templates/");
+        let is_loaded = FileName::of(path, false).is_yaml() && (is_template || path.contains("values"));
+        if !is_loaded || !charts.is_about_patroni(chart) {
+            return None;
+        }
+        // Helmfile and other tools fill in a template of values before Helm sees it.
+        let is_broken = |id: SourceId| !is_template && !texts.text(id).contains("{{") && texts.documents(id).is_none();
+        let syntax = || texts.find(&file.name).is_some_and(is_broken).then(|| "it is not valid YAML".to_owned());
+        Some((file.name.clone(), checked_without(&obstacle(file).or_else(syntax)?)))
+    };
+    files.iter().filter_map(unusable).collect()
 }
 
 struct Evaluator<'a> {
@@ -155,7 +174,7 @@ impl Evaluator<'_> {
     fn add_overlays(&mut self, all: &Kustomizations<'_>) {
         for kustomization in all.in_cycles().into_iter().take(MAX_DEPLOYMENTS) {
             if all.closure(kustomization).mentions_patroni(self.texts) {
-                self.results.evaluation.unusable.push((self.texts.path(kustomization.file).to_owned(), RECURSIVE));
+                self.refuse(kustomization.file, RECURSIVE.to_owned());
             }
         }
         // What an overlay deploys as it stands is judged as it stands, although another overlay patches it.
@@ -177,6 +196,11 @@ impl Evaluator<'_> {
 
     fn add_overlay<'k>(&mut self, all: &'k Kustomizations<'k>, closure: &Closure<'k>, file: SourceId) {
         self.count(closure.files.iter());
+        for file in &closure.files {
+            if self.texts.is_yaml(*file) && !self.texts.is_utf8(*file) {
+                self.refuse(*file, checked_without("it is not UTF-8"));
+            }
+        }
         // The files of an overlay that is too large to be merged are checked one by one.
         let built = overlay::build(all, closure).unwrap_or_default();
         self.results.of_overlays.extend(built.inputs);
@@ -199,6 +223,13 @@ impl Evaluator<'_> {
         let objects = self.renderer?(job)
             .and_then(|output| output::objects(output).ok_or_else(|| "the output is not valid YAML".to_owned()));
         objects.map_or_else(|reason| self.fail(file, reason), Some)
+    }
+
+    fn refuse(&mut self, file: SourceId, reason: String) {
+        let unusable = (self.texts.path(file).to_owned(), reason);
+        if !self.results.evaluation.unusable.contains(&unusable) {
+            self.results.evaluation.unusable.push(unusable);
+        }
     }
 
     fn fail(&mut self, file: SourceId, reason: String) -> Option<Traced> {

@@ -51,6 +51,10 @@ impl<'a> Texts<'a> {
         [".yaml", ".yml"].iter().any(|extension| self.path(file).ends_with(extension))
     }
 
+    pub fn is_utf8(&self, file: SourceId) -> bool {
+        str::from_utf8(self.bytes(file)).is_ok()
+    }
+
     /// The text of a file; empty if it is not UTF-8.
     pub fn text(&self, file: SourceId) -> &'a str {
         std::str::from_utf8(self.bytes(file)).unwrap_or_default()

@@ -10,18 +10,19 @@ use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::{ClusterSnapshot, Dcs};
 use crate::input::offline::archive::is_archive;
 use crate::input::offline::exclusion::is_metadata;
-use crate::input::{RawFile, Unread, has_timed_lines};
+use crate::input::{RawFile, Unread, has_timed_lines, text};
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::unknown_lines::{has_failure_mark, has_failure_word};
-use crate::parse::forms::{FileName, is_of_proxy, may_be_output, tool_of_yaml};
+use crate::parse::forms::{FileName, is_of_proxy, is_text_with_zeros, may_be_output, tool_of_yaml};
 use crate::parse::log::names_cluster_program;
 use crate::parse::log::{Line, Program, read_line};
 use crate::parse::wrapping::typed_command;
-use crate::parse::{columns, encoding, own_output};
+use crate::parse::{columns, own_output};
 
 const UNKNOWN_OUTPUT: &str = "it may be about the cluster, but patrolint cannot read this kind of output";
 const BINARY: &str = "it is not text, so patrolint cannot tell whether it is about the cluster";
+const ZEROS: &str = "it has zero bytes, as UTF-16 without a byte order mark does; save it as UTF-8";
 const UNKNOWN_PART: &str = "a part of it may be about the cluster, but patrolint cannot read that kind of output";
 const EXCLUDED: &str = "it is hidden or ignored, so it was not read; name it to have it read";
 const PACKED: &str = "it is an archive inside a directory; name it to have it read";
@@ -33,7 +34,7 @@ impl Assembly {
         let has_state = |cluster: &ClusterSnapshot| cluster.dcs.as_ref().is_some_and(Dcs::settles_state);
         if !self.snapshot.clusters.iter().any(has_state) {
             // A diagnosis needs no state, and what was not read can be a log.
-            unknown.retain(|file| self.snapshot.is_for_diagnosis && file.unread.is_some());
+            unknown.retain(|file| self.may_be_unread_log(file));
             self.remainders.clear();
         }
         if unknown.is_empty() && self.remainders.is_empty() {
@@ -69,6 +70,11 @@ impl Assembly {
         }
     }
 
+    fn may_be_unread_log(&self, file: &RawFile) -> bool {
+        let is_unread = self.snapshot.is_for_diagnosis && file.unread.is_some() && !file.is_digest();
+        !self.read_as_logs.contains(&file.name) && (is_unread || is_text_with_zeros(&file.name, &file.bytes))
+    }
+
     /// Why a file cannot be called unrelated to the clusters that have these names.
     fn doubt<'f>(&self, file: &'f RawFile, names: &HashSet<String>) -> Option<&'f str> {
         if let Some(Unread::Skipped(reason)) = &file.unread {
@@ -78,7 +84,10 @@ impl Assembly {
         if file.is_excluded() {
             return (!is_metadata(name.name)).then_some(EXCLUDED);
         }
-        let Some(text) = text_of(&file.bytes) else {
+        if !is_in_project && !self.read_as_logs.contains(&file.name) && is_text_with_zeros(&file.name, &file.bytes) {
+            return Some(ZEROS);
+        }
+        let Some(text) = text_of(file) else {
             return if is_archive(&file.bytes) { Some(PACKED) } else { (!is_in_project).then_some(BINARY) };
         };
         let lines = own_output::other_lines(&text);
@@ -101,15 +110,12 @@ impl Assembly {
 }
 
 /// The text in a file; `None` if it is binary. A crash can leave zeros in a text.
-fn text_of(bytes: &[u8]) -> Option<Cow<'_, str>> {
-    let text = match (encoding::utf16(bytes), str::from_utf8(bytes)) {
-        (Some(decoded), _) => Cow::Owned(decoded.text),
-        (None, Ok(text)) => Cow::Borrowed(text),
-        (None, Err(_)) => Cow::Owned(encoding::utf8_or_latin1(bytes)),
-    };
-    let text = if text.contains('\0') { Cow::Owned(text.replace('\0', "")) } else { text };
-    let control_bytes = text.bytes().filter(|byte| matches!(byte, 1..=6 | 14..=26)).count();
-    (100 * control_bytes <= text.len() && !is_archive(bytes)).then_some(text)
+fn text_of(file: &RawFile) -> Option<Cow<'_, str>> {
+    if file.is_digest() || is_archive(&file.bytes) || text::is_binary(&file.bytes) {
+        return None;
+    }
+    let text = text::decode(&file.bytes).text;
+    Some(if text.contains('\0') { Cow::Owned(text.replace('\0', "")) } else { text })
 }
 
 /// Whether both the name and the content are those of a script, a configuration or a manual. Such a file names a cluster without reporting on it.

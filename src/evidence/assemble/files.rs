@@ -7,7 +7,7 @@ use crate::deployment::daemons::image;
 use crate::evidence::assemble::{Assembly, MAX_PROGRAM_BYTES, unreached};
 use crate::evidence::node_files::ConfigurationFile;
 use crate::evidence::{MANY, ReadFile, views};
-use crate::input::{RawFile, Unread};
+use crate::input::{RawFile, Unread, text};
 use crate::parse::environment;
 use crate::parse::forms::content::{Content, Document, Passage};
 use crate::parse::forms::problem::{DocumentError, Problem};
@@ -35,10 +35,14 @@ impl Assembly {
                 false => some.into_par_iter().map(identify_one).collect(),
             };
             for (identified, file) in identified {
+                let is_formless = identified.as_ref().is_err_and(DocumentError::may_be_log);
+                if is_formless && self.try_as_log(&file) {
+                    continue;
+                }
                 let named = identified.as_ref().is_err_and(|error| self.named.contains(&error.name));
                 let is_unknown = match file.unread {
                     None => identified.as_ref().is_err_and(|error| !error.is_known_form),
-                    Some(Unread::Skipped(_) | Unread::Excluded(_)) => true,
+                    Some(Unread::Skipped(_) | Unread::Excluded(_) | Unread::Packed(_) | Unread::Binary) => true,
                     Some(_) => false,
                 };
                 if is_unknown {
@@ -64,30 +68,28 @@ impl Assembly {
         if file.name.ends_with(".yml") || file.name.ends_with(".yaml") {
             self.yaml_files.entry(directory(&file.name).to_owned()).or_default().insert(file.name.clone());
         }
-        if !file.named
-            && let Some(text) = environment::text_of_variables(&file.bytes)
-        {
+        if file.unread.is_some() || MAX_PROGRAM_BYTES < file.bytes.len() {
+            return;
+        }
+        let text = &*text::decode(&file.bytes).text;
+        if !file.named && environment::sets_only_variables(text) {
             self.files.variables.insert(file.name.clone(), text.to_owned());
         }
-        if let Ok(text) = std::str::from_utf8(&file.bytes)
-            && file.bytes.len() <= MAX_PROGRAM_BYTES
-        {
-            self.substitutions.add(text);
-            self.shell_variables.add(&file.name, text);
-            self.launchers.add(&file.name, text);
-            if file.name.ends_with(".sls") {
-                self.salt_sources.extend(unreached::salt_sources(text));
-            }
-            if !FileName::of(&file.name, file.named).is_documentation() {
-                self.service_inputs.add(&file.name, text);
-            }
-            self.pins.extend(pins::statements(&file.name, text));
-            if FileName::of(&file.name, file.named).can_be_prose() {
-                self.mentions.extend(release_mentions::find(text));
-            }
-            if image::is_program(&file.name, text) {
-                self.files.programs.insert(file.name.clone(), text.to_owned());
-            }
+        self.substitutions.add(text);
+        self.shell_variables.add(&file.name, text);
+        self.launchers.add(&file.name, text);
+        if file.name.ends_with(".sls") {
+            self.salt_sources.extend(unreached::salt_sources(text));
+        }
+        if !FileName::of(&file.name, file.named).is_documentation() {
+            self.service_inputs.add(&file.name, text);
+        }
+        self.pins.extend(pins::statements(&file.name, text));
+        if FileName::of(&file.name, file.named).can_be_prose() {
+            self.mentions.extend(release_mentions::find(text));
+        }
+        if image::is_program(&file.name, text) {
+            self.files.programs.insert(file.name.clone(), text.to_owned());
         }
     }
 
@@ -138,7 +140,7 @@ impl Assembly {
                 }
                 self.views.extend(views.into_iter().map(|view| (name.clone(), view)));
             }
-            Content::Log(text) => self.logs.push((name, text)),
+            Content::Log(logged) => self.add_logged_text(&name, &logged.text),
             Content::Configuration(content) => {
                 self.configurations.push(ConfigurationFile { name, content, is_recognised: true });
             }

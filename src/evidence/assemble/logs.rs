@@ -1,16 +1,19 @@
 //! Takes the logs into the snapshot: their timeline, and the state that they show at their end.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::io::Read;
 
 use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
+use crate::evidence::assemble::projects::SAVED;
 use crate::evidence::assemble::{Assembly, DEFAULT_NAMESPACE};
-use crate::evidence::coverage::GapKind;
+use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::input_assumptions::InputAssumption;
 use crate::evidence::log_ending::Ending;
 use crate::evidence::{ClusterSnapshot, ReadFile};
-use crate::input::RawFile;
-use crate::input::bounds::{MAX_LOGGED_CLUSTERS, MAX_TAIL_BYTES};
+use crate::input::bounds::{MAX_LOGGED_CLUSTERS, MAX_PASTED_BYTES};
+use crate::input::offline::{self, stream};
+use crate::input::{RawFile, Unread};
 use crate::logs::attribution::KnownMembers;
 use crate::logs::clusters;
 use crate::logs::file::FileLog;
@@ -24,88 +27,157 @@ use crate::logs::source::Source;
 use crate::model::dcs_key::RawValue;
 use crate::model::disclosure::{self, Origin};
 use crate::parse::forms::content::{Content, LoggedText};
-use crate::parse::forms::{FileName, LOG_FORM};
+use crate::parse::forms::{FileName, LOG_FORM, may_be_output};
 
-/// The logs of a diagnosis, each read from its first line to its last.
-#[derive(Debug, Default)]
-pub struct WholeLogs {
+const NOT_UNDERSTOOD: &str =
+    "none of its messages is known, so it can hide a failure; check its language, its encoding and its format";
+
+/// The logs that were read so far, each from its first line to its last.
+#[derive(Default)]
+pub(super) struct ReadLogs {
     options: LogOptions,
     material: Material,
     other_lines: Vec<(Place, RawValue)>,
-    /// What large files hold beside their logs.
-    remainders: Vec<RawFile>,
 }
 
-impl WholeLogs {
-    /// Begins with no log.
+impl ReadLogs {
     pub fn new(options: LogOptions) -> Self {
         Self { options, ..Self::default() }
-    }
-
-    /// Adds a file that was too large to be kept in memory.
-    pub fn add_large(&mut self, log: FileLog) {
-        if !log.is_only_log() {
-            self.remainders.push(log.without_log());
-        }
-        self.add(log);
-    }
-
-    fn add(&mut self, mut log: FileLog) {
-        let file = self.material.files.len();
-        self.other_lines.extend(log.other_lines.drain(..).map(|(line, text)| (Place { file, line }, RawValue(text))));
-        self.material.add(log);
     }
 }
 
 impl Assembly {
+    /// Streams the files that did not fit into memory, and returns what the logs among them hold beside their logged lines.
+    pub(super) fn take_large_logs(&mut self, files: &mut Vec<RawFile>) -> Vec<RawFile> {
+        let mut large = Vec::new();
+        for file in files.iter_mut() {
+            let Some(Unread::Deferred(deferred)) = &file.unread else { continue };
+            let is_wanted = deferred.may_matter || !self.projects.is_in_project(&file.name);
+            if is_wanted && may_be_output(FileName::of(&file.name, file.named)) {
+                large.push(file.clone());
+            } else {
+                file.unread = Some(deferred.refusal());
+            }
+        }
+        files.retain(|file| !matches!(file.unread, Some(Unread::Deferred(_))));
+        let options = self.logs.options;
+        let mut remainders = Vec::new();
+        let read = |name: &str, source: &mut dyn Read| FileLog::of_stream(name, source, options);
+        stream::read_deferred(large, read, |file, log| {
+            remainders.extend(match log {
+                Ok(log) => self.add_large_log(file, log),
+                Err(error) => Some(RawFile { unread: Some(Unread::Failed(offline::reason(&error))), ..file }),
+            });
+        });
+        remainders
+    }
+
+    fn add_large_log(&mut self, file: RawFile, log: FileLog) -> Option<RawFile> {
+        let Some(Unread::Deferred(deferred)) = &file.unread else { return Some(file) };
+        if !log.has_log() {
+            return Some(RawFile { unread: Some(deferred.refusal()), ..file });
+        }
+        if self.projects.is_only_deployment(&file.name) {
+            return Some(RawFile { unread: Some(Unread::Excluded(SAVED)), ..file });
+        }
+        if log.has_messages() {
+            return self.add_log(log.without_log(), log);
+        }
+        self.read_as_logs.insert(file.name.clone());
+        self.keep_lines(log);
+        Some(RawFile { unread: Some(Unread::Skipped(deferred.reason())), ..file })
+    }
+
     /// Reads the logs in all files, in parallel, and returns the files that hold something else, too.
-    pub(super) fn take_whole_logs(&mut self, files: Vec<RawFile>) -> Vec<RawFile> {
+    pub(super) fn take_all_logs(&mut self, files: Vec<RawFile>) -> Vec<RawFile> {
         /// Starting threads takes longer than reading a ticket.
         const PARALLEL_BYTES: usize = 256 << 10;
         const AT_ONCE: usize = 8;
-        let Some(whole) = &mut self.whole_logs else { return files };
-        let (mut others, mut files, options) =
-            (std::mem::take(&mut whole.remainders), files.into_iter(), whole.options);
-        self.read_as_logs.extend(others.iter().map(|file| file.name.clone()));
+        let (mut others, mut files, options) = (Vec::new(), files.into_iter(), self.logs.options);
         while 0 < files.len() {
             let some: Vec<RawFile> = files.by_ref().take(AT_ONCE).collect();
-            let read = |file: &RawFile| FileLog::of_bytes(&file.name, &file.bytes, options);
+            let read = |file: &RawFile| {
+                FileLog::of_bytes(&file.name, if file.is_digest() { &[] } else { &file.bytes }, options)
+            };
             let is_large = 1 < some.len() && PARALLEL_BYTES < some.iter().map(|file| file.bytes.len()).sum();
             let logs: Vec<FileLog> =
                 if is_large { some.par_iter().map(read).collect() } else { some.iter().map(read).collect() };
             for (mut file, log) in some.into_iter().zip(logs) {
-                tracing::debug!("{} {} as a log", file.name, if log.has_log() { "is read" } else { "is not read" });
-                if MAX_TAIL_BYTES < file.bytes.len() && log.has_log() {
+                if MAX_PASTED_BYTES < file.bytes.len() && log.has_log() {
                     file = log.without_log();
                 }
-                if log.has_messages() {
-                    self.named.remove(&file.name);
-                    // A message that is routine inside a log, such as that of pg_isready, can be the news by itself.
-                    self.read_as_logs.extend(log.has_log().then(|| file.name.clone()));
-                }
-                if log.is_only_log() && log.has_messages() {
-                    self.remainders.push((file.name.clone(), LoggedText { text: log.appended_text() }));
-                    self.snapshot.read.push(ReadFile { name: file.name, form: LOG_FORM.into() });
-                } else {
-                    // Outside a project, a ticket can have any name, even README.md.
-                    let name = FileName::of(&file.name, true);
-                    let named = file.named || name.can_be_prose() && !self.projects.is_in_project(&file.name);
-                    others.push(RawFile { named, ..file });
-                }
-                whole.add(log);
+                others.extend(self.add_log(file, log));
             }
         }
         others
+    }
+
+    /// Reads a file of no known form as a log, as a diagnosis has done already. Returns whether it is nothing but a log.
+    pub(super) fn try_as_log(&mut self, file: &RawFile) -> bool {
+        let may_be_log = file.unread.is_none() && may_be_output(FileName::of(&file.name, file.named));
+        if self.snapshot.is_for_diagnosis || !may_be_log || self.projects.is_in_project(&file.name) {
+            return false;
+        }
+        let log = FileLog::of_bytes(&file.name, &file.bytes, self.logs.options);
+        if log.is_only_log() && log.has_messages() {
+            return self.add_log(RawFile { name: file.name.clone(), ..RawFile::default() }, log).is_none();
+        }
+        if log.has_log() && log.has_messages() || log.is_not_understood() {
+            self.named.remove(&file.name);
+            self.keep_lines(log);
+        }
+        false
+    }
+
+    /// Adds the text of a file that has the form of a log. A diagnosis has read it already.
+    pub(super) fn add_logged_text(&mut self, name: &str, text: &str) {
+        if !self.snapshot.is_for_diagnosis {
+            self.keep_lines(FileLog::of_bytes(name, text.as_bytes(), self.logs.options));
+        }
+    }
+
+    /// Adds what the reader of logs has found in a file. Returns the file if it holds something else, too.
+    fn add_log(&mut self, file: RawFile, log: FileLog) -> Option<RawFile> {
+        tracing::debug!("{} {} as a log", file.name, if log.has_log() { "is read" } else { "is not read" });
+        if log.has_messages() {
+            self.named.remove(&file.name);
+            // A message that is routine inside a log, such as that of pg_isready, can be the news by itself.
+            self.read_as_logs.extend(log.has_log().then(|| file.name.clone()));
+        }
+        let other = if log.is_only_log() && log.has_messages() {
+            self.remainders.push((log.name.clone(), LoggedText { text: log.appended_text() }));
+            self.snapshot.read.push(ReadFile { name: log.name.clone(), form: LOG_FORM.into() });
+            None
+        } else {
+            // Outside a project, a ticket can have any name, even README.md.
+            let name = FileName::of(&file.name, true);
+            let named = file.named || name.can_be_prose() && !self.projects.is_in_project(&file.name);
+            Some(RawFile { named, ..file })
+        };
+        self.keep_lines(log);
+        other
+    }
+
+    fn keep_lines(&mut self, mut log: FileLog) {
+        if log.is_not_understood() {
+            self.snapshot.gaps.push(CoverageGap::new(&log.name, GapKind::UnknownOutput, NOT_UNDERSTOOD));
+        }
+        let ReadLogs { material, other_lines, .. } = &mut self.logs;
+        if self.snapshot.is_for_diagnosis {
+            let file = material.files.len();
+            other_lines.extend(log.other_lines.drain(..).map(|(line, text)| (Place { file, line }, RawValue(text))));
+        }
+        material.add(log);
     }
 
     /// Keeps the lines of a file in which somebody can have pasted a request for a new leader. A diagnosis has read them already.
     pub(super) fn note_pasted_lines(&mut self, file: &RawFile, content: &Content) {
         let can_be_ticket = match content {
             Content::Passages(_) => true,
-            Content::Log(_) => file.bytes.len() <= MAX_TAIL_BYTES,
+            Content::Log(_) => file.bytes.len() <= MAX_PASTED_BYTES,
             _ => false,
         };
-        if can_be_ticket && self.whole_logs.is_none() {
+        if can_be_ticket && !self.snapshot.is_for_diagnosis {
             let lines = FileLog::of_bytes(&file.name, &file.bytes, LogOptions::default()).other_lines;
             let place = |line| Place { file: self.snapshot.log_files.len(), line };
             self.snapshot.other_lines.extend(lines.into_iter().map(|(line, text)| (place(line), RawValue(text))));
@@ -118,16 +190,13 @@ impl Assembly {
         let mut logged = HashMap::new();
         // Older logs must not supply the keys of a DCS that is down.
         self.mark_unreachable();
-        if let Some(WholeLogs { options, material, other_lines, .. }) = self.whole_logs.take() {
-            (self.snapshot.other_lines, self.snapshot.is_for_diagnosis) = (other_lines, true);
+        let ReadLogs { options, material, other_lines } = std::mem::take(&mut self.logs);
+        if self.snapshot.is_for_diagnosis {
+            self.snapshot.other_lines = other_lines;
             self.snapshot.log_files.clone_from(&material.files);
+        }
+        if self.snapshot.is_for_diagnosis || !material.files.is_empty() {
             self.add_by_cluster(material, &self.log_context(options), &mut logged);
-        } else if !self.logs.is_empty() {
-            let mut material = Material::default();
-            for (file, LoggedText { text }) in std::mem::take(&mut self.logs) {
-                material.add(FileLog::of_bytes(&file, text.as_bytes(), LogOptions::default()));
-            }
-            self.add_by_cluster(material, &self.log_context(LogOptions::default()), &mut logged);
         }
         logged
     }

@@ -33,6 +33,7 @@ use crate::deployment::daemons::Files;
 use crate::deployment::launchers::Launchers;
 use crate::deployment::services::ServiceInputs;
 use crate::deployment::shell_variables::ShellVariables;
+use crate::evidence::assemble::logs::ReadLogs;
 use crate::evidence::assemble::projects::Projects;
 use crate::evidence::capture_additions::CaptureAdditions;
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
@@ -40,8 +41,10 @@ use crate::evidence::{DcsServer, Skipped, Snapshot, newer_captures};
 use crate::input::RawFile;
 use crate::input::bounds::{Budget, Load};
 use crate::input::offline;
+use crate::input::offline::room::Room;
 use crate::input::render::Renderer;
 use crate::input::source_map::SourceId;
+use crate::logs::options::LogOptions;
 use crate::model::config::schema::{self, COMMON_NAMES, names_below};
 use crate::model::disclosure::{self, Origin};
 use crate::parse::dump::KeyDump;
@@ -59,8 +62,6 @@ use crate::parse::release_mentions::VersionMention;
 use crate::parse::substitution::Substitutions;
 use crate::parse::tree::Node;
 use crate::parse::wrapping;
-
-pub use crate::evidence::assemble::logs::WholeLogs;
 
 /// `namespace` if no file names another one.
 ///
@@ -92,8 +93,8 @@ pub struct LoadOptions<'a> {
     pub budget: Budget,
     /// Of a dump, this scope comes first.
     pub wanted: Option<String>,
-    /// With it, the logs are read from their first line on, whatever their size, for a diagnosis.
-    pub whole_logs: Option<WholeLogs>,
+    /// For a diagnosis, which looks for logged lines in every file, and keeps their timeline.
+    pub diagnosis: Option<LogOptions>,
     /// The folders in which projects are looked for.
     pub walked: &'a [String],
     /// Whether only that counts which the projects deploy, and not their tests, archives and saved output.
@@ -131,20 +132,26 @@ impl Snapshot {
     ///
     /// Those of [`Snapshot::assemble`].
     pub fn load(mut files: Vec<RawFile>, options: LoadOptions<'_>) -> Result<Self, SnapshotError> {
-        let LoadOptions { budget, wanted, whole_logs, walked, only_deployed, renderer } = options;
+        let LoadOptions { budget, wanted, diagnosis, walked, only_deployed, renderer } = options;
         let projects = Projects::of(&files, walked, only_deployed);
         projects.leave_out_tests(&mut files);
-        let mut assembly = Assembly { budget, wanted, whole_logs, projects, ..Assembly::default() };
+        let logs = ReadLogs::new(diagnosis.unwrap_or_default());
+        let mut assembly = Assembly { budget, wanted, logs, projects, ..Assembly::default() };
+        assembly.snapshot.is_for_diagnosis = diagnosis.is_some();
         assembly.snapshot.checkout = assembly.projects.checkout();
         let mut files = assembly.unpacked(files);
         assembly.snapshot.problems = newer_captures::remove(&mut files);
         assembly.named = files.iter().filter(|file| file.named).map(|file| file.name.clone()).collect();
         let mut order = HashMap::new();
-        if assembly.whole_logs.is_some() {
+        if diagnosis.is_some() {
             order.extend(files.iter().map(|file| file.name.clone()).zip(0_usize..));
             assembly.snapshot.additions = CaptureAdditions::take_from(&mut files).into();
-            files = assembly.take_whole_logs(files);
         }
+        let remainders = assembly.take_large_logs(&mut files);
+        if diagnosis.is_some() {
+            files = assembly.take_all_logs(files);
+        }
+        files.extend(remainders);
         assembly.budget.admits(files.iter().map(|file| file.bytes.len() + Load::Rows(1).bytes()).sum());
         let [local, dynamic] =
             [schema::Document::Local, schema::Document::Dynamic].map(|document| names_below(document, &[]));
@@ -223,9 +230,7 @@ struct Assembly {
     members: Vec<(String, MemberAnswer)>,
     silent: Vec<(String, Vec<(String, String)>)>,
     views: Vec<(String, ViewDocument)>,
-    logs: Vec<(String, LoggedText)>,
-    /// For a diagnosis: all logs, read whole.
-    whole_logs: Option<WholeLogs>,
+    logs: ReadLogs,
     configurations: Vec<ConfigurationFile>,
     /// Files that start Patroni, and what these refer to.
     files: Files,
@@ -258,7 +263,7 @@ struct Assembly {
     unknown_output: Vec<RawFile>,
     /// What is left of the files that were understood in part.
     remainders: Vec<(String, LoggedText)>,
-    /// The files in which the reader of whole logs has found messages.
+    /// The files in which the reader of logs has found logged lines.
     read_as_logs: HashSet<String>,
     /// The files that the user named one by one.
     named: HashSet<String>,
@@ -267,23 +272,19 @@ struct Assembly {
 impl Assembly {
     /// Opens archives and mails, and removes what pasting has put around a text.
     fn unpacked(&self, files: Vec<RawFile>) -> Vec<RawFile> {
-        // An archive in a directory is usually a release or a backup, unless the directory is a ticket.
-        let of_archive = |file: RawFile| {
-            if self.whole_logs.is_some() && !self.projects.is_in_project(&file.name) {
-                offline::unpacked(file)
-            } else {
-                vec![file]
+        let mut room = Room::beside(&files);
+        let mut unpacked = Vec::with_capacity(files.len());
+        for file in files {
+            // An archive in a project is a release or a backup.
+            let is_wanted = file.named || self.projects.is_evidence(&file.name) || offline::is_compressed_log(&file);
+            for file in if is_wanted { offline::unpacked(file, &mut room) } else { vec![file] } {
+                match mail::unwrapped(&file) {
+                    Some(parts) => unpacked.extend(parts.into_iter().flat_map(|it| offline::unpacked(it, &mut room))),
+                    None => unpacked.push(file),
+                }
             }
-        };
-        let of_mail = |file| {
-            mail::unwrapped(&file)
-                .map_or_else(|| vec![file], |parts| parts.into_iter().flat_map(offline::unpacked).collect())
-        };
-        let files = offline::archive::with_logs_unpacked(
-            files.into_iter().flat_map(of_archive).flat_map(of_mail).collect(),
-            |name| self.projects.is_of_ticket(name),
-        );
-        files.into_iter().map(wrapping::unwrapped).collect()
+        }
+        unpacked.into_iter().map(wrapping::unwrapped).collect()
     }
 
     fn finish(mut self) -> Result<Snapshot, SnapshotError> {

@@ -73,7 +73,7 @@ const ENVIRONMENT_PARENTS: [&str; 8] =
     ["clusters", "env", "environments", "envs", "group_vars", "inventories", "inventory", "overlays"];
 
 const OF_TESTS: &str = "a file of tests; name it to have it read";
-const SAVED: &str = "saved output in a project; name it to have it read";
+pub(super) const SAVED: &str = "saved output in a project; name it to have it read";
 
 /// The projects among the folders that were walked.
 #[derive(Default)]
@@ -134,9 +134,9 @@ impl Projects {
             .is_some_and(|folders| !folders.iter().any(|folder| self.captures.contains(*folder)))
     }
 
-    /// Whether a file was found in a folder in which everything is evidence.
-    pub fn is_of_ticket(&self, path: &str) -> bool {
-        !self.only_deployed && !self.folders(path).is_empty() && !self.is_in_project(path)
+    /// Whether a file counts whatever it is, as in the folder of a ticket.
+    pub fn is_evidence(&self, path: &str) -> bool {
+        !self.is_walked(path) && !self.is_in_project(path)
     }
 
     /// Whether a file is of a project of which only the deployment is checked, so that saved output in it does not count.

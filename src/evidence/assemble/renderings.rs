@@ -59,14 +59,19 @@ impl Assembly {
         files: &mut Vec<RawFile>,
         vocabulary: Vocabulary<'_>,
     ) {
-        let Evaluation { renderings, service_files, inputs, left_out, unusable, unused } = evaluation;
+        let Evaluation { renderings, service_files, inputs, left_out, unusable, unused, encrypted } = evaluation;
+        self.snapshot.encrypted_files.extend(encrypted);
         for (name, what) in unused {
             if !self.named.contains(&name) {
                 files.retain(|file| file.name != name);
                 self.skip(name, format!("it is {what}"));
             }
         }
-        unusable.into_iter().for_each(|(name, reason)| self.problem(&name, reason));
+        for (name, reason) in unusable {
+            // Otherwise a file that was not read would be reported twice.
+            files.retain(|file| file.name != name || file.unread.is_none());
+            self.problem(&name, reason);
+        }
         let of_services = service_files.iter().map(|file| &file.rendering);
         let parts = renderings.iter().chain(of_services).flat_map(|rendering| &rendering.origins);
         let traced: HashSet<&str> = parts.map(|part| part.place.file.as_str()).collect();

@@ -1,7 +1,9 @@
 //! Files in archives: zip, and tar, alone or compressed with gzip, bzip2, xz or zstd; single files so compressed; archives inside
 //! of archives. Nothing is unpacked to disk.
 
-use std::io::{self, BufRead, ErrorKind, Read};
+use std::cell::Cell;
+use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
+use std::sync::Arc;
 
 use bzip2::read::MultiBzDecoder;
 use flate2::read::MultiGzDecoder;
@@ -11,10 +13,11 @@ use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 use tar::{Archive, Entry};
 use zip::ZipArchive;
 
-use crate::input::bounds::{MAX_FILE_BYTES, MAX_FILES, MAX_NESTING, MAX_TOTAL_BYTES};
-use crate::input::offline::exclusion;
-use crate::input::offline::{NOT_REGULAR, read_bounded, too_large, too_many_files};
-use crate::input::{RawFile, Unread, has_timed_lines};
+use crate::input::bounds::{MAX_EXPANSION, MAX_FILE_BYTES, MAX_FILES, MAX_NESTING, MAX_TOTAL_BYTES};
+use crate::input::offline::container::{Container, Location, OpenContainer, Seekable};
+use crate::input::offline::room::Room;
+use crate::input::offline::{NOT_REGULAR, exclusion, read_bounded, reason, too_large, too_many_files};
+use crate::input::{RawFile, Unread, has_timed_lines, text};
 
 /// How a compressed file begins.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
@@ -24,7 +27,7 @@ const BZIP2: [u8; 3] = *b"BZh";
 pub(super) const ZIP: [u8; 4] = *b"PK\x03\x04";
 
 /// How much of an archive shows what it is, in bytes: the header of its first file.
-pub(super) const HEADER_BYTES: u64 = 512;
+const HEADER_BYTES: u64 = 512;
 
 /// Why a link is not read.
 const LINK: &str = "it is a link in an archive";
@@ -32,53 +35,107 @@ const LINK: &str = "it is a link in an archive";
 /// What unpacking xz may take, in KiB: as much as its strongest level does.
 const MAX_XZ_KIB: u32 = 100 << 10;
 
-/// The files in a file that the user named, and in the archives among them; `None` if it is no archive and not compressed.
+/// A file that [`walk`] has found.
+pub(super) struct UnpackedEntry<'r> {
+    /// The archive's name and the path in it, joined with `/`. A single file that was compressed loses its ending.
+    pub name: String,
+    /// How many entries with a content came before it. Damage can go unnoticed in one walk, so it does not count.
+    pub index: usize,
+    /// Whether it stands for the whole container, and is no part of it.
+    pub is_whole: bool,
+    /// Its size in bytes, if that is known before it is read.
+    pub size: Option<u64>,
+    pub content: Result<&'r mut dyn Read, Unread>,
+}
+
+/// What takes the entries. Its error counts as a damage of the archive.
+type Visit<'v> = &'v mut dyn FnMut(UnpackedEntry<'_>) -> io::Result<()>;
+
+/// The files in an archive that is in memory, of which at most `max_bytes` are unpacked; `None` if it is no archive and not compressed.
+pub fn files(name: &str, bytes: &[u8], max_bytes: u64) -> Option<Vec<RawFile>> {
+    let container = is_archive(bytes).then(|| Container::in_memory(name, bytes.to_vec()))?;
+    Some(collect(&container, true, Some(max_bytes), &mut Room::of(max_bytes)))
+}
+
+/// The files in a container, sorted by name. What comes before a damage or a limit is given back, and the archive itself after it, with the
+/// reason in [`RawFile::unread`].
+pub(super) fn collect(
+    container: &Arc<Container>,
+    named: bool,
+    max_bytes: Option<u64>,
+    room: &mut Room,
+) -> Vec<RawFile> {
+    let mut files = Vec::new();
+    walk(container, max_bytes, &mut |entry| {
+        let file = RawFile { name: entry.name, named: named && entry.is_whole, ..RawFile::default() };
+        let location = Location { container: Arc::clone(container), index: entry.index };
+        files.push(match entry.content {
+            Ok(source) => room.admit(file, source, entry.size, location)?,
+            Err(unread) => RawFile { unread: Some(unread), ..file },
+        });
+        Ok(())
+    });
+    files.sort_by(|one, other| {
+        (one.name == container.name, &one.name).cmp(&(other.name == container.name, &other.name))
+    });
+    // A hidden folder is named once for each file in it.
+    files.dedup_by(|next, file| next.name == file.name && next.is_excluded());
+    files
+}
+
+/// Visits the files in a container, and in the archives among them. A container that is not packed is its own only file.
 ///
-/// A file in an archive is named by the archive and its path in there, joined with `/`. What comes before a damage, or before
-/// the limit on all inputs, is given back, and the archive itself after it, with the reason in [`RawFile::unread`].
-pub fn files(name: &str, bytes: &[u8]) -> Option<Vec<RawFile>> {
-    files_beside(name, bytes, 0)
-}
-
-/// The same where other inputs take so many bytes of that limit.
-pub fn files_beside(name: &str, bytes: &[u8], taken: u64) -> Option<Vec<RawFile>> {
-    Unpacking { bytes_left: MAX_TOTAL_BYTES.saturating_sub(taken), files_left: MAX_FILES }.files(name, bytes, 0)
-}
-
-/// Whether these bytes are an archive as `patrolint capture` writes it, which has its description among the first files.
-pub fn begins_capture(bytes: &[u8]) -> bool {
-    let head = decompressed_head(bytes);
-    is_tar(&head) && memchr::memmem::find(&head, b"\"patrolint_capture\"").is_some()
-}
-
-/// The same files with each compressed log replaced by its text. Other archives stay packed unless they are wanted.
-pub fn with_logs_unpacked(files: Vec<RawFile>, is_wanted: impl Fn(&str) -> bool) -> Vec<RawFile> {
-    let size = |files: &[RawFile]| files.iter().map(|file| file.bytes.len() as u64).sum::<u64>();
-    let mut taken = size(&files);
-    let unpack = |file: RawFile| {
-        let head = decompressed_head(&file.bytes);
-        let is_log = !is_tar(&head) && has_timed_lines(&head);
-        let Some(mut texts) = (is_log || is_archive(&file.bytes) && is_wanted(&file.name))
-            .then(|| files_beside(&file.name, &file.bytes, taken))
-            .flatten()
-        else {
-            return vec![file];
+/// Without `max_bytes`, the size of the container limits how much is unpacked.
+pub(super) fn walk(container: &Container, max_bytes: Option<u64>, visit: Visit<'_>) {
+    let bytes_left = Cell::new(0);
+    let mut walk = Walk { visit, entries: 0, contents: 0, bytes_left: &bytes_left };
+    let place = Place { name: container.name.clone(), depth: 0, is_whole: true };
+    let walked = container.open().and_then(|opened| {
+        let size = match opened {
+            OpenContainer::Seekable(_, size) => size,
+            OpenContainer::Pipe(_) => MAX_FILE_BYTES,
         };
-        // A log that reached a limit took time to unpack, too.
-        taken += if texts.iter().any(|text| text.unread.is_some()) { MAX_FILE_BYTES } else { size(&texts) };
-        texts.iter_mut().for_each(|text| text.named = file.named);
-        texts
-    };
-    files.into_iter().flat_map(unpack).collect()
+        bytes_left.set(max_bytes.unwrap_or(size.saturating_mul(MAX_EXPANSION).saturating_add(MAX_TOTAL_BYTES)));
+        match opened {
+            OpenContainer::Seekable(mut source, size) => {
+                let head = peek(&mut source)?.0;
+                source.rewind()?;
+                if head.starts_with(&ZIP) {
+                    return walk.zip(&place, source).or_else(|error| walk.damage(&place, &error));
+                }
+                walk.file(&place, &mut source, Some(size))
+            }
+            OpenContainer::Pipe(mut source) => walk.file(&place, &mut source, None),
+        }
+    });
+    if let Err(error) = walked {
+        // Nothing is read for this entry, so the visit cannot fail.
+        let _ = walk.report(&place, None, Err(Unread::Failed(reason(&error))));
+    }
 }
 
-/// The start of what is compressed in these bytes. It is empty if they are not compressed.
-fn decompressed_head(bytes: &[u8]) -> Vec<u8> {
-    let (unpacked, is_compressed) = decompressed(bytes, bytes);
-    let mut head = Vec::new();
-    // An archive that is cut off still shows what it was.
-    let _ = unpacked.take(if is_compressed { 64 << 10 } else { 0 }).read_to_end(&mut head);
-    head
+/// Whether a container is an archive as `patrolint capture` writes it, which has its description among the first files.
+pub(super) fn is_capture(container: &Container) -> bool {
+    let start = decompressed_start(container);
+    is_tar(&start) && memchr::memmem::find(&start, b"\"patrolint_capture\"").is_some()
+}
+
+/// Whether a container is a single log that is compressed.
+pub(super) fn is_compressed_log(container: &Container) -> bool {
+    let start = decompressed_start(container);
+    !is_tar(&start) && has_timed_lines(text::decode(&start).text.as_bytes())
+}
+
+/// The start of what is compressed in a container. It is empty if that is not compressed.
+fn decompressed_start(container: &Container) -> Vec<u8> {
+    let mut start = Vec::new();
+    if let Ok((head, source)) = container.open().and_then(|opened| peek(opened.into_reader()))
+        && let (plain, true) = decompressed(&head, source)
+    {
+        // An archive that is cut off still shows what it was.
+        let _ = plain.take(64 << 10).read_to_end(&mut start);
+    }
+    start
 }
 
 /// Whether these bytes begin an archive or a compressed file.
@@ -86,94 +143,132 @@ pub fn is_archive(bytes: &[u8]) -> bool {
     bytes.starts_with(&ZIP) || is_tar(bytes) || decompressed(bytes, bytes).1
 }
 
-/// What an archive and those inside of it may still take.
-struct Unpacking {
-    bytes_left: u64,
-    files_left: usize,
+/// Whether these bytes begin an archive that can hold several files.
+pub(super) fn has_entries(bytes: &[u8]) -> bool {
+    bytes.starts_with(&ZIP) || peek(decompressed(bytes, bytes).0).is_ok_and(|(head, _)| is_tar(&head))
 }
 
-impl Unpacking {
-    fn files(&mut self, name: &str, bytes: &[u8], depth: usize) -> Option<Vec<RawFile>> {
-        let mut files = Vec::new();
-        let read = if bytes.starts_with(&ZIP) {
-            self.zip(name, bytes, &mut files)
-        } else {
-            self.stream(name, bytes, &mut files)?
-        };
-        // A hidden folder is named once for each file in it.
-        files.dedup_by(|next, file| next.name == file.name && next.is_excluded());
-        files.extend(read.err().map(|error| RawFile {
-            name: name.to_owned(),
-            bytes: Vec::new(),
-            named: true,
-            unread: Some(match error.kind() {
-                ErrorKind::FileTooLarge => Unread::Exceeds(super::reason(&error)),
-                _ => Unread::Failed(format!("it is damaged: {}", super::reason(&error))),
-            }),
-        }));
-        if depth == MAX_NESTING {
-            for file in files.iter_mut().filter(|file| is_archive(&file.bytes)) {
-                let reason = format!("it is an archive inside {} others; unpack it first", MAX_NESTING + 1);
-                (file.bytes, file.unread) = (Vec::new(), Some(Unread::Exceeds(reason)));
-            }
-            return Some(files);
+/// A walk through a container.
+struct Walk<'w> {
+    visit: Visit<'w>,
+    entries: usize,
+    /// How many of the entries had a content.
+    contents: usize,
+    /// How much may still be decompressed.
+    bytes_left: &'w Cell<u64>,
+}
+
+/// Where a walk is.
+struct Place {
+    name: String,
+    /// How many archives lie around it.
+    depth: usize,
+    /// See [`UnpackedEntry::is_whole`].
+    is_whole: bool,
+}
+
+impl Place {
+    fn entry(&self, name: String) -> Self {
+        Self { name, depth: self.depth + 1, is_whole: false }
+    }
+
+    /// The place of what a single compressed file holds. Its name without the ending shows what it is.
+    fn decompressed(&self) -> Self {
+        let mut endings = [".gz", ".zst", ".xz", ".bz2"].into_iter();
+        let name = endings.find_map(|ending| self.name.strip_suffix(ending)).unwrap_or(&self.name);
+        Self { name: name.to_owned(), depth: self.depth + 1, is_whole: self.is_whole }
+    }
+}
+
+impl Walk<'_> {
+    /// Visits a file, or the files in it if it is an archive.
+    fn file(&mut self, place: &Place, source: &mut dyn Read, size: Option<u64>) -> io::Result<()> {
+        let (head, mut source) = peek(source)?;
+        if !is_archive(&head) {
+            return self.report(place, size, Ok(&mut source));
         }
-        let unpacked = files.into_iter().flat_map(|file| match self.files(&file.name, &file.bytes, depth + 1) {
-            Some(inner) => inner.into_iter().map(|inner| RawFile { named: file.named, ..inner }).collect(),
-            None => vec![file],
-        });
-        Some(unpacked.collect())
+        if MAX_NESTING < place.depth {
+            let reason = format!("it is an archive inside {} others; unpack it first", MAX_NESTING + 1);
+            return self.report(place, size, Err(Unread::Exceeds(reason)));
+        }
+        self.archive(place, &head, &mut source).or_else(|error| self.damage(place, &error))
     }
 
-    /// Reads a tar archive or a single file, compressed or not; `None` if it is neither.
-    fn stream(&mut self, name: &str, bytes: &[u8], files: &mut Vec<RawFile>) -> Option<io::Result<()>> {
-        let (unpacked, is_compressed) = decompressed(bytes, bytes);
-        let files_left = self.files_left;
-        let mut unpacked = Bounded { source: unpacked, left: &mut self.bytes_left };
-        let mut head = Vec::new();
-        let read = match unpacked.by_ref().take(HEADER_BYTES).read_to_end(&mut head) {
-            Err(error) => Err(error),
-            Ok(_) if is_tar(&head) => entries(name, head.as_slice().chain(unpacked), files_left, files),
-            Ok(_) if !is_compressed => return None,
-            Ok(_) => content(name, head.as_slice().chain(unpacked)).map(|file| files.push(file)),
-        };
-        self.files_left = self.files_left.saturating_sub(files.len());
-        Some(read)
+    fn archive(&mut self, place: &Place, head: &[u8], source: &mut dyn BufRead) -> io::Result<()> {
+        if head.starts_with(&ZIP) {
+            let bytes = read_bounded(source)?;
+            let bytes =
+                bytes.ok_or_else(|| exceeded(format!("{}; unpack the archive around it first", too_large())))?;
+            return self.zip(place, Box::new(Cursor::new(bytes)));
+        }
+        let (head, mut plain) = peek(Bounded { source: decompressed(head, source).0, left: self.bytes_left })?;
+        if is_tar(&head) { self.tar(place, &mut plain) } else { self.file(&place.decompressed(), &mut plain, None) }
     }
 
-    /// Adds the files of a zip archive, sorted by name, up to the error that ends it.
-    fn zip(&mut self, name: &str, bytes: &[u8], files: &mut Vec<RawFile>) -> io::Result<()> {
-        let mut archive = ZipArchive::new(io::Cursor::new(bytes))?;
-        let mut read = || {
-            for index in 0..archive.len() {
-                self.files_left = self.files_left.checked_sub(1).ok_or_else(|| exceeded(too_many_files()))?;
-                let entry = archive.by_index_raw(index)?;
-                let path = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
-                let (is_folder, is_link, is_encrypted) = (entry.is_dir(), entry.is_symlink(), entry.encrypted());
-                drop(entry);
-                let Some(mut file) = named(name, &path).filter(|_| !is_folder) else { continue };
-                if file.unread.is_some() {
-                    files.push(file);
-                    continue;
-                }
-                if is_link {
-                    file.unread = Some(Unread::Skipped(LINK.to_owned()));
-                } else if is_encrypted {
-                    file.unread = Some(Unread::Failed("it is encrypted".to_owned()));
-                } else {
-                    let entry = archive.by_index(index)?;
-                    match read_bounded(Bounded { source: entry, left: &mut self.bytes_left })? {
-                        Some(bytes) => file.bytes = bytes,
-                        None => file.unread = Some(Unread::Exceeds(too_large())),
-                    }
-                }
-                files.push(file);
+    fn tar(&mut self, place: &Place, source: &mut dyn Read) -> io::Result<()> {
+        let mut archive = Archive::new(source);
+        for entry in archive.entries()? {
+            let mut entry = entry?;
+            let Some(file) = tar_file(&place.name, &mut entry)? else { continue };
+            let size = entry.size();
+            self.entry(place, file, &mut Complete { source: entry, left: size }, size)?;
+        }
+        // A damage behind the last file shows only when all is read.
+        io::copy(&mut archive.into_inner(), &mut io::sink()).map(drop)
+    }
+
+    fn zip(&mut self, place: &Place, source: Box<dyn Seekable + '_>) -> io::Result<()> {
+        let mut archive = ZipArchive::new(source)?;
+        for index in 0..archive.len() {
+            let entry = archive.by_index_raw(index)?;
+            let path = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
+            let Some(mut file) = named(&place.name, &path).filter(|_| !entry.is_dir()) else { continue };
+            if file.unread.is_none() && entry.is_symlink() {
+                file.unread = Some(Unread::Skipped(LINK.to_owned()));
+            } else if file.unread.is_none() && entry.encrypted() {
+                file.unread = Some(Unread::Failed("it is encrypted".to_owned()));
             }
-            Ok(())
+            let size = entry.size();
+            drop(entry);
+            if file.unread.is_some() {
+                self.entry(place, file, &mut io::empty(), size)?;
+            } else {
+                self.entry(
+                    place,
+                    file,
+                    &mut Bounded { source: archive.by_index(index)?, left: self.bytes_left },
+                    size,
+                )?;
+            }
+        }
+        Ok(())
+    }
+
+    fn entry(&mut self, archive: &Place, file: RawFile, source: &mut dyn Read, size: u64) -> io::Result<()> {
+        if MAX_FILES <= self.entries {
+            return Err(exceeded(too_many_files()));
+        }
+        let place = archive.entry(file.name);
+        match file.unread {
+            Some(unread) => self.report(&place, None, Err(unread)),
+            None => self.file(&place, source, Some(size)),
+        }
+    }
+
+    fn damage(&mut self, place: &Place, error: &io::Error) -> io::Result<()> {
+        let unread = match error.kind() {
+            ErrorKind::FileTooLarge => Unread::Exceeds(reason(error)),
+            _ => Unread::Failed(format!("it is damaged: {}", reason(error))),
         };
-        let read = read();
-        files.sort_by(|one, other| one.name.cmp(&other.name));
-        read
+        self.report(place, None, Err(unread))
+    }
+
+    fn report(&mut self, place: &Place, size: Option<u64>, content: Result<&mut dyn Read, Unread>) -> io::Result<()> {
+        let index = self.contents;
+        self.entries += 1;
+        self.contents += usize::from(content.is_ok());
+        let content = content.map(|source| source as &mut dyn Read);
+        (self.visit)(UnpackedEntry { name: place.name.clone(), index, is_whole: place.is_whole, size, content })
     }
 }
 
@@ -188,6 +283,17 @@ fn named(archive: &str, path: &str) -> Option<RawFile> {
         }
     }
     Some(file)
+}
+
+/// The bytes that show what a source is, and the source with them.
+///
+/// # Errors
+///
+/// It cannot be read.
+pub fn peek<R: Read>(mut source: R) -> io::Result<(Vec<u8>, impl BufRead + use<R>)> {
+    let mut head = Vec::new();
+    source.by_ref().take(HEADER_BYTES).read_to_end(&mut head)?;
+    Ok((head.clone(), BufReader::new(io::Cursor::new(head).chain(source))))
 }
 
 /// The content of a source that begins with `head`, and whether it is compressed.
@@ -210,32 +316,19 @@ pub(super) fn is_tar(bytes: &[u8]) -> bool {
     bytes.get(257..262) == Some(b"ustar")
 }
 
-/// A single file that was compressed; its name without the ending shows what it is.
-fn content(name: &str, source: impl Read) -> io::Result<RawFile> {
-    let Some(bytes) = read_bounded(source)? else { return Err(exceeded(too_large())) };
-    let plain = ["gz", "zst", "xz", "bz2"]
-        .iter()
-        .find_map(|ending| name.strip_suffix(ending)?.strip_suffix('.'))
-        .unwrap_or(name);
-    Ok(RawFile { name: plain.to_owned(), bytes, named: true, unread: None })
-}
-
-/// Adds the files of an archive, sorted by name, up to the error that ends it before its end.
-fn entries(name: &str, source: impl Read, maximum: usize, files: &mut Vec<RawFile>) -> io::Result<()> {
-    let mut archive = Archive::new(source);
-    let read = archive.entries().and_then(|mut entries| {
-        entries.try_for_each(|entry| {
-            files.extend(read_entry(name, entry?)?);
-            if maximum < files.len() { Err(exceeded(too_many_files())) } else { Ok(()) }
-        })
-    });
-    files.sort_by(|one, other| one.name.cmp(&other.name));
-    // A damage behind the last file shows only when all is read.
-    read.and_then(|()| io::copy(&mut archive.into_inner(), &mut io::sink()).map(drop))
-}
-
-/// A file of an archive; `None` if it is metadata, or a directory.
+/// A whole file of a tar archive; `None` if it is metadata, or a directory.
 pub(super) fn read_entry(name: &str, mut entry: Entry<'_, impl Read>) -> io::Result<Option<RawFile>> {
+    let Some(mut file) = tar_file(name, &mut entry)? else { return Ok(None) };
+    if file.unread.is_none() && MAX_FILE_BYTES < entry.size() {
+        file.unread = Some(Unread::Exceeds(too_large()));
+    } else if file.unread.is_none() {
+        Complete { left: entry.size(), source: entry }.read_to_end(&mut file.bytes)?;
+    }
+    Ok(Some(file))
+}
+
+/// The name of a file in a tar archive, and why it is not read; `None` if it is metadata, or a directory.
+fn tar_file(name: &str, entry: &mut Entry<'_, impl Read>) -> io::Result<Option<RawFile>> {
     let Some(mut file) = named(name, &String::from_utf8_lossy(&entry.path_bytes())) else { return Ok(None) };
     let kind = entry.header().entry_type();
     if file.unread.is_some() {
@@ -243,19 +336,12 @@ pub(super) fn read_entry(name: &str, mut entry: Entry<'_, impl Read>) -> io::Res
     }
     if kind.is_symlink() || kind.is_hard_link() {
         file.unread = Some(Unread::Skipped(LINK.to_owned()));
-    } else if kind.is_gnu_sparse() || is_sparse_by_pax(&mut entry)? {
+    } else if kind.is_gnu_sparse() || is_sparse_by_pax(entry)? {
         file.unread = Some(Unread::Skipped("it is a sparse file in an archive".to_owned()));
     } else if kind.is_fifo() || kind.is_character_special() || kind.is_block_special() {
         file.unread = Some(Unread::Skipped(NOT_REGULAR.to_owned()));
     } else if !kind.is_file() {
         return Ok(None);
-    } else if MAX_FILE_BYTES < entry.size() {
-        file.unread = Some(Unread::Exceeds(too_large()));
-    } else {
-        let size = entry.size();
-        if (entry.read_to_end(&mut file.bytes)? as u64) < size {
-            return Err(ErrorKind::UnexpectedEof.into());
-        }
     }
     Ok(Some(file))
 }
@@ -269,15 +355,31 @@ fn is_sparse_by_pax(entry: &mut Entry<'_, impl Read>) -> io::Result<bool> {
 /// A source of which only so many bytes are read; more are an error.
 struct Bounded<'l, R> {
     source: R,
-    left: &'l mut u64,
+    left: &'l Cell<u64>,
 }
 
 impl<R: Read> Read for Bounded<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.source.read(buffer)?;
-        *self.left = self.left.checked_sub(count as u64).ok_or_else(|| {
-            exceeded(format!("with its content, all inputs together are larger than {} MiB", MAX_TOTAL_BYTES >> 20))
-        })?;
+        let left = self.left.get().checked_sub(count as u64);
+        self.left.set(left.unwrap_or(0));
+        left.map(|_| count).ok_or_else(|| exceeded("it unpacks to too much for its size; unpack it first".to_owned()))
+    }
+}
+
+/// A source that has to hold so many bytes. The reader of tar takes a file that is cut off for a shorter one.
+struct Complete<R> {
+    source: R,
+    left: u64,
+}
+
+impl<R: Read> Read for Complete<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.source.read(buffer)?;
+        if count == 0 && 0 < self.left && !buffer.is_empty() {
+            return Err(ErrorKind::UnexpectedEof.into());
+        }
+        self.left = self.left.saturating_sub(count as u64);
         Ok(count)
     }
 }
@@ -354,7 +456,7 @@ mod tests {
     }
 
     fn check(bytes: &[u8], expect: Option<&[(&str, &[u8])]>) {
-        let files = files("dump.gz", bytes);
+        let files = files("dump.gz", bytes, MAX_TOTAL_BYTES);
         let files = files
             .as_ref()
             .map(|files| files.iter().map(|file| (file.name.as_str(), file.bytes.as_slice())).collect::<Vec<_>>());
@@ -395,7 +497,7 @@ mod tests {
         ];
         for (name, packed) in PACKED {
             let bytes = STANDARD.decode(packed).expect("it is base64");
-            let files = files(name, &bytes).expect("it is an archive");
+            let files = files(name, &bytes, MAX_TOTAL_BYTES).expect("it is an archive");
             let files: Vec<_> = files.iter().map(|file| (file.name.as_str(), file.bytes.as_slice())).collect();
             let names = ["a.json", "b/patroni.yml"].map(|path| format!("{name}/{path}"));
             assert_eq!(files, [(names[0].as_str(), &b"{}\n"[..]), (names[1].as_str(), b"scope: demo\n")]);
@@ -404,25 +506,17 @@ mod tests {
 
     #[test]
     fn what_unpacks_to_too_much_is_refused() {
-        let check = |bytes: &[u8], expect: &str| {
-            let files = files("bomb.gz", bytes).expect("it is compressed");
-            let unread = files.last().and_then(|file| file.unread.clone());
-            assert_eq!(unread, Some(Unread::Exceeds(expect.to_owned())));
-        };
-        let zeros = |count: u64| {
-            let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
-            io::copy(&mut io::repeat(0).take(count), &mut encoder).expect("memory takes it");
-            encoder.finish().expect("memory takes it")
-        };
-        check(&zeros(MAX_FILE_BYTES + 1), "it is larger than 64 MiB");
-        let archive = [gzip(&tar(&[("a", b"content")])[..1024]), zeros(MAX_TOTAL_BYTES)].concat();
-        check(&archive, "with its content, all inputs together are larger than 128 MiB");
+        let archive = [gzip(&tar(&[("a", b"content")])[..1024]), gzip(&vec![0; 2 << 20])].concat();
+        let files = files("bomb.gz", &archive, 1 << 20).expect("it is compressed");
+        let [first, last] = files.as_slice() else { panic!("{files:?}") };
+        assert_eq!(first.bytes, b"content");
+        assert!(matches!(last.unread, Some(Unread::Exceeds(_))), "{:?}", last.unread);
     }
 
     #[test]
     fn what_comes_before_a_damage_is_read() {
         let check = |name: &str, bytes: &[u8], expect: &[&str]| {
-            let files = files(name, bytes).expect("it is an archive");
+            let files = files(name, bytes, MAX_TOTAL_BYTES).expect("it is an archive");
             let (damaged, sound) = files.split_last().expect("the damage is reported");
             assert_eq!(sound.iter().map(|file| file.name.as_str()).collect::<Vec<_>>(), expect);
             let Some(Unread::Failed(reason)) = &damaged.unread else { panic!("{damaged:?}") };

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use crate::input::bounds::MAX_FILE_BYTES;
 use crate::input::offline::revision::{RevisionError, run};
-use crate::input::offline::{prefix, too_large};
-use crate::input::{RawFile, Unread};
+use crate::input::offline::{archive, prefix, room, too_large};
+use crate::input::{RawFile, Unread, text};
 
 /// Whether a word names a commit in the repository of a path.
 pub fn is_revision(word: &str, path: &str) -> bool {
@@ -32,16 +32,12 @@ pub fn files_at(revision: &str, path: &str, files: &[RawFile]) -> Result<Vec<Raw
     statuses.extend(changes.chunks_exact(2).map(|pair| (pair[1].as_str(), pair[0].as_str())));
     let restored = |file: RawFile, name: &str| {
         let bytes = git(&["cat-file", "blob", &format!("{base}:{name}")])?;
-        Ok(if bytes.len() as u64 <= MAX_FILE_BYTES {
-            RawFile { bytes, ..file }
-        } else {
-            RawFile { bytes: Vec::new(), unread: Some(Unread::Exceeds(too_large())), ..file }
-        })
+        Ok(with_content(file, bytes))
     };
     let in_repository = |name: &str| Some(fs::canonicalize(name).ok()?.strip_prefix(&top).ok()?.to_str()?.to_owned());
     let mut earlier = Vec::new();
     for file in files {
-        let name = in_repository(&file.name).filter(|_| file.unread.is_none()).unwrap_or_default();
+        let name = in_repository(&file.name).filter(|_| file.unread.is_none() || file.is_digest()).unwrap_or_default();
         match statuses.get(name.as_str()) {
             None => earlier.push(file.clone()),
             Some(&("A" | "D")) => {}
@@ -58,6 +54,18 @@ pub fn files_at(revision: &str, path: &str, files: &[RawFile]) -> Result<Vec<Raw
     }
     earlier.sort_by(|one, other| one.name.split('/').cmp(other.name.split('/')));
     Ok(earlier)
+}
+
+/// A file with this content, of which as much is kept as of a file on disk.
+fn with_content(file: RawFile, bytes: Vec<u8>) -> RawFile {
+    let file = RawFile { bytes: Vec::new(), unread: None, ..file };
+    if !file.named && (archive::is_archive(&bytes) || text::is_binary(&bytes)) {
+        room::digest(file, bytes.as_slice(), Unread::Binary).expect("memory is readable")
+    } else if bytes.len() as u64 <= MAX_FILE_BYTES {
+        RawFile { bytes, ..file }
+    } else {
+        RawFile { unread: Some(Unread::Exceeds(too_large())), ..file }
+    }
 }
 
 fn folder_of(path: &str) -> &Path {

@@ -17,6 +17,9 @@ pub(super) const ENVIRONMENT: &str = ".env";
 /// What a hidden entry is, for [`crate::input::Unread::Excluded`].
 pub(super) const HIDDEN: &str = "hidden";
 
+/// What an entry is that Git ignores.
+pub const IGNORED: &str = "excluded by .gitignore";
+
 /// A directory as the user named it, and its real path.
 type Named = (PathBuf, PathBuf);
 
@@ -76,7 +79,7 @@ impl Exclusions {
         if is_directory && DEPENDENCIES.contains(&name) {
             return Some("a folder of dependencies");
         }
-        self.ignore(&real(named, path), is_directory).then_some("excluded by .gitignore")
+        self.ignore(&real(named, path), is_directory).then_some(IGNORED)
     }
 
     /// Whether Git ignores a path: of all lists the lowest one that matches decides.

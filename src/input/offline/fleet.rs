@@ -1,14 +1,15 @@
 //! Inputs of any size, piece by piece: each entry of a directory or an archive is one.
 
 use std::fs;
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, BufRead, Read};
 use std::path::Path;
 
 use tar::Archive;
 
-use crate::input::RawFile;
 use crate::input::bounds::{MAX_FILES, MAX_TOTAL_BYTES};
-use crate::input::offline::{PIPES, archive, open_regular, prefix, read_bounded, too_large};
+use crate::input::offline::archive::{self, peek};
+use crate::input::offline::{PIPES, open_regular, prefix, read_bounded, too_large};
+use crate::input::{RawFile, text};
 
 /// A folder with one of these is a capture, and not a fleet of them.
 const OF_A_CAPTURE: [&str; 2] = ["capture.json", "dcs"];
@@ -39,7 +40,7 @@ pub fn read(path: &str, visit: Visit<'_>) -> io::Result<()> {
     if head.starts_with(&archive::ZIP) {
         let bytes = read_bounded(source)?
             .ok_or_else(|| io::Error::other(format!("{}; use tar, which has no limit", too_large())))?;
-        let files = archive::files(path, &bytes).unwrap_or_default();
+        let files = archive::files(path, &bytes, MAX_TOTAL_BYTES).unwrap_or_default();
         let top = top(path, files.iter().filter(|file| !file.is_excluded()).map(|file| file.name.clone()));
         grouped(&top, files.into_iter().map(Ok), visit)
     } else if archive::is_tar(&head) {
@@ -55,7 +56,7 @@ pub fn read(path: &str, visit: Visit<'_>) -> io::Result<()> {
         // A damage behind the last file shows only when all is read.
         io::copy(&mut source, &mut io::sink()).map(drop)
     } else {
-        visit(Piece::Text(&mut source))
+        visit(Piece::Text(&mut text::without_mark(source)))
     }
 }
 
@@ -103,17 +104,6 @@ fn open(path: &str) -> io::Result<(Vec<u8>, impl BufRead + use<>)> {
         if path == "-" { Box::new(io::stdin()) } else { Box::new(open_regular(Path::new(path), PIPES)?) };
     let (head, source) = peek(source)?;
     peek(archive::decompressed(&head, source).0)
-}
-
-/// The bytes that show what a source is, and the source with them.
-///
-/// # Errors
-///
-/// It cannot be read.
-pub fn peek<R: Read>(mut source: R) -> io::Result<(Vec<u8>, impl BufRead + use<R>)> {
-    let mut head = Vec::new();
-    source.by_ref().take(archive::HEADER_BYTES).read_to_end(&mut head)?;
-    Ok((head.clone(), BufReader::with_capacity(1 << 16, io::Cursor::new(head).chain(source))))
 }
 
 fn entries<'a>(

@@ -1,21 +1,28 @@
-//! Files, directories, archives and standard input, read whole; bounded in depth, number and size.
+//! Files, directories, archives and standard input; bounded in depth, number and size.
+//!
+//! `archive` unpacks, `room` decides what stays in memory, and `stream` reads the rest when a reader asks for it.
 
 pub mod archive;
 pub mod checkout;
+pub mod container;
 pub mod earlier;
 pub(crate) mod exclusion;
 pub mod fleet;
 pub mod revision;
+pub mod room;
+pub mod stream;
 
 use std::collections::{HashSet, VecDeque};
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
+use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use crate::input::bounds::{MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES, MAX_TAIL_BYTES, MAX_TOTAL_BYTES};
+use crate::input::bounds::{MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES};
+use crate::input::offline::container::{Container, DeferredFile, Location};
 use crate::input::offline::exclusion::Exclusions;
-use crate::input::{RawFile, Unread};
-use crate::input::{has_timed_lines, may_matter};
+use crate::input::offline::room::Room;
+use crate::input::{RawFile, Unread, may_matter};
 
 /// Why an input cannot be read; the user or the environment is to blame.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, miette::Diagnostic)]
@@ -89,40 +96,25 @@ pub(crate) fn without_hidden_files(mut files: Vec<RawFile>) -> Vec<RawFile> {
     files
 }
 
-/// A file that is too large to be kept.
-pub enum Large<'l> {
-    /// It is on disk, and can be read later.
-    OnDisk(&'l Path),
-    /// It has to be read now.
-    Passing(&'l mut dyn BufRead),
-}
-
-/// A function that takes the name and the content of a file that is too large to be kept.
-pub type Stream<'s> = &'s mut dyn FnMut(&str, Large<'_>) -> io::Result<()>;
-
-/// Opens a file that was given to a [`Stream`].
-///
-/// # Errors
-///
-/// It cannot be read, or is no regular file.
-pub fn open_large(path: &Path) -> io::Result<impl BufRead> {
-    Ok(BufReader::with_capacity(256 << 10, open_regular(path, "")?))
-}
-
-/// Like [`read`]; what exceeds a limit on sizes is given to `stream` instead, piece by piece, and is not among the files.
-///
-/// # Errors
-///
-/// Those of [`read`].
-pub fn read_with(paths: &[String], stream: Option<Stream<'_>>) -> Result<Vec<RawFile>, InputError> {
-    Reader { stream, ..Reader::default() }.read(paths)
-}
-
-/// The files in a file that was found in a directory: those of an archive, or the file itself.
-pub fn unpacked(file: RawFile) -> Vec<RawFile> {
-    match archive::files(&file.name, &file.bytes) {
-        Some(files) => files,
+/// The files in a file: those of an archive, or the file itself.
+pub fn unpacked(file: RawFile, room: &mut Room) -> Vec<RawFile> {
+    match container_of(&file) {
+        Some(container) => archive::collect(&container, file.named, None, room),
         None => vec![file],
+    }
+}
+
+/// Whether a file is a single log that is compressed.
+pub fn is_compressed_log(file: &RawFile) -> bool {
+    container_of(file).is_some_and(|container| archive::is_compressed_log(&container))
+}
+
+/// `None` if the file is no archive.
+fn container_of(file: &RawFile) -> Option<Arc<Container>> {
+    match &file.unread {
+        Some(Unread::Packed(container)) => Some(Arc::clone(container)),
+        None if archive::is_archive(&file.bytes) => Some(Container::in_memory(&file.name, file.bytes.clone())),
+        _ => None,
     }
 }
 
@@ -134,9 +126,9 @@ pub fn unpacked(file: RawFile) -> Vec<RawFile> {
 pub fn read_all(paths: &[String]) -> Result<Vec<RawFile>, InputError> {
     let files = read(paths)?;
     let refused = |file: &RawFile| match &file.unread {
-        Some(Unread::Failed(reason) | Unread::Exceeds(reason)) => {
-            Some(InputError::Unreadable { name: file.name.clone(), reason: reason.clone() })
-        }
+        Some(
+            unread @ (Unread::Failed(_) | Unread::Exceeds(_) | Unread::Deferred(DeferredFile { may_matter: true, .. })),
+        ) => Some(InputError::Unreadable { name: file.name.clone(), reason: unread.reason() }),
         _ => None,
     };
     files.iter().find_map(refused).map_or(Ok(files), Err)
@@ -180,26 +172,20 @@ pub fn prefix(directory: &str) -> String {
 }
 
 #[derive(Default)]
-struct Reader<'s> {
+struct Reader {
     entries: Entries,
-    files: Vec<RawFile>,
-    total_bytes: u64,
-    read_standard_input: bool,
+    listed: Vec<ListedFile>,
+    room: Room,
     paths: Vec<String>,
     /// The real paths below which links are followed: those that the user named, or their repositories.
     roots: Vec<PathBuf>,
-    stream: Option<Stream<'s>>,
 }
 
-/// What was read of a file.
-enum Content {
-    Whole(Vec<u8>),
-    /// It was given to the stream.
-    Streamed,
-    TooLarge {
-        /// See [`may_matter`].
-        may_matter: bool,
-    },
+/// A file whose content has not been looked at yet.
+struct ListedFile {
+    file: RawFile,
+    /// Where it is on disk, with its size in bytes; `None` for standard input, and for a file that is not read.
+    on_disk: Option<(PathBuf, u64)>,
 }
 
 /// A directory that is to be entered.
@@ -213,83 +199,84 @@ struct Directory {
     exclusions: Exclusions,
 }
 
-impl Reader<'_> {
+impl Reader {
     fn read(mut self, paths: &[String]) -> Result<Vec<RawFile>, InputError> {
-        self.paths = paths.to_vec();
-        for path in paths {
-            self.path(path)?;
+        if 1 < paths.iter().filter(|path| *path == "-").count() {
+            return Err(InputError::StandardInputTwice);
         }
+        self.paths = paths.to_vec();
+        paths.iter().for_each(|path| self.list(path));
+        // The smallest files come first, so that data files cannot take the room of a configuration.
+        let mut listed = Vec::from_iter(std::mem::take(&mut self.listed).into_iter().enumerate());
+        listed.sort_by_key(|(_, listed)| listed.on_disk.as_ref().map(|(_, size)| *size));
+        let mut read = Vec::from_iter(listed.into_iter().map(|(index, listed)| (index, self.content(listed))));
+        read.sort_by_key(|(index, _)| *index);
         // An entry that the user has named is read, although the walk of its directory has left it out.
         let named: HashSet<String> = paths.iter().map(|path| prefix(path)).collect();
-        self.files.retain(|file| !file.is_excluded() || !named.contains(&prefix(&file.name)));
-        Ok(self.files)
+        let files = read.into_iter().flat_map(|(_, files)| files);
+        Ok(files.filter(|file| !file.is_excluded() || !named.contains(&prefix(&file.name))).collect())
     }
 
-    fn path(&mut self, name: &str) -> Result<(), InputError> {
+    fn list(&mut self, name: &str) {
+        let file = RawFile { name: name.to_owned(), named: true, ..RawFile::default() };
         if name == "-" {
-            if std::mem::replace(&mut self.read_standard_input, true) {
-                return Err(InputError::StandardInputTwice);
-            }
-            let read = self.content(name, io::stdin().lock());
-            self.named(name, read);
-        } else if fs::metadata(name).is_ok_and(|metadata| metadata.is_dir()) {
-            self.directory(name);
-        } else {
-            let read = open_regular(Path::new(name), PIPES).and_then(|file| self.on_disk(name, Path::new(name), file));
-            self.named(name, read);
+            return self.listed.push(ListedFile { file, on_disk: None });
         }
-        Ok(())
-    }
-
-    /// Reads a regular file, or names it to the stream if it is too large.
-    fn on_disk(&mut self, name: &str, path: &Path, file: File) -> io::Result<Content> {
-        match &mut self.stream {
-            Some(stream) if MAX_FILE_BYTES < file.metadata()?.len() => {
-                stream(name, Large::OnDisk(path)).map(|()| Content::Streamed)
-            }
-            None if MAX_FILE_BYTES < file.metadata()?.len() && has_timed_lines(&start_of(path)?) => {
-                self.keep(RawFile {
-                    name: format!("{name} (its end)"),
-                    bytes: last_lines(file)?,
-                    ..RawFile::default()
-                });
-                Ok(Content::TooLarge { may_matter: true })
-            }
-            _ => self.content(name, file),
+        match fs::metadata(name) {
+            Ok(metadata) if metadata.is_dir() => self.directory(name),
+            Ok(metadata) => self.listed.push(ListedFile { file, on_disk: Some((name.into(), metadata.len())) }),
+            Err(error) => self.leave_out(name.to_owned(), true, Unread::Failed(reason(&error))),
         }
     }
 
-    /// Reads a file, or gives it to the stream if it is too large.
-    fn content(&mut self, name: &str, mut source: impl Read) -> io::Result<Content> {
-        let bytes = read_beyond_bound(&mut source)?;
+    fn leave_out(&mut self, name: String, named: bool, unread: Unread) {
+        let file = RawFile { name, named, unread: Some(unread), ..RawFile::default() };
+        self.listed.push(ListedFile { file, on_disk: None });
+    }
+
+    /// A file with its content, or the files in it if it is an archive.
+    fn content(&mut self, ListedFile { file, on_disk }: ListedFile) -> Vec<RawFile> {
+        let read = match on_disk {
+            _ if file.unread.is_some() => return vec![file],
+            Some((path, size)) => self.file_on_disk(file.clone(), path, size),
+            None => self.standard_input(file.clone()),
+        };
+        read.unwrap_or_else(|error| vec![RawFile { unread: Some(Unread::Failed(reason(&error))), ..file }])
+    }
+
+    fn file_on_disk(&mut self, file: RawFile, path: PathBuf, size: u64) -> io::Result<Vec<RawFile>> {
+        let (head, mut source) = archive::peek(open_regular(&path, PIPES)?)?;
+        let container = Container::on_disk(&file.name, path);
+        if !archive::is_archive(&head) {
+            return Ok(vec![self.room.admit(file, &mut source, Some(size), Location { container, index: 0 })?]);
+        }
+        if file.named || archive::is_capture(&container) {
+            return Ok(archive::collect(&container, file.named, None, &mut self.room));
+        }
+        // An archive in a directory can be a release or a backup, which only the files beside it show.
+        Ok(vec![room::digest(file, source, Unread::Packed(container))?])
+    }
+
+    fn standard_input(&mut self, file: RawFile) -> io::Result<Vec<RawFile>> {
+        let mut bytes = Vec::new();
+        room::read_beyond(io::stdin().lock(), MAX_FILE_BYTES, &mut bytes)?;
         if bytes.len() as u64 <= MAX_FILE_BYTES {
-            return Ok(Content::Whole(bytes));
+            return Ok(archive::collect(&Container::in_memory(&file.name, bytes), true, None, &mut self.room));
         }
-        let Some(stream) = &mut self.stream else { return Ok(Content::TooLarge { may_matter: may_matter(&bytes) }) };
-        stream(name, Large::Passing(&mut BufReader::new(bytes.as_slice().chain(source))))?;
-        Ok(Content::Streamed)
+        // A pipe cannot be read again for the large files in an archive.
+        let unread = if archive::has_entries(&bytes) {
+            Unread::Exceeds(format!("{}; save the archive to a file, and name that", too_large()))
+        } else {
+            let container = Container::of_pipe(&file.name, Cursor::new(bytes).chain(io::stdin()));
+            let location = Location { container, index: 0 };
+            Unread::Deferred(DeferredFile { location, may_matter: true, is_too_large: true })
+        };
+        Ok(vec![RawFile { unread: Some(unread), ..file }])
     }
 
-    /// Keeps what was read of a file that the user named, or of the archive that it is.
-    fn named(&mut self, name: &str, read: io::Result<Content>) {
-        let file = |bytes, unread| RawFile { name: name.to_owned(), bytes, named: true, unread };
-        let failed = |reason| file(Vec::new(), Some(Unread::Failed(reason)));
-        match read {
-            Err(error) => self.keep(failed(reason(&error))),
-            Ok(Content::Streamed) => {}
-            Ok(Content::TooLarge { .. }) => self.keep(file(Vec::new(), Some(Unread::Exceeds(too_large())))),
-            Ok(Content::Whole(bytes)) => {
-                match archive::files_beside(name, &bytes, if self.stream.is_some() { 0 } else { self.total_bytes }) {
-                    Some(files) => files.into_iter().for_each(|file| self.keep(file)),
-                    None => self.keep(file(bytes, None)),
-                }
-            }
-        }
-    }
-
-    /// Reads everything below a directory. Links to directories come last, so that a file has its own path if it can.
+    /// Lists everything below a directory. Links to directories come last, so that a file has its own path if it can.
     fn directory(&mut self, top: &str) {
-        let first = self.files.len();
+        let first = self.listed.len();
         let mut entered = HashSet::new();
         let exclusions = match self.entries {
             Entries::All => Exclusions::none(),
@@ -298,31 +285,25 @@ impl Reader<'_> {
         let mut directories = vec![Directory { prefix: prefix(top), path: PathBuf::from(top), depth: 0, exclusions }];
         let mut links = VecDeque::new();
         while let Some(directory) = directories.pop().or_else(|| links.pop_front()) {
-            if MAX_FILES < entered.len().max(self.files.len() - first) {
-                self.keep(RawFile {
-                    name: top.to_owned(),
-                    named: true,
-                    unread: Some(Unread::Exceeds(too_many_files())),
-                    ..RawFile::default()
-                });
+            if MAX_FILES < entered.len().max(self.listed.len() - first) {
+                self.leave_out(top.to_owned(), true, Unread::Exceeds(too_many_files()));
                 break;
             }
             let (entries, exclusions) = match directory.enter(&mut entered) {
                 Ok(entries) => (entries, directory.exclusions.below(&directory.path)),
                 Err(unread) => {
                     let name = if directory.depth == 0 { top } else { directory.prefix.trim_end_matches('/') };
-                    let (name, named) = (name.to_owned(), directory.depth == 0);
-                    self.keep(RawFile { name, named, unread: Some(unread), ..RawFile::default() });
+                    self.leave_out(name.to_owned(), directory.depth == 0, unread);
                     continue;
                 }
             };
             for (entry_name, path) in entries {
                 let name = format!("{}{entry_name}", directory.prefix);
                 if let Some(what) = exclusions.exclude(&entry_name, &path) {
-                    self.keep(RawFile { name, unread: Some(Unread::Excluded(what)), ..RawFile::default() });
+                    self.leave_out(name, false, Unread::Excluded(what));
                     continue;
                 }
-                let read = match fs::metadata(&path) {
+                let size = match fs::metadata(&path) {
                     Ok(metadata) if path.is_symlink() && !self.contains(&path) => {
                         let matters = metadata.is_dir()
                             || FILES_THAT_MATTER.iter().any(|end| name.ends_with(end))
@@ -346,29 +327,19 @@ impl Reader<'_> {
                         continue;
                     }
                     Ok(metadata) if !metadata.is_file() => Err(Unread::Skipped(NOT_REGULAR.to_owned())),
-                    Ok(_) => match File::open(&path).and_then(|file| self.on_disk(&name, &path, file)) {
-                        Ok(Content::Streamed) => continue,
-                        Ok(Content::Whole(bytes)) => match self.capture_in(&name, &bytes) {
-                            Some(files) => {
-                                files.into_iter().for_each(|file| self.keep(RawFile { named: false, ..file }));
-                                continue;
-                            }
-                            None => Ok(bytes),
-                        },
-                        Ok(Content::TooLarge { may_matter: true }) => Err(Unread::Exceeds(too_large())),
-                        Ok(Content::TooLarge { .. }) => Err(Unread::Skipped(too_large())),
-                        Err(error) => Err(Unread::Failed(reason(&error))),
-                    },
+                    Ok(metadata) => Ok(metadata.len()),
                     Err(error) => Err(Unread::Failed(reason(&error))),
                 };
-                let (bytes, unread) = match read {
-                    Ok(bytes) => (bytes, None),
-                    Err(unread) => (Vec::new(), Some(unread)),
-                };
-                self.keep(RawFile { name, bytes, named: false, unread });
+                match size {
+                    Ok(size) => {
+                        let file = RawFile { name, ..RawFile::default() };
+                        self.listed.push(ListedFile { file, on_disk: Some((path, size)) });
+                    }
+                    Err(unread) => self.leave_out(name, false, unread),
+                }
             }
         }
-        self.files[first..].sort_by(|one, other| one.name.split('/').cmp(other.name.split('/')));
+        self.listed[first..].sort_by(|one, other| one.file.name.split('/').cmp(other.file.name.split('/')));
     }
 
     /// Whether a link leads to a path that the user named, or into the git repository of one.
@@ -379,31 +350,6 @@ impl Reader<'_> {
             self.roots = self.paths.iter().flat_map(fs::canonicalize).map(repository).collect();
         }
         fs::canonicalize(link).is_ok_and(|target| self.roots.iter().any(|root| target.starts_with(root)))
-    }
-
-    /// The files of a capture that lies in a directory. Other archives there are releases and backups, and stay packed.
-    fn capture_in(&self, name: &str, bytes: &[u8]) -> Option<Vec<RawFile>> {
-        if archive::begins_capture(bytes) { archive::files_beside(name, bytes, self.total_bytes) } else { None }
-    }
-
-    /// Keeps a file; of one that is too much for all inputs together only the name.
-    fn keep(&mut self, mut file: RawFile) {
-        let bytes = file.bytes.len() as u64;
-        let is_too_much = MAX_TOTAL_BYTES < self.total_bytes + bytes;
-        if let Some(stream) = self.stream.as_mut().filter(|_| is_too_much)
-            && stream(&file.name, Large::Passing(&mut file.bytes.as_slice())).is_ok()
-        {
-            return;
-        }
-        if is_too_much {
-            let reason = format!("all inputs together are larger than {} MiB", MAX_TOTAL_BYTES >> 20);
-            let matters = file.named || may_matter(&file.bytes);
-            file.unread = Some(if matters { Unread::Exceeds(reason) } else { Unread::Skipped(reason) });
-            file.bytes = Vec::new();
-        } else {
-            self.total_bytes += bytes;
-        }
-        self.files.push(file);
     }
 }
 
@@ -442,15 +388,6 @@ fn start_of(path: &Path) -> io::Result<Vec<u8>> {
     let mut start = Vec::new();
     open_regular(path, "")?.take(64 << 10).read_to_end(&mut start)?;
     Ok(start)
-}
-
-/// The whole lines in the last [`MAX_TAIL_BYTES`] of a larger file.
-fn last_lines(mut file: File) -> io::Result<Vec<u8>> {
-    file.seek(SeekFrom::End(-(MAX_TAIL_BYTES as i64)))?;
-    let (mut end, mut lines) = (BufReader::new(file.take(MAX_TAIL_BYTES as u64)), Vec::new());
-    end.skip_until(b'\n')?;
-    end.read_to_end(&mut lines)?;
-    Ok(lines)
 }
 
 fn too_large() -> String {
@@ -516,19 +453,9 @@ fn sorted_entries(directory: &Path, exclusions: &Exclusions) -> io::Result<Vec<(
 
 /// Everything, or `None` if it is larger than [`MAX_FILE_BYTES`].
 fn read_bounded(source: impl Read) -> io::Result<Option<Vec<u8>>> {
-    Ok(Some(read_beyond_bound(source)?).filter(|bytes| bytes.len() as u64 <= MAX_FILE_BYTES))
-}
-
-/// At most one byte more than [`MAX_FILE_BYTES`].
-fn read_beyond_bound(mut source: impl Read) -> io::Result<Vec<u8>> {
-    const SMALL: u64 = 8 << 20;
     let mut bytes = Vec::new();
-    if source.by_ref().take(SMALL).read_to_end(&mut bytes)? as u64 == SMALL {
-        // Memory that is not touched costs nothing, whereas each doubling leaves a copy behind.
-        bytes.reserve_exact((MAX_FILE_BYTES + 2 - SMALL) as usize);
-        source.take(MAX_FILE_BYTES + 1 - SMALL).read_to_end(&mut bytes)?;
-    }
-    Ok(bytes)
+    room::read_beyond(source, MAX_FILE_BYTES, &mut bytes)?;
+    Ok(Some(bytes).filter(|bytes| bytes.len() as u64 <= MAX_FILE_BYTES))
 }
 
 /// The message of the operating system, without the error number.
@@ -673,7 +600,8 @@ mod tests {
         let file = File::options().write(true).open(scratch.0.join("large.json")).expect("writable");
         file.set_len(MAX_FILE_BYTES + 1).expect("sparse files are possible");
         let files = read(&[scratch.name()]).expect("readable");
-        assert_eq!(files[0].unread, Some(Unread::Skipped("it is larger than 64 MiB".to_owned())));
+        let Some(Unread::Deferred(deferred)) = &files[0].unread else { panic!("{files:?}") };
+        assert_eq!(deferred.refusal(), Unread::Skipped("it is larger than 64 MiB".to_owned()));
         let name = format!("{}/large.json", scratch.name());
         let error = read_all(std::slice::from_ref(&name)).expect_err("too large");
         assert_eq!(error, InputError::Unreadable { name, reason: "it is larger than 64 MiB".to_owned() });

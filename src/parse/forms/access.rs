@@ -40,7 +40,6 @@ pub(super) fn is_ident(file: FileName<'_>, text: &str) -> Option<bool> {
 }
 
 fn begins_with_rule(text: &str) -> bool {
-    let text = text.trim_start_matches('\u{feff}');
     let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     let words: Vec<&str> = lines
         .next()

@@ -1,7 +1,12 @@
 //! Files that are no text, by the bytes that they begin with.
 
+use crate::input::text;
+
 /// What a file with a zero in it is, as far as its first bytes show.
 pub const BINARY: &str = "binary";
+
+/// So many bytes at the start of a file are searched for zeros.
+const START_BYTES: usize = 8 << 10;
 
 /// What a file is that is not a string.
 pub fn magic(bytes: &[u8]) -> Option<&'static str> {
@@ -25,7 +30,15 @@ pub fn magic(bytes: &[u8]) -> Option<&'static str> {
     if bytes.get(257..262) == Some(b"ustar") {
         return Some("a tar archive");
     }
-    bytes[..bytes.len().min(8192)].contains(&0).then_some(BINARY)
+    let start = &bytes[..bytes.len().min(START_BYTES)];
+    (start.contains(&0) && text::decode(start).text.contains('\0')).then_some(BINARY)
+}
+
+/// Whether a file has zeros, and still may be a text. UTF-16 without a byte order mark is like that, and so is a log after a crash.
+pub fn is_text_with_zeros(path: &str, bytes: &[u8]) -> bool {
+    let start = &bytes[..bytes.len().min(START_BYTES)];
+    let is_named_as_text = [".csv", ".json", ".log", ".out", ".txt"].iter().any(|end| path.ends_with(end));
+    magic(bytes) == Some(BINARY) && start.iter().any(|byte| *byte != 0) && (is_named_as_text || !text::is_binary(start))
 }
 
 #[cfg(test)]

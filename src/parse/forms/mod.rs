@@ -81,9 +81,9 @@ use std::borrow::Cow;
 use crate::input::bounds::{MAX_CONFIGURATION_BYTES, MAX_DOCUMENT_BYTES, MAX_LINES, has_too_many_lines};
 use crate::input::may_matter;
 use crate::input::source_map::{Position, SourceId, SourceMap};
+use crate::input::text::{self, DecodedText, TextEncoding};
 use crate::input::{RawFile, Unread};
 use crate::parse::dump::{KeyDump, Malformed};
-use crate::parse::encoding::{self, Decoded};
 use crate::parse::format_version::NewerFormat;
 use crate::parse::forms::content::{Body, Configuration, Content, Document};
 use crate::parse::forms::names::Names;
@@ -92,6 +92,7 @@ use crate::parse::grave;
 use crate::parse::tree::{Mapping, Node, Value, size_of_json};
 use crate::parse::{own_output, pasted, yaml};
 
+pub(crate) use crate::parse::forms::magic::is_text_with_zeros;
 pub use crate::parse::forms::names::{FileName, Vocabulary};
 pub use crate::parse::forms::other_tools::{is_of_proxy, may_be_output, of_lines as tool_of_yaml};
 pub(crate) use crate::parse::forms::psql_table::rows_within as sql_rows_within;
@@ -260,6 +261,11 @@ pub fn identify(file: &RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, 
         }
         Some(Unread::Failed(reason)) => return Err(fail(Problem::Unreadable(reason), true)),
         Some(Unread::Exceeds(reason)) => return Err(fail(Problem::Exceeds(reason), true)),
+        Some(Unread::Deferred(deferred)) => return Err(fail(Problem::Exceeds(deferred.reason()), deferred.may_matter)),
+        Some(Unread::Packed(_) | Unread::Binary) => {
+            let problem = not_text(&name, bytes).unwrap_or(Problem::Binary(magic::BINARY));
+            return Err(fail(problem, FileName::of(&name, named).is_of_a_form()));
+        }
         None if has_too_many_lines(bytes) => {
             return Err(fail(Problem::Exceeds(format!("it has more than {MAX_LINES} lines")), may_matter(bytes)));
         }
@@ -283,40 +289,19 @@ pub fn identify(file: &RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, 
     if file.is_documentation() && !named {
         return Err(fail(Problem::Unknown("documentation"), false));
     }
-    let magic = magic::magic(bytes);
-    let utf16 = encoding::utf16(bytes).filter(|_| magic.is_none_or(|kind| kind == magic::BINARY));
-    if let Some(kind) = magic.filter(|_| utf16.is_none()) {
-        return Err(fail(Problem::Binary(kind), file.is_of_a_form()));
+    if let Some(problem) = not_text(&name, bytes) {
+        return Err(fail(problem, file.is_of_a_form()));
     }
-    let text = match (utf16, str::from_utf8(bytes)) {
-        (Some(decoded), _) => {
-            return match of_other_encoding(file, &decoded, vocabulary) {
-                Ok((form, content)) => Ok(Document { form, content, name }),
-                Err(problem) => Err(fail(problem, file.is_of_a_form())),
-            };
-        }
-        (None, Ok(text)) => Cow::Borrowed(text),
-        // PostgreSQL reads comments in any encoding.
-        (None, Err(_)) if access::is_ident(file, "").is_some() => String::from_utf8_lossy(bytes),
-        (None, Err(error)) => {
-            let offset = error.valid_up_to();
-            let lossy = String::from_utf8_lossy(bytes);
-            if let Some(configuration) = not_utf8_configuration(file, &lossy, bytes, vocabulary) {
-                let content = Content::Configuration(configuration);
-                return Ok(Document { form: configuration::FORM.name.into(), content, name });
-            }
-            let decoded = encoding::latin1(bytes);
-            return match of_other_encoding(file, &decoded, vocabulary) {
-                Ok((form, content)) => Ok(Document { form, content, name }),
-                Err(_) => Err(fail(Problem::NotUtf8(offset), file.is_of_a_form())),
-            };
-        }
-    };
+    let DecodedText { text, encoding } = text::decode(bytes);
+    if let Some(configuration) = not_utf8_configuration(file, encoding, bytes, vocabulary) {
+        let content = Content::Configuration(configuration);
+        return Ok(Document { form: configuration::FORM.name.into(), content, name });
+    }
     if let Some(line) = grave::first_altered_setting(&name, &text) {
         return Err(fail(Problem::Unexplained(line), true));
     }
-    match content(file, &text, vocabulary) {
-        Ok((form, content)) => Ok(Document { form: form.into(), content: with_grave_message(content, &text), name }),
+    match content(file, &text, vocabulary).and_then(|recognised| as_saved(recognised, encoding)) {
+        Ok((form, content)) => Ok(Document { form, content: with_grave_message(content, &text), name }),
         Err(problem) => {
             let is_bound = matches!(problem, Problem::Exceeds(_) | Problem::TooManyValues);
             let is_known_form = probe::has_mark(&text)
@@ -331,17 +316,27 @@ pub fn identify(file: &RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, 
     }
 }
 
-/// What a text is that was written in another encoding, as terminals and logs are; Patroni reads no configuration in one.
-fn of_other_encoding(
-    file: FileName<'_>,
-    decoded: &Decoded,
-    vocabulary: Vocabulary<'_>,
-) -> Result<(Cow<'static, str>, Content), Problem> {
-    match content(file, &decoded.text, vocabulary)? {
-        (_, Content::Configuration(_) | Content::Part(_)) => Err(Problem::Encoding(decoded.encoding)),
-        (form, content) => {
-            Ok((format!("{form}, in {}", decoded.encoding).into(), with_grave_message(content, &decoded.text)))
+/// Why a file is not read as a text.
+fn not_text(name: &str, bytes: &[u8]) -> Option<Problem> {
+    let kind = magic::magic(bytes)?;
+    Some(if is_text_with_zeros(name, bytes) { Problem::Zeros } else { Problem::Binary(kind) })
+}
+
+/// What a text is to the program that loads it. Patroni and PostgreSQL do not convert their files.
+fn as_saved((form, content): Recognised, encoding: TextEncoding) -> Result<(Cow<'static, str>, Content), Problem> {
+    match (content, encoding) {
+        // PostgreSQL reads the mark as a part of the first word, which a rule reports.
+        (Content::Access(mut file), TextEncoding::MarkedUtf8) if file.filled_in.is_none() => {
+            file.text.insert(0, '\u{feff}');
+            Ok((form.into(), Content::Access(file)))
         }
+        (Content::Access(_), TextEncoding::Utf16) => Err(Problem::Encoding("UTF-16")),
+        (content, _) => match (content, encoding.foreign_name()) {
+            (content, None) => Ok((form.into(), content)),
+            (Content::Configuration(_), Some(name)) => Err(Problem::Encoding(name)),
+            (Content::Part(_), Some(_)) => Err(Problem::Unknown("YAML that is not UTF-8")),
+            (content, Some(name)) => Ok((format!("{form}, in {name}").into(), content)),
+        },
     }
 }
 
@@ -356,7 +351,9 @@ fn with_grave_message(content: Content, text: &str) -> Content {
 /// Whether a text that is not understood was one of the forms, before something broke it.
 fn is_of_a_form(file: FileName<'_>, text: &str, problem: &Problem) -> bool {
     match problem {
-        Problem::Malformed { .. } | Problem::NewerFormat(_) => true,
+        Problem::Malformed { .. } | Problem::NewerFormat(_) | Problem::Encoding(_) => true,
+        // The proxy has nothing to serve, or the file was lost on its way.
+        Problem::Empty if is_of_proxy(file) => true,
         // A whole document is something else, whatever its file is called; text in place of JSON is not.
         Problem::Unknown(_) => file.is_of_a_form() && !file.is_yaml() && !is_json_like(text),
         Problem::Empty | Problem::CutOff(_) if file.is_of_a_capture() => true,
@@ -370,7 +367,7 @@ fn content(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Result
         return Ok((probe::FORM.name, probe::content(text)?));
     }
     // These come first, because a comment in them can look like a command behind a prompt.
-    let mut whole = Text { file, text: text.trim_start_matches('\u{feff}'), documents: Vec::new(), vocabulary };
+    let mut whole = Text { file, text, documents: Vec::new(), vocabulary };
     if let Some(content) = whole.read_as(Shape::Foreign) {
         return content;
     }
@@ -399,23 +396,21 @@ fn content(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Result
 
 /// What a text is that holds one thing.
 fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Result<Recognised, Problem> {
-    // PostgreSQL does not skip a byte order mark.
-    let plain = if access::is_ident(file, text).is_some() { text } else { text.trim_start_matches('\u{feff}') };
-    if plain.trim().is_empty() && !etcd3_alarms::is_named_after_alarms(file) {
+    if text.trim().is_empty() && !etcd3_alarms::is_named_after_alarms(file) {
         return Err(Problem::Empty);
     }
     let may_be_yaml = (file.is_named || file.is_yaml()) && text.len() <= MAX_CONFIGURATION_BYTES;
-    let mut read = Text { file, text: plain, documents: Vec::new(), vocabulary };
+    let mut read = Text { file, text, documents: Vec::new(), vocabulary };
     let mut not_json = None;
     // The warnings of etcdctl are JSON, whatever the format of its answer.
     if is_json_like(text)
-        && etcd3_server_text::has_messages(plain)
-        && let Some(content) = etcd3_server_text::read_servers(plain)
+        && etcd3_server_text::has_messages(text)
+        && let Some(content) = etcd3_server_text::read_servers(text)
     {
         return Ok((etcd3_server_text::FORM.name, content?));
     }
     if is_json_like(text) {
-        match json_documents::documents(plain) {
+        match json_documents::documents(text) {
             Ok(documents) => {
                 documents.iter().try_for_each(NewerFormat::check_capture)?;
                 read.documents = documents;
@@ -426,7 +421,7 @@ fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Res
                 };
                 let content = read.read_as(Shape::Json).or_else(|| read.read_tree());
                 return match content.unwrap_or(Err(Problem::Unknown(kind))) {
-                    Ok((_, content)) if content.has_tree() && MAX_DOCUMENT_BYTES < size_of_json(plain) => {
+                    Ok((_, content)) if content.has_tree() && MAX_DOCUMENT_BYTES < size_of_json(text) => {
                         Err(Problem::TooManyValues)
                     }
                     content => content,
@@ -434,7 +429,7 @@ fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Res
             }
             Err(problem) => {
                 // A log can begin with its level or time in brackets. No list that is read begins with a word or a number.
-                let first = plain.trim_start().strip_prefix('[').unwrap_or_default().trim_start();
+                let first = text.trim_start().strip_prefix('[').unwrap_or_default().trim_start();
                 if first.starts_with(char::is_alphanumeric)
                     && let Some(content) = (log::FORM.read)(&mut read)
                 {
@@ -446,10 +441,10 @@ fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Res
     } else if let Some(content) = read.read_as(Shape::Text) {
         return content;
     }
-    if pgbackrest::is_plain_info(plain) {
+    if pgbackrest::is_plain_info(text) {
         return Err(Problem::Unknown("the output of pgbackrest info without --output=json"));
     }
-    let look = other_tools::of_text(file, plain);
+    let look = other_tools::of_text(file, text);
     if MAX_CONFIGURATION_BYTES < text.len() && (file.is_yaml() || access::is_ident(file, text).is_some()) {
         return Err(Problem::Exceeds(format!("it is larger than {} MiB", MAX_CONFIGURATION_BYTES >> 20)));
     }
@@ -462,7 +457,7 @@ fn content_of(file: FileName<'_>, text: &str, vocabulary: Vocabulary<'_>) -> Res
         Ok(tree) => {
             let is_text = tree.as_mapping().is_none() && tree.as_sequence().is_none();
             let kind = look.unwrap_or(if is_text { "text" } else { "YAML" });
-            (read.text, read.documents) = (text, vec![tree]);
+            read.documents = vec![tree];
             read.read_tree().unwrap_or(Err(not_json.unwrap_or(Problem::Unknown(kind))))
         }
         // PyYAML would read it.
@@ -497,23 +492,27 @@ fn is_template(look: &str) -> bool {
 
 /// Whether it begins as JSON does, and not with the mark of a template or the first section of a unit.
 fn is_json_like(text: &str) -> bool {
-    let text = text.trim_start_matches('\u{feff}').trim_start();
+    let text = text.trim_start();
     text.starts_with(['{', '[']) && !["{{", "{%", "{#", "[Unit]", "[Service]"].iter().any(|mark| text.starts_with(mark))
 }
 
 /// A configuration with a byte somewhere that is not UTF-8: Patroni does not start with it, and a rule reports it.
 fn not_utf8_configuration(
     file: FileName<'_>,
-    lossy: &str,
+    encoding: TextEncoding,
     bytes: &[u8],
     vocabulary: Vocabulary<'_>,
 ) -> Option<Configuration> {
+    let may_be_yaml = (file.is_named || file.is_yaml()) && bytes.len() <= MAX_CONFIGURATION_BYTES;
+    if !may_be_yaml || !matches!(encoding, TextEncoding::Guessed(_)) {
+        return None;
+    }
+    let lossy = String::from_utf8_lossy(bytes);
     let mut error = yaml::decode(NOWHERE, bytes).err()?;
     // The bad byte has become U+FFFD, three bytes long.
     error.span.end = error.span.start + '\u{fffd}'.len_utf8();
-    let may_be_yaml = (file.is_named || file.is_yaml()) && bytes.len() <= MAX_CONFIGURATION_BYTES;
-    let is_configuration = may_be_yaml && Names::of_lines(lossy, vocabulary).were_local(&file);
-    is_configuration.then(|| Configuration::whole(lossy.to_owned(), Err(error)))
+    let is_configuration = Names::of_lines(&lossy, vocabulary).were_local(&file);
+    is_configuration.then(|| Configuration::whole(lossy.into_owned(), Err(error)))
 }
 
 /// Whether a text that cannot be parsed was one of the known forms once.
@@ -532,7 +531,7 @@ fn has_known_mark(text: &str) -> bool {
         "/members/",
         "/initialize\"",
     ];
-    let is_structured = text.trim_start_matches('\u{feff}').trim_start().starts_with(['{', '[', '/', '"']);
+    let is_structured = text.trim_start().starts_with(['{', '[', '/', '"']);
     is_structured && MARKS.iter().any(|mark| text.contains(mark))
 }
 

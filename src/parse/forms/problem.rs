@@ -28,6 +28,16 @@ impl DocumentError {
             || matches!(self.problem, Problem::NotRendered(_))
     }
 
+    /// Whether the reader of logs may still understand the file. A log can begin with anything, and have any number of lines.
+    pub(crate) fn may_be_log(&self) -> bool {
+        match self.problem {
+            Problem::Exceeds(_) => self.is_known_form,
+            Problem::Unknown(_) | Problem::Json { .. } | Problem::CutOff(_) => true,
+            Problem::Binary(_) | Problem::Zeros | Problem::NotEvaluated(_) => true,
+            _ => false,
+        }
+    }
+
     /// Whether nothing is wrong with the file but its size.
     pub(crate) fn is_bound(&self) -> bool {
         matches!(self.problem, Problem::Exceeds(_) | Problem::TooManyValues)
@@ -43,7 +53,7 @@ impl miette::Diagnostic for DocumentError {
             Problem::TooManyValues => Some(Box::new("for a dump of many clusters, add --fleet")),
             Problem::Exceeds(_) | Problem::Unreadable(_) | Problem::Unusable(_) | Problem::Malformed { .. } => None,
             Problem::NotEvaluated(_) | Problem::CutShort(_) | Problem::Unexplained(_) => None,
-            Problem::NotRendered(_) => None,
+            Problem::NotRendered(_) | Problem::Zeros | Problem::Encoding(_) => None,
             Problem::NewerFormat(_) => Some(Box::new(NewerFormat::HELP)),
             Problem::Contradiction { .. } => Some(Box::new(ONE_MOMENT)),
             _ => Some(Box::new(EXPECTED)),
@@ -60,9 +70,9 @@ pub enum Problem {
     /// A file that is not text.
     #[error("it is {0}")]
     Binary(&'static str),
-    /// Text in another encoding, or damaged.
-    #[error("it is not UTF-8 at byte {0}")]
-    NotUtf8(usize),
+    /// What may be a text, but has zeros.
+    #[error("it has zero bytes, as UTF-16 without a byte order mark does; save it as UTF-8")]
+    Zeros,
     /// A configuration in another encoding, which Patroni does not read.
     #[error("it is {0} text; save it as UTF-8")]
     Encoding(&'static str),

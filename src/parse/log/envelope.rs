@@ -1,10 +1,11 @@
 //! Peels the envelopes off each line, layer by layer, until the program's own message is left.
 
+use crate::input::bounds::MAX_LINE_BYTES;
 use crate::parse::log::csv::{self, Rows};
 use crate::parse::log::journal::JournalEntry;
 use crate::parse::log::prefix::KnownPrefixes;
 use crate::parse::log::record::{self, Record, STORED_LINES};
-use crate::parse::log::{Line, MAX_LINE_BYTES, head, style};
+use crate::parse::log::{Line, head, style};
 use crate::parse::pasted;
 
 /// So many records can be inside each other.
@@ -24,11 +25,13 @@ pub(super) struct Unwrapper {
 
 impl Unwrapper {
     pub(super) fn push(&mut self, number: usize, text: &str, out: &mut dyn FnMut(Line)) {
+        // A crash, or logrotate's copytruncate, leaves zeros before the next line.
+        let text = text.trim_start_matches('\0');
         let taken = self.journal.take(number, text);
         if let Some((number, record)) = taken.ended {
             self.push_record(Line::at(number), &record, 0, out);
         }
-        if taken.is_of_entry || number == 1 && self.rows.take_header(text.trim_start_matches('\u{feff}')) {
+        if taken.is_of_entry || number == 1 && self.rows.take_header(text) {
             return;
         }
         let is_row = || self.open_csvlog.is_none() && text.ends_with('"') && Rows::is_row_without_header(text);

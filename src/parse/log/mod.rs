@@ -21,10 +21,12 @@ mod style;
 mod tests;
 mod wrapping;
 
-use std::io::{self, BufRead, Read};
+use std::io::{self, Read};
 
 use smol_str::SmolStr;
 
+use crate::input::bounds::MAX_LINE_BYTES;
+use crate::input::text;
 use crate::parse::log::envelope::Unwrapper;
 use crate::parse::log::export::Export;
 use crate::parse::log::joining::Joiner;
@@ -33,9 +35,6 @@ pub use crate::parse::log::level::{LogLevel, Supplement};
 pub use crate::parse::log::program::{Program, names_cluster_program};
 pub use crate::parse::log::stamp::Stamp;
 pub(crate) use crate::parse::log::stream_start::{StreamStart, logical_start};
-
-/// A line is read up to this length, in bytes; the rest of it is passed over.
-const MAX_LINE_BYTES: usize = 1 << 20;
 
 /// The largest text with the newest line first that is turned around, in bytes. All its lines are in memory for that.
 const MAX_REVERSED_BYTES: usize = 24 << 20;
@@ -177,7 +176,6 @@ pub fn read_line(text: &str) -> Vec<Line> {
 
 /// Reads a text that is in memory, and gives each message to `out`.
 pub fn read_text(text: &str, out: &mut dyn FnMut(Line)) -> Obstacles {
-    let text = text.trim_start_matches('\u{feff}');
     let export = Export::of(text);
     let rejoined = if export.is_none() { wrapping::rejoined(text) } else { None };
     let mut obstacles = Obstacles::default();
@@ -199,48 +197,27 @@ pub fn read_text(text: &str, out: &mut dyn FnMut(Line)) -> Obstacles {
     obstacles
 }
 
-/// Reads a log of any size, of which only a line is in memory.
+/// Reads a log of any size, of which only a block is in memory.
 ///
 /// # Errors
 ///
 /// The source cannot be read on.
-pub fn read_stream(mut source: impl BufRead, out: &mut dyn FnMut(Line)) -> io::Result<Obstacles> {
+pub fn read_stream(source: impl Read, out: &mut dyn FnMut(Line)) -> io::Result<Obstacles> {
     let (mut unwrapper, mut joiner, mut direction) = (Unwrapper::default(), Joiner::default(), Direction::default());
     let mut join = |line: Line| {
         direction.take(&line);
         joiner.push(line, out);
     };
-    let (mut bytes, mut number, mut cut_lines) = (Vec::new(), 0, 0);
-    loop {
-        // The whole lines in the buffer are read where they are.
-        let whole = valid_start(source.fill_buf()?);
-        let mut start = 0;
-        for end in memchr::memchr_iter(b'\n', whole.as_bytes()) {
+    let mut number = 0;
+    let cut_lines = text::decode_stream(source, |lines| {
+        for line in lines.lines() {
             number += 1;
-            unwrapper.push(number, whole[start..end].trim_ascii_end(), &mut join);
-            start = end + 1;
+            unwrapper.push(number, line.trim_ascii_end(), &mut join);
         }
-        source.consume(start);
-        // The next line goes beyond the buffer, or is not UTF-8.
-        if source.by_ref().take(MAX_LINE_BYTES as u64).read_until(b'\n', &mut bytes)? == 0 {
-            break;
-        }
-        if bytes.len() == MAX_LINE_BYTES && !bytes.ends_with(b"\n") {
-            cut_lines += usize::from(1 < source.skip_until(b'\n')?);
-        }
-        number += 1;
-        unwrapper.push(number, &String::from_utf8_lossy(bytes.trim_ascii_end()), &mut join);
-        bytes.clear();
-    }
+    })?;
     unwrapper.finish(&mut join);
     joiner.finish(out);
     Ok(Obstacles { cut_lines, is_backwards: direction.is_backwards() })
-}
-
-/// The start of a buffer, as far as it is UTF-8. No line in it is too long.
-fn valid_start(buffer: &[u8]) -> &str {
-    let start = &buffer[..buffer.len().min(MAX_LINE_BYTES)];
-    str::from_utf8(start).or_else(|error| str::from_utf8(&start[..error.valid_up_to()])).unwrap_or_default()
 }
 
 fn joined(out: &mut dyn FnMut(Line), read: impl FnOnce(&mut dyn FnMut(Line))) {
