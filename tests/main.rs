@@ -47,6 +47,7 @@ mod node_files;
 mod omitted_loops;
 mod online;
 mod outside;
+mod packed_input;
 mod parsers;
 mod partial_logs;
 mod pipelines;
