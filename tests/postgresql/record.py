@@ -28,8 +28,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 SEED = 20260101
 # Releases at which the treatment of a value changed, and majors that differ much.
-RELEASES = ('2.0.0', '2.1.4', '3.0.4', '3.3.2', '3.3.11', '4.0.2', '4.0.5', '4.1.5')
-MAJORS = (10, 12, 14, 16, 18)
+RELEASES = ('2.0.0', '2.1.4', '3.0.4', '3.3.2', '3.3.11', '4.0.2', '4.0.5', '4.1.5', '4.1.6')
+MAJORS = (10, 12, 14, 16, 18, 19)
 HEAD = '//! {}\n//!\n//! Written by `tests/postgresql/record.py`; do not edit.\n\n'
 
 

@@ -4,7 +4,7 @@
 set -eu
 dir=${1:-./postgresql-env}; [ $# -gt 0 ] && shift
 [ $# -gt 0 ] || set -- 10.23.0-beta.6 11.22.1-beta.11 12.22.0-beta.15 13.23.0-beta.16 14.23.0-beta.17 15.18.0-beta.17 \
-  16.14.0-beta.17 17.10.0-beta.17 18.4.0-beta.17
+  16.14.0-beta.17 17.10.0-beta.17 18.4.0-beta.17 19.0.0-beta.20
 mkdir -p "$dir"
 cd "$dir"
 for version; do
