@@ -31,8 +31,8 @@ impl Analysis {
             }
             Some(index) => {
                 for node in &cluster.nodes {
-                    let server = before.clusters[index].probes.sql.get(&node.name);
-                    rollout.untested.extend(node.changes.iter().filter_map(|change| untested_setting(change, server)));
+                    let untested = |change| untested_setting(change, &before.clusters[index], node);
+                    rollout.untested.extend(node.changes.iter().filter_map(untested));
                     for parameter in servers::apply(&mut after.snapshot.clusters[index], node) {
                         rollout.overridden.entry(parameter).or_default().push(node.name.clone());
                     }

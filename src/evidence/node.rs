@@ -4,8 +4,10 @@ use crate::evidence::assumed::OfMember;
 use crate::evidence::{ClusterSnapshot, LocalConfiguration, RestAnswer, UNNAMED};
 use crate::model::config::global::GlobalConfig;
 use crate::model::dcs_key::DcsKey;
+use crate::model::postgresql::server::probed_version;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
+use crate::parse::probe::Probe;
 use crate::parse::python;
 use crate::parse::tree::Node as Tree;
 
@@ -132,6 +134,7 @@ impl<'a> Node<'a> {
             postgres: Fact::of([
                 (Origin::CommandLine, given.postgres),
                 (Origin::Rest, own.and_then(server_version)),
+                (Origin::Input, of_cluster.and_then(|(cluster, name)| probed_version(cluster.probes.sql.get(name)?))),
                 (Origin::Input, printed.and_then(|printed| printed.postgres.as_ref()?.parse().ok())),
                 (Origin::Configuration, configuration.and_then(LocalConfiguration::postgres_by_path)),
                 (Origin::Input, configuration.and_then(|file| file.pinned.postgres)),
@@ -203,10 +206,17 @@ impl ClusterSnapshot {
         until(self.taken_at?).and_then(|by_reader| Some(by_reader.min(until(self.last_seen()?)?)))
     }
 
-    /// The version of PostgreSQL of the cluster, by its REST answers: the leader's, else that of another member.
+    /// The SQL probes in the order in which they speak for a member: its own, the leader's, then the others.
+    pub fn sql_probes_for<'a>(&'a self, name: Option<&str>) -> impl Iterator<Item = &'a Probe> + use<'a> {
+        let preferred = [name, self.leader()].map(|name| self.probes.sql.get(name?));
+        preferred.into_iter().flatten().chain(self.probes.sql.values())
+    }
+
+    /// The version of PostgreSQL of the cluster, by its REST answers: the leader's, else that of another member. Without them, by a probe.
     pub fn postgres(&self) -> Option<PostgresVersion> {
         let of = |name: &str| server_version(self.rest.get(name)?.own(name)?);
-        self.leader().and_then(of).or_else(|| self.rest.keys().find_map(|name| of(name)))
+        let answered = self.leader().and_then(of).or_else(|| self.rest.keys().find_map(|name| of(name)));
+        answered.or_else(|| self.probes.sql.values().find_map(probed_version))
     }
 }
 

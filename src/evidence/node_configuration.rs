@@ -5,6 +5,7 @@ use crate::evidence::{ClusterSnapshot, LocalConfiguration, Snapshot, namespace};
 use crate::model::behaviour::Behaviours;
 use crate::model::cluster::Raised;
 use crate::model::config::effective::{self, Effective, Environment};
+use crate::model::postgresql::server::Server;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
 use crate::parse::tree::Node as Tree;
@@ -27,6 +28,8 @@ pub struct NodeConfiguration<'a> {
     pub is_version_told: bool,
     /// The node's PostgreSQL: given, or from its REST API or its paths.
     pub postgres: Option<PostgresVersion>,
+    /// The cluster that it belongs to, if the input has it.
+    pub cluster: Option<&'a ClusterSnapshot>,
 }
 
 /// The nodes whose configurations the input holds.
@@ -49,8 +52,15 @@ impl<'a> NodeConfiguration<'a> {
             version: release.value,
             is_version_told: release.origin != Origin::Assumed,
             postgres: node.postgres.value().or_else(|| cluster?.postgres()),
+            cluster,
             name,
         }
+    }
+
+    /// What is known about the parameters of its PostgreSQL.
+    pub fn server(&self) -> Option<Server<'a>> {
+        let probes = self.cluster.into_iter().flat_map(|cluster| cluster.sql_probes_for(self.name.as_deref()));
+        Some(Server::new(self.postgres?, probes))
     }
 
     /// A member of a cluster, of whose own configuration nothing is known.
@@ -65,6 +75,7 @@ impl<'a> NodeConfiguration<'a> {
             version: release.value,
             is_version_told: release.origin != Origin::Assumed,
             postgres: node.postgres.value().or_else(|| cluster.postgres()),
+            cluster: Some(cluster),
         }
     }
 

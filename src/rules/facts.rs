@@ -22,6 +22,7 @@ use crate::model::behaviour::Behaviours;
 use crate::model::cluster::{Cluster, MemberStatus, Raised};
 use crate::model::config::effective::Effective;
 use crate::model::config::global::{DEFAULT_LOOP_WAIT, DEFAULT_RETRY_TIMEOUT, DEFAULT_TTL, GlobalConfig};
+use crate::model::postgresql::server::Server;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
 use crate::parse::dump::DcsServer;
@@ -759,6 +760,12 @@ impl<'a> Subject<'a> {
     pub fn postgres(&self) -> Option<PostgresVersion> {
         let own = self.configuration.and_then(|file| self.scene.node_postgres(file.node.as_deref(), Some(file)));
         own.or_else(|| self.scene.postgres())
+    }
+
+    /// What is known about the parameters of that PostgreSQL. The node's own probe counts before those of the other members.
+    pub fn server(&self) -> Option<Server<'a>> {
+        let name = self.configuration.and_then(|file| file.node.as_deref());
+        Some(Server::new(self.postgres()?, self.scene.cluster.into_iter().flat_map(|it| it.sql_probes_for(name))))
     }
 
     /// Which of the evidence is missing for a rule that is evaluated on `each`, in words.

@@ -17,6 +17,7 @@ use crate::model::behaviour::Behaviours;
 use crate::model::cluster::Raised;
 use crate::model::config::effective::{DynamicUse, Effective, Section, dynamic_alone};
 use crate::model::config::schema::DCS_SECTIONS;
+use crate::model::postgresql::server::Server;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
 use crate::parse::secrets::without_hashes;
@@ -240,7 +241,7 @@ fn node_changes(
         (Err(raised), _) => node.standing = Standing::RefusedBefore(raised),
         (_, Err(raised)) => node.standing = Standing::Refused(raised),
         (Ok(effective), Ok(wanted)) => {
-            node.compare(&effective, &wanted, sources);
+            node.compare(&effective, &wanted, new.server(), sources);
             node.dcs_sections =
                 [&effective, &wanted].map(|it| DCS_SECTIONS.into_iter().find(|name| it.settings.get(name).is_some()));
             let reloaded = reloaded(old, new, starts).effective().unwrap_or(effective);
@@ -293,10 +294,11 @@ fn member_changes(
         is_name_known: true,
         file: String::new(),
     };
+    let server = new.server().or_else(|| old.server());
     let effective =
         |side: &NodeConfiguration<'_>| dynamic_alone(side.dynamic, node.version, Behaviours::of(node.version));
     let (old, new) = (effective(&old), effective(&new));
-    node.compare(&old, &new, [old_sources, new_sources]);
+    node.compare(&old, &new, server, [old_sources, new_sources]);
     node
 }
 
@@ -307,8 +309,8 @@ impl NodeChanges {
             && self.changes.iter().zip(&other.changes).all(|(one, other)| one.is_alike(other))
     }
 
-    fn compare(&mut self, old: &Effective, new: &Effective, sources: [&SourceMap; 2]) {
-        let configured = |effective| Configured { effective, version: self.version, postgres: self.postgres };
+    fn compare(&mut self, old: &Effective, new: &Effective, postgres: Option<Server<'_>>, sources: [&SourceMap; 2]) {
+        let configured = |effective| Configured { effective, version: self.version, postgres };
         match (&old.dynamic, &new.dynamic) {
             (DynamicUse::Rejected(_), _) => {}
             (_, DynamicUse::Rejected(raised)) => {

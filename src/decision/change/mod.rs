@@ -18,7 +18,7 @@ use crate::decision::change::parameters::parameter;
 use crate::model::behaviour::Releases;
 use crate::model::config::effective::{Because, COPIED, Effective, Layer, Origin, Setting, Unused};
 use crate::model::config::schema::{self, Apply, Document, Kind};
-use crate::model::postgresql::version::PostgresVersion;
+use crate::model::postgresql::server::Server;
 use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::secrets::without_hashes;
@@ -32,7 +32,7 @@ pub struct Configured<'a> {
     /// Its release.
     pub version: PatroniVersion,
     /// Its PostgreSQL, if that is known.
-    pub postgres: Option<PostgresVersion>,
+    pub postgres: Option<Server<'a>>,
 }
 
 /// A setting with another value than before.
@@ -63,7 +63,7 @@ pub enum Remark {
     Written(Value, Because),
     /// Patroni takes it for a setting of `postgresql.recovery_conf`.
     MovedToRecovery,
-    /// A parameter of an extension: its context in `pg_settings` decides whether PostgreSQL has to be restarted.
+    /// A parameter of an extension or of an unknown major: its context in `pg_settings` decides whether PostgreSQL has to be restarted.
     ContextUnknown,
     /// Patroni leaves the new value out of `postgresql.conf`.
     NewValueLeftOut,

@@ -2,6 +2,7 @@
 
 use crate::decision::change::{Configured, Effect, Order, Place, Reason, Remark};
 use crate::model::postgresql::parameter::{Context, Kind, Parameter};
+use crate::model::postgresql::server::{Definition, Lookup, Server};
 use crate::model::postgresql::treatment::{Treatment, is_recovery_parameter, treatment};
 use crate::model::postgresql::version::PostgresVersion;
 use crate::parse::python;
@@ -44,9 +45,20 @@ pub(super) fn parameter(
         Place::Dynamic => Effect::Live,
         Place::Local => Effect::Reload,
     };
-    let definitions: Vec<&Parameter> = match node.postgres {
-        Some(version) => Parameter::find(name, version).into_iter().collect(),
-        None => Parameter::definitions(name).iter().collect(),
+    let version = node.postgres.map(|server| server.version);
+    let recorded = Parameter::definitions(name);
+    let restart_in = || {
+        let which = recorded.iter().filter(|it| it.needs_restart());
+        Some(Remark::RestartIn(which.map(|it| (it.first, it.last)).collect()))
+    };
+    let definitions: Vec<Definition> = match node.postgres.map(|server| server.lookup(name)) {
+        Some(Lookup::Found(definition)) => vec![definition],
+        // To expect the restart that earlier majors need is the safe side.
+        Some(Lookup::Unknown) if recorded.last().is_some_and(Parameter::needs_restart) => {
+            return (Effect::RestartPostgresql(order(name, before, after, version)), restart_in());
+        }
+        Some(Lookup::Absent | Lookup::Unknown) => Vec::new(),
+        None => recorded.iter().map(Definition::of).collect(),
     };
     let Some(first) = definitions.first() else {
         return (applied, Some(Remark::ContextUnknown));
@@ -61,15 +73,13 @@ pub(super) fn parameter(
         (Some(Some(written)), Some(after)) if written != after => Some(Remark::OutOfRange(written.clone())),
         _ => None,
     };
-    let is_postmaster = |parameter: &&&Parameter| parameter.needs_restart();
-    let restarting = definitions.iter().filter(is_postmaster).count();
+    let restarting = definitions.iter().filter(|it| it.needs_restart()).count();
     let effect = match first.context {
         Context::Internal => Effect::Nothing(Reason::Preset),
         _ if OF_ONE_TRANSACTION.contains(&name) => Effect::Nothing(Reason::Preset),
-        _ if restarting == definitions.len() => Effect::RestartPostgresql(order(name, before, after, node.postgres)),
+        _ if restarting == definitions.len() => Effect::RestartPostgresql(order(name, before, after, version)),
         _ if restarting != 0 => {
-            let which = definitions.iter().filter(is_postmaster).map(|it| (it.first, it.last));
-            remark = Some(Remark::RestartIn(which.collect()));
+            remark = restart_in();
             applied
         }
         Context::Backend | Context::SuperuserBackend => {
@@ -83,8 +93,8 @@ pub(super) fn parameter(
 
 /// What Patroni writes to `postgresql.conf` for a value; `None`: it leaves the parameter out.
 fn written(name: &str, value: &Value, node: &Configured<'_>) -> Option<Value> {
-    let Some(version) = node.postgres else { return Some(value.clone()) };
-    match treatment(name, value, version, node.version) {
+    let Some(server) = node.postgres else { return Some(value.clone()) };
+    match treatment(name, value, server, node.version) {
         Treatment::Passed | Treatment::Unchecked => Some(value.clone()),
         Treatment::Adjusted(limit) if limit.fract() == 0.0 => Some(Value::Int(limit as i128)),
         Treatment::Adjusted(limit) => Some(Value::Float(limit)),
@@ -136,12 +146,12 @@ fn order(
 /// PostgreSQL. Before 12 these stood in `recovery.conf`, which is read once.
 ///
 /// Source: patroni/postgresql/config.py, `ConfigHandler.check_recovery_conf`, 4.1.5.
-pub(super) fn restarts_standby(name: &str, postgres: Option<PostgresVersion>) -> Option<bool> {
-    let version = postgres?;
-    if version.number() < 120_000 {
+pub(super) fn restarts_standby(name: &str, postgres: Option<Server<'_>>) -> Option<bool> {
+    let server = postgres?;
+    if server.version.number() < 120_000 {
         return Some(true);
     }
-    Parameter::find(name, version).map(Parameter::needs_restart)
+    Some(server.definition(name)?.needs_restart())
 }
 
 #[cfg(test)]
@@ -156,7 +166,7 @@ mod tests {
     fn check(name: &str, before: &str, after: &str, major: u8, expected: &Effect) {
         let version = PatroniVersion::newest();
         let effective = dynamic_alone(None, version, Behaviours::of(version));
-        let postgres = (major != 0).then(|| PostgresVersion::of_major(major));
+        let postgres = (major != 0).then(|| Server::of_version(PostgresVersion::of_major(major)));
         let node = Configured { effective: &effective, version, postgres };
         let value = |text: &str| Some(Value::String(text.into())).filter(|_| !text.is_empty());
         let (before, after) = (value(before), value(after));
@@ -202,7 +212,7 @@ mod tests {
     #[test]
     fn the_first_release_of_a_major_is_of_that_major() {
         let first_of_12 = PostgresVersion::of_number(120_000).expect("a version");
-        assert_eq!(restarts_standby("recovery_min_apply_delay", Some(first_of_12)), Some(false));
+        assert_eq!(restarts_standby("recovery_min_apply_delay", Some(Server::of_version(first_of_12))), Some(false));
         let text = |number: &str| Some(Value::String(number.into()));
         let (ten, twenty) = (text("10"), text("20"));
         let order = order("max_wal_senders", ten.as_ref(), twenty.as_ref(), Some(first_of_12));
@@ -213,7 +223,11 @@ mod tests {
     fn what_is_out_of_range_comes_with_what_patroni_writes() {
         let version = PatroniVersion::newest();
         let effective = dynamic_alone(None, version, Behaviours::of(version));
-        let node = Configured { effective: &effective, version, postgres: Some(PostgresVersion::of_major(16)) };
+        let node = Configured {
+            effective: &effective,
+            version,
+            postgres: Some(Server::of_version(PostgresVersion::of_major(16))),
+        };
         let remark = |name: &str, before: &str, after: &str| {
             let (before, after) = (Value::String(before.into()), Value::String(after.into()));
             parameter(name, Some(&before), Some(&after), Place::Dynamic, &node).1

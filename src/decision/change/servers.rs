@@ -9,6 +9,7 @@ use crate::decision::change::{Change, Effect, Order, Remark};
 use crate::evidence::ClusterSnapshot;
 use crate::model::postgresql::hba;
 use crate::model::postgresql::parameter::{Kind, Parameter};
+use crate::model::postgresql::server::Server;
 use crate::parse::probe::Probe;
 use crate::parse::python;
 use crate::parse::tree::Value;
@@ -29,11 +30,12 @@ pub(super) struct Assignment<'a> {
 pub(crate) fn apply(cluster: &mut ClusterSnapshot, node: &NodeChanges) -> Vec<String> {
     let mut overridden = Vec::new();
     for change in node.changes.iter().filter(|change| change.effect < Effect::Bootstrap) {
+        let assignment = Assignment::of(change, server_of(cluster, node));
         let mut server = cluster.probes.sql.get_mut(&node.name);
         if let Some(server) = server.as_mut().filter(|_| change.path == ["postgresql", "pg_hba"]) {
             replace_hba(server, change);
         }
-        let Some(assignment) = Assignment::of(change) else { continue };
+        let Some(assignment) = assignment else { continue };
         let mut is_pending = assignment.needs_restart;
         if let Some(server) = server {
             if server.field("file_settings", assignment.name)["file"] == "postgresql.auto.conf" {
@@ -56,13 +58,19 @@ pub(crate) fn apply(cluster: &mut ClusterSnapshot, node: &NodeChanges) -> Vec<St
     overridden
 }
 
+/// What is known about the parameters of a member's PostgreSQL.
+pub(super) fn server_of<'a>(cluster: &'a ClusterSnapshot, node: &NodeChanges) -> Option<Server<'a>> {
+    Some(Server::new(node.postgres?, cluster.sql_probes_for(Some(&node.name))))
+}
+
 impl<'a> Assignment<'a> {
-    pub(super) fn of(change: &'a Change) -> Option<Self> {
+    pub(super) fn of(change: &'a Change, server: Option<Server<'_>>) -> Option<Self> {
         let [section, parameters, name] = change.path.as_slice() else { return None };
         let definition = Parameter::definitions(name).last();
+        let own_kind = server.and_then(|server| Some(server.definition(name)?.kind));
         (section == "postgresql" && parameters == "parameters").then(|| Self {
             name: definition.map_or(name, |it| it.name),
-            kind: definition.map_or(Kind::Text, |it| it.kind),
+            kind: own_kind.or(definition.map(|it| it.kind)).unwrap_or(Kind::Text),
             value: match &change.remark {
                 Some(Remark::NewValueLeftOut) => None,
                 Some(Remark::OutOfRange(limit)) => Some(limit),

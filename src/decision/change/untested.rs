@@ -1,9 +1,13 @@
 //! The new values that only a member itself can test. A wrong one can keep it from starting or working.
 
-use crate::decision::change::servers::{Assignment, LIBRARY_SETTINGS, libraries, listed_name};
+use crate::decision::change::cluster::NodeChanges;
+use crate::decision::change::servers::{Assignment, LIBRARY_SETTINGS, libraries, listed_name, server_of};
 use crate::decision::change::{Change, Effect, Place};
+use crate::evidence::ClusterSnapshot;
 use crate::model::config::schema::{self, Document};
 use crate::model::postgresql::parameter::{Kind, Parameter};
+use crate::model::postgresql::refusal::ValueCheck;
+use crate::model::postgresql::server::{Lookup, Server};
 use crate::parse::probe::Probe;
 use crate::parse::python;
 use crate::parse::secrets::Content;
@@ -15,7 +19,7 @@ const FREE_TEXTS: [&str; 6] =
 /// The parameters of other types that depend on the build, the host or another parameter, each with the values that always work.
 ///
 /// Source: the check hooks and conditional options in src/backend/utils/misc/guc_tables.c, which was guc.c before 16.
-const CONDITIONAL: [(&str, &[&str]); 25] = [
+const CONDITIONAL: [(&str, &[&str]); 27] = [
     ("bonjour", &["off"]),
     ("commit_timestamp_buffers", &["0"]),
     ("debug_discard_caches", &["0"]),
@@ -36,7 +40,9 @@ const CONDITIONAL: [(&str, &[&str]); 25] = [
     ("ssl", &["off"]),
     ("ssl_max_protocol_version", &[""]),
     ("ssl_min_protocol_version", &[""]),
+    ("ssl_sni", &["off"]),
     ("subtransaction_buffers", &["0"]),
+    ("timing_clock_source", &["auto", "system"]),
     ("transaction_buffers", &["0"]),
     ("vacuum_buffer_usage_limit", &["0"]),
     ("wal_compression", &["off", "on", "pglz"]),
@@ -44,12 +50,13 @@ const CONDITIONAL: [(&str, &[&str]); 25] = [
 ];
 
 /// The parameters whose share of the shared memory no rule estimates. Up to these values, in their own units, that share is small.
-const SIZES: [(&str, i64); 11] = [
+const SIZES: [(&str, i64); 12] = [
     ("autovacuum_max_workers", 1_000),
     ("autovacuum_worker_slots", 1_000),
     ("max_connections", 10_000),
     ("max_pred_locks_per_transaction", 1_024),
     ("max_prepared_transactions", 10_000),
+    ("max_repack_replication_slots", 1_000),
     ("max_replication_slots", 1_000),
     ("max_wal_senders", 1_000),
     ("max_worker_processes", 1_000),
@@ -61,28 +68,35 @@ const SIZES: [(&str, i64); 11] = [
 /// Any of their keys can keep Patroni from reaching the DCS.
 const DCS_SECTIONS: [&str; 7] = ["consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeeper"];
 
-/// The name of the changed setting, unless the input shows whether its new value works. `server` is what was read from that member.
-pub(crate) fn untested_setting(change: &Change, server: Option<&Probe>) -> Option<String> {
+/// The name of the changed setting, unless the input shows whether its new value works on this member.
+pub(crate) fn untested_setting(change: &Change, cluster: &ClusterSnapshot, node: &NodeChanges) -> Option<String> {
     if Effect::Bootstrap <= change.effect || change.is_masked_by_capture() {
         return None;
     }
-    match Assignment::of(change) {
-        Some(assignment) => is_untested_parameter(&assignment, server).then(|| assignment.name.to_owned()),
+    let (server, probe) = (server_of(cluster, node), cluster.probes.sql.get(&node.name));
+    match Assignment::of(change, server) {
+        Some(assignment) => is_untested_parameter(&assignment, server, probe).then(|| assignment.name.to_owned()),
         None => is_untested_key(change).then(|| change.path.join(".")),
     }
 }
 
-fn is_untested_parameter(assignment: &Assignment<'_>, server: Option<&Probe>) -> bool {
+fn is_untested_parameter(assignment: &Assignment<'_>, server: Option<Server<'_>>, probe: Option<&Probe>) -> bool {
     let &Assignment { name, kind, value, .. } = assignment;
+    if value.is_some() && server.is_some_and(|it| it.lookup(name) == Lookup::Unknown) {
+        return true;
+    }
     let Some(new) = assignment.running_value() else {
         // The default of a path can be missing, too.
         return name.ends_with("_file") || name.ends_with("_path");
     };
-    if server.is_some_and(|it| it.field("settings", name)["setting"] == new) {
+    if probe.is_some_and(|it| it.field("settings", name)["setting"] == new) {
         return false;
     }
+    if let Some((check, value)) = ValueCheck::of(name).zip(value) {
+        return check.refuses(value, server).is_none();
+    }
     if LIBRARY_SETTINGS.contains(&name) {
-        let has_list = server.is_some_and(|it| it.field("installed", "libraries").is_array());
+        let has_list = probe.is_some_and(|it| it.field("installed", "libraries").is_array());
         return libraries(value).iter().any(|it| !has_list || listed_name(it).is_none());
     }
     if let Some((_, most)) = SIZES.iter().find(|(known, _)| *known == name) {

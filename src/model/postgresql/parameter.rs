@@ -108,8 +108,8 @@ impl Parameter {
         &rest[..rest.iter().take_while(|parameter| parameter.name.eq_ignore_ascii_case(name)).count()]
     }
 
-    /// The parameter in a version; `None` if it does not exist there. Versions before 10 count as 10, and those after
-    /// the newest known one as that.
+    /// The parameter in the known major that is nearest to a version. For a statement about that version, ask
+    /// [`Server`](super::server::Server).
     pub fn find(name: &str, version: PostgresVersion) -> Option<&'static Self> {
         let major = known_major(version);
         Self::definitions(name).iter().find(|parameter| (parameter.first..=parameter.last).contains(&major))
@@ -168,7 +168,7 @@ impl Parameter {
             Kind::Bool | Kind::Enum(_) | Kind::EnumBool(_) => word(one) == word(other),
             Kind::Text => false,
         };
-        Self::definitions(name).last().is_some_and(is_equal)
+        Self::definitions(name).iter().rfind(|it| it.kind != Kind::Text).is_some_and(is_equal)
     }
 
     /// Whether a change takes effect with a restart of PostgreSQL alone.
@@ -190,7 +190,7 @@ const ALIASES: [(&str, &str, &str); 6] = [
 /// A boolean as PostgreSQL reads it: any beginning of a word that is the beginning of no other.
 ///
 /// Source: src/backend/utils/adt/bool.c, `parse_bool_with_len`, PostgreSQL 18.
-fn boolean(text: &str) -> Option<bool> {
+pub(super) fn boolean(text: &str) -> Option<bool> {
     let begins = |word: &str| !text.is_empty() && word.starts_with(text);
     match text {
         "1" => Some(true),

@@ -1,4 +1,4 @@
--- What patrolint asks PostgreSQL 10 to 18. Each section is one SELECT that returns one jsonb value.
+-- What patrolint asks PostgreSQL 10 to 19. Each section is one SELECT that returns one jsonb value.
 --
 -- The output is pasted into tickets. It must hold no user data, no query text, no connection string, no option or error text of
 -- pg_hba.conf, and no text setting that is not known to be harmless.
@@ -18,7 +18,7 @@
 
 -- @section server
 SELECT jsonb_build_object(
-  'revision', 4,
+  'revision', 5,
   'version_num', current_setting('server_version_num')::int,
   'version', substring(current_setting('server_version') FROM '^[0-9a-z.]+'),
   'in_recovery', pg_is_in_recovery(),
@@ -85,6 +85,11 @@ WHERE name NOT IN ('statement_timeout', 'lock_timeout', 'search_path', 'transact
     'session_replication_role', 'shared_buffers', 'ssl', 'standard_conforming_strings', 'superuser_reserved_connections',
     'sync_replication_slots', 'synchronous_commit', 'temp_file_limit', 'track_commit_timestamp', 'track_counts', 'transaction_timeout',
     'wal_keep_segments', 'wal_keep_size', 'wal_level', 'wal_log_hints', 'wal_segment_size', 'wal_sender_timeout', 'work_mem'))
+
+-- @section parameters monitor revision=5
+-- How this server and its loaded extensions define each parameter, without any value.
+SELECT jsonb_object_agg(lower(name), concat_ws(',', context, vartype, min_val, max_val, unit))
+FROM (SELECT * FROM pg_settings ORDER BY name LIKE '%.%', name LIMIT 2000) s
 
 -- @section overrides
 -- What ALTER DATABASE and ALTER ROLE have set, of the few settings that rules read.
@@ -360,7 +365,8 @@ SELECT coalesce(jsonb_agg(s), '[]') FROM (
 SELECT jsonb_build_object(
   'is_paused', CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() ELSE false END,
   'receiver', (SELECT status FROM pg_stat_wal_receiver),
-  'waits_for', (SELECT CASE WHEN wait_event_type IN ('Lock', 'BufferPin') OR wait_event LIKE 'RecoveryConflict%' THEN 'query'
+  'waits_for', (SELECT CASE WHEN wait_event_type IN ('Lock', 'BufferPin') OR wait_event = 'BufferCleanup'
+                              OR wait_event LIKE 'RecoveryConflict%' THEN 'query'
                             WHEN wait_event = 'RecoveryApplyDelay' THEN 'delay' END
                 FROM pg_stat_activity WHERE backend_type = 'startup'))
 

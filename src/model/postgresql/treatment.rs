@@ -2,9 +2,9 @@
 
 mod patroni_table;
 
-use crate::model::postgresql::parameter::{Fit, Kind, Parameter};
+use crate::model::postgresql::parameter::{Fit, Kind};
+use crate::model::postgresql::server::{Lookup, Server};
 use crate::model::postgresql::treatment::patroni_table::{EDITIONS, RULES};
-use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
 use crate::parse::tree::Value;
 
@@ -13,7 +13,7 @@ use crate::parse::tree::Value;
 pub enum Treatment {
     /// It is written as it is.
     Passed,
-    /// It is written as it is, and no rule of Patroni looked at it.
+    /// It is written as it is, and no rule of Patroni is known to look at it.
     Unchecked,
     /// It is out of range: this limit is written instead.
     Adjusted(f64),
@@ -95,30 +95,43 @@ pub fn is_recovery_parameter(name: &str, patroni: PatroniVersion) -> bool {
     rules(name, patroni).any(|rule| rule.is_recovery)
 }
 
-/// What a release of Patroni makes of a parameter on a version of PostgreSQL.
+/// The newest major of PostgreSQL for which a release has rules; `None` if the release is newer than what patrolint knows.
+pub fn newest_supported_major(patroni: PatroniVersion) -> Option<u8> {
+    if patroni.judged_as() < patroni {
+        return None;
+    }
+    let edition = Edition::of(patroni).number;
+    let rules = RULES.iter().filter(|rule| rule.editions & (1 << edition) != 0);
+    u8::try_from(rules.map(|rule| rule.since).max()? / 10_000).ok()
+}
+
+/// What a release of Patroni makes of a parameter on a server.
 ///
 /// Source: patroni/postgresql/validator.py, `transform_postgresql_parameter_value` and
 /// `transform_recovery_parameter_value`, 2.0.0 to 4.1.5.
-pub fn treatment(name: &str, value: &Value, postgres: PostgresVersion, patroni: PatroniVersion) -> Treatment {
-    treatments(name, value, patroni)(postgres)
+pub fn treatment(name: &str, value: &Value, server: Server<'_>, patroni: PatroniVersion) -> Treatment {
+    treatments(name, value, patroni)(server)
 }
 
-/// The same for one version of PostgreSQL after another.
-pub fn treatments(name: &str, value: &Value, patroni: PatroniVersion) -> impl FnMut(PostgresVersion) -> Treatment {
+/// The same for one server after another.
+pub fn treatments(name: &str, value: &Value, patroni: PatroniVersion) -> impl FnMut(Server<'_>) -> Treatment {
     let (edition, rules, is_custom) = (Edition::of(patroni), rules(name, patroni), name.contains('.'));
     let is_recovery = rules.clone().any(|rule| rule.is_recovery);
     let mut last = None;
-    move |postgres| {
+    move |server| {
+        let (postgres, lookup) = (server.version, server.lookup(name));
         let number = if edition.sees_minor && !is_recovery { postgres.number() } else { postgres.major_number() };
         let rule = rules.clone().find(|rule| rule.since <= number && (rule.until == 0 || number < rule.until));
+        // A newer Patroni has rules of its own for a newer PostgreSQL.
+        let rule = rule.filter(|_| patroni.is_known() || !server.has_unknown_major());
         // Servers before 12 do not describe the recovery parameters; then all that Patroni lists count as described.
         let is_described = || match is_recovery && number < 120_000 {
             true => true,
-            false => Parameter::find(name, postgres).is_some_and(|parameter| parameter.is_described),
+            false => matches!(lookup, Lookup::Found(definition) if definition.is_described),
         };
         last.take_if(|(known, _)| rule.is_some_and(|rule| !std::ptr::eq(rule, *known)));
         match rule {
-            _ if is_custom => Treatment::Unchecked,
+            _ if is_custom || lookup == Lookup::Unknown => Treatment::Unchecked,
             Some(_) if edition.names == Names::ServerAlone && !is_described() => Treatment::Unexpected,
             Some(rule) => match last.get_or_insert_with(|| (rule, rule.kind.fit(value))).1 {
                 Fit::Fits => Treatment::Passed,
@@ -147,6 +160,7 @@ mod tests {
 
     use super::*;
     use crate::input::source_map::SourceId;
+    use crate::model::postgresql::version::PostgresVersion;
     use crate::parse::json;
     use crate::parse::tree::Node;
 
@@ -154,6 +168,18 @@ mod tests {
     fn rules_are_sorted() {
         assert!(RULES.is_sorted_by_key(|rule| rule.name));
         assert!(EDITIONS.is_sorted_by_key(|edition| edition.since));
+    }
+
+    /// Source: Patroni's release notes.
+    #[test]
+    fn the_rules_show_which_major_a_release_supports() {
+        let check = |release: &str, major| {
+            assert_eq!(newest_supported_major(release.parse().expect("a release")), major, "{release}");
+        };
+        for (release, major) in [("2.0.2", 13), ("2.1.4", 15), ("3.3.2", 16), ("4.0.6", 17), ("4.1.5", 18)] {
+            check(release, Some(major));
+        }
+        check("99.0.0", None);
     }
 
     /// What Patroni's own function returned for generated values, release by release.
@@ -171,7 +197,7 @@ mod tests {
             let release = release.as_str().expect("a release").parse().expect("a release");
             let Value::Int(number) = number.value else { panic!("{line}") };
             let version = PostgresVersion::of_number(number).expect("a version");
-            let treated = treatment(name.as_str().expect("a name"), &value.value, version, release);
+            let treated = treatment(name.as_str().expect("a name"), &value.value, Server::of_version(version), release);
             let is_same = |number: f64, node: &Node| match node.value {
                 Value::Int(told) => told as f64 == number,
                 Value::Float(told) => told == number,

@@ -54,6 +54,12 @@ impl PostgresVersion {
         if self.0 < 100_000 { self.0 / 100 * 100 } else { self.0 / 10_000 * 10_000 }
     }
 
+    /// As people write it with the minor, such as `16.4`; `None` if only the major is known.
+    pub(crate) fn with_minor(self) -> Option<String> {
+        let minor = self.0 - self.major_number();
+        (minor != NEWEST_MINOR).then(|| format!("{self}.{minor}"))
+    }
+
     /// The major; of 9.6 and its like 9.
     pub fn major(self) -> u8 {
         u8::try_from(self.0 / 10_000).unwrap_or(u8::MAX)

@@ -6,6 +6,7 @@ use crate::decision::change::cluster::Standing;
 use crate::decision::change::consequences::{Consequence, Turned};
 use crate::decision::change::{Effect, Remark};
 use crate::decision::quorum::margins::Property;
+use crate::model::postgresql::server::Server;
 use crate::report::diff::words::{consequence, tolerance};
 use crate::report::diff::{Report, Row, grouped, identity};
 use crate::report::document::{Cell, Document};
@@ -134,6 +135,9 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
         sentences.push("Patroni would restart PostgreSQL on the leader.".to_owned());
     }
     if rows.iter().any(|row| matches!(row.change.remark, Some(Remark::ContextUnknown | Remark::RestartIn(_)))) {
+        let mut versions = report.cluster.nodes.iter().filter_map(|node| node.postgres);
+        let unknown = versions.find(|version| Server::of_version(*version).has_unknown_major());
+        sentences.extend(unknown.map(|version| format!("patrolint does not know PostgreSQL {version}.")));
         sentences.push("Some values may take effect only after a PostgreSQL restart.".to_owned());
     }
     if sentences.is_empty() && rows_with(|it| *it == Effect::Live) > 0 {

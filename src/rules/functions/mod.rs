@@ -181,6 +181,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("unexpected_parameters", parameters::unexpected_parameters),
     ("unknown_fields", operators::unknown_fields),
     ("unknown_keys", schema::placement::unknown_keys),
+    ("unknown_major", versions::unknown_major),
     ("unknown_variables", environment::unknown_variables),
     ("unparsable_variables", environment::unparsable_variables),
     ("unreachable_listeners", schema::placement::unreachable_listeners),

@@ -1,7 +1,8 @@
-//! Releases of Patroni that patrolint does not support.
+//! Releases of Patroni and majors of PostgreSQL that patrolint does not support.
 
 use std::collections::BTreeMap;
 
+use crate::model::postgresql::parameter::KNOWN_MAJORS;
 use crate::model::version::PatroniVersion;
 use crate::rules::facts::Subject;
 use crate::rules::finding::Label;
@@ -35,4 +36,22 @@ pub fn unsupported_releases(subject: &Subject<'_>) -> Found {
         hit.with("judged_as", version.judged_as().to_string())
     });
     Ok(hits.collect())
+}
+
+/// The major of PostgreSQL if it is newer than all known ones, reported once for a cluster or for the files without one.
+pub fn unknown_major(subject: &Subject<'_>) -> Found {
+    let scene = subject.scene;
+    let is_first = match (scene.cluster, subject.configuration) {
+        (Some(_), None) => true,
+        (None, Some(file)) => scene.configurations.first().is_some_and(|first| std::ptr::eq(*first, file)),
+        _ => false,
+    };
+    let server = subject.server().filter(|server| is_first && server.has_unknown_major());
+    let hit = server.map(|server| {
+        Hit::default()
+            .with("major", server.version.to_string())
+            .with("newest", KNOWN_MAJORS.end().to_string())
+            .with("has_parameters", server.has_known_parameters())
+    });
+    Ok(Vec::from_iter(hit))
 }

@@ -7,6 +7,8 @@ use crate::decision::standby_names::StandbyNames;
 use crate::model::config::effective::Controlled;
 use crate::model::config::schema::{self, Document};
 use crate::model::postgresql::parameter::{Fit, KNOWN_MAJORS, Kind, Parameter};
+use crate::model::postgresql::refusal::ValueCheck;
+use crate::model::postgresql::server::{Lookup, Server};
 use crate::model::postgresql::treatment::{Treatment, is_recovery_parameter, treatment, treatments};
 use crate::model::postgresql::version::PostgresVersion;
 use crate::parse::python;
@@ -21,11 +23,12 @@ type Found = Result<Vec<Hit>, Vec<String>>;
 
 /// Parameters that came back under another name.
 ///
-/// Source: PostgreSQL's release notes, 10 to 18.
-const RENAMED: [(&str, &str); 6] = [
+/// Source: PostgreSQL's release notes, 10 to 18, and the parameters of 19.
+const RENAMED: [(&str, &str); 7] = [
     ("checkpoint_segments", "max_wal_size"),
     ("debug_invalidate_system_caches_always", "debug_discard_caches"),
     ("force_parallel_mode", "debug_parallel_query"),
+    ("io_workers", "io_max_workers"),
     ("logical_replication_mode", "debug_logical_replication_streaming"),
     ("max_parallel_degree", "max_parallel_workers_per_gather"),
     ("ssl_ecdh_curve", "ssl_groups"),
@@ -35,20 +38,26 @@ const RENAMED: [(&str, &str); 6] = [
 pub fn unexpected_parameters(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
     let undecided = judge_parameters(subject, |entry, name, treated| {
-        if treated.iter().any(|(_, treatment)| *treatment != Treatment::Unexpected) {
+        let is_left_out = treated.iter().all(|(_, treatment)| *treatment == Treatment::Unexpected);
+        let is_guess = treated.iter().all(|(server, _)| server.lookup(name) == Lookup::Unknown);
+        if !is_left_out && !(is_guess && looks_misspelt(name)) {
             return;
         }
         let postgres = subject.postgres();
-        let is_known = postgres.is_some_and(|version| Parameter::find(name, version).is_some());
+        let is_known = subject.server().is_some_and(|server| server.definition(name).is_some());
         let definitions = Parameter::definitions(name);
         let majors = definitions.first().zip(definitions.last());
         let existed = match majors.zip(postgres.map(PostgresVersion::major)) {
             Some(((first, _), major)) if major < first.first => format!("it was added in version {}", first.first),
-            Some(((_, last), major)) if last.last < major => format!("{} was the last version that had it", last.last),
+            Some(((_, last), major)) if last.last < major.min(*KNOWN_MAJORS.end()) => {
+                format!("{} was the last version that had it", last.last)
+            }
             _ => String::new(),
         };
         let renamed = RENAMED.iter().find(|(old, _)| old.eq_ignore_ascii_case(name)).map(|(_, new)| *new);
         let nearest = if existed.is_empty() && !is_known { Parameter::nearest(name, postgres) } else { None };
+        // A parameter that the running server has dropped is still the nearest one in the built-in table.
+        let nearest = nearest.filter(|meant| !meant.eq_ignore_ascii_case(name));
         let is_of_patroni = schema::names_below(Document::Dynamic, &[]).contains(&name);
         let effect = match nearest {
             _ if is_of_patroni => safety::lost(subject, Document::Dynamic, &[name], &entry.value),
@@ -62,12 +71,19 @@ pub fn unexpected_parameters(subject: &Subject<'_>) -> Found {
                 .with("effect", effect.unwrap_or_default())
                 .with("postgres", postgres.map(|version| version.to_string()).unwrap_or_default())
                 .with("is_known", is_known)
+                .with("is_guess", is_guess)
                 .with("existed", existed)
                 .with("renamed", renamed.unwrap_or_default())
                 .with("nearest", nearest.unwrap_or_default()),
         );
     });
-    if hits.is_empty() && undecided { Err(no_version()) } else { Ok(hits) }
+    if hits.is_empty() && undecided { Err(no_version(subject)) } else { Ok(hits) }
+}
+
+/// Whether no known major has a parameter of this name, but the newest one has nearly that name.
+fn looks_misspelt(name: &str) -> bool {
+    let newest = PostgresVersion::of_major(*KNOWN_MAJORS.end());
+    Parameter::definitions(name).is_empty() && Parameter::nearest(name, Some(newest)).is_some()
 }
 
 /// Values that Patroni leaves out or replaces by a limit, and those that PostgreSQL would refuse.
@@ -75,25 +91,33 @@ pub fn invalid_values(subject: &Subject<'_>) -> Found {
     let mut hits = Vec::new();
     let undecided = judge_parameters(subject, |entry, name, treated| {
         let wrong: Option<Vec<Hit>> =
-            treated.iter().map(|(version, treatment)| wrong_value(entry, name, *version, *treatment)).collect();
+            treated.iter().map(|(server, treatment)| wrong_value(entry, name, *server, *treatment)).collect();
         hits.extend(wrong.and_then(|mut wrong| wrong.pop()));
     });
-    if hits.is_empty() && undecided { Err(no_version()) } else { Ok(hits) }
+    if hits.is_empty() && undecided { Err(no_version(subject)) } else { Ok(hits) }
 }
 
 /// What is wrong with a value in one version, if something is.
-fn wrong_value(entry: &Entry, name: &str, version: PostgresVersion, treatment: Treatment) -> Option<Hit> {
-    let server = Parameter::find(name, version).map(|parameter| parameter.kind);
+fn wrong_value(entry: &Entry, name: &str, server: Server<'_>, treatment: Treatment) -> Option<Hit> {
+    let failed_check =
+        ValueCheck::of(name).filter(|check| check.refuses(&entry.value.value, Some(server)) == Some(true));
+    // An extension ignores an invalid value of its own parameters.
+    let of_server = server.definition(name).filter(|_| !name.contains('.')).map(|definition| definition.kind);
     let (kind, result, limit) = match treatment {
         Treatment::Invalid(kind) => (kind, "dropped", None),
-        Treatment::Adjusted(limit) => (server?, "adjusted", Some(limit)),
-        Treatment::Passed | Treatment::Unchecked => match (server?, server?.fit(&entry.value.value)) {
+        Treatment::Adjusted(limit) => (of_server?, "adjusted", Some(limit)),
+        Treatment::Passed | Treatment::Unchecked if failed_check.is_some() => (of_server?, "refused", None),
+        Treatment::Passed | Treatment::Unchecked => match (of_server?, of_server?.fit(&entry.value.value)) {
             // PostgreSQL takes more words than pg_settings lists.
             (Kind::Bool | Kind::Enum(_) | Kind::EnumBool(_), _) | (_, Fit::Fits) => return None,
             (kind, Fit::Outside(_) | Fit::Unreadable) => (kind, "refused", None),
         },
         Treatment::Unexpected => return None,
     };
+    // Patroni's rule can be older than the server, which may take a list or more words by now.
+    let may_take_more =
+        of_server == Some(Kind::Text) || server.has_unknown_major() && matches!(of_server, Some(Kind::Enum(_)));
+    let needs_newer_patroni = result == "dropped" && may_take_more && failed_check.is_none();
     let unit = match kind {
         Kind::Integer(_, _, unit) | Kind::Real(_, _, unit) => unit,
         _ => "",
@@ -112,7 +136,8 @@ fn wrong_value(entry: &Entry, name: &str, version: PostgresVersion, treatment: T
         .with("has_wrong_unit", has_wrong_unit)
         .with("name", name)
         .with("value", shown(&entry.value))
-        .with("takes", kind.describe())
+        .with("takes", failed_check.map_or_else(|| kind.describe(), |check| check.takes.to_owned()))
+        .with("needs_newer_patroni", needs_newer_patroni)
         .with("result", result)
         .with("limit", shown_limit.unwrap_or_default())
         .with("meant", meant.unwrap_or_default()),
@@ -133,9 +158,9 @@ pub fn collections_as_values(subject: &Subject<'_>) -> Found {
             Value::Mapping(_) => ("a mapping", String::new()),
             _ => return,
         };
-        let is_written = |(version, treatment): &(PostgresVersion, Treatment)| {
+        let is_written = |(server, treatment): &(Server<'_>, Treatment)| {
             matches!(treatment, Treatment::Passed | Treatment::Unchecked)
-                && wrong_value(entry, name, *version, *treatment).is_none()
+                && wrong_value(entry, name, *server, *treatment).is_none()
         };
         if treated.iter().any(is_written) {
             let span = place::beginning(subject.scene, &entry.value, entry);
@@ -187,13 +212,10 @@ fn meant(kind: Kind, node: &Node) -> Option<String> {
 
 /// Looks at every parameter of the subject that Patroni does not control: in the version of PostgreSQL, or in all when
 /// no input shows which it is. Whether some were left undecided because versions differ.
-fn judge_parameters(
-    subject: &Subject<'_>,
-    mut look: impl FnMut(&Entry, &str, &[(PostgresVersion, Treatment)]),
-) -> bool {
-    let versions: Vec<PostgresVersion> = match subject.postgres() {
-        Some(version) => vec![version],
-        None => KNOWN_MAJORS.map(PostgresVersion::of_major).collect(),
+fn judge_parameters(subject: &Subject<'_>, mut look: impl FnMut(&Entry, &str, &[(Server<'_>, Treatment)])) -> bool {
+    let servers: Vec<Server<'_>> = match subject.server() {
+        Some(server) => vec![server],
+        None => KNOWN_MAJORS.map(PostgresVersion::of_major).map(Server::of_version).collect(),
     };
     let patroni = subject.scene.version();
     let mut undecided = false;
@@ -207,16 +229,17 @@ fn judge_parameters(
         let known_name =
             |version: PostgresVersion| if version.major() < 12 { "trigger_file" } else { "promote_trigger_file" };
         let mut usual = treatments(name, &entry.value.value, patroni);
-        let treat = |version: &PostgresVersion| match is_trigger {
-            true => (*version, treatment(known_name(*version), &entry.value.value, *version, patroni)),
-            false => (*version, usual(*version)),
-        };
-        let treated: Vec<_> = versions.iter().map(treat).collect();
+        let treated = servers.iter().map(|server| match is_trigger {
+            true => (*server, treatment(known_name(server.version), &entry.value.value, *server, patroni)),
+            false => (*server, usual(*server)),
+        });
+        let treated: Vec<_> = treated.collect();
         let kind = |treatment: &Treatment| std::mem::discriminant(treatment);
         undecided |= treated.iter().any(|(_, treatment)| {
             kind(treatment) != kind(&treated[0].1)
                 && (*treatment == Treatment::Unexpected || treated[0].1 == Treatment::Unexpected)
         });
+        undecided |= servers.iter().any(|server| !server.has_known_parameters());
         look(entry, name, &treated);
     }
     undecided
@@ -232,8 +255,12 @@ fn parameters(document: &Node) -> Option<&Mapping> {
     document.at(&["postgresql", "parameters"])?.as_mapping()
 }
 
-fn no_version() -> Vec<String> {
-    vec!["PostgreSQL's version (--postgres-version, or a REST response)".to_owned()]
+/// What is missing if the parameters could not be judged.
+fn no_version(subject: &Subject<'_>) -> Vec<String> {
+    vec![match subject.postgres() {
+        Some(version) => format!("no sql.parameters of PostgreSQL {version}"),
+        None => "PostgreSQL's version (--postgres-version, or a REST response)".to_owned(),
+    }]
 }
 
 /// Recovery parameters that have no effect, or that make the section `recovery_conf` count for nothing.
@@ -414,7 +441,7 @@ pub fn converted_wal_keep(subject: &Subject<'_>) -> Found {
     if segments.or(size).is_none() {
         return Ok(Vec::new());
     }
-    let version = subject.postgres().ok_or_else(no_version)?;
+    let version = subject.postgres().ok_or_else(|| no_version(subject))?;
     let (entry, own) = match (segments, size) {
         (Some(entry), _) if 13 <= version.major() => (entry, "wal_keep_size"),
         (_, Some(entry)) if version.major() < 13 => (entry, "wal_keep_segments"),
