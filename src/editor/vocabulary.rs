@@ -3,7 +3,7 @@
 use crate::editor::cursor::Cursor;
 use crate::evidence::node::Given;
 use crate::model::config::schema::{self, Document, Key, Kind, Standing};
-use crate::model::postgresql::hba::Method;
+use crate::model::postgresql::hba::{MOST_LENIENT_MAJOR, Method, reading_major};
 use crate::model::postgresql::parameter::{self, Context, KNOWN_MAJORS, Parameter};
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
@@ -167,10 +167,9 @@ fn access(cursor: &Cursor<'_>, postgres: Option<PostgresVersion>) -> Vec<Proposa
         .iter()
         .filter(|(_, fields, _)| fields.contains(&field))
         .map(|(name, _, text)| (*name, (*text).to_owned()));
-    let has_method = fields.iter().skip(3).any(|name| Method::find(name, u8::MAX).is_some());
-    let methods = Method::ALL
-        .into_iter()
-        .filter(|(.., since)| 4 <= field && !has_method && postgres.is_none_or(|it| *since <= it.major().max(10)));
+    let has_method = fields.iter().skip(3).any(|name| Method::find(name, MOST_LENIENT_MAJOR).is_some());
+    let exists = |name: &str| Method::find(name, reading_major(postgres)).is_some();
+    let methods = Method::ALL.into_iter().filter(|(name, ..)| 4 <= field && !has_method && exists(name));
     let methods = methods.map(|(name, method, _)| {
         let remark = match method {
             Method::Trust => " It requires nothing: every client that matches gets in.",

@@ -136,7 +136,7 @@ mod tests {
         let source = sources.add_harmless("x", text);
         let tree = yaml::parse(source, text).expect("it is YAML");
         let access = AccessText::of_list(tree.as_sequence().expect("a list"), tree.span, &sources);
-        let lines = access.lines(Dialect { joins_lines: true, max_value_bytes: None });
+        let lines = access.lines(Dialect { joins_lines: true, splits_at_return: true, max_value_bytes: None });
         let shown: Vec<&str> = lines.iter().map(|line| access.shown(&line.place)).collect();
         assert_eq!(shown, ["host all all 10.0.0.0/8 md5", "local all all peer", "host a", "host b", "'it''s'"]);
         assert_eq!(access.shown(&lines[0].fields[3].place()), "10.0.0.0/8");

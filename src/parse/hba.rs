@@ -9,6 +9,8 @@ use std::ops::Range;
 pub struct Dialect {
     /// Whether a backslash at the end of a line joins the next one to it.
     pub joins_lines: bool,
+    /// Whether a carriage return inside a line separates values. At the end of a line it is always ignored.
+    pub splits_at_return: bool,
     /// The longest value, in bytes; `None`: any length does.
     pub max_value_bytes: Option<usize>,
 }
@@ -112,7 +114,8 @@ impl Scanner<'_> {
 
     /// The next value, and whether a comma behind it announces another one of the same field.
     fn value(&mut self) -> Option<(Value, bool)> {
-        let is_blank = |character: char| matches!(character, ' ' | '\t' | '\r');
+        let splits_at_return = self.dialect.splits_at_return;
+        let is_blank = |character: char| matches!(character, ' ' | '\t') || splits_at_return && character == '\r';
         while self.peek().is_some_and(|character| is_blank(character) || character == ',') {
             self.at += 1;
         }
@@ -164,7 +167,7 @@ impl Scanner<'_> {
 mod tests {
     use super::*;
 
-    const NEWEST: Dialect = Dialect { joins_lines: true, max_value_bytes: None };
+    const NEWEST: Dialect = Dialect { joins_lines: true, splits_at_return: false, max_value_bytes: None };
 
     /// `fields` as texts: values joined by `|`, quoted ones behind a `"`.
     #[track_caller]

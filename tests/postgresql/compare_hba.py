@@ -158,7 +158,7 @@ def compared(servers, kind, texts, folder):
 
 def find_servers(folder):
     found = {int(path.name): path for path in folder.iterdir() if path.name.isdigit() and (path / 'bin/initdb').exists()} if folder.is_dir() else {}
-    found = {major: path for major, path in sorted(found.items()) if 10 <= major <= 18}
+    found = {major: path for major, path in sorted(found.items()) if 10 <= major <= 19}
     return found or sys.exit(f'no server below {folder}')
 
 

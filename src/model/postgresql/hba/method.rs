@@ -58,7 +58,12 @@ impl Method {
     /// The method of this name.
     pub fn find(name: &str, major: u8) -> Option<Self> {
         let known = Self::ALL.iter().find(|(known, _, since)| *known == name && *since <= major);
-        known.map(|(_, method, _)| *method)
+        known.map(|(_, method, _)| *method).filter(|method| method.removed_in().is_none_or(|removed| major < removed))
+    }
+
+    /// The first major that no longer has it.
+    pub fn removed_in(self) -> Option<u8> {
+        (self == Self::Radius).then_some(19)
     }
 
     /// Its name in `pg_hba.conf`.

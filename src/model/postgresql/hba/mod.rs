@@ -12,6 +12,7 @@ mod pattern;
 
 use std::ops::Range;
 
+use crate::model::postgresql::version::PostgresVersion;
 use crate::parse::hba::{Dialect, Field, Line, Value};
 
 pub use crate::model::postgresql::hba::address::Addresses;
@@ -21,7 +22,15 @@ pub use crate::model::postgresql::hba::method::Method;
 pub use crate::model::postgresql::hba::options::Options;
 
 /// The majors whose files are known.
-pub const MAJORS: std::ops::RangeInclusive<u8> = 10..=18;
+pub const MAJORS: std::ops::RangeInclusive<u8> = 10..=19;
+
+/// The major that has every method, so that it reads the lines of any other one.
+pub const MOST_LENIENT_MAJOR: u8 = 18;
+
+/// The known major whose reading of the files counts for a version, or for an unknown one.
+pub fn reading_major(version: Option<PostgresVersion>) -> u8 {
+    version.map_or(MOST_LENIENT_MAJOR, |version| version.major().clamp(*MAJORS.start(), *MAJORS.end()))
+}
 
 /// The directives that name other files, and the first major that has them.
 const INCLUDES: ([&str; 3], u8) = (["include", "include_dir", "include_if_exists"], 16);
@@ -66,7 +75,7 @@ pub fn dialect(major: u8) -> Dialect {
         11..=15 => Some(10_239),
         16.. => None,
     };
-    Dialect { joins_lines: 14 <= major, max_value_bytes }
+    Dialect { joins_lines: 14 <= major, splits_at_return: major < 19, max_value_bytes }
 }
 
 /// Reads a line of `pg_hba.conf`.

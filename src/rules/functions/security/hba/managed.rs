@@ -1,7 +1,7 @@
 //! Whether the `pg_hba` in the resource of an operator lets the cluster's own connections in.
 
 use crate::decision::access::{Access, Origin, Request, Target, access};
-use crate::model::postgresql::hba::{self, MAJORS, Record};
+use crate::model::postgresql::hba::{self, Record};
 use crate::parse::deployment::operator::Layout;
 use crate::rules::facts::Subject;
 use crate::rules::functions::Hit;
@@ -28,7 +28,7 @@ fn refusals(subject: &Subject<'_>) -> Option<Vec<Hit>> {
     let list = subject.dynamic?.node.get("postgresql")?.as_mapping()?.entry("pg_hba")?;
     let lines =
         Lines::of(&list.value, "pg_hba", false, &subject.scene.snapshot.sources).filter(|it| !it.text.is_open)?;
-    let major = subject.postgres().map_or(*MAJORS.end(), |it| it.major().clamp(*MAJORS.start(), *MAJORS.end()));
+    let major = hba::reading_major(subject.postgres());
     let (mut rules, mut spans) = (Vec::new(), Vec::new());
     for line in lines.text.lines(hba::dialect(major)) {
         let Ok(Record::Rule(rule)) = hba::read(&line, major) else { return None };

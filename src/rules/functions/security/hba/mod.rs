@@ -109,14 +109,14 @@ fn lists<'a>(subject: &Subject<'a>) -> Vec<Lines<'a>> {
 /// The majors that may read the lines: the one in use, or all where that is not known.
 fn majors(subject: &Subject<'_>) -> Vec<u8> {
     match subject.postgres() {
-        Some(version) => vec![version.major().clamp(*MAJORS.start(), *MAJORS.end())],
+        Some(_) => vec![major(subject)],
         None => MAJORS.collect(),
     }
 }
 
-/// The major in use, or the newest.
+/// The major in use, or the one that reads the most lines.
 fn major(subject: &Subject<'_>) -> u8 {
-    majors(subject).last().copied().unwrap_or(*MAJORS.end())
+    hba::reading_major(subject.postgres())
 }
 
 /// Whether PostgreSQL takes a value of a parameter such as `ssl` for *off*.

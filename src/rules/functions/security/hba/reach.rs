@@ -8,7 +8,7 @@ use crate::evidence::LocalConfiguration;
 use crate::evidence::access::AccessText;
 use crate::input::source_map::{SourceId, SourceMap};
 use crate::model::config::effective::{self, Effective, Setting};
-use crate::model::postgresql::hba::{self, MAJORS, Method, Record, Rule};
+use crate::model::postgresql::hba::{self, Method, Record, Rule};
 use crate::parse::python;
 use crate::parse::tree::{Entry, Node, Span};
 use crate::rules::facts::{Scene, Subject, bootstrap};
@@ -241,7 +241,7 @@ impl<'a> Server<'a> {
         }
         let (list, is_written_once) = used(scene, configuration)?;
         let major = scene.node_postgres(configuration.node.as_deref(), Some(configuration));
-        let major = major.map_or(*MAJORS.end(), |version| version.major().clamp(*MAJORS.start(), *MAJORS.end()));
+        let major = hba::reading_major(major);
         // A pg_hba.conf shows what has become of the lines that Patroni wrote at bootstrap.
         let files = if is_written_once { access_files(scene, configuration) } else { Vec::new() };
         let files = files.into_iter().map(|file| known_rules(&AccessText::of_file(file, sources), major));

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use crate::evidence::access::AccessText;
 use crate::model::postgresql::hba::{self, Connection, Fault, MAJORS, Method, Options, Part, Refusal};
+use crate::model::postgresql::server::Server;
 use crate::parse::hba::Line;
 use crate::rules::facts::Subject;
 use crate::rules::functions::security::hba::foreign::has_byte_order_mark;
@@ -39,7 +40,11 @@ pub fn refused_lines(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
             };
             let hit = Hit { fix, ..Hit::at(span, "") }.with("reason", reason).with("advice", help.to_string());
             let hit = hit.with("name", list.name).with("is_written_once", list.is_written_once);
-            let versions = versions(&refusing, majors.len());
+            // A newer major can have more words, so only a misspelling is certain to be refused.
+            let may_be_new = is_unknown_word(&refusal.fault)
+                && matches!(help, Help::Do(_))
+                && subject.server().is_some_and(Server::has_unknown_major);
+            let versions = if may_be_new { major.to_string() } else { versions(&refusing, majors.len()) };
             hits.push(hit.with("versions", versions).with("is_ident", list.name == "pg_ident"));
         }
     }
@@ -51,6 +56,10 @@ fn refusal(list: &Lines<'_>, line: &Line, major: u8) -> Option<Refusal> {
         "pg_ident" => hba::read_ident(line, major).err(),
         _ => hba::read(line, major).err(),
     }
+}
+
+fn is_unknown_word(fault: &Fault) -> bool {
+    matches!(fault, Fault::Connection | Fault::Method | Fault::Option)
 }
 
 /// Which majors refuse a line, where not all do that may be in use.
@@ -91,8 +100,11 @@ fn words(fault: &Fault, place: &Range<usize>, text: &AccessText<'_>, major: u8) 
     };
     let plain = |reason: &str| (reason.to_owned(), Help::Do(String::new()));
     let word = shown.split('=').next().unwrap_or_default();
-    let is_unknown = matches!(fault, Fault::Connection | Fault::Method | Fault::Option);
-    if let Some(since) = hba::introduced(word).filter(|since| is_unknown && major < *since) {
+    let removed = Method::find(word, hba::MOST_LENIENT_MAJOR).and_then(Method::removed_in);
+    if let Some(removed) = removed.filter(|_| matches!(fault, Fault::Method)) {
+        return (format!("{word} was removed in PostgreSQL {removed}"), Help::Do("use another method".to_owned()));
+    }
+    if let Some(since) = hba::introduced(word).filter(|since| is_unknown_word(fault) && major < *since) {
         let advice = format!("remove it, or upgrade to PostgreSQL {since}");
         return (format!("{word} requires PostgreSQL {since}"), Help::Do(advice));
     }
@@ -121,7 +133,7 @@ fn words(fault: &Fault, place: &Range<usize>, text: &AccessText<'_>, major: u8) 
         Fault::Pattern => plain(&format!("{shown} is not a valid regular expression")),
         Fault::Method => {
             let known: Vec<&str> =
-                Method::ALL.iter().filter(|(.., since)| *since <= major).map(|(name, ..)| *name).collect();
+                Method::ALL.iter().map(|(name, ..)| *name).filter(|name| Method::find(name, major).is_some()).collect();
             (format!("{shown} is not an authentication method"), meant(&known))
         }
         Fault::NotOnSocket => plain(&format!("{shown} does not work on Unix sockets")),

@@ -1,7 +1,7 @@
 //! Whether the `pg_hba` in `/config` accepts replication, if the input has no file of a node.
 
 use crate::decision::access::{Access, Origin, Request, Target, access};
-use crate::model::postgresql::hba::{self, MAJORS, Record};
+use crate::model::postgresql::hba::{self, Record};
 use crate::rules::facts::Subject;
 use crate::rules::functions::Hit;
 use crate::rules::functions::operators::managed;
@@ -23,7 +23,7 @@ fn refusal(subject: &Subject<'_>) -> Option<Hit> {
     section.at(&["parameters", "hba_file"]).is_none().then_some(())?;
     let list = section.as_mapping()?.entry("pg_hba")?;
     let lines = Lines::of(&list.value, "pg_hba", false, &scene.snapshot.sources).filter(|it| !it.text.is_open)?;
-    let major = subject.postgres().map_or(*MAJORS.end(), |it| it.major().clamp(*MAJORS.start(), *MAJORS.end()));
+    let major = hba::reading_major(subject.postgres());
     let mut rules = Vec::new();
     for line in lines.text.lines(hba::dialect(major)) {
         let Ok(Record::Rule(rule)) = hba::read(&line, major) else { return None };
