@@ -1,11 +1,12 @@
-//! What a procedure for the whole cluster depends on, beyond the state that is simulated.
+//! What a procedure or an upgrade of the whole cluster depends on, beyond the state that is simulated.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::evidence::node::Given;
+use crate::evidence::node::{Given, Node};
 use crate::evidence::node_configuration::nodes;
 use crate::evidence::{ClusterSnapshot, Snapshot, namespace};
 use crate::model::config::effective::{Layer, Origin, Setting};
+use crate::model::postgresql::version::PostgresVersion;
 use crate::parse::tree::Node as Tree;
 
 /// The sections of `postgresql.authentication`.
@@ -30,6 +31,10 @@ pub struct ProcedureFacts {
     pub has_authority_in_environment: bool,
     /// The members on which systemd stops PostgreSQL together with Patroni.
     pub killed_with_patroni: BTreeSet<String>,
+    /// The version of PostgreSQL of each member for which one is known.
+    pub postgres: BTreeMap<String, PostgresVersion>,
+    /// The members whose release of Patroni neither the input nor the user states.
+    pub without_release: BTreeSet<String>,
 }
 
 impl ProcedureFacts {
@@ -39,7 +44,10 @@ impl ProcedureFacts {
             cluster.probes.hosts.iter().filter(|(_, host)| {
                 matches!(host.field("systemd", "kill_mode").as_str(), Some("control-group" | "mixed"))
             });
+        let lacks_release = |name: &&str| Node::of(Some(cluster), Some(name), None, given).release.value().is_none();
         let mut facts = Self {
+            postgres: postgres_versions(snapshot, cluster, given),
+            without_release: cluster.member_names().into_iter().filter(lacks_release).map(str::to_owned).collect(),
             is_in_kubernetes: namespace::of_pods(snapshot, cluster).is_some() || cluster.operator().is_some(),
             is_citus: cluster.group.is_some(),
             is_dcs_reachable: cluster.dcs_unreachable.is_none(),
@@ -62,6 +70,28 @@ impl ProcedureFacts {
         }
         facts
     }
+}
+
+/// The version of PostgreSQL by member. What the members report counts first.
+/// Without that, the user's word counts, and then the paths and pins in the files.
+pub fn postgres_versions(
+    snapshot: &Snapshot,
+    cluster: &ClusterSnapshot,
+    given: Given,
+) -> BTreeMap<String, PostgresVersion> {
+    let each = |version_of: &dyn Fn(&str) -> Option<PostgresVersion>| -> BTreeMap<String, PostgresVersion> {
+        cluster.member_names().into_iter().filter_map(|name| Some((name.to_owned(), version_of(name)?))).collect()
+    };
+    let reported = each(&|name| Node::of(Some(cluster), Some(name), None, Given::default()).postgres.value());
+    if !reported.is_empty() {
+        return reported;
+    }
+    let of_cluster = snapshot.configurations.iter().filter(|file| file.scope.as_ref() == Some(&cluster.scope));
+    let files: BTreeMap<_, _> = of_cluster.filter_map(|file| Some((file.node.as_deref()?, file))).collect();
+    each(&|name| {
+        let stated = Node::of(Some(cluster), Some(name), files.get(name).copied(), given).postgres.value();
+        stated.or(cluster.pinned.postgres)
+    })
 }
 
 fn is_variable(setting: &Setting) -> bool {

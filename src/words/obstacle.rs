@@ -101,7 +101,7 @@ pub fn deviation(Progress { total, done, differences, .. }: &Progress) -> Object
     objection.with(format!("The closest match is the state {place} of {total}, but {}.", differences.join(", and ")))
 }
 
-/// Why a procedure is refused.
+/// Why a procedure or an upgrade is refused. For a missing version, the cause names the fact and the remedy says how to find it.
 fn hindered(hindrance: Hindrance, member: &str) -> Objection {
     match hindrance {
         Hindrance::Kubernetes => Objection::new(
@@ -152,6 +152,23 @@ fn hindered(hindrance: Hindrance, member: &str) -> Objection {
             format!("Plan again with --leader {member}. If {member} is lost or was renamed, start the member with the latest checkpoint in pg_controldata yourself, then run patrolint plan recover --lost {member}."),
         )
         .with(format!("If {member} was promoted while the member that you named was down, that member may have commits that {member} lacks. Back up its data directory before you start it.")),
+        Hindrance::UnknownRelease => Objection::new(
+            format!("the Patroni version of {member}"),
+            "look up the version with patronictl version, and pass it with --patroni-version",
+        ),
+        Hindrance::UnknownPostgres => Objection::new(
+            "the version of PostgreSQL that the cluster runs",
+            "look up the version with patronictl version, and pass it with --postgres-version",
+        ),
+        Hindrance::UnsupportedPostgres => Objection::new(
+            format!("that version does not support PostgreSQL {member}, which the cluster runs"),
+            format!("Choose a version of Patroni that supports PostgreSQL {member}, then plan again."),
+        ),
+        Hindrance::NewerMajor => Objection::new(
+            format!("that is a downgrade from the major version {member}"),
+            format!("Name a minor version of PostgreSQL {member}, or move the data with pg_dump or logical replication, which patrolint does not plan."),
+        )
+        .with("Streaming replication does not work between major versions, and pg_upgrade cannot go back to an older one."),
     }
 }
 

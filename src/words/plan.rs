@@ -1,6 +1,9 @@
 //! Words for plans.
 
 use crate::decision::plan::Progress;
+use std::cmp::Ordering;
+
+use crate::decision::plan::Plan;
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{ASPECTS, Condition};
 use crate::decision::plan::estimates::TimeAway;
@@ -15,7 +18,8 @@ use crate::words::procedure;
 use crate::words::simulation::seconds;
 
 /// What is to be done.
-pub fn goal(goal: &Goal) -> String {
+pub fn goal(plan: &Plan) -> String {
+    let goal = &plan.goal;
     if let Some(procedure) = goal.procedure() {
         return procedure::task(procedure, "the cluster");
     }
@@ -24,8 +28,8 @@ pub fn goal(goal: &Goal) -> String {
         Goal::Reboot(names) => format!("reboot {}", listed(names)),
         Goal::Restart(names) if names.is_empty() => "restart PostgreSQL where a restart is pending".to_owned(),
         Goal::Restart(names) => format!("restart PostgreSQL on {}", listed(names)),
-        Goal::UpgradePatroni(release) => format!("upgrade Patroni to {}", super::release(*release)),
-        Goal::UpgradePostgres(version) => format!("upgrade PostgreSQL to {version}"),
+        Goal::UpgradePatroni(release) => installation(plan, "Patroni", &super::release(*release)),
+        Goal::UpgradePostgres(version) => installation(plan, "PostgreSQL", version),
         Goal::Rename(old, new) => format!("rename {old} to {new}"),
         Goal::Remove(name) => format!("remove {name}"),
         Goal::Add(name) => format!("add {name}"),
@@ -46,14 +50,24 @@ pub fn goal(goal: &Goal) -> String {
     }
 }
 
+/// Calls the installation of a version an upgrade or a downgrade only if it is known to be one.
+fn installation(plan: &Plan, program: &str, version: &str) -> String {
+    match plan.direction() {
+        Some(Ordering::Less) => format!("downgrade {program} to {version}"),
+        Some(_) => format!("upgrade {program} to {version}"),
+        None => format!("install {program} {version}"),
+    }
+}
+
 /// The goal with its cluster, to follow "You can".
-pub fn task(goal: &Goal, scope: &str) -> String {
+pub fn task(plan: &Plan, scope: &str) -> String {
+    let goal = &plan.goal;
     let cluster = if scope == UNNAMED { "the cluster".to_owned() } else { format!("cluster {scope}") };
     if let Some(procedure) = goal.procedure() {
         return procedure::task(procedure, &cluster);
     }
     match goal {
-        Goal::Pause | Goal::Resume => format!("{} {cluster}", self::goal(goal)),
+        Goal::Pause | Goal::Resume => format!("{} {cluster}", self::goal(plan)),
         Goal::Recover(lost) if lost.is_empty() => format!("recover {cluster}"),
         Goal::Recover(lost) => format!("recover {cluster} without {}", listed(lost)),
         Goal::PromoteStandbyCluster => format!("promote {cluster}"),
@@ -64,7 +78,7 @@ pub fn task(goal: &Goal, scope: &str) -> String {
         Goal::Add(name) => format!("add {name} to {cluster}"),
         Goal::Remove(name) => format!("remove {name} from {cluster}"),
         Goal::Continue(..) if goal.reinitialised().is_none() => format!("finish the plan for {cluster}"),
-        _ => format!("{} in {cluster}", self::goal(goal)),
+        _ => format!("{} in {cluster}", self::goal(plan)),
     }
 }
 

@@ -1,9 +1,9 @@
-//! The obstacles that only procedures have. [`Obstacle`] is released and cannot grow, so each travels as the value of an unmet condition.
+//! The obstacles that only procedures and upgrades have. [`Obstacle`] is released and cannot grow, so each travels as the value of an unmet condition.
 
 use crate::decision::plan::condition::Aspect;
 use crate::decision::plan::step::Obstacle;
 
-/// Why a procedure would do harm, or cannot be planned.
+/// Why a procedure or an upgrade would do harm, or cannot be planned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Hindrance {
     /// The members are pods.
@@ -26,10 +26,18 @@ pub(crate) enum Hindrance {
     UnknownLeader,
     /// The member led last, and the user named another one.
     OtherLeader,
+    /// No input shows the Patroni version of the members.
+    UnknownRelease,
+    /// No input shows the version of PostgreSQL.
+    UnknownPostgres,
+    /// The target of Patroni does not support the running major, which stands in place of the member.
+    UnsupportedPostgres,
+    /// The running major, which stands in place of the member, is newer than the target.
+    NewerMajor,
 }
 
 /// Each hindrance in the order of the enum, with the value that stands for it.
-const VALUES: [(Hindrance, &str); 10] = [
+const VALUES: [(Hindrance, &str); 14] = [
     (Hindrance::Kubernetes, "in-kubernetes"),
     (Hindrance::Citus, "in-citus"),
     (Hindrance::ReadOnlyRoles, "read-only-roles"),
@@ -40,9 +48,18 @@ const VALUES: [(Hindrance, &str); 10] = [
     (Hindrance::NoRole, "no-role"),
     (Hindrance::UnknownLeader, "unknown-leader"),
     (Hindrance::OtherLeader, "last-leader"),
+    (Hindrance::UnknownRelease, "unknown-release"),
+    (Hindrance::UnknownPostgres, "unknown-postgresql"),
+    (Hindrance::UnsupportedPostgres, "unsupported-postgresql"),
+    (Hindrance::NewerMajor, "newer-major"),
 ];
 
 impl Hindrance {
+    /// Whether it leaves the verdict open instead of refusing the plan.
+    pub(crate) fn is_missing_version(self) -> bool {
+        matches!(self, Self::UnknownRelease | Self::UnknownPostgres)
+    }
+
     /// The obstacle for this member, or for the cluster if the name is empty.
     pub(super) fn of(self, member: &str) -> Obstacle {
         Obstacle::Unready(Aspect::State.is(member, "up"), VALUES[self as usize].1.to_owned())

@@ -16,6 +16,7 @@ mod procedure_recipes;
 mod recipe;
 mod rehearsal;
 pub mod step;
+mod upgrade;
 
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
@@ -110,6 +111,7 @@ impl Plan {
             Some(Obstacle::Trouble | Obstacle::OtherMajor | Obstacle::NoQuorumMode(_) | Obstacle::SharedHost(..)) => {
                 Vec::new()
             }
+            Some(ref obstacle) if obstacle.hindrance().is_some() => Vec::new(),
             Some(ref obstacle) => smallest_change(&start, goal, obstacle),
         };
         let waits_first = steps.first().is_some_and(|first| first.action.verb == Verb::Wait);

@@ -13,7 +13,6 @@ use crate::decision::simulation::Simulation;
 use crate::decision::simulation::journal::Postgres;
 use crate::decision::simulation::node::{Daemon, Node};
 use crate::model::behaviour::Behaviour;
-use crate::model::postgresql::version::PostgresVersion;
 
 pub(super) type Planned = Result<(), Obstacle>;
 
@@ -37,28 +36,8 @@ impl Rehearsal {
         match goal {
             Goal::Reboot(names) => self.reboot(|node| names.contains(&node.name) || names.is_empty() && node.runs()),
             Goal::Restart(names) => self.restart(names),
-            Goal::UpgradePatroni(release) => {
-                let (is_old, release) = (|node: &Node| node.runs() && node.release != *release, release.to_string());
-                let in_place =
-                    self.in_order(is_old).iter().map(|name| Verb::UpgradePatroni.with(name, &release)).collect();
-                self.either(|it| it.roll(is_old, Verb::UpgradePatroni, &release), |it| it.while_paused(in_place))
-            }
-            Goal::UpgradePostgres(text) => {
-                let wanted: PostgresVersion = text.parse().map_err(|_| Obstacle::OtherMajor)?;
-                let mut running = self
-                    .usual()
-                    .nodes()
-                    .iter()
-                    .filter_map(|it| PostgresVersion::of_number(it.upkeep.server_version?.into()));
-                if running.any(|running| running.major_number() != wanted.major_number()) {
-                    return Err(Obstacle::OtherMajor);
-                }
-                self.roll(
-                    |node| node.runs() && node.upkeep.server_version != Some(wanted.number()),
-                    Verb::UpgradePostgres,
-                    text,
-                )
-            }
+            Goal::UpgradePatroni(release) => self.install_patroni(*release),
+            Goal::UpgradePostgres(text) => self.install_postgres(text),
             Goal::Rename(old, new) => {
                 self.stop(old)?;
                 self.take_all([Verb::Expire.on(old), Verb::Rename.with(old, new)])
@@ -82,7 +61,10 @@ impl Rehearsal {
             Goal::Pause => self.unless_done(Verb::Pause.on("")),
             Goal::Resume => self.unless_done(Verb::Resume.on("")),
             Goal::Recover(lost) => self.recover(lost),
-            Goal::Continue(actions, _) => self.take_all(actions.iter().cloned()),
+            Goal::Continue(actions, _) => {
+                self.need_fitting_versions(actions)?;
+                self.take_all(actions.iter().cloned())
+            }
         }
     }
 
@@ -116,7 +98,7 @@ impl Rehearsal {
     }
 
     /// The first way, else the second; what stands in the way of the first counts.
-    fn either(
+    pub(super) fn either(
         &mut self,
         first: impl FnOnce(&mut Self) -> Planned,
         second: impl FnOnce(&mut Self) -> Planned,
@@ -145,7 +127,7 @@ impl Rehearsal {
     }
 
     /// Stops one member after another, and does this, which starts it again.
-    fn roll(&mut self, is_meant: impl Fn(&Node) -> bool, verb: Verb, value: &str) -> Planned {
+    pub(super) fn roll(&mut self, is_meant: impl Fn(&Node) -> bool, verb: Verb, value: &str) -> Planned {
         self.in_order(is_meant)
             .iter()
             .try_for_each(|name| self.stop(name).and_then(|()| self.take(verb.with(name, value))))

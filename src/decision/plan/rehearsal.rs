@@ -151,7 +151,9 @@ impl Rehearsal {
             action: action.clone(),
             host: upkeep.and_then(|upkeep| upkeep.host.clone()),
             hosts_dcs,
-            former: former.map(|(_, value, _)| python::str(&value).to_lowercase()),
+            former: former
+                .map(|(_, value, _)| python::str(&value).to_lowercase())
+                .or_else(|| self.replaced_version(action)),
             awaited: after.iter().filter(is_awaited).cloned().collect(),
             after: after.clone(),
             writes,

@@ -15,7 +15,7 @@ pub struct Step {
     pub host: Option<String>,
     /// Whether a server of the DCS runs there.
     pub hosts_dcs: bool,
-    /// The value of the setting before, in YAML, if one is changed.
+    /// The value of the setting before, in YAML, if one is changed; or the version that the step replaces, if that is known.
     pub former: Option<String>,
     /// What to wait for.
     pub awaited: Vec<Condition>,

@@ -56,7 +56,7 @@ pub(crate) fn write(
     let document = json!({
         "schema_version": SCHEMA_VERSION,
         "cluster": report.scope,
-        "goal": words::goal(&plan.goal),
+        "goal": words::goal(plan),
         "is_recovery": plan.goal.is_rescue(),
         "verdict": verdict,
         "summary": doubt.map(|doubt| format!("{doubt}; from the rest: ")).unwrap_or_default() + &report.summary(),

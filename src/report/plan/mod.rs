@@ -10,10 +10,11 @@ pub(crate) mod script;
 pub(crate) mod text;
 
 use crate::assessment::{Answer, Assessment};
-use crate::decision::plan::step::{Step, Writes};
+use crate::decision::plan::hindrance::Hindrance;
+use crate::decision::plan::step::{Obstacle, Step, Writes};
 use crate::decision::plan::{Plan, Progress};
 use crate::decision::prediction::Verdict;
-use crate::decision::prediction::open::{Assumption, Dependency};
+use crate::decision::prediction::open::{Assumption, Dependency, Fact};
 use crate::decision::prediction::seen::Seen;
 use crate::parse::shell::quoted;
 use crate::report::plan::command::Commands;
@@ -59,7 +60,7 @@ impl Report {
     /// Go, no-go, or undetermined.
     pub fn verdict(&self) -> Verdict {
         match self.objection() {
-            _ if !self.depends_on.is_empty() => Verdict::Depends,
+            _ if self.lacks_fact() => Verdict::Depends,
             Some(_) => Verdict::Refused,
             None => Verdict::Accepted,
         }
@@ -68,9 +69,20 @@ impl Report {
     /// Why it is no-go.
     pub(crate) fn objection(&self) -> Option<Objection> {
         let astray = self.progress.as_ref().filter(|progress| !progress.differences.is_empty());
-        astray
-            .map(obstacle::deviation)
-            .or_else(|| Some(obstacle::obstacle(self.plan.obstacle.as_ref()?, &self.plan.goal)))
+        let refusal = self.plan.obstacle.as_ref().filter(|it| !is_missing_version(it));
+        astray.map(obstacle::deviation).or_else(|| Some(obstacle::obstacle(refusal?, &self.plan.goal)))
+    }
+
+    fn lacks_fact(&self) -> bool {
+        !self.depends_on.is_empty() || self.missing_version().is_some()
+    }
+
+    /// The version without which an upgrade cannot be planned, unless `depends_on` asks for it already.
+    fn missing_version(&self) -> Option<Objection> {
+        let missing = self.plan.obstacle.as_ref().filter(|it| is_missing_version(it))?;
+        let is_asked = matches!(missing.hindrance(), Some((Hindrance::UnknownRelease, _)))
+            && self.depends_on.iter().any(|it| matches!(it.missing.fact, Fact::Releases(_)));
+        (!is_asked).then(|| obstacle::obstacle(missing, &self.plan.goal))
     }
 
     fn assessment(&self) -> Assessment {
@@ -79,9 +91,9 @@ impl Report {
 
     /// The sentences behind the verdict word.
     fn headline(&self) -> String {
-        let task = words::task(&self.plan.goal, &self.scope);
+        let task = words::task(&self.plan, &self.scope);
         let answer = match self.objection() {
-            _ if !self.depends_on.is_empty() => {
+            _ if self.lacks_fact() => {
                 format!("A fact is missing, so it is not known whether you can safely {task}.")
             }
             Some(objection) => format!("You cannot safely {task}, because {}.", objection.cause),
@@ -98,7 +110,7 @@ impl Report {
     pub(crate) fn untested_headline(&self) -> String {
         format!(
             "A test gave no result, so it is not known whether you can safely {}.",
-            words::task(&self.plan.goal, &self.scope)
+            words::task(&self.plan, &self.scope)
         )
     }
 
@@ -171,10 +183,16 @@ impl Report {
     }
 
     pub(crate) fn unknown(&self) -> impl Iterator<Item = String> {
-        self.depends_on.iter().map(|it| format!("{}; to find out: {}", missing(&it.missing), how_to_tell(&it.missing)))
+        let facts = self.depends_on.iter().map(|it| (missing(&it.missing), how_to_tell(&it.missing)));
+        let version = self.missing_version().map(|it| (it.cause, it.remedy));
+        facts.chain(version).map(|(fact, lookup)| format!("{fact}; to find out: {lookup}"))
     }
 
     fn assumed(&self) -> impl Iterator<Item = String> {
         self.assumptions.iter().map(assumption).chain((!self.plan.steps.is_empty()).then(durations))
     }
+}
+
+fn is_missing_version(obstacle: &Obstacle) -> bool {
+    obstacle.hindrance().is_some_and(|(hindrance, _)| hindrance.is_missing_version())
 }

@@ -17,7 +17,7 @@ use crate::report::plan::{Report, rows};
 use crate::report::readiness::{PASSED, Readiness};
 use crate::report::terminal::Detail;
 use crate::rules::finding::Severity;
-use crate::words::phrase::listed;
+use crate::words::phrase::{listed, sentence};
 use crate::words::plan as words;
 use crate::words::prediction::seen;
 
@@ -55,6 +55,11 @@ pub fn document(report: &Report, deployment: &Deployment, readiness: &Readiness,
     for dependency in &report.depends_on {
         out.gap();
         caveats::add_missing(&dependency.missing, &mut out);
+    }
+    if let Some(version) = report.missing_version() {
+        out.gap();
+        out.field("Missing", sentence(&one_line(&version.cause)));
+        out.field("What to do", sentence(&version.remedy));
     }
     let is_short = preface.is_empty() && claims.is_empty() && report.plan.steps.len() == 1;
     if !preface.is_empty() {
@@ -187,7 +192,7 @@ fn findings(report: &Report, deployment: &Deployment, detail: Detail) -> Vec<Fie
             Severity::Error => "Error",
             _ => "Warning",
         };
-        let is_said = is_brief || !report.depends_on.is_empty();
+        let is_said = is_brief || report.lacks_fact();
         let note = if title == "Error" && !is_said { " This does not block the plan." } else { "" };
         fields.push((title, format!("{} ({}).{note}", group.message, finding.code)));
         fields.extend(group.similar.into_iter().map(|text| ("", text)));
