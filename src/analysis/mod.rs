@@ -27,10 +27,11 @@ use crate::decision::quorum::{self, QuorumReport};
 use crate::decision::simulation::{MAXIMUM_NODES, Simulation, Unfit};
 use crate::evidence::assumed::Assumed;
 use crate::evidence::coverage::{Coverage, CoverageGap};
+use crate::evidence::input_assumptions::InputAssumption;
 use crate::evidence::node::Given;
 use crate::evidence::node_configuration::nodes;
 use crate::evidence::overview::Overview;
-use crate::evidence::procedure_facts::{ProcedureFacts, last_leader};
+use crate::evidence::procedure_facts::{ProcedureFacts, last_leader, postgres_versions};
 use crate::evidence::upkeep::Upkeep;
 use crate::evidence::world::World;
 use crate::evidence::{ClusterSnapshot, OverlayError, Snapshot, SnapshotError};
@@ -40,6 +41,7 @@ use crate::input::offline::{self, InputError};
 use crate::input::source_map::one_line;
 use crate::logs::material::Material;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
+use crate::model::postgresql::server::Server;
 use crate::parse::shell::quoted;
 use crate::report::catalogue::CatalogueEntry;
 use crate::report::covered::CoveredReport;
@@ -378,7 +380,19 @@ impl Analysis {
         if let [cluster] = self.snapshot.clusters.as_slice() {
             covered.coverage.add_gaps(unrepaired::promotion_gaps(cluster, &covered.report));
         }
+        // The other reports say so themselves, or do not depend on it.
+        if matches!(covered.report, Report::Overview(_) | Report::Chapters(_) | Report::Plan(_) | Report::Prediction(_))
+        {
+            covered.coverage.assumptions.extend(self.unknown_majors().into_iter().map(InputAssumption::UnknownMajor));
+        }
         covered
+    }
+
+    /// The majors of PostgreSQL that the members run, and that patrolint does not know.
+    fn unknown_majors(&self) -> BTreeSet<u8> {
+        let of_clusters = self.snapshot.clusters.iter();
+        let versions = of_clusters.flat_map(|it| postgres_versions(&self.snapshot, it, self.given).into_values());
+        versions.filter(|it| Server::of_version(*it).has_unknown_major()).map(|it| it.major()).collect()
     }
 
     /// The same for several, by the rules of the first one, in less time than one after another.

@@ -143,6 +143,7 @@ impl Coverage {
         self.cover_predictions(snapshot);
         let has_defaults = self.assumptions.contains(&InputAssumption::DefaultSettings);
         self.assumptions.retain(|assumption| match assumption {
+            InputAssumption::UnknownMajor(_) => true,
             // A diagnosis names skipped lines in its account of the logs.
             InputAssumption::DefaultSettings | InputAssumption::HarmlessLines { .. } => false,
             InputAssumption::SteadyQuorum(_) => explains_refusal && !has_defaults,

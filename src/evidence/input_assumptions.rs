@@ -25,6 +25,8 @@ pub enum InputAssumption {
         /// How many there are in all files.
         count: usize,
     },
+    /// This major of PostgreSQL, which patrolint does not know, behaves like the newest known one.
+    UnknownMajor(u8),
 }
 
 impl InputAssumption {

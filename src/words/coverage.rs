@@ -5,6 +5,7 @@ use crate::evidence::inferred_releases::{InferredReleases, ReleaseSource};
 use crate::evidence::input_assumptions::InputAssumption;
 use crate::input::source_map::one_line;
 use crate::model::guarantee::{Guarantee, VoidedGuarantee};
+use crate::model::postgresql::parameter::KNOWN_MAJORS;
 use crate::words::prediction::ranges;
 
 /// `Checked: the cluster state, the REST API (2 of 3 members). Not checked: PostgreSQL, the hosts, the client path.`
@@ -45,6 +46,9 @@ pub fn assumptions(coverage: &Coverage) -> Option<String> {
 /// One such assumption, as a sentence.
 pub fn assumption(assumption: &InputAssumption) -> String {
     match assumption {
+        InputAssumption::UnknownMajor(major) => {
+            format!("PostgreSQL {major}, which patrolint does not know, behaves like {}.", KNOWN_MAJORS.end())
+        }
         InputAssumption::DefaultSettings => {
             "The settings are Patroni's defaults, apart from what the roles show (add the output of patronictl show-config \
              to check yours)."
