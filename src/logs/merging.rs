@@ -278,6 +278,9 @@ fn event(run: &Run, parts: &[MessageParts], masker: &Masker, redaction: Redactio
         Box::new([text, line.details.join(" "), exception].map(RawValue))
     });
     let is_named = run.message.as_ref().is_some_and(|it| it.definition().is_some()) || run.kind.id.is_some();
+    let implied = run.message.as_ref().and_then(|it| it.definition()).map_or("", |it| it.implied_fields);
+    let implied =
+        implied.split(' ').filter_map(|pair| pair.split_once('=')).map(|(name, text)| (name, text.to_owned()));
     LogEvent {
         unmasked,
         id: run.kind.id,
@@ -303,7 +306,7 @@ fn event(run: &Run, parts: &[MessageParts], masker: &Masker, redaction: Redactio
         place: run.place(),
         text: cut(&text),
         language,
-        fields: fields.into_iter().flatten().map(|(name, text)| (name, cut(&text))).collect(),
+        fields: fields.into_iter().flatten().map(|(name, text)| (name, cut(&text))).chain(implied).collect(),
         details,
         exceptions,
         frame: line.frame.as_deref().map(prose::mask),

@@ -35,6 +35,8 @@ pub struct EventDefinition {
     pub class: EventClass,
     /// What it means, if the catalogue says so.
     pub meaning: Option<&'static str>,
+    /// The fields that this wording implies without naming them, as `name=value` with blanks between them.
+    pub implied_fields: &'static str,
 }
 
 /// A wording, and whose it is.
@@ -178,13 +180,15 @@ fn named_entries(section: &'static str) -> Vec<CatalogueEntry> {
         Some("walg") => Program::WalG,
         _ => Program::Postgres,
     };
-    let definition = EventDefinition { id, class, meaning: lines.clone().find_map(|line| line.strip_prefix("= ")) };
-    let entry = |line| CatalogueEntry {
-        wording: Wording::parse(line),
-        program,
-        origin: EntryOrigin::Named(definition.clone()),
-    };
-    lines.filter(|line| !line.starts_with("= ")).map(entry).collect()
+    let meaning = lines.clone().find_map(|line| line.strip_prefix("= "));
+    let mut lines = lines.filter(|line| !line.starts_with("= ")).peekable();
+    let mut entries = Vec::new();
+    while let Some(line) = lines.next() {
+        let implied_fields = lines.next_if(|next| next.starts_with("+ ")).map_or("", |next| &next[2..]);
+        let origin = EntryOrigin::Named(EventDefinition { id, class, meaning, implied_fields });
+        entries.push(CatalogueEntry { wording: Wording::parse(line), program, origin });
+    }
+    entries
 }
 
 impl EventClass {
