@@ -53,6 +53,7 @@ mod partial_logs;
 mod pipelines;
 mod plan_steps;
 mod plans;
+mod postgresql_versions;
 mod predict;
 mod prediction_text;
 mod python;
