@@ -138,6 +138,8 @@ fn an_unknown_major_is_named_once_and_not_judged_by_an_older_one() {
     let dump =
         dump_with("unknown-major", &json!({"warp_drives": 2, "wal_compression": "brotli", "io_max_workers": 64}));
     assert_eq!(parameter_findings(&format!("--postgres-version 99 {dump}")), ["PTL612"]);
+    let misspelt = dump_with("unknown-major-misspelt", &json!({"work_men": "8MB"}));
+    assert_eq!(parameter_findings(&format!("--postgres-version 99 {misspelt}")), ["PTL140", "PTL612"]);
     let (code, status) = run(&format!("status --postgres-version 99 {dump}"));
     assert!(code == 0 && has(&status["coverage"]["assumptions"], "PostgreSQL 99"), "{status}");
     let (code, report) = run(&format!("diff {DUMP} --postgres-version 99 -p work_mem=8MB"));

@@ -383,16 +383,17 @@ impl Analysis {
         // The other reports say so themselves, or do not depend on it.
         if matches!(covered.report, Report::Overview(_) | Report::Chapters(_) | Report::Plan(_) | Report::Prediction(_))
         {
-            covered.coverage.assumptions.extend(self.unknown_majors().into_iter().map(InputAssumption::UnknownMajor));
+            covered.coverage.assumptions.extend(self.unknown_majors());
         }
         covered
     }
 
-    /// The majors of PostgreSQL that the members run, and that patrolint does not know.
-    fn unknown_majors(&self) -> BTreeSet<u8> {
+    /// An assumption for each major of PostgreSQL that a member runs, and that patrolint does not know.
+    fn unknown_majors(&self) -> impl Iterator<Item = InputAssumption> {
         let of_clusters = self.snapshot.clusters.iter();
         let versions = of_clusters.flat_map(|it| postgres_versions(&self.snapshot, it, self.given).into_values());
-        versions.filter(|it| Server::of_version(*it).has_unknown_major()).map(|it| it.major()).collect()
+        let unknown = versions.filter(|it| Server::of_version(*it).has_unknown_major());
+        BTreeSet::from_iter(unknown.map(|it| it.major())).into_iter().map(InputAssumption::UnknownMajor)
     }
 
     /// The same for several, by the rules of the first one, in less time than one after another.

@@ -45,6 +45,7 @@ impl Analysis {
         status.may_refuse_named_candidates = with_bug == Some(Verdict::Depends);
         status.coverage.cover_predictions(&self.snapshot);
         status.coverage.cover_incidents();
+        status.coverage.assumptions.extend(self.unknown_majors());
         status.coverage.add_gaps(claims.gaps());
         status.coverage.add_gaps(self.stream_doubts());
         status.readiness.claims = claims;
