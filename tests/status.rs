@@ -292,7 +292,7 @@ fn monitoring_systems_get_the_same_verdict() {
 
 /// Every word that may stand before a parenthesis in the script: keywords, aliases, and functions that change nothing.
 const HARMLESS_CALLS: &str = "\
-    age and any array array_agg as btrim clock_timestamp coalesce concat count current_database current_setting \
+    age and any array array_agg as btrim clock_timestamp coalesce concat concat_ws count current_database current_setting \
     exists extract filter from greatest has_database_privilege has_function_privilege host in inet_merge \
     inet_server_addr inet_server_port isfinite jsonb_agg jsonb_build_array jsonb_build_object jsonb_object_agg \
     jsonb_strip_nulls lateral left lower masklen max min not nullif on over pattern pg_available_extensions \
