@@ -126,7 +126,8 @@ fn wrong_value(entry: &Entry, name: &str, server: Server<'_>, treatment: Treatme
         short if short.len() == unit.len() => format!("{limit}{unit}"),
         _ => format!("{limit} × {unit}"),
     });
-    let meant = meant(kind, &entry.value);
+    // The nearest word of the type can be the one that the check refuses.
+    let meant = if failed_check.is_some() { None } else { meant(kind, &entry.value) };
     let has_wrong_unit = !unit.is_empty() && meant.is_some() && matches!(kind.fit(&entry.value.value), Fit::Unreadable);
     Some(
         Hit::at(
