@@ -13,8 +13,9 @@ use crate::cli::{finish, program};
 
 const LIST: &str = "tests/compatibility/interface.txt";
 
-/// The list as it was released. It is never written again.
-const RELEASED_LIST: &str = "fixtures/released/c272fe6/interface.txt";
+/// The lists as they were released. They are never written again.
+const RELEASED_LISTS: [&str; 2] =
+    ["fixtures/released/c272fe6/interface.txt", "fixtures/released/29c62585/interface.txt"];
 
 /// Between them these clusters make every command print its optional parts.
 const CLUSTERS: [&str; 4] = [
@@ -58,7 +59,7 @@ fn the_interface_only_grows() {
         present.insert(format!("rule {} {}", rule["code"], rule["slug"]).replace('"', ""));
     }
 
-    let released = read(RELEASED_LIST);
+    let released = RELEASED_LISTS.map(read).concat();
     let lost: Vec<_> = released.lines().filter(|line| !present.contains(*line)).collect();
     assert!(lost.is_empty(), "these were released, so bring them back: {lost:#?}");
     let removed: Vec<_> = recorded.difference(&present).collect();

@@ -10,6 +10,7 @@ use crate::cli::{Run, file, finish, folder, program};
 const RELEASED: &str = "fixtures/released/7dcedbe";
 const CAPTURES: [&str; 2] = ["capture.tar.zst", "../25f0f03/capture.tar.zst"];
 const FULL_CAPTURE: &str = "../c272fe6/capture.tar.zst";
+const SSH_CAPTURE: &str = "../29c62585/capture.tar.zst";
 
 /// Runs a command in the folder of the released files.
 fn run(arguments: &[&str]) -> Run {
@@ -128,6 +129,56 @@ fn a_baseline_of_a_capture_suppresses_its_findings() {
     for code in ["PTL106", "PTL210", "PTL664", "PTL678", "PTL706", "PTB002"] {
         assert_has(&suppressed, json!([code, "baseline"]));
     }
+}
+
+#[test]
+fn a_capture_of_all_hosts_opens_whole() {
+    let report = json_of(&["check", "--isolated", SSH_CAPTURE]);
+    let inputs = &report["inputs"];
+    assert_eq!(inputs["problems"], json!([]));
+    assert_eq!(inputs["clusters"][0]["dcs_keys"], 8);
+    assert_eq!(inputs["clusters"][0]["rest_answered"], json!(["pg1", "pg2", "pg3"]));
+    assert_eq!(each(&inputs["configurations"], |it| it["node"].clone()), json!(["pg1", "pg2", "pg3"]));
+    // Of its 47 files, only the copies of what the DCS holds, the histories and the lists of logs may go unused.
+    let skipped = inputs["skipped"].as_array().expect("a list");
+    for file in skipped.iter().filter_map(|skipped| skipped["file"].as_str()) {
+        let unused = ["cluster.json", "config.json", "history.json", "sources.json"];
+        assert!(unused.iter().any(|name| file.ends_with(name)), "{file}");
+    }
+    assert_eq!(inputs["read"].as_array().expect("a list").len() + skipped.len(), 47);
+    let layers = each(&report["coverage"]["layers"], |layer| json!([layer["layer"], layer["checked"]]));
+    for expected in [json!(["postgresql", 3]), json!(["hosts", 3]), json!(["client_path", 1])] {
+        assert_has(&layers, expected);
+    }
+}
+
+#[test]
+fn a_plan_for_a_capture_of_all_hosts_opens_whole() {
+    let checked = json_of(&["plan", "--check", "../29c62585/plan.json", SSH_CAPTURE]);
+    let actions = each(&checked["steps"], |step| json!([step["verb"], step["subject"]]));
+    assert_eq!(actions, json!([["switchover", "pg1"], ["stop", "pg1"], ["reboot", "pg1"]]));
+}
+
+#[test]
+fn a_baseline_of_a_capture_of_all_hosts_suppresses_its_findings() {
+    let arguments = ["check", "--isolated", "--baseline", "baseline.json", "capture.tar.zst", "--format", "json"];
+    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/released/29c62585");
+    let report: Value =
+        serde_json::from_str(&finish(program(&arguments).current_dir(released)).stdout).expect("it is JSON");
+    let suppressed = each(&report["suppressed"], |it| json!([it["finding"]["code"], it["by"]]));
+    for code in ["PTL210", "PTL472", "PTL514", "PTL664", "PTL701", "PTL769", "PTB002"] {
+        assert_has(&suppressed, json!([code, "baseline"]));
+    }
+}
+
+#[cfg(feature = "online")]
+#[test]
+fn the_options_of_a_site_open_whole() {
+    // A key that is not known would be an error with its line. The proxy's file is absent, so the run ends before any connection.
+    let home = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/released/29c62585");
+    let mut command = program(&["status", "--dcs", "etcd3://127.0.0.1:1", "--scope", "demo"]);
+    let run = finish(command.env("XDG_CONFIG_HOME", home)).exits(2);
+    assert!(run.stderr.starts_with("error: /opt/haproxy/haproxy.cfg in site.yml "), "{}", run.stderr);
 }
 
 #[test]
