@@ -46,6 +46,7 @@ mod motion;
 mod node_files;
 mod omitted_loops;
 mod online;
+mod output_files;
 mod outside;
 mod packed_input;
 mod parsers;

@@ -28,9 +28,16 @@ pub struct Arguments {
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let judge = arguments.checked.judge(Some(Baseline::default()))?.selecting(&arguments.select)?;
     let analysis = judge.analysis(arguments.checked.selected(&judge, None).load()?);
+    // What cannot be read has no findings here, and would be reported later.
+    let exit = Exit::Clean.of_input(analysis.snapshot());
+    if exit == Exit::Failed
+        && let Some(file) = arguments.file.existing()
+    {
+        return Err(Failure::new(format!("{file} was not replaced, because part of the input cannot be read"))
+            .with_help("correct or leave out that input, and run the command again"));
+    }
     let baseline = Baseline::of(analysis.check().problems(), &analysis.snapshot().sources);
     let text = format!("{:#}\n", serde_json::to_value(&baseline).expect("it is plain data"));
     arguments.file.deliver(text.as_bytes())?;
-    // What cannot be read has no findings here, and would be reported later.
-    Ok(Exit::Clean.of_input(analysis.snapshot()))
+    Ok(exit)
 }

@@ -72,8 +72,12 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
 ///
 /// # Errors
 ///
-/// The file cannot be written.
+/// The file cannot be written, or a picture without evidence would replace it.
 pub fn save(picture: Picture, name: &str) -> Result<(), Failure> {
+    if !has_evidence(&picture) && name != "-" && files::has_content(name) {
+        return Err(Failure::new(format!("{name} was not replaced, because no server answered and no log was found"))
+            .with_help("to save this capture all the same, choose another name"));
+    }
     let (mut out, count) = (Vec::new(), picture.files.len());
     bundle::write(picture.files, picture.taken_at, &mut out)
         .map_err(|error| Failure::new(format!("cannot make the archive: {error}")))?;
@@ -82,6 +86,13 @@ pub fn save(picture: Picture, name: &str) -> Result<(), Failure> {
         let _ = writeln!(io::stderr(), "{name}: {count} files, {} KiB", out.len().div_ceil(1024));
     }
     Ok(())
+}
+
+/// Whether it has more than the local configuration and the record of what failed.
+fn has_evidence(picture: &Picture) -> bool {
+    const RECORDS: [&str; 3] = ["/capture.json", "/UNREACHABLE.txt", "/sources.json"];
+    let is_record = |name: &str| RECORDS.iter().any(|end| name.ends_with(end));
+    picture.files.iter().any(|file| !is_record(&file.name) && !file.name.contains("/config/"))
 }
 
 fn write(name: &str, bytes: &[u8]) -> Result<(), Failure> {

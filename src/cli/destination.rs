@@ -67,6 +67,16 @@ pub(super) struct Destination {
 impl Destination {
     pub const STDOUT: &str = "-";
 
+    /// Splits `[FORMAT=]FILE`.
+    pub fn split(text: &str) -> (Option<OutputFormat>, &str) {
+        if let Some((name, file)) = text.split_once('=')
+            && let Ok(format) = name.parse()
+        {
+            return (Some(format), file);
+        }
+        (None, text)
+    }
+
     pub fn is_stdout(&self) -> bool {
         self.file == Self::STDOUT
     }
@@ -101,10 +111,8 @@ impl TypedValueParser for DestinationParser {
 
     fn parse_ref(&self, command: &Command, argument: Option<&Arg>, value: &OsStr) -> Result<Destination, clap::Error> {
         let text = StringValueParser::new().parse_ref(command, argument, value)?;
-        if let Some((name, file)) = text.split_once('=')
-            && let Ok(format) = name.parse()
-        {
-            return Ok(Destination { format: Some(format), implied_format: None, file: file.to_owned() });
+        if let (format @ Some(_), file) = Destination::split(&text) {
+            return Ok(Destination { format, implied_format: None, file: file.to_owned() });
         }
         let mut offered =
             command.get_arguments().filter(|it| it.get_id() == "format").flat_map(Arg::get_possible_values);

@@ -1,13 +1,14 @@
 //! `patrolint man`
 
-use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Command, CommandFactory};
 use clap_mangen::Man;
 
+use crate::cli::earlier_output::OutputKind;
 use crate::cli::files::replace;
 use crate::cli::output_options::print;
+use crate::cli::overwrite::RunFiles;
 use crate::cli::{CommandLine, Exit, Failure, help};
 
 #[derive(Debug, Args)]
@@ -25,16 +26,18 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     command.build();
     match &arguments.folder {
         None => print(&page(&command).1)?,
-        Some(folder) => write(&command, folder)
-            .map_err(|error| Failure::new(format!("cannot write to {}: {error}", folder.display())))?,
+        Some(folder) => write(&command, folder)?,
     }
     Ok(Exit::Clean)
 }
 
-fn write(command: &Command, folder: &Path) -> io::Result<()> {
+fn write(command: &Command, folder: &Path) -> Result<(), Failure> {
     let (name, text) = page(command);
-    std::fs::create_dir_all(folder)?;
-    replace(&folder.join(name).to_string_lossy(), &text)?;
+    let file = folder.join(name).to_string_lossy().into_owned();
+    RunFiles::default().check_file(&file, OutputKind::Reference)?;
+    std::fs::create_dir_all(folder)
+        .and_then(|()| replace(&file, &text))
+        .map_err(|error| Failure::new(format!("cannot write to {}: {error}", folder.display())))?;
     command.get_subcommands().try_for_each(|below| write(below, folder))
 }
 

@@ -11,6 +11,7 @@ mod debug_log;
 mod destination;
 mod diagnose;
 mod diff;
+mod earlier_output;
 mod explain;
 mod files;
 mod fix_options;
@@ -27,6 +28,7 @@ mod online_hint;
 #[cfg(feature = "online")]
 mod online_options;
 mod output_options;
+mod overwrite;
 mod plan;
 mod predict;
 mod quorum;
@@ -62,6 +64,7 @@ use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand}
 use crate::assessment::codes::Exit;
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::output_options::{OutputOptions, Series, stderr_look};
+use crate::cli::overwrite::RunFiles;
 use crate::model::postgresql::parameter::KNOWN_MAJORS;
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 use crate::report::terminal::printable;
@@ -69,8 +72,8 @@ use crate::report::terminal::printable;
 /// Runs the command line and returns how it went. Errors are printed to standard error.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
     let given = plan::word_order::with_task_first(arguments.into_iter().collect());
-    let arguments = match CommandLine::try_parse_from(&given) {
-        Ok(arguments) => arguments,
+    let (arguments, files) = match parse(&given) {
+        Ok(parsed) => parsed,
         Err(error) => {
             let error = match error.kind() {
                 ErrorKind::DisplayVersion => error,
@@ -85,13 +88,24 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
         }
     };
     debug_log::start();
-    if let Some(output) = arguments.command.output() {
-        output.warn_about_file_names();
-    }
-    arguments.command.run().unwrap_or_else(|failure| {
+    let command = arguments.command;
+    let outcome = files.check().and_then(|()| {
+        if let Some(output) = command.output() {
+            output.warn_about_file_names();
+        }
+        command.run()
+    });
+    outcome.unwrap_or_else(|failure| {
         failure.print();
-        arguments.command.output().map_or(failure.exit, |output| output.fail(&failure, &arguments.command.series()))
+        command.output().map_or(failure.exit, |output| output.fail(&failure, &command.series(), &files))
     })
+}
+
+fn parse(given: &[OsString]) -> Result<(CommandLine, RunFiles), clap::Error> {
+    let mut definition = CommandLine::command();
+    let matches = definition.try_get_matches_from_mut(given)?;
+    let arguments = CommandLine::from_arg_matches(&matches).map_err(|error| error.format(&mut definition))?;
+    Ok((arguments, RunFiles::of(&definition, &matches)))
 }
 
 /// Check Patroni clusters, predict failovers and explain incidents

@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
+use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -10,9 +11,12 @@ use serde_json::Value;
 
 use crate::assessment::codes::State;
 use crate::cli::destination::{Destination, DestinationParser, OutputFormat};
-use crate::cli::files::{replace, replace_with};
+use crate::cli::earlier_output::Sample;
+use crate::cli::files::{has_content, replace, replace_with};
+use crate::cli::overwrite::RunFiles;
 use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
+use crate::parse::own_output::ReportForm;
 use crate::report::check::concise;
 use crate::report::covered::CoveredReport;
 use crate::report::format::{Format, Report, write_failure};
@@ -20,6 +24,9 @@ use crate::report::monitoring::{self, Labels, Service};
 use crate::report::schema_v1;
 use crate::report::status::Status;
 use crate::report::terminal::{Detail, Look};
+
+/// What a failed run leaves in place of a report whose format cannot express a failure.
+const NO_REPORT: &str = "NO REPORT: the last run of patrolint failed, and printed the reason";
 
 /// Options of every command that prints a report.
 #[derive(Debug, Args)]
@@ -39,7 +46,7 @@ pub struct OutputOptions {
     ///
     /// The extensions are .html, .md, .json, .jsonl, .yaml, .yml, .sarif, .svg, .mmd, .prom and .sh, if the command has
     /// that format. --format overrides the extension. FORMAT=FILE writes an additional report, and can be repeated. The
-    /// file - is standard output.
+    /// file - is standard output. An input, a configuration, a dump or a log is never overwritten.
     #[arg(short, long = "output", value_name = "[FORMAT=]FILE", value_parser = DestinationParser)]
     outputs: Vec<Destination>,
 
@@ -440,32 +447,31 @@ impl OutputOptions {
         Ok(answer.exit)
     }
 
-    /// What the programs that read the reports get in place of one. Metrics are replaced, so that old ones do not stay.
+    /// What the programs that read the reports get in place of one. No earlier report stays.
     pub fn failure_answer(&self, failure: &Failure, series: &Series) -> Option<Answer> {
         let written = self.each(|format, _, bytes| {
-            let format = format.base();
-            let written = if format == Format::Prometheus {
-                let mut service = Service::failed(series.scope.clone(), series.labels.clone(), &failure.message);
-                let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-                service.metrics.push(monitoring::timestamp(now.as_secs()));
-                monitoring::write_prometheus(&service, bytes)
-            } else {
-                write_failure(&failure.message, failure.help.as_deref(), format, bytes)
-            };
-            written.expect("writing to memory does not fail");
+            *bytes = failure_in(format.base(), failure, series);
             Ok(())
         });
         let mut answer = written.ok()?;
+        for (file, bytes) in answer.files.iter_mut().filter(|(_, bytes)| bytes.is_empty()) {
+            *bytes = in_place_of_report(file, failure, series).unwrap_or_default();
+        }
         // An empty file would read as "nothing found".
         answer.files.retain(|(_, bytes)| !bytes.is_empty());
         Some(answer)
     }
 
     /// Reports a failure to the programs that read the reports, and gives the exit code.
-    pub fn fail(&self, failure: &Failure, series: &Series) -> Exit {
+    pub fn fail(&self, failure: &Failure, series: &Series, files: &RunFiles) -> Exit {
         if let Some(answer) = self.failure_answer(failure, series) {
+            // The failure may be that one of the files must not be written.
+            let allowed = files.report_files();
             // Standard error has the reason already when the report cannot be written either.
-            let _ = self.deliver(&answer);
+            for (file, bytes) in answer.files.iter().filter(|(file, _)| allowed.contains(&file.as_str())) {
+                let _ = replace(file, bytes);
+            }
+            let _ = print(&answer.out);
         }
         match self.format() {
             Format::Nagios => Exit::of_state(State::Unknown),
@@ -503,6 +509,11 @@ impl FileOption {
         }
     }
 
+    /// The file, if it has content already.
+    pub fn existing(&self) -> Option<&str> {
+        self.output.as_deref().filter(|file| !self.is_stdout() && has_content(file))
+    }
+
     /// Whether it goes to standard output.
     pub fn is_stdout(&self) -> bool {
         self.output.as_deref().is_none_or(|name| name == Destination::STDOUT)
@@ -513,6 +524,15 @@ impl FileOption {
 ///
 /// For Nagios the usual 2 would mean that the cluster is critical. Source: the plugin development guidelines, return codes.
 pub fn fail_usage(arguments: &[OsString], error: &clap::Error) -> Exit {
+    // The details stay out of the reason, because they quote arguments, which may hold a password.
+    let reason = format!("wrong command line: {}", error.kind().as_str().unwrap_or("run it in a shell to see why"));
+    let failure = Failure::new(reason);
+    for file in RunFiles::of_words(arguments).report_files() {
+        if let Some(bytes) = in_place_of_report(file, &failure, &Series::default()) {
+            // Standard error has the reason already.
+            let _ = replace(file, &bytes);
+        }
+    }
     let options = arguments.iter().map(|it| it.to_string_lossy().to_ascii_lowercase()).take_while(|it| it != "--");
     let options: Vec<String> = options.collect();
     let asks_for = |name: &str| {
@@ -527,13 +547,40 @@ pub fn fail_usage(arguments: &[OsString], error: &clap::Error) -> Exit {
     } else {
         return Exit::Failed;
     };
-    // Nagios shows only standard output. The details stay out of it, because they quote arguments, which may hold a password.
-    let reason = format!("wrong command line: {}", error.kind().as_str().unwrap_or("run it in a shell to see why"));
-    let mut line = Vec::new();
-    write_failure(&reason, None, format, &mut line).expect("writing to memory does not fail");
-    // Standard error has the reason already.
-    let _ = print(&line);
+    // Nagios shows only standard output.
+    let _ = print(&failure_in(format, &failure, &Series::default()));
     exit
+}
+
+/// A failure in this format. It is empty if the format has no way to express one.
+fn failure_in(format: Format, failure: &Failure, series: &Series) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let written = if format == Format::Prometheus {
+        let mut service = Service::failed(series.scope.clone(), series.labels.clone(), &failure.message);
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        service.metrics.push(monitoring::timestamp(now.as_secs()));
+        monitoring::write_prometheus(&service, &mut bytes)
+    } else {
+        write_failure(&failure.message, failure.help.as_deref(), format, &mut bytes)
+    };
+    written.expect("writing to memory does not fail");
+    bytes
+}
+
+/// What replaces the earlier report in a file after a failure; `None` if the file holds no report.
+///
+/// The file is not removed, because the next report is to get its owner and its mode.
+fn in_place_of_report(file: &str, failure: &Failure, series: &Series) -> Option<Vec<u8>> {
+    if !has_content(file) {
+        return None;
+    }
+    Some(match Sample::of(Path::new(file)).ok()?.report_form()? {
+        ReportForm::Script => format!("#!/bin/sh\nprintf '%s\\n' '{NO_REPORT}' >&2\nexit 2\n").into_bytes(),
+        ReportForm::Json => failure_in(Format::Json, failure, series),
+        ReportForm::Nagios => failure_in(Format::Nagios, failure, series),
+        ReportForm::Prometheus => failure_in(Format::Prometheus, failure, series),
+        ReportForm::Other => format!("{NO_REPORT}\n").into_bytes(),
+    })
 }
 
 fn not_concise() -> Failure {

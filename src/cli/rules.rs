@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 
+use crate::cli::earlier_output::rule_template;
 use crate::cli::output_options::{FileOption, OutputOptions, print};
 use crate::cli::rule_options::{RuleOptions, SelectOptions, read_pages};
 use crate::cli::{Exit, Failure};
@@ -139,7 +140,7 @@ fn test(paths: &[String], standard: Standard, shows_findings: bool) -> Result<Ex
 /// Prints a page that works as it stands.
 fn new(name: &str, output: &FileOption) -> Result<Exit, Failure> {
     let (code, slug) = name.split_once('-').unwrap_or((name, ""));
-    let page = include_str!("rules/new.md").replace("CODE", code).replace("SLUG", slug);
+    let page = rule_template(code, slug);
     let file = format!("{name}.md");
     RuleOptions::with(Registry::builtin(), &[(file, page.clone())])
         .map_err(|error| error.with_help("give a code and a name, for example ACME001-ttl-too-short"))?;
