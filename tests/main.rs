@@ -74,6 +74,7 @@ mod short_answers;
 mod show;
 mod simulation;
 mod staggered_logs;
+mod standard_output;
 mod states;
 mod status;
 mod stopped_leaders;

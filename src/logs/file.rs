@@ -18,6 +18,7 @@ use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::options::{LogOptions, Side};
 use crate::logs::pasted_text::{PastedText, TextRole, is_ellipsis, is_marked};
 use crate::logs::run::{Kind, Run, SAME_END_OF_WAL, SLOW_STATEMENT, cut, followed_timeline};
+use crate::logs::standard_output::StandardOutput;
 use crate::logs::unknown_lines;
 use crate::logs::unreadable::{Legibility, Tracker};
 use crate::parse::log::{self, Host, Line, Obstacles, Program, Stamp};
@@ -70,6 +71,7 @@ pub struct FileLog {
     /// Whether the head of any line is that of PostgreSQL, or names Patroni.
     has_server_line: bool,
     last_logged_line: usize,
+    output: StandardOutput,
 }
 
 /// What one writer wrote without a break: a part of a file under one prefix.
@@ -141,6 +143,7 @@ impl FileLog {
         let obstacles = log::read_text(&text::decode(bytes).text, &mut |line| reader.take(line));
         reader.drop_cut_name();
         reader.keep_empty_log();
+        reader.drop_printed_sentences();
         FileLog { obstacles, ..reader.log }
     }
 
@@ -152,17 +155,18 @@ impl FileLog {
     pub fn of_stream(name: &str, source: impl Read, options: LogOptions) -> io::Result<Self> {
         let mut reader = Reader::new(name, options);
         let obstacles = log::read_stream(source, &mut |line| reader.take(line))?;
+        reader.drop_printed_sentences();
         Ok(FileLog { obstacles, ..reader.log })
     }
 
     /// Whether the file is a log and nothing else.
     pub fn is_only_log(&self) -> bool {
-        0 < self.logged_lines && !self.has_prose
+        self.has_log() && !self.has_prose
     }
 
     /// Whether any line of it was logged by a program.
     pub fn has_log(&self) -> bool {
-        0 < self.logged_lines
+        0 < self.logged_lines || !self.has_prose && self.output.is_log(self.unknown_lines.is_some())
     }
 
     /// Whether any line is a known message or has a level. Otherwise nothing would show that a line reports a failure.
@@ -175,7 +179,8 @@ impl FileLog {
         let name = self.name.rsplit('/').next().unwrap_or_default().to_lowercase();
         let is_named_so = name.contains(".log") && (name.starts_with("patroni") || name.starts_with("postgres"));
         let has_lines = self.has_log() || MAX_REMARKS < self.other_lines.len();
-        !self.has_known_message && has_lines && (self.has_server_line || is_named_so)
+        // Patroni's standard output can consist of what its callbacks print.
+        !self.has_known_message && has_lines && (self.has_server_line || is_named_so && !self.output.is_named)
     }
 
     /// The first of the unknown lines and their number, unless the file is known to be the log of another program.
@@ -223,8 +228,9 @@ impl std::fmt::Debug for FileLog {
 
 impl Reader {
     fn new(name: &str, options: LogOptions) -> Self {
+        let output = StandardOutput::of_file(name);
         Self {
-            log: FileLog { name: name.to_owned(), trackers: vec![Tracker::default()], ..FileLog::default() },
+            log: FileLog { name: name.to_owned(), trackers: vec![Tracker::default()], output, ..FileLog::default() },
             options,
             current: HashMap::new(),
             last_stream: None,
@@ -245,7 +251,11 @@ impl Reader {
     fn take(&mut self, mut line: Line) {
         let mut hash = self.hash(&line);
         let (mut recognised, mut message) = self.recognise(hash, &line);
-        if line.level.is_none() {
+        let is_tool_step = self.log.output.take(&line.text, recognised.kind);
+        if is_tool_step && recognised.kind.is_none() {
+            return;
+        }
+        if line.level.is_none() && !is_tool_step {
             self.take_other(&line, recognised.program.is_some());
         }
         let is_prose = !line.is_logged() && recognised.program.is_none() && self.other_bytes <= MAX_OTHER_BYTES;
@@ -257,9 +267,11 @@ impl Reader {
         if !line.is_logged() && recognised.kind.is_none() {
             return self.track_text(&line);
         }
-        self.log.has_messages |= line.level.is_some() || recognised.program.is_some();
         self.log.has_known_message |= recognised.program.is_some();
         self.log.has_server_line |= matches!(line.program, Some(Program::Patroni | Program::Postgres));
+        // The kernel and the programs that print into Patroni's output write no level.
+        let needs_no_level = line.program == Some(Program::Kernel) || self.log.output.is_named && line.is_logged();
+        self.log.has_messages |= line.level.is_some() || recognised.program.is_some() || needs_no_level;
         self.follows_blank = false;
         if let Some((first, count)) = self.pasted.take_message(&line.text, line.is_logged()) {
             self.count_unknown(first, count, false);
@@ -403,7 +415,7 @@ impl Reader {
             && !is_ellipsis(text)
             && (self.follows_blank || is_marked(text) || is_ansible)
         {
-            self.log.has_prose = true;
+            self.log.has_prose |= !self.log.output.is_printed_sentence(text);
             // A fence directly after a heading keeps it.
             if !text.starts_with('`') || !self.current.is_empty() {
                 self.heading = Some(cut(text)).filter(|_| !text.starts_with('`'));
@@ -487,6 +499,13 @@ impl Reader {
         if is_cut && before.section == last.section && run.stream != run_before.stream && run.count == 1 {
             last.own_name = None;
             self.log.runs.pop();
+        }
+    }
+
+    /// What programs have printed into Patroni's output is no question of a user.
+    fn drop_printed_sentences(&mut self) {
+        if self.log.is_only_log() {
+            self.log.other_lines.retain(|(_, line)| !self.log.output.is_printed_sentence(line));
         }
     }
 

@@ -24,6 +24,7 @@ mod pasted_text;
 pub(crate) mod run;
 pub mod sign;
 pub(crate) mod source;
+mod standard_output;
 pub mod timeline;
 mod undated;
 pub mod unexplained;
