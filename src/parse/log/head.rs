@@ -15,7 +15,8 @@ const MAX_OTHER_WORDS: usize = 5;
 
 /// Moves the head of a text into `line`, and returns the rest: a message, a JSON record, or a row of csvlog.
 pub(super) fn split<'t>(line: &mut Line, text: &'t str, prefixes: &mut KnownPrefixes) -> &'t str {
-    usual(line, text).or_else(|| usual_of_postgres(line, text)).unwrap_or_else(|| scan(line, text, prefixes))
+    let known = style::dmesg(line, text).or_else(|| usual(line, text)).or_else(|| usual_of_postgres(line, text));
+    known.unwrap_or_else(|| scan(line, text, prefixes))
 }
 
 fn scan<'t>(line: &mut Line, text: &'t str, prefixes: &mut KnownPrefixes) -> &'t str {

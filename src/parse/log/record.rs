@@ -65,7 +65,12 @@ pub(super) fn is_message_name(name: &str) -> bool {
 }
 
 pub(super) fn parse_json(text: &str) -> Option<Record> {
-    text.starts_with('{').then(|| serde_json::from_str(text).ok())?
+    /// Some captures have a mask without quotes in place of a value.
+    const BARE_MASK: &str = "\":***";
+    text.starts_with('{').then_some(())?;
+    let unmasked =
+        || text.contains(BARE_MASK).then(|| serde_json::from_str(&text.replace(BARE_MASK, "\":null")).ok())?;
+    serde_json::from_str(text).ok().or_else(unmasked)
 }
 
 /// Reads `time="…" level=error msg="…"`.

@@ -50,6 +50,16 @@ fn uptime<'t>(line: &mut Line, text: &'t str) -> Option<&'t str> {
     Some(message.trim_start())
 }
 
+/// The kernel in `dmesg --time-format=iso`: `2026-11-23T02:59:11,597000+01:00 message`.
+pub(super) fn dmesg<'t>(line: &mut Line, text: &'t str) -> Option<&'t str> {
+    let head = text.as_bytes().get(..27)?;
+    (head[10] == b'T' && head[19] == b',' && matches!(head[26], b'+' | b'-')).then_some(())?;
+    let (time, length) = Stamp::read(text)?;
+    line.set_time(time);
+    line.program = Some(Program::Kernel);
+    Some(text[length..].trim_start())
+}
+
 /// A tool of PostgreSQL: `pg_rewind: error: message`.
 pub(super) fn tool<'t>(line: &mut Line, text: &'t str) -> Option<&'t str> {
     let text = text.trim_start_matches(' ');
