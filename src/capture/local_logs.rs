@@ -13,7 +13,7 @@ use crate::input::online::clock::Stopwatch;
 use crate::input::online::journal::{self, JournalQuery};
 use crate::input::online::log_files::LogFile;
 use crate::input::online::settings::Dcs;
-use crate::parse::capture_additions::LogSource;
+use crate::parse::capture_additions::{LogSource, NOT_A_LOG};
 
 /// How long the logs of one program are read, in milliseconds.
 const LIMIT_MS: u64 = 15_000;
@@ -188,7 +188,7 @@ impl Collector<'_> {
 
     fn add(&mut self, search: &mut Search, from: String, excerpt: Excerpt) {
         if !excerpt.text.is_empty() && !is_log(&excerpt.text) {
-            return self.note(search, from, "it is not a log".to_owned());
+            return self.note(search, from, NOT_A_LOG.to_owned());
         }
         let cut = excerpt.is_cut.then(|| "earlier lines are left out for lack of room".to_owned());
         let problem = excerpt.error.as_ref().map(problem).or(cut);

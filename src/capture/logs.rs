@@ -13,12 +13,9 @@ use crate::input::{RawFile, offline, text};
 use crate::logs::message::masking::Masker;
 use crate::logs::message::matcher::KnownMessage;
 use crate::logs::message::vocabulary::Vocabulary;
-use crate::parse::capture_additions::LogSources;
+use crate::parse::capture_additions::{LEFT_OUT, LogSources, NOT_A_LOG};
 use crate::parse::format_version::CAPTURE_VERSION;
 use crate::parse::log::{end_of, read_text, start_of};
-
-/// The file that lists what is left out.
-const LEFT_OUT: &str = "logs/LEFT-OUT.txt";
 
 /// So many bytes at the start show whether a file is a log.
 const START_BYTES: usize = 64 << 10;
@@ -112,7 +109,7 @@ impl Picture {
         }
         if !left_out.is_empty() {
             let bytes = (left_out.join("\n") + "\n").into_bytes();
-            self.files.push(RawFile { name: LEFT_OUT.to_owned(), bytes, ..RawFile::default() });
+            self.files.push(RawFile { name: format!("logs/{LEFT_OUT}"), bytes, ..RawFile::default() });
         }
         left_out
     }
@@ -143,7 +140,7 @@ fn text_of_log(file: RawFile) -> Result<String, String> {
         return Err(unread.reason());
     }
     let text = text::decode(&file.bytes).text.into_owned();
-    if is_log(&text) { Ok(text) } else { Err("it is not a log".to_owned()) }
+    if is_log(&text) { Ok(text) } else { Err(NOT_A_LOG.to_owned()) }
 }
 
 /// Whether a text is a log, or the output of a program that failed before it could log.

@@ -5,14 +5,21 @@ use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::evidence::key_changes::KeyChange;
 use crate::input::RawFile;
 use crate::input::source_map::one_line;
-use crate::parse::capture_additions::{self, KEY_HISTORY_MARK, KeyHistory, LOG_SOURCES_MARK, LogSources};
+use crate::parse::capture_additions::{
+    self, KEY_HISTORY_MARK, KeyHistory, LEFT_OUT, LOG_SOURCES_MARK, LogSources, NOT_A_LOG,
+};
 use crate::parse::secrets::prose;
+
+/// So many missing logs of one kind are named.
+const MAX_GAPS: usize = 100;
 
 /// The additions of all captures in an input.
 #[derive(Debug, Default)]
 pub(crate) struct CaptureAdditions {
     histories: Vec<KeyHistory>,
     sources: Vec<LogSources>,
+    /// The logs that `--include-logs` could not take whole.
+    left_out: Vec<CoverageGap>,
 }
 
 impl CaptureAdditions {
@@ -24,6 +31,9 @@ impl CaptureAdditions {
                 additions.histories.push(history);
             } else if let Some(sources) = capture_additions::read(LOG_SOURCES_MARK, &file.bytes) {
                 additions.sources.push(sources);
+            } else if let Some(lines) = left_out(file) {
+                let logs = lines.into_iter().filter(|(_, reason)| *reason != NOT_A_LOG && *reason != "it is hidden");
+                additions.left_out.extend(logs.take(MAX_GAPS).map(gap_of_left_out));
             } else {
                 return true;
             }
@@ -39,11 +49,10 @@ impl CaptureAdditions {
 
     /// The logs that could not be collected. Another capture that has all logs of the member makes up for them.
     pub(crate) fn gaps(&self) -> Vec<CoverageGap> {
-        const MAX_GAPS: usize = 100;
         let is_complete = |member: &Option<String>| {
             self.sources.iter().any(|it| it.member == *member && it.missing.is_empty() && !it.sources.is_empty())
         };
-        let mut gaps = Vec::new();
+        let mut gaps = self.left_out.clone();
         for sources in self.sources.iter().filter(|it| !it.missing.is_empty()).take(MAX_GAPS) {
             if is_complete(&sources.member) {
                 continue;
@@ -54,4 +63,13 @@ impl CaptureAdditions {
         }
         gaps
     }
+}
+
+fn left_out(file: &RawFile) -> Option<Vec<(&str, &str)>> {
+    file.name.ends_with(LEFT_OUT).then(|| capture_additions::left_out(&file.name, str::from_utf8(&file.bytes).ok()?))?
+}
+
+fn gap_of_left_out((what, reason): (&str, &str)) -> CoverageGap {
+    let reason = format!("the capture leaves out {}, because {}", one_line(what), one_line(reason));
+    CoverageGap::new("the logs", GapKind::CutShort, prose::mask_marked(&reason))
 }

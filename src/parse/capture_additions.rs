@@ -1,4 +1,4 @@
-//! The files that `capture --since` adds beside the logs: the earlier values of the keys, and where the logs come from.
+//! The files that a capture has beside its logs: the earlier values of the keys, where the logs come from, and what is left out.
 
 use std::collections::BTreeMap;
 
@@ -10,6 +10,12 @@ pub const KEY_HISTORY_MARK: &str = "patrolint_key_history";
 
 /// The first field of [`LogSources`].
 pub const LOG_SOURCES_MARK: &str = "patrolint_log_sources";
+
+/// The file that lists what `--include-logs` has left out, with one line for each file.
+pub const LEFT_OUT: &str = "LEFT-OUT.txt";
+
+/// The reason in [`LEFT_OUT`] or [`LogSource`] for a file that a diagnosis does not need.
+pub const NOT_A_LOG: &str = "it is not a log";
 
 /// `dcs/key-history.json`: the values that the keys of one cluster have had, with their secrets hidden.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -78,4 +84,10 @@ pub fn read<T: DeserializeOwned>(mark: &str, bytes: &[u8]) -> Option<T> {
         return None;
     }
     serde_json::from_slice(bytes).ok()
+}
+
+/// Each line of [`LEFT_OUT`] as what is missing and why; `None`: it is another file.
+pub fn left_out<'t>(name: &str, text: &'t str) -> Option<Vec<(&'t str, &'t str)>> {
+    let line = |line: &'t str| line.split_once(" is left out: ").or_else(|| line.split_once(" are left out: "));
+    (name.rsplit('/').next() == Some(LEFT_OUT)).then(|| text.lines().map(line).collect())?
 }
