@@ -39,6 +39,7 @@ mod kubernetes_events;
 mod kubernetes_output;
 mod kubernetes_table;
 mod kubernetes_text;
+mod left_out;
 mod log;
 mod log_records;
 mod magic;
@@ -136,6 +137,7 @@ const FORMS: &[&Form] = &[
     &kubernetes_events::FORM,
     &kubernetes_table::FORM,
     &kubernetes_text::FORM,
+    &left_out::FORM,
     &log::FORM,
     &log_records::FORM,
     &member::FORM,
