@@ -295,10 +295,12 @@ async fn keys_and_members(
     };
     let is_withheld = urls.values().flatten().any(|url| members.http().withholds_certificate(url));
     let withheld = is_withheld.then(|| format!("members were queried without the client certificate; {WITHHELD}"));
-    let needs_views = is_read_through_members && keys.is_ok();
+    let has_keys_of_view = is_read_through_members && keys.is_ok();
+    // Without keys a verdict rests on the members' views, so a live run needs them as much as a capture does.
+    let needs_views = has_keys_of_view || keys.is_err();
     let scale = if needs_views && target.scale == Scale::Verdicts { Scale::Views } else { target.scale };
     let mut asked = members::ask_all(members, readers.pods.as_deref(), urls, target.limits, scale, progress).await;
-    if needs_views {
+    if has_keys_of_view {
         keep_one_view(&mut asked);
     }
     Ok(Read { keys, asked, withheld })

@@ -203,15 +203,21 @@ mod online {
     /// That patrolint may not read the DCS says nothing about the leader key.
     #[test]
     fn a_primary_keeps_its_role_if_the_dcs_refuses_patrolint() {
-        let own = format!("127.0.0.1:{}", member("demo"));
+        let without_views = serve(|_| {
+            |request: &Request| {
+                let own = json!({"state": "running", "role": "primary", "timeline": 1, "xlog": {"location": 67_109_000},
+                                 "patroni": {"version": "4.1.5", "scope": "demo", "name": "pg1"}});
+                if request.target == "/patroni" { Response::new(200, own) } else { Response::new(503, "") }
+            }
+        });
         let consul = serve(|_| |_: &Request| Response::new(403, "ACL not found"));
-        let dcs = json!({"consul": {"host": format!("127.0.0.1:{consul}")}});
-        let outcome = ask("members-refused", &own, dcs, &["status", "--no-sql"]);
-        assert!(
-            outcome.stdout.contains("primary") && !outcome.stdout.contains("without the leader"),
-            "{}",
-            outcome.stdout
-        );
+        // Only a member's view of the cluster shows who has the leader key.
+        for (port, role) in [(without_views, "primary"), (member("demo"), "leader")] {
+            let dcs = json!({"consul": {"host": format!("127.0.0.1:{consul}")}});
+            let outcome = ask("members-refused", &format!("127.0.0.1:{port}"), dcs, &["status", "--no-sql"]);
+            let has_role = outcome.stdout.lines().any(|line| line.split_whitespace().take(2).eq(["pg1", role]));
+            assert!(has_role && !outcome.stdout.contains("without the leader"), "{}", outcome.stdout);
+        }
     }
 
     /// The other members go on answering when the local Patroni is down.

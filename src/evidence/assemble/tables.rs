@@ -173,6 +173,9 @@ impl Assembly {
             self.add_cluster((DEFAULT_NAMESPACE.to_owned(), String::new(), None), None);
         }
         for (file, servers) in std::mem::take(&mut self.servers) {
+            if self.is_out_of_reach(&file, &servers) {
+                continue;
+            }
             for cluster in self.nearest(&file) {
                 by_cluster.entry(cluster).or_default().push(servers.clone());
             }
@@ -187,6 +190,16 @@ impl Assembly {
                 dcs.servers = servers;
             }
         }
+    }
+
+    /// Whether these are the servers in a capture that got neither keys nor a word from any of them. A firewall has the same effect as
+    /// an outage, so only the members can show one.
+    fn is_out_of_reach(&self, file: &str, servers: &[DcsServer]) -> bool {
+        let is_beside =
+            |(other, _): &(String, String)| other.strip_suffix("UNREACHABLE.txt") == file.strip_suffix("servers.json");
+        file.ends_with("servers.json")
+            && self.unreachable.iter().any(is_beside)
+            && servers.iter().all(|server| server.error.is_some() && server.version.is_none())
     }
 
     /// Notes for which clusters a command could not read the DCS.
