@@ -134,6 +134,13 @@ impl Picture {
         results
     }
 
+    /// Notes that a member's host gave nothing, which is a gap for every command.
+    pub fn add_unread_host(&mut self, member: &RemoteMember, error: &RemoteError) {
+        let name = format!("{}/tools/{}-host.jsonl", member.folder, file_name(&member.name));
+        let probe = Probe::of_unread(&format!("the host of {}", member.name), &error.to_string());
+        self.files.push(RawFile { name, bytes: probe.to_lines().into_bytes(), ..RawFile::default() });
+    }
+
     /// Takes the known kinds of files from a member's capture. Their names are made here.
     fn merge(&mut self, member: &RemoteMember, archive: &[u8]) -> Result<MemberLogs, RemoteError> {
         let files = archive::files("", archive, MAX_UNPACKED_BYTES);

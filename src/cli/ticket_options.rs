@@ -21,7 +21,6 @@ use crate::input::online::{self, pods};
 use crate::logs::options::TimeBound;
 use crate::model::config::connection;
 use crate::parse::capture_additions::{LogSource, LogSources};
-use crate::parse::probe::Probe;
 use crate::report::terminal::printable;
 
 /// The period if none is given.
@@ -147,6 +146,7 @@ impl TicketOptions {
             }
             fail(picture, failure);
             if !is_local(member) {
+                picture.add_unread_host(member, &error);
                 let mut logs = MemberLogs::new(Some(member.name.clone()), period);
                 logs.sources.missing.push(format!("nothing was collected over ssh: {error}"));
                 all.push(logs);
@@ -173,10 +173,7 @@ impl TicketOptions {
             }
             let Err(error) = result else { continue };
             remote_failure(member, &error).warn();
-            let name = format!("{}/tools/{}-host.jsonl", member.folder, file_name(&member.name));
-            let bytes =
-                Probe::of_unread(&format!("the host of {}", member.name), &error.to_string()).to_lines().into_bytes();
-            picture.files.push(RawFile { name, bytes, ..RawFile::default() });
+            picture.add_unread_host(member, &error);
         }
     }
 
@@ -291,10 +288,14 @@ fn describe(source: &LogSource) -> String {
     format!("{} ({})", source.from, facts.join("; "))
 }
 
-/// The configuration of a node that `-c` names, secrets hidden, in the folder of its cluster; one of several files is left out.
+/// The configuration of the node, secrets hidden, in the folder of its cluster. Several files and the environment become one file.
 fn configuration_file(options: &ConfigurationOptions, picture: &Picture) -> Result<Option<RawFile>, Failure> {
-    let (mut files, _) = options.read()?;
-    let (Some(file), true) = (files.pop(), files.is_empty()) else { return Ok(None) };
+    let (files, environment) = options.read()?;
+    let has_variables = environment.as_ref().is_some_and(|environment| environment.variables().next().is_some());
+    let file = match files.as_slice() {
+        [only] if !has_variables => only.clone(),
+        _ => RawFile { bytes: connection::one_document(&files, environment.as_ref())?.into(), ..RawFile::default() },
+    };
     let bytes = redacted_configuration(&file.bytes).into_bytes();
     let read = Snapshot::default().read_configuration(file);
     if read.document.as_ref().is_none_or(|document| document.get("postgresql").is_none()) {

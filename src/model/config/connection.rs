@@ -5,7 +5,8 @@ use crate::input::online::address::{Address, Hidden};
 use crate::input::online::settings::{Consul, Credentials, Dcs, Etcd, Kubernetes, Tls, ZooKeeper};
 use crate::input::source_map::SourceId;
 use crate::model::behaviour::Behaviours;
-use crate::model::config::effective::{Environment, Given, Section, Setting, merged};
+use crate::model::cluster::Raised;
+use crate::model::config::effective::{Environment, Given, Section, Setting, local, merged};
 use crate::model::version::PatroniVersion;
 use crate::parse::tree::{Node, Value};
 use crate::parse::{python, secrets, yaml};
@@ -90,6 +91,39 @@ pub enum ConnectionError {
 ///
 /// A file is not what Patroni can read.
 pub fn settings(files: &[RawFile], environment: Option<&Environment>) -> Result<Section, ConnectionError> {
+    joined(files, environment, merged)
+}
+
+/// The files and the environment as one document, with its secrets.
+///
+/// # Errors
+///
+/// Those of [`settings`].
+pub fn one_document(files: &[RawFile], environment: Option<&Environment>) -> Result<String, ConnectionError> {
+    // JSON is YAML.
+    Ok(format!("{:#}\n", as_json(&joined(files, environment, local)?.value())))
+}
+
+fn as_json(value: &Value) -> serde_json::Value {
+    match value {
+        Value::Null => serde_json::Value::Null,
+        Value::Bool(truth) => (*truth).into(),
+        Value::Int(number) => serde_json::Number::from_i128(*number).into(),
+        Value::Float(number) => (*number).into(),
+        Value::Sequence(items) => items.iter().map(|item| as_json(&item.value)).collect(),
+        Value::Mapping(mapping) => {
+            mapping.effective().map(|entry| (python::str(&entry.key.value), as_json(&entry.value.value))).collect()
+        }
+        Value::Secret(secret) => as_json(secret.expose()),
+        Value::String(_) | Value::Timestamp(_) | Value::Binary(_) => python::exposed(value).into(),
+    }
+}
+
+fn joined(
+    files: &[RawFile],
+    environment: Option<&Environment>,
+    join: fn(&Given<'_>) -> Result<Section, Raised>,
+) -> Result<Section, ConnectionError> {
     let mut documents = Vec::new();
     for file in files {
         let unreadable = |message: String| ConnectionError::Unreadable { name: file.name.clone(), message };
@@ -101,7 +135,7 @@ pub fn settings(files: &[RawFile], environment: Option<&Environment>) -> Result<
     let version = PatroniVersion::newest();
     match documents.is_empty() && environment.is_none() {
         true => Ok(Section::default()),
-        false => merged(&Given {
+        false => join(&Given {
             files: (!documents.is_empty()).then_some(&documents),
             environment,
             dynamic: None,

@@ -213,6 +213,16 @@ pub fn merged(given: &Given<'_>) -> Result<Section, Raised> {
     merge(&mut merger, &dynamic.unwrap_or_default(), &local).map(|(merged, _)| merged)
 }
 
+/// The local configuration alone, without the defaults that Patroni adds.
+///
+/// # Errors
+///
+/// As [`effective`].
+#[cfg(feature = "online")]
+pub fn local(given: &Given<'_>) -> Result<Section, Raised> {
+    local_configuration(given, &mut Merger::new(given.version, given.behaviours))
+}
+
 /// The configuration files with the environment over them, or what takes their place.
 ///
 /// Source: patroni/config.py, `Config.__init__` and `_load_config_path`, 2.0.0 to 4.1.5.
