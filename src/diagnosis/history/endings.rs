@@ -37,6 +37,8 @@ pub(crate) struct Doubts {
 pub(crate) struct ListedState {
     /// The members in a table or a dump.
     pub members: BTreeSet<String>,
+    /// Those of them that stream, if a capture shows them.
+    pub streaming: BTreeSet<String>,
     /// When they were listed. A pasted table has no time.
     pub taken_at: Option<i64>,
     /// When each member answered an SQL probe.
@@ -59,6 +61,14 @@ impl ListedState {
     /// Whether the members are known to have been listed after this time.
     pub(crate) fn is_newer_than(&self, time: Option<i64>) -> bool {
         !self.members.is_empty() && time.is_some() && time <= self.taken_at
+    }
+
+    /// Whether this member streams. For an unknown member, all but the leader have to.
+    pub(crate) fn streams(&self, member: Option<&str>) -> bool {
+        match member {
+            Some(member) => self.streaming.contains(member),
+            None => !self.streaming.is_empty() && self.streaming.len() + 1 == self.members.len(),
+        }
     }
 
     pub(crate) fn has_session_after(&self, member: &str, time: i64) -> bool {

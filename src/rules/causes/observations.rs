@@ -439,8 +439,11 @@ fn listed_state(snapshot: &Snapshot) -> ListedState {
     let sessions = clusters().flat_map(|it| &it.probes.sql).filter_map(|(member, probe)| {
         Some((member.clone(), (probe.field("server", "now").as_f64()? as i64).saturating_mul(SECOND)))
     });
+    let captured = clusters().filter(|it| it.is_read_at_once).flat_map(rows);
+    let streaming = captured.filter(|(_, row)| state(row).as_deref() == Some("streaming"));
     ListedState {
         members: clusters().flat_map(rows).map(|(member, _)| member.to_owned()).collect(),
+        streaming: streaming.map(|(member, _)| member.to_owned()).collect(),
         taken_at: clusters().filter_map(|it| it.taken_at).reduce(f64::min).map(|it| (it * SECOND as f64) as i64),
         sessions: sessions.collect(),
     }

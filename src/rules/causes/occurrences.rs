@@ -276,7 +276,8 @@ impl Occurrence<'_> {
                 let by_sql =
                     || self.last_before_archiving(observations).or_else(|| self.last_before_probe(observations));
                 let by_promotion = || period.last.filter(|_| self.is_promoted_after_its_log(observations));
-                recovery.or(silence).or_else(by_sql).or_else(by_promotion).map(Some)
+                let by_stream = || self.last_before_stream(observations);
+                recovery.or(silence).or_else(by_sql).or_else(by_promotion).or_else(by_stream).map(Some)
             }),
         };
         let has_open_timeout = self.is_about_streaming()

@@ -18,6 +18,9 @@ const OTHER_SIDE_MICROS: i64 = 5 * SECOND;
 /// An error of the host can take this long to reach the cluster.
 const HOST_TROUBLE_MICROS: i64 = 3600 * SECOND;
 
+/// The kernel has found its hardware within this time of a boot.
+const BOOT_MICROS: i64 = 60 * SECOND;
+
 const AFTERMATH_MICROS: i64 = 35 * SECOND;
 
 /// `explained` has the occurrences that are in an incident.
@@ -103,7 +106,7 @@ fn set_aside_other_programs(material: &mut Material, observations: &Observations
         let is_old = HOST_TROUBLE_MICROS <= history.end - last;
         let names_program = event.process.iter().chain([&event.text]).any(|text| names_cluster_program(text));
         match event.program {
-            Some(Program::Kernel) => is_old && !names_program,
+            Some(Program::Kernel) => (is_old || is_remark_at_boot(event, observations)) && !names_program,
             Some(Program::Systemd | Program::Other) | None => {
                 event.process.is_some() && !names_program && (is_old || event.system_reason().is_none())
             }
@@ -112,4 +115,11 @@ fn set_aside_other_programs(material: &mut Material, observations: &Observations
     };
     let unrelated = material.unexplained.extract_if(.., has_no_bearing).map(|index| &events[index]);
     material.unrelated_errors = unrelated.filter(|it| !material.window.begins_after_event(it)).map(|it| it.count).sum();
+}
+
+/// Whether the kernel logged an unknown message only while it booted. Nearly every kernel complains about some firmware or driver then.
+fn is_remark_at_boot(event: &LogEvent, observations: &Observations) -> bool {
+    let Some((first, last)) = event.span().filter(|_| event.id.is_none()) else { return false };
+    let boots = observations.around("kernel.boot", event.time).filter(|(_, boot)| boot.writer() == event.writer());
+    boots.filter_map(|(_, boot)| boot.span()).any(|(start, _)| start <= first && last - start <= BOOT_MICROS)
 }

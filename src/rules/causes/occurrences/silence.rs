@@ -84,6 +84,14 @@ impl Occurrence<'_> {
         !observations.state.is_newer_than(Some(due)) && self.observations.iter().rev().take(MAX_RUNS).any(is_cut_off)
     }
 
+    /// Its last line, if a stream ends it and a later capture shows that stream. A capture often has the logs of one host only.
+    pub(super) fn last_before_stream(&self, observations: &Observations) -> Option<Stamp> {
+        let last = self.subject.period.last.filter(|last| last.offset_seconds().is_some())?;
+        let state = &observations.state;
+        let streams = state.is_newer_than(Some(last.micros())) && state.streams(self.subject.member.as_deref());
+        (self.is_about_streaming() && streams && !observations.has_malfunction).then_some(last)
+    }
+
     /// Its last line, if it persists and a later SQL probe of its member finds nothing wrong.
     pub(super) fn last_before_probe(&self, observations: &Observations) -> Option<Stamp> {
         // A time without a zone cannot be compared with the server's clock.
