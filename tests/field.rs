@@ -387,3 +387,20 @@ fn a_cluster_without_a_leader_has_ways_out() {
     let ways = ["pg2 is not a synchronous standby (/sync lists none)", "Remove nosync", "to 3.2.0 or newer"];
     ways.iter().for_each(|way| assert!(run.text.contains(way), "{way}: {}", run.text));
 }
+
+#[test]
+fn a_capture_of_a_healthy_cluster_reads_back_whole() {
+    // One has Patroni's standard output. The other has a kernel's complaints at boot, and a bare mask in etcd's JSON.
+    for capture in ["standard-output.tar.zst", "boot-and-etcd.tar.zst"] {
+        for command in ["status", "diagnose"] {
+            let run = patrolint("own-capture", &[command, capture]);
+            assert_eq!((run.code, &run.document["coverage"]["is_complete"]), (0, &Value::Bool(true)), "{}", run.text);
+        }
+    }
+}
+
+#[test]
+fn the_output_of_initdb_is_no_ticket() {
+    let run = patrolint("initdb-output", &["diagnose", "."]);
+    assert_eq!((run.code, &run.document["incidents"]), (0, &Value::Array(Vec::new())), "{}", run.text);
+}

@@ -310,6 +310,72 @@ fn a_capture_says_what_the_live_cluster_said() {
     assert!(files.iter().any(|file| file.name.ends_with("demo/config/pg1/patroni.yml")));
 }
 
+/// Takes a capture with these arguments, and returns its path.
+fn capture(folder: &Path, arguments: &[&str]) -> String {
+    let path = folder.join("demo.tar.zst").display().to_string();
+    let (code, _, stderr) = run(&[&["capture", "-o", &path], arguments].concat());
+    assert!(matches!(code, 0 | 3), "{stderr}");
+    path
+}
+
+/// This field of each item in a list of the JSON that a command prints.
+fn listed(arguments: &[&str], list: &str, field: &str) -> BTreeSet<String> {
+    let document = parsed(&run(&[arguments, &["--format", "json"]].concat()).1);
+    let items = document.pointer(list).and_then(Value::as_array).expect("it has the list");
+    items.iter().map(|item| item[field].as_str().expect("a string").to_owned()).collect()
+}
+
+#[test]
+fn a_capture_has_the_configuration_from_several_files_and_the_environment() {
+    let (cluster, folder) = (Cluster::start(), folder("capture-of-parts"));
+    let first = format!("scope: demo\netcd3: {{host: '127.0.0.1:{}'}}\n", cluster.port);
+    let second = "postgresql: {listen: '10.0.0.1:5432', data_dir: /data}\ntags: {nofailovr: true}\n";
+    let variables =
+        format!("PATRONI_NAME=pg1\nPATRONI_SUPERUSER_PASSWORD={PASSWORD}\nPATRONI_REPLICATION_PASSWORD={PASSWORD}2\n");
+    for (name, text) in [("a.yml", first.as_str()), ("b.yml", second), ("variables", &variables)] {
+        std::fs::write(folder.join(name), text).expect("the folder is writable");
+    }
+    let (directory, variables) = (folder.display().to_string(), folder.join("variables").display().to_string());
+    let source = ["-c", &directory, "--env-file", &variables];
+    let live = listed(&[&["check", "--online"], &source[..]].concat(), "/findings", "code");
+    let without = listed(&["check", "--dcs", &cluster.url(), "--scope", "demo"], "/findings", "code");
+    let saved = capture(&folder, &source);
+    assert_ne!(live, without);
+    assert_eq!(listed(&["check", &saved], "/findings", "code"), live);
+    let files = patrolint::input::offline::read(&[saved]).expect("it was written");
+    let configuration = files.iter().find(|file| file.name.ends_with("config/pg1/patroni.yml")).expect("it has one");
+    let text = String::from_utf8_lossy(&configuration.bytes);
+    let marks: BTreeSet<&str> = text.lines().filter(|line| line.contains("\"password\"")).collect();
+    assert!(!text.contains(PASSWORD) && marks.len() == 2, "{text}");
+}
+
+#[test]
+fn a_host_that_ssh_does_not_reach_is_a_gap_in_the_capture_too() {
+    let (cluster, folder) = (Cluster::start(), folder("capture-without-ssh"));
+    let url = cluster.url();
+    // `false` stands in for ssh, so nothing is connected to.
+    let source = ["--dcs", &url, "--scope", "demo", "--no-sql", "--ssh", "--ssh-command", "/bin/false"];
+    let hosts = |arguments: &[&str]| {
+        let gaps = listed(arguments, "/coverage/gaps", "input");
+        Vec::from_iter(gaps.into_iter().filter(|input| input.starts_with("the host of")))
+    };
+    let live = hosts(&[&["status"], &source[..]].concat());
+    assert_eq!(live.len(), 3);
+    assert_eq!(hosts(&["status", &capture(&folder, &source)]), live);
+}
+
+#[test]
+fn a_capture_that_shows_a_stream_ends_an_earlier_failure_of_it() {
+    let (cluster, folder) = (Cluster::start(), folder("capture-of-one-host"));
+    let (url, logs) = (cluster.url(), folder.join("logs"));
+    std::fs::create_dir_all(logs.join("pg1")).expect("the folder is writable");
+    let line = "2020-05-19 10:00:00.000 UTC [7] ERROR:  replication slot \"pg2\" does not exist\n";
+    std::fs::write(logs.join("pg1/postgresql.log"), line).expect("the folder is writable");
+    std::fs::write(logs.join("notes.txt"), "Collected for the review of pg1.\n").expect("the folder is writable");
+    let saved = capture(&folder, &["--dcs", &url, "--scope", "demo", "--include-logs", &logs.display().to_string()]);
+    assert_eq!(listed(&["status", &saved], "/coverage/gaps", "reason"), BTreeSet::new());
+}
+
 #[test]
 fn users_are_known_by_their_password_which_nothing_shows() {
     let cluster = Cluster::start();
