@@ -65,6 +65,7 @@ def main():
         ("Functions", release_changes.functions(cache / "src", previous, release)),
     ]:
         print(f"\n== {title} that changed from {previous} to {release}", *(lines or ["none"]), sep="\n")
+    print(f"\n== Statements that may not hold for {release}", *(release_changes.statements(previous, release) or ["none"]), sep="\n")
     print(f"\npatrolint {'decides' if agrees else 'does not decide'} as {release} does in the comparisons above.")
     return 0 if agrees else 1
 
@@ -89,6 +90,7 @@ def record_all_releases(environment):
     release_changes.FACTS.write_bytes(output(environment, RECORDERS / "record_schema.py", sources))
     release_changes.MESSAGES.write_bytes(output(environment, RECORDERS / "record_messages.py", sources))
     output(environment, TOP / "tests" / "postgresql" / "record.py", "--patroni", sources)
+    output(environment, HERE / "record_resolver.py", "--env", environment)
 
 
 def record_newest_release(environment):
@@ -96,6 +98,9 @@ def record_newest_release(environment):
     (TOP / "fixtures" / "python" / "cases.jsonl").write_bytes(output(environment, RECORDERS / "record.py", PYTHONPATH=newest))
     verdicts = output(environment, RECORDERS / "record_validate.py", PYTHONPATH=newest)
     record.write(TOP / "fixtures" / "schema" / "validate.jsonl.gz", verdicts.decode().splitlines())
+    configurations = TOP / "fixtures" / "python" / "configurations.jsonl.gz"
+    arguments = ["--env", environment, "--seed", "20260101", "--count", "700", "--out", configurations]
+    output(environment, RECORDERS / "record_config.py", *arguments)
 
     kept = environment / "exhaustive"
     kept.mkdir()

@@ -19,6 +19,7 @@ import time
 
 import compare
 import record_resolver
+import releases
 
 SHOWN = 5
 
@@ -30,7 +31,7 @@ def main():
     arguments.add_argument('--jobs', type=int, default=os.cpu_count(), help='releases at a time')
     arguments.add_argument('--env', type=pathlib.Path, default=compare.TARGET / 'oracle', help='what setup.sh made, or makes now')
     arguments.add_argument('--resolver', type=pathlib.Path, help='the built example of that name, instead of building it')
-    arguments.add_argument('releases', nargs='*', default=record_resolver.RELEASES)
+    arguments.add_argument('releases', nargs='*', default=list(dict.fromkeys([*record_resolver.recorded(), releases.newest()])))
     options = arguments.parse_args()
     if options.seed is None:
         options.seed = int.from_bytes(os.urandom(4), 'little')

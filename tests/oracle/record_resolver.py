@@ -1,23 +1,25 @@
 #!/usr/bin/env python3
 """Records what Patroni's real QuorumStateResolver yields on random states, as fixtures for `cargo test`.
 
-    tests/oracle/record_resolver.py --env DIR [--seed N] [--count N] [--out DIR] [RELEASE ...]
+    tests/oracle/record_resolver.py --env DIR [--seed N] [--count N] [--out DIR]
 
 --env is a folder that `setup.sh` made. Writes resolver-states.jsonl.gz and resolver-RELEASE.jsonl.gz below --out (default:
 fixtures/oracle); line N of the second belongs to line N of the first. `tests/resolver.rs` compares.
+Only the first release with quorum commit, and those on both sides of a change, are kept.
 """
 import argparse
 import gzip
 import importlib
+import itertools
 import json
 import logging
 import pathlib
 import random
 import sys
 
+import releases
+
 FIXTURES = pathlib.Path(__file__).resolve().parent.parent.parent / 'fixtures' / 'oracle'
-# The first release with quorum commit, those around the only change since then, and the newest one.
-RELEASES = ['4.0.1', '4.0.4', '4.0.5', '4.1.5']
 POOL = ['alpha', 'Beta', 'GAMMA', 'delta-1', 'pg5', 'Pg6', 'été', "o'7"]
 
 
@@ -27,7 +29,6 @@ def main():
     arguments.add_argument('--seed', type=int, default=2026)
     arguments.add_argument('--count', type=int, default=4000)
     arguments.add_argument('--out', type=pathlib.Path, default=FIXTURES)
-    arguments.add_argument('releases', nargs='*', default=RELEASES)
     options = arguments.parse_args()
     options.out.mkdir(parents=True, exist_ok=True)
 
@@ -36,10 +37,22 @@ def main():
         return (state(r) for _ in range(options.count))
 
     write(options.out / 'resolver-states.jsonl.gz', states())
-    for release in options.releases:
-        resolver, names, warnings = load(options.env / 'src' / release)
-        answers = (answer(resolver, names, warnings, state) for state in states())
-        write(options.out / f'resolver-{release}.jsonl.gz', answers)
+    answers = {}
+    for release in releases.runnable():
+        if releases.number(release) >= (4, 0, 0):
+            resolver, names, warnings = load(options.env / 'src' / release)
+            answers[release] = [answer(resolver, names, warnings, state) for state in states()]
+    changes = [pair for pair in itertools.pairwise(answers) if answers[pair[0]] != answers[pair[1]]]
+    for release in recorded(options.out):
+        (options.out / f'resolver-{release}.jsonl.gz').unlink()
+    for release in {next(iter(answers))}.union(*changes):
+        write(options.out / f'resolver-{release}.jsonl.gz', answers[release])
+
+
+def recorded(folder: pathlib.Path = FIXTURES) -> list[str]:
+    """The releases that have a recording, the oldest first."""
+    names = (path.name.removeprefix('resolver-').removesuffix('.jsonl.gz') for path in folder.glob('resolver-[0-9]*'))
+    return sorted(names, key=releases.number)
 
 
 def state(r):

@@ -3,6 +3,7 @@
 import ast
 import collections
 import json
+import re
 
 from releases import TOP, number
 
@@ -46,6 +47,15 @@ def functions(sources, old, new):
     before, after = (code_of_functions(sources / release / "patroni") for release in (old, new))
     names = sorted(name for name in before.keys() | after.keys() if before.get(name) != after.get(name))
     return [f"{'+' if name not in before else '-' if name not in after else '~'} {name}" for name in names]
+
+
+def statements(old: str, new: str) -> list[str]:
+    """The lines of pages that guessed at the new release, or whose range ends with the old one. Sources and examples are left out."""
+    claim = re.compile(rf"[<>]=? ?{re.escape(new)}|(to|of|until) {re.escape(old)}")
+    pages = sorted([*(TOP / "rules").rglob("*.md"), *(TOP / "docs").glob("*.md")])
+    lines = ((page, at, line) for page in pages for at, line in enumerate(page.read_text().splitlines(), 1))
+    found = ((page, at, line.strip()) for page, at, line in lines if claim.search(line) and not re.match(r"  - (Patroni )?patroni/", line))
+    return [f"{page.relative_to(TOP)}:{at}: {line[:140]}" for page, at, line in found]
 
 
 def code_of_functions(package):

@@ -681,6 +681,7 @@ class Env:
         p.watchdog = FakeWatchdog(bool(facts.get('watchdog_healthy', True)))
         p.version = PATRONI_VERSION
         p.scheduled_restart = {}
+        p._received_sigterm = False
         # tags of *this* process: through the real filter
         p.config = TagCfg(tags=tags)
         if hasattr(PatroniCls, '_get_tags'):

@@ -3,8 +3,7 @@
 
     tests/python/record_config.py [--seed N] [--count N] [--env DIR] [--readings PROGRAM] [--out FILE] [RELEASE ...]
 
-The record of the tests: `--seed 20260101 --count 400 --out fixtures/python/configurations.jsonl.gz` and the releases that
-its first line names, with PyYAML 6.0.3.
+`tests/oracle/add_release.py` makes the record of the tests, fixtures/python/configurations.jsonl.gz, with PyYAML 6.0.3.
 
 A case holds the texts of the configuration files, the file of environment variables, and the dynamic configuration; then
 the distinct answers of the releases, and which release gave which. An answer is the merged configuration after the
@@ -35,7 +34,7 @@ except ImportError:  # Then main() starts this script again, with a Python that 
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parents[1]
 TARGET = pathlib.Path(os.environ.get('CARGO_TARGET_DIR') or TOP / 'target')
-RELEASES = ['2.0.0', '2.1.7', '3.0.4', '3.1.1', '3.2.2', '3.3.11', '4.0.5', '4.0.11', '4.1.5']
+RELEASES = ['2.0.0', '2.1.7', '3.0.2', '3.0.4', '3.1.1', '3.2.2', '3.3.11', '4.0.5', '4.0.11', '4.1.5']
 
 ODD = [None, '', 0, 1, -1, True, False, 'on', 'off', 'ON', 'x', 1.5, '1.5', '100', ' 100 ', '0x1F', '1e3', '128MB', 16, '16', '16MB', 15, '1GB', 25, 24, 3, 2, 100, [], {}, [1, 'a'],
        {'a': 1}, {'a': {'b': None}}, 'authentication', 'exhibitor', 10 ** 20, 'replica', 'Logical', 'minimal', 'yes', 'no', '10.9', 10.9, float('inf'), datetime.date(2026, 1, 2), '*']
@@ -48,9 +47,10 @@ DYNAMIC = ['ttl', 'loop_wait', 'retry_timeout', 'maximum_lag_on_failover', 'maxi
 CONNECTION = ['username', 'password', 'sslmode', 'sslcert', 'sslkey', 'sslpassword', 'sslrootcert', 'sslcrl', 'sslcrldir', 'gssencmode', 'channel_binding', 'sslnegotiation', 'options', 'dbname']
 SUFFIXES = ('HOST HOSTS PORT USE_PROXIES PROTOCOL SRV SRV_SUFFIX URL PROXY CACERT CERT KEY VERIFY TOKEN CHECKS DC CONSISTENCY REGISTER_SERVICE SERVICE_CHECK_INTERVAL SERVICE_CHECK_TLS_SERVER_NAME SERVICE_TAGS NAMESPACE CONTEXT USE_ENDPOINTS '
             'SCOPE_LABEL ROLE_LABEL POD_IP PORTS LABELS BYPASS_API_SERVICE RETRIABLE_HTTP_CODES KEY_PASSWORD USE_SSL SET_ACLS GROUP DATABASE LEADER_LABEL_VALUE FOLLOWER_LABEL_VALUE STANDBY_LEADER_LABEL_VALUE TMP_ROLE_LABEL AUTH_DATA BOOTSTRAP_LABELS '
-            'USERNAME PASSWORD OPTIONS OTHER').split()
+            'SCHEME USERNAME PASSWORD OPTIONS OTHER').split()
 VARIABLES = ('NAME NAMESPACE SCOPE THREAD_POOL_SIZE THREAD_STACK_SIZE LOGLEVEL LOGFORMAT LOG_DATEFMT RESTAPI_LISTEN RESTAPI_CONNECT_ADDRESS RESTAPI_CERTFILE RESTAPI_KEYFILE RESTAPI_KEYFILE_PASSWORD RESTAPI_CAFILE RESTAPI_CIPHERS '
              'RESTAPI_VERIFY_CLIENT RESTAPI_HTTP_EXTRA_HEADERS RESTAPI_HTTPS_EXTRA_HEADERS RESTAPI_ALLOWLIST RESTAPI_ALLOWLIST_INCLUDE_MEMBERS RESTAPI_REQUEST_QUEUE_SIZE RESTAPI_SERVER_TOKENS RESTAPI_USERNAME RESTAPI_PASSWORD '
+             'RESTAPI_THREAD_POOL_SIZE RESTAPI_HANDSHAKE_TIMEOUT RESTAPI_REQUEST_TIMEOUT '
              'CTL_INSECURE CTL_CACERT CTL_CERTFILE CTL_KEYFILE CTL_KEYFILE_PASSWORD CTL_USERNAME CTL_PASSWORD POSTGRESQL_LISTEN POSTGRESQL_CONNECT_ADDRESS POSTGRESQL_PROXY_ADDRESS POSTGRESQL_CONFIG_DIR POSTGRESQL_DATA_DIR '
              'POSTGRESQL_PGPASS POSTGRESQL_BIN_DIR POSTGRESQL_BIN_PG_CTL POSTGRESQL_BIN_PG_REWIND POSTGRESQL_BIN_POSTGRES LOG_TYPE LOG_LEVEL LOG_TRACEBACK_LEVEL LOG_FORMAT LOG_DATEFORMAT LOG_STATIC_FIELDS LOG_MAX_QUEUE_SIZE LOG_DIR '
              'LOG_MODE LOG_FILE_SIZE LOG_FILE_NUM LOG_LOGGERS LOG_DEDUPLICATE_HEARTBEAT_LOGS RAFT_DATA_DIR RAFT_SELF_ADDR RAFT_PARTNER_ADDRS RAFT_PASSWORD RAFT_BIND_ADDR ADMIN_PASSWORD ADMIN_OPTIONS app_PASSWORD app_OPTIONS PASSWORD').split()
@@ -237,9 +237,13 @@ def run(command, lines):
     return subprocess.run(command, input='\n'.join(lines) + '\n', stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()
 
 
+def newest_release() -> str:
+    return subprocess.check_output([sys.executable, '-B', TOP / 'tests/oracle/releases.py'], text=True).split()[-1]
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split('\n')[0])
-    parser.add_argument('releases', nargs='*', metavar='RELEASE', help='default: ' + ' '.join(RELEASES))
+    parser.add_argument('releases', nargs='*', metavar='RELEASE', help='default: ' + ' '.join(RELEASES) + ', and the newest')
     parser.add_argument('--env', type=pathlib.Path, default=TARGET / 'oracle', help='what setup.sh made, or makes now')
     parser.add_argument('--seed', type=int, default=None)
     parser.add_argument('--count', type=int, default=400)
@@ -249,7 +253,7 @@ def main():
     arguments = parser.parse_args()
     if arguments.worker:
         return work(arguments.releases[0])
-    releases = arguments.releases or RELEASES
+    releases = arguments.releases or list(dict.fromkeys([*RELEASES, newest_release()]))
     subprocess.run([TOP / 'tests/oracle/setup.sh', arguments.env, *releases], check=True)
     if pathlib.Path(sys.prefix).resolve() != (arguments.env / 'venv').resolve():
         # Patroni needs more than Python brings.

@@ -78,6 +78,9 @@ class Messages(ast.NodeVisitor):
         name = getattr(node.func, 'attr', getattr(node.func, 'id', ''))
         if name in LEVELS and isinstance(node.func, ast.Attribute) and node.args:
             self.add(LEVELS[name], node.args[0])
+        elif name == 'LogRecord' and 4 < len(node.args):
+            # The shutdown guard puts its line into the queue of the log itself.
+            self.add(LEVELS[node.args[1].attr.lower()], node.args[4])
         elif name in ANSWERS and 1 < len(node.args):
             self.add('rest', node.args[1])
         elif name in PRINTS and self.file == 'ctl.py' and node.args:

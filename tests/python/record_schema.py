@@ -29,6 +29,8 @@ def one_release():
 
     def kind(check):
         name = type(check).__name__
+        if name == 'WithSection':
+            return kind(check.validator)
         if isinstance(check, str):
             return 'string'
         if isinstance(check, type):
