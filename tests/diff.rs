@@ -503,7 +503,8 @@ fn a_changed_environment_takes_a_restart_of_patroni() {
         "log.level: restart-patroni (10-base.yml:4 → new.env/PATRONI_LOG_LEVEL)",
         "postgresql.authentication.superuser.password: restart-patroni (old.env/PATRONI_SUPERUSER_PASSWORD → \
          new.env/PATRONI_SUPERUSER_PASSWORD)",
-        "PATRONI_SUPERUSR_PASSWORD: nothing (- → new.env/PATRONI_SUPERUSR_PASSWORD)",
+        // Since 4.1.6 Patroni makes a section of the misspelt name, which nothing reads.
+        "superusr.password: nothing (- → new.env/PATRONI_SUPERUSR_PASSWORD)",
     ];
     for arguments in [&["-c", "old.d"][..], &["old.d"]] {
         let arguments = [arguments, &["--env-file", "old.env", "--env-file", "new.env"]].concat();

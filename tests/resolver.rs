@@ -9,22 +9,22 @@ mod example;
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::Read;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use flate2::read::GzDecoder;
 use patrolint::decision::case_insensitive_set::CaseInsensitiveSet;
 use patrolint::decision::quorum_state::{QuorumState, Resolution, TransitionKind};
 use patrolint::model::behaviour::Behaviours;
-use patrolint::model::version::PatroniVersion;
+use patrolint::model::version::{KNOWN_RELEASES, PatroniVersion};
 use proptest::prelude::*;
 use serde_json::Value;
 
-const RELEASES: [PatroniVersion; 4] = [
-    PatroniVersion::new(4, 0, 1),
-    PatroniVersion::new(4, 0, 4),
-    PatroniVersion::new(4, 0, 5),
-    PatroniVersion::new(4, 1, 5),
-];
+/// The releases that have a recording, the oldest first.
+static RELEASES: LazyLock<Vec<PatroniVersion>> = LazyLock::new(|| {
+    let is_recorded = |release: &PatroniVersion| recording(&format!("resolver-{release}")).exists();
+    KNOWN_RELEASES.iter().copied().filter(is_recorded).collect()
+});
 
 /// Runs after which a consistent state is steady.
 const RUNS_OF_A_CONSISTENT_STATE: usize = 4;
@@ -34,7 +34,8 @@ fn transitions_agree_with_recorded_patroni() {
     let states = lines("resolver-states");
     assert!(3000 <= states.len(), "only {} states are recorded", states.len());
     let mut failures = Vec::new();
-    for version in RELEASES {
+    assert!(5 <= RELEASES.len(), "only {:?} are recorded", *RELEASES);
+    for &version in RELEASES.iter() {
         let recorded = lines(&format!("resolver-{version}"));
         assert_eq!(states.len(), recorded.len(), "{version} was recorded from other states");
         for (state, recorded) in states.iter().zip(&recorded) {
@@ -48,10 +49,13 @@ fn transitions_agree_with_recorded_patroni() {
     assert!(failures.is_empty(), "{} disagreements:\n{}", failures.len(), shown.join("\n"));
 }
 
+fn recording(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("fixtures/oracle/{name}.jsonl.gz"))
+}
+
 fn lines(name: &str) -> Vec<Value> {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("fixtures/oracle/{name}.jsonl.gz"));
     let mut text = String::new();
-    let file = fs::File::open(path).expect("the record can be read");
+    let file = fs::File::open(recording(name)).expect("the record can be read");
     GzDecoder::new(file).read_to_string(&mut text).expect("the record is compressed text");
     text.lines().map(|line| serde_json::from_str(line).expect("every line is JSON")).collect()
 }

@@ -20,12 +20,9 @@ const OTHER_KINDS: &[(&str, &str)] = &[
     ("bootstrap.dcs.postgresql.parameters.max_wal_senders", "Patroni replaces less than 3 by its default"),
     ("bootstrap.dcs.postgresql.parameters.max_worker_processes", "Patroni replaces less than 2 by its default"),
     ("bootstrap.dcs.standby_cluster.port", "there is no port below 1"),
-    ("consul.port", "there is no port below 1"),
     ("consul.scheme", "there are two protocols"),
     ("etcd.protocol", "there are two protocols"),
     ("etcd3.protocol", "there are two protocols"),
-    ("exhibitor.port", "there is no port below 1"),
-    ("kubernetes.ports[].port", "there is no port below 1"),
     ("postgresql.parameters", "any parameter may stand there; the validator looks at one"),
     ("bootstrap.dcs.postgresql.parameters", "any parameter may stand there; the validator looks at six"),
 ];
@@ -181,7 +178,9 @@ fn agrees(kind: &Kind, asked: &Json) -> bool {
             values.sort_unstable();
             asked["enum"] == json!(values) && asked["any_case"] == *any_case || name == "validate_watchdog_mode"
         }
-        Kind::Address { .. } => ["validate_host_port", "validate_connect_address"].contains(&name),
+        Kind::Address { .. } => {
+            ["validate_host_port", "validate_connect_address", "validate_consul_host"].contains(&name)
+        }
         Kind::Addresses => asked["any"] == json!(["comma_separated_host_port", ["validate_host_port"]]),
         Kind::Listen { several: false, .. } => name == "validate_host_port_listen",
         Kind::Listen { several: true, .. } => name == "validate_host_port_listen_multiple_hosts",

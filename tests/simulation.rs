@@ -54,6 +54,16 @@ fn the_sequences_of_the_findings_end_as_described() {
 }
 
 #[test]
+fn findings_6_and_7_are_fixed_in_4_1_6() {
+    let page = std::fs::read_to_string("fixtures/findings.txt").expect("the sequences");
+    let lines = page.lines().filter_map(|line| line.split_once("  => "));
+    let breaches = lines.map(|(sequence, _)| Sequence::read(&sequence.replacen("4.1.5", "4.1.6", 1)).run(false).1);
+    let fixed: Vec<usize> =
+        (1..).zip(breaches).filter(|(_, breach)| breach.is_none()).map(|(number, _)| number).collect();
+    assert_eq!(fixed, [6, 7]);
+}
+
+#[test]
 fn a_cascading_replica_returns_to_an_upstream_that_was_behind_it() {
     let cluster = script::Cluster::of("4.1.5 3 off");
     for seed in 0..50 {

@@ -44,6 +44,11 @@ const UNSEEN: &[(&str, &str)] = &[
     ("cluster-demotes-cleanly in 4.1.0", "no recorded decision is about a demotion of the cluster"),
     ("switch-is-no-lag in 2.0.2", "no recorded decision is about the last segment; a known bug is"),
     ("switch-is-no-lag in 2.1.0", "no recorded decision is about the last segment"),
+    (
+        "dcs-loss-cancels-actions in 4.1.5",
+        "no recorded decision is about a loss of the DCS; tests/live/suites/findings.py restarts a primary during one",
+    ),
+    ("dcs-loss-cancels-actions in 4.1.6", "no recorded decision is about a loss of the DCS"),
 ];
 
 /// An exception at the end of a log line, with its text.

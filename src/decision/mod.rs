@@ -10,6 +10,7 @@ pub mod case_insensitive_set;
 pub mod change;
 pub mod ctl;
 pub mod dcs_loss;
+mod divergence;
 pub mod failsafe;
 pub mod ha_loop;
 pub mod leader;

@@ -8,7 +8,7 @@
 //! such states. Neither is the minimum that `synchronous_mode_strict` adds to `synchronous_standby_names` here; `Ha` adds
 //! it while writing.
 //!
-//! Source: patroni/quorum.py, 4.1.5.
+//! Source: patroni/quorum.py, 4.0.0 to 4.1.6.
 
 use crate::decision::case_insensitive_set::CaseInsensitiveSet;
 use crate::model::behaviour::{Behaviour, Behaviours};
@@ -406,7 +406,11 @@ impl Resolver {
     /// Case 2 of `__handle_non_steady_cases`: `synchronous_standby_names` has more nodes.
     fn bring_voters_up_to_sync(&mut self) -> Result<(), QuorumError> {
         let state = &self.state;
-        let gone = state.sync.difference(&state.active);
+        let mut gone = state.sync.difference(&state.active);
+        if self.behaviours.has(Behaviour::QuorumCountChangeHandled) {
+            // Voters stay for now, because otherwise neither set would contain the other.
+            gone = gone.difference(&state.voters);
+        }
         let sync = state.sync.difference(&gone);
         let in_common = state.voters.is_empty() || !sync.intersection(&state.voters).is_empty();
         let is_handled = self.behaviours.has(Behaviour::QuorumQuickLeaveHandled);
@@ -487,7 +491,9 @@ impl Resolver {
             let increase = if state.sync.is_empty() { increase } else { int(added.len()) };
             self.sync_update(state.numsync + increase, state.sync.union(&added))?;
             let voters = self.state.voters.union(&added);
-            self.quorum_update(int(voters.len()) - sync_wanted, voters, Adjustment::Unconfirmed)?;
+            let is_handled = self.behaviours.has(Behaviour::QuorumCountChangeHandled);
+            let numsync = if is_handled { self.state.numsync } else { sync_wanted };
+            self.quorum_update(int(voters.len()) - numsync, voters, Adjustment::Unconfirmed)?;
             new = new.difference(&self.state.sync);
         }
         if new.is_empty() {
@@ -509,7 +515,9 @@ impl Resolver {
             self.sync_update(numsync, state.sync.clone())?;
             self.quorum_update(quorum, voters, Adjustment::Unconfirmed)?;
         } else if numsync < state.numsync {
-            if state.quorum + state.numsync - numsync < int(voters.len()) {
+            // A quorum that was raised for unconfirmed standbys can still be too low for the smaller number.
+            let is_too_low = state.quorum < quorum && self.behaviours.has(Behaviour::QuorumCountChangeHandled);
+            if is_too_low || state.quorum + state.numsync - numsync < int(voters.len()) {
                 let adjustment = Adjustment::unconfirmed_if(state.numsync_confirmed < state.sync_wanted);
                 self.quorum_update(quorum, voters, adjustment)?;
             }

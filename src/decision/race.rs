@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 
 use crate::decision::candidates::{Occasion, history_unreadable, is_failover_possible};
+use crate::decision::divergence::Divergence;
 use crate::decision::step::Step;
 use crate::decision::view::{View, nofailover};
 use crate::model::behaviour::Behaviour;
@@ -62,7 +63,7 @@ pub enum Meaning {
     Blocks,
     /// It is the former leader and ahead, which synchronous mode ignores.
     AheadIgnored,
-    /// The rival is not ahead and gives a vote.
+    /// The rival gives a vote: it is not ahead, or only with WAL that the cluster has abandoned.
     Vote,
 }
 
@@ -145,7 +146,7 @@ impl<'a> Alike<'a> {
 /// All that [`Comparison`] reads of a rival, but for its position, its priority and its address.
 #[derive(PartialEq, Eq, Hash)]
 struct Kind<'a> {
-    /// Of one that is like no other: a former leader, or one that some node does not reach.
+    /// Of one that is like no other: a former leader, one that some node does not reach, or one without a known switchpoint.
     name: Option<&'a str>,
     is_voter: bool,
     has_api_url: bool,
@@ -154,14 +155,19 @@ struct Kind<'a> {
     is_limited: Option<bool>,
     /// Whether it is in recovery, has a position, and has tags that can be read.
     answer: Option<[bool; 3]>,
+    divergence: Option<Divergence>,
 }
 
 impl<'a> Kind<'a> {
     fn of(view: &View<'a>, rival: &Rival<'a>) -> Self {
         let (name, status) = (rival.asked.name, view.answers.of(rival.asked.name));
         let has_led = view.old_cluster.leader_name() == Some(name) || view.cluster.sync.leader_matches(name);
+        let divergence = Divergence::of(view, status).ok();
+        // Without a switchpoint, what a rival means does not follow from what a stronger one means.
+        let is_ordered = matches!(divergence, Some(Divergence::None | Divergence::PastSwitchpoint));
         Self {
-            name: Some(name).filter(|_| has_led || view.answers.is_cut_off(name)),
+            name: Some(name).filter(|_| has_led || view.answers.is_cut_off(name) || !is_ordered),
+            divergence,
             is_voter: rival.asked.is_voter,
             has_api_url: rival.has_api_url,
             nofailover: rival.nofailover.as_ref().ok().copied(),
@@ -211,12 +217,12 @@ impl<'a> Asked<'a> {
 }
 
 fn is_voter(view: &View<'_>, name: &str) -> bool {
-    view.quorum_commit_mode_is_active() && view.cluster.sync.has_vote(name)
+    view.sync_quorum_is_active() && view.cluster.sync.has_vote(name)
 }
 
 /// Decides whether this node is healthy enough to take the lock.
 ///
-/// Source: patroni/ha.py, `Ha.is_healthiest_node`, 2.0.0 to 4.1.5.
+/// Source: patroni/ha.py, `Ha.is_healthiest_node`, 2.0.0 to 4.1.6.
 pub fn is_healthiest_node<'a>(view: &View<'a>, field: &Field<'a>) -> RaceDecision<'a> {
     let mut steps = Vec::new();
     let takes_lock = decide(view, field, &mut steps);
@@ -373,7 +379,7 @@ fn automatic_rivals<'a>(view: &View<'a>) -> Result<Vec<Rival<'a>>, Raised> {
 /// A requested switchover or failover whose leader has stepped down. `None`: the node removed a request that cannot
 /// be fulfilled and goes on as if there were none.
 ///
-/// Source: patroni/ha.py, `Ha.manual_failover_process_no_leader`, 2.0.0 to 4.1.5.
+/// Source: patroni/ha.py, `Ha.manual_failover_process_no_leader`, 2.0.0 to 4.1.6.
 fn manual_failover_process_no_leader<'a>(
     view: &View<'a>,
     field: &Field<'a>,
@@ -447,7 +453,7 @@ fn requested_rivals<'a>(view: &View<'a>, failover: &FailoverKey) -> Result<Vec<R
 
 /// Whom this node has to compare itself with; decided already if it is too far behind.
 ///
-/// Source: patroni/ha.py, `Ha._is_healthiest_node`, 2.0.0 to 4.1.5, up to the answers of others.
+/// Source: patroni/ha.py, `Ha._is_healthiest_node`, 2.0.0 to 4.1.6, up to the answers of others.
 fn compare_with_others<'a>(
     view: &View<'a>,
     rivals: &Rivals<'a>,
@@ -477,7 +483,7 @@ fn compare_with_others<'a>(
         }
     }
     let former_leader = if view.sync_mode_is_active() { view.cluster.sync.leader() } else { former_leader };
-    if view.quorum_commit_mode_is_active() {
+    if view.sync_quorum_is_active() {
         view.cluster.sync.try_members()?;
     }
     let comparison = match rivals {
@@ -553,7 +559,7 @@ impl<'a> Comparison<'a> {
     /// What it takes to win.
     pub fn requirement(&self) -> Requirement {
         let sync = &self.view.cluster.sync;
-        let quorum = self.view.quorum_commit_mode_is_active().then_some(sync.quorum);
+        let quorum = self.view.sync_quorum_is_active().then_some(sync.quorum);
         Requirement { quorum, was_leader: sync.leader() == Some(self.view.name) }
     }
 
@@ -569,7 +575,7 @@ impl<'a> Comparison<'a> {
     ///
     /// Its tags are malformed: the node's HA loop fails.
     ///
-    /// Source: patroni/ha.py, `Ha._is_healthiest_node`, 2.0.0 to 4.1.5, the loop over answers.
+    /// Source: patroni/ha.py, `Ha._is_healthiest_node`, 2.0.0 to 4.1.6, the loop over answers.
     // What else this comes to read of a rival belongs in `Kind`, too.
     pub fn meaning(&self, asked: &Asked<'a>, steps: &mut Vec<Step<'a>>) -> Result<Meaning, Raised> {
         let view = &self.view;
@@ -582,7 +588,7 @@ impl<'a> Comparison<'a> {
             }
             return Ok(Meaning::Nothing);
         }
-        let MemberStatus::Reachable { in_recovery, wal_position, tags, .. } = status else {
+        let MemberStatus::Reachable { in_recovery, wal_position, timeline, tags, .. } = status else {
             return Ok(Meaning::Nothing);
         };
         if !in_recovery {
@@ -591,6 +597,13 @@ impl<'a> Comparison<'a> {
             return Ok(Meaning::Blocks);
         }
         let mine = view.local.lsn;
+        let has_diverged = Divergence::of(view, status)?.holds_for(mine);
+        if mine < *wal_position && has_diverged {
+            steps.push(Step::DivergedAheadIgnored { member, timeline, cluster_timeline: view.cluster.timeline });
+            // The member cannot have acknowledged a commit past the switchpoint, so its vote is valid.
+            let has_switchpoint = timeline.as_key()?.is_some_and(|key| view.cluster.switchpoints.contains_key(&key));
+            return Ok(if has_switchpoint && asked.is_voter { Meaning::Vote } else { Meaning::Nothing });
+        }
         if mine < *wal_position {
             steps.push(Step::Ahead { member, bytes: wal_position.saturating_sub(mine) });
             if !view.config.synchronous_mode || !sync.try_leader_matches(member)? {
@@ -605,10 +618,10 @@ impl<'a> Comparison<'a> {
         }
         let my_priority = view.local.tags.failover_priority();
         let theirs = tags.as_ref().map_err(Clone::clone)?.failover_priority();
-        if mine == *wal_position && my_priority < theirs && view.has(Behaviour::FailoverPriority) {
+        if mine == *wal_position && !has_diverged && my_priority < theirs && view.has(Behaviour::FailoverPriority) {
             let is_former = self.former_leader.is_some_and(|leader| !leader.is_empty() && leader == member);
             let mode_counts_priority = match view.has(Behaviour::PriorityInSyncMode) {
-                true => !view.quorum_commit_mode_is_active(),
+                true => !view.sync_quorum_is_active(),
                 false => !view.sync_mode_is_active(),
             };
             if is_former && view.has(Behaviour::FormerLeaderPriorityIgnored) {

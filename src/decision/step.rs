@@ -171,6 +171,15 @@ pub enum Step<'a> {
     },
     /// The former leader has more WAL, which synchronous mode ignores.
     FormerLeaderAheadIgnored,
+    /// Another member has more WAL, but has diverged on an old timeline.
+    DivergedAheadIgnored {
+        /// Name of the member.
+        member: &'a str,
+        /// The timeline that it reported.
+        timeline: &'a ReportedTimeline,
+        /// The cluster's timeline by `/history`.
+        cluster_timeline: i128,
+    },
     /// An equally good member has a higher `failover_priority`.
     HigherPriority {
         /// Name of the member.
@@ -333,6 +342,13 @@ impl Step<'_> {
             Self::PrimaryAlive { member, word } => (Warning, format!("{word} ({member}) is still alive")),
             Self::Ahead { member, .. } => (Info, format!("Wal position of {member} is ahead of my wal position")),
             Self::FormerLeaderAheadIgnored => (Info, "Ignoring the former leader being ahead of us".to_owned()),
+            Self::DivergedAheadIgnored { member, timeline, cluster_timeline } => (
+                Info,
+                format!(
+                    "Ignoring {member} being ahead of us: its timeline {timeline} is behind last known cluster timeline \
+                     {cluster_timeline}"
+                ),
+            ),
             Self::HigherPriority { member, theirs, mine } => (
                 Info,
                 format!(

@@ -61,6 +61,12 @@ impl<'a> View<'a> {
         self.config.quorum_commit_mode && !self.cluster.sync.is_empty()
     }
 
+    /// `Ha._sync_quorum_is_active`: whether the leader race counts votes.
+    pub fn sync_quorum_is_active(&self) -> bool {
+        let is_left_over = self.sync_mode_is_active() && 0 < self.cluster.sync.quorum;
+        self.quorum_commit_mode_is_active() || is_left_over && self.has(Behaviour::LeftoverQuorumCounts)
+    }
+
     /// `Ha.is_lagging`: by how many bytes `lsn` is behind, if that exceeds `maximum_lag_on_failover`.
     pub fn excessive_lag(&self, lsn: i128) -> Option<i128> {
         let lag_bytes = self.cluster.last_lsn.saturating_sub(lsn);

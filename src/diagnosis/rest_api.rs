@@ -94,6 +94,7 @@ fn reachable(nofailover: bool, watchdog_failed: bool) -> MemberStatus {
     MemberStatus::Reachable {
         in_recovery: true,
         wal_position: 0,
+        replayed: 0,
         timeline: ReportedTimeline::Known(1),
         tags: Ok(Tags::default().with(Restriction::NoFailover, nofailover)),
         watchdog_failed,
@@ -193,6 +194,7 @@ fn cluster(leader: Option<String>, members: &[String], sync: SyncState, behaviou
         failover: None,
         sync,
         timeline: 1,
+        switchpoints: Default::default(),
         malformed_history: None,
         failsafe: None,
     }

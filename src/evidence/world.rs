@@ -793,7 +793,12 @@ fn answer_by_key(member: &Member, key: &DcsKey, version: PatroniVersion) -> Node
         match role {
             // That a primary has a position makes it one; nobody reads which.
             "master" | "primary" => put(&mut wal, "location", Value::Int(member.lsn.unwrap_or(0).max(1))),
-            _ => put(&mut wal, "received_location", Value::Int(member.lsn.unwrap_or(0))),
+            _ => {
+                let received = member.lsn.unwrap_or(0);
+                let replayed = key.json.as_deref().and_then(|json| python::int(&json.get("replay_lsn")?.value));
+                put(&mut wal, "received_location", Value::Int(received));
+                put(&mut wal, "replayed_location", Value::Int(replayed.map_or(received, |lsn| lsn.min(received))));
+            }
         }
         put(&mut answer, "xlog", Value::Mapping(wal));
         if let Some(timeline) = member.timeline {

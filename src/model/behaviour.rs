@@ -227,6 +227,16 @@ pub enum Behaviour {
     ClusterDemotesCleanly,
     /// A primary that stops cleanly stores the position before its last switch of WAL segments.
     SwitchIsNoLag,
+    /// With `check_timeline`, a member whose WAL has diverged from `/history` blocks nobody in the race.
+    DivergedMembersAreIgnored,
+    /// The race counts votes in plain synchronous mode, too, as long as `/sync` has a quorum.
+    LeftoverQuorumCounts,
+    /// In quorum mode the leader copes with standbys that come or go while `synchronous_node_count` changes.
+    QuorumCountChangeHandled,
+    /// Without the DCS, a primary that is being restarted is demoted, and a promotion is cancelled.
+    DcsLossCancelsActions,
+    /// `PATRONI_<section>_USERNAME` and `PATRONI_<section>_PASSWORD` count without another variable of the section.
+    CredentialVariablesStandAlone,
 }
 
 impl Behaviour {
@@ -1008,10 +1018,50 @@ pub const TABLE: &[Row] = &[
         pull_request: Some("1889"),
         releases: &[(v(2, 1, 0), None)],
     },
+    Row {
+        behaviour: Behaviour::DivergedMembersAreIgnored,
+        name: "diverged-members-are-ignored",
+        summary: "with check_timeline, a member that has diverged on an old timeline does not keep others from winning the leader race",
+        source: "patroni/ha.py, Ha._is_healthiest_node",
+        pull_request: None,
+        releases: &[(v(4, 1, 6), None)],
+    },
+    Row {
+        behaviour: Behaviour::LeftoverQuorumCounts,
+        name: "leftover-quorum-counts",
+        summary: "after synchronous_mode changes from quorum to on, the leader race needs votes until the leader has reset the quorum in /sync",
+        source: "patroni/ha.py, Ha._sync_quorum_is_active",
+        pull_request: None,
+        releases: &[(v(4, 1, 6), None)],
+    },
+    Row {
+        behaviour: Behaviour::QuorumCountChangeHandled,
+        name: "quorum-count-change-handled",
+        summary: "in quorum mode the leader copes with standbys that join or leave while synchronous_node_count changes; earlier releases can fail in every HA loop",
+        source: "patroni/quorum.py, QuorumStateResolver",
+        pull_request: None,
+        releases: &[(v(4, 1, 6), None)],
+    },
+    Row {
+        behaviour: Behaviour::DcsLossCancelsActions,
+        name: "dcs-loss-cancels-actions",
+        summary: "a node that loses the DCS cancels its restart as a primary, or its promotion",
+        source: "patroni/ha.py, Ha._handle_dcs_error and Ha.demote",
+        pull_request: None,
+        releases: &[(v(4, 1, 6), None)],
+    },
+    Row {
+        behaviour: Behaviour::CredentialVariablesStandAlone,
+        name: "credential-variables-stand-alone",
+        summary: "PATRONI_ETCD3_USERNAME and PATRONI_ETCD3_PASSWORD count even if no other variable is about etcd",
+        source: "patroni/config.py, Config._build_environment_configuration",
+        pull_request: None,
+        releases: &[(v(4, 1, 6), None)],
+    },
 ];
 
 /// The behaviours that only merging a node's configuration depends on, no decision.
-const OF_CONFIGURATION: [Behaviour; 17] = [
+const OF_CONFIGURATION: [Behaviour; 18] = [
     Behaviour::EmptyDefaultsExist,
     Behaviour::ProxyAddressIsLocal,
     Behaviour::CitusExists,
@@ -1029,6 +1079,7 @@ const OF_CONFIGURATION: [Behaviour; 17] = [
     Behaviour::EnvironmentMakesUsers,
     Behaviour::TagsAreCompared,
     Behaviour::TagsAreLookedFor,
+    Behaviour::CredentialVariablesStandAlone,
 ];
 
 impl Row {

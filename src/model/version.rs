@@ -37,6 +37,19 @@ impl PatroniVersion {
         *older.unwrap_or(&KNOWN_RELEASES[0])
     }
 
+    /// Whether it came after the release that it is judged as, and so can have keys and fixes that patrolint does not know.
+    pub(crate) fn is_newer_than_known(self) -> bool {
+        self.judged_as() < self
+    }
+
+    /// Whether a version number in a text can be that of a release which came out after patrolint.
+    pub(crate) fn can_be_new(self) -> bool {
+        let (newest, last) = (Self::newest(), self.judged_as());
+        // Series before 3.3 get no more patch releases.
+        let is_maintained = (self.major, self.minor) == (last.major, last.minor) && Self::new(3, 3, 0) <= self;
+        last < self && (is_maintained || newest < self && self.major <= newest.major + 1)
+    }
+
     /// Whether this release fulfils every comparison of a list like `>= 4.0.0, < 4.0.6`; a bare release means itself.
     ///
     /// # Errors
@@ -111,7 +124,7 @@ pub const KNOWN_RELEASES: &[PatroniVersion] = releases! {
     3 . 2: 0 1 2;
     3 . 3: 0 1 2 3 4 5 6 7 8 9 10 11;
     4 . 0: 0 1 2 3 4 5 6 7 8 9 10 11;
-    4 . 1: 0 1 2 3 4 5;
+    4 . 1: 0 1 2 3 4 5 6;
 };
 
 #[cfg(test)]

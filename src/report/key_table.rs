@@ -5,7 +5,7 @@ use crate::model::config::schema::{self, Key, Kind, Place, Standing};
 const HEAD: &str = "\
 # Configuration keys
 
-This page lists every key that Patroni 2.0.0 to 4.1.5 reads. `patrolint explain KEY` prints one entry, and `patrolint schema table`
+This page lists every key that Patroni 2.0.0 to 4.1.6 reads. `patrolint explain KEY` prints one entry, and `patrolint schema table`
 generates the page.
 
 In a key, `{a,b}` stands for either name, `*` for any name, and `[]` for a list item. If no versions are given, all versions read the key.

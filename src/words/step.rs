@@ -82,6 +82,11 @@ fn clause(step: &Step<'_>, size: fn(i128) -> String) -> String {
         Step::PrimaryAlive { member, .. } => format!("{member} is still running as a primary"),
         Step::Ahead { member, bytes } => format!("{member} is {} ahead of it", size(*bytes)),
         Step::FormerLeaderAheadIgnored => "the former leader's WAL position is ignored".to_owned(),
+        Step::DivergedAheadIgnored { member, cluster_timeline, .. } => {
+            format!(
+                "the WAL position of {member} is ignored, because it is not on the cluster's timeline {cluster_timeline}"
+            )
+        }
         Step::HigherPriority { member, theirs, mine } => {
             format!("{member} has the same WAL position and a higher failover_priority ({theirs} against {mine})")
         }

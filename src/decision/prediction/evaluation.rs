@@ -251,10 +251,12 @@ impl Race {
 
 /// The former leader's REST answer once it is back as a replica.
 fn returning_status(world: &World, leader: &str) -> MemberStatus {
+    let lsn = world.nodes.get(leader).map_or(0, |node| node.local.lsn);
     match world.nodes.get(leader).map(WorldNode::status) {
         Some(MemberStatus::Reachable { timeline, tags, watchdog_failed, .. }) => MemberStatus::Reachable {
             in_recovery: true,
-            wal_position: world.nodes.get(leader).map_or(0, |node| node.local.lsn),
+            wal_position: lsn,
+            replayed: lsn,
             timeline: timeline.clone(),
             tags: tags.clone(),
             watchdog_failed: *watchdog_failed,

@@ -474,10 +474,14 @@ impl Simulation {
     fn handle_dcs_error(&mut self, me: usize) {
         self.log_line(me, (Level::Error, "Error communicating with DCS".to_owned()));
         let node = &self.nodes[me];
-        if node.config.paused || node.postgres != Postgres::Primary {
-            return self.log(me, "DCS is not accessible");
-        }
         let is_failsafe = node.config.failsafe_mode && node.behaviours.has(Behaviour::FailsafeRace);
+        if node.config.paused || node.postgres != Postgres::Primary {
+            let cancels = !node.config.paused && node.behaviours.has(Behaviour::DcsLossCancelsActions);
+            if !(cancels && self.cancel_becoming_primary(me, is_failsafe)) {
+                self.log(me, "DCS is not accessible");
+            }
+            return;
+        }
         if is_failsafe && self.check_failsafe_topology(me) {
             self.feed_watchdog(me, self.now);
             return self.log(
@@ -487,6 +491,36 @@ impl Simulation {
         }
         let wait = self.time_of_queries(me, is_failsafe);
         self.go_on(me, wait, Errand::GiveUp);
+    }
+
+    /// Keeps a node without the DCS from becoming a primary by a restart or a promotion. Returns whether one was under way.
+    fn cancel_becoming_primary(&mut self, me: usize, is_failsafe: bool) -> bool {
+        let Some((at, task)) = self.nodes[me].process.task else { return false };
+        let (as_primary, as_standby) = (Purpose::Restart(Postgres::Primary), Purpose::Restart(Postgres::Standby));
+        let instead = match task {
+            Task::Promote if !is_failsafe => {
+                self.nodes[me].process.task = None;
+                self.log(me, "cancelled promotion because DCS is not accessible");
+                return true;
+            }
+            // While its PostgreSQL still shuts down, the node counts as a primary, which failsafe mode can keep.
+            Task::Shutdown(purpose) | Task::Drain(purpose)
+                if purpose == as_primary && is_failsafe && self.check_failsafe_topology(me) =>
+            {
+                return false;
+            }
+            Task::Shutdown(purpose) if purpose == as_primary => Some((at, Task::Shutdown(as_standby))),
+            Task::Drain(purpose) if purpose == as_primary => Some((at, Task::Drain(as_standby))),
+            Task::Start(Postgres::Primary) => None,
+            _ => return false,
+        };
+        self.log(me, "demoting self because DCS is not accessible and I was a leader");
+        self.log(me, "Demoting self (offline)");
+        self.nodes[me].process.task = instead;
+        if instead.is_none() {
+            self.start_as_standby(me);
+        }
+        true
     }
 
     fn check_failsafe_topology(&mut self, me: usize) -> bool {

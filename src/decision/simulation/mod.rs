@@ -257,9 +257,11 @@ impl Simulation {
                 continue;
             };
             let in_recovery = node.postgres == Postgres::Standby;
+            let wal_position = if in_recovery { node.position.lsn } else { 0 };
             let status = MemberStatus::Reachable {
                 in_recovery,
-                wal_position: if in_recovery { node.position.lsn } else { 0 },
+                wal_position,
+                replayed: wal_position,
                 timeline: ReportedTimeline::Known(self.wal.timeline(node.position)),
                 tags: Ok(node.published_tags(self.nodes[me].behaviours)),
                 watchdog_failed: node.watchdog == Watchdog::Missing,

@@ -123,10 +123,14 @@ impl Simulation {
     /// Writes `/status`, and of a primary `/history`.
     pub(super) fn write_position(&mut self, me: usize) {
         let node = &self.nodes[me];
-        let timeline = (node.postgres == Postgres::Primary).then(|| self.wal.timeline(node.position));
-        let lsn = node.position.lsn;
-        self.store
-            .change(|cluster, _| (cluster.last_lsn, cluster.timeline) = (lsn, timeline.unwrap_or(cluster.timeline)));
+        let (position, is_primary, wal) = (node.position, node.postgres == Postgres::Primary, &self.wal);
+        self.store.change(|cluster, _| {
+            cluster.last_lsn = position.lsn;
+            if is_primary && cluster.timeline != wal.timeline(position) {
+                cluster.timeline = wal.timeline(position);
+                Arc::make_mut(&mut cluster.switchpoints).extend(wal.switchpoints(position));
+            }
+        });
     }
 
     /// `Ha.release_leader_key_voluntarily`

@@ -30,6 +30,11 @@ impl Wal {
         self.0[position.branch].0
     }
 
+    /// Each timeline before that of `end`, with the position at which it was left.
+    pub fn switchpoints(&self, end: Position) -> impl Iterator<Item = (i128, i128)> {
+        self.history(end).skip(1).map(|left| (self.timeline(left), left.lsn))
+    }
+
     /// Whether the WAL that ends at `end` contains all up to `part`.
     pub fn contains(&self, end: Position, part: Position) -> bool {
         self.history(end).any(|end| end.branch == part.branch && part.lsn <= end.lsn)

@@ -20,6 +20,9 @@ pub use slot_name::slot_name_from_member_name;
 pub use status::{Limitation, MemberStatus, ReportedTimeline, Silence};
 pub use sync_state::{SyncKey, SyncState};
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::dcs_key::DcsKey;
 use crate::parse::python;
@@ -77,6 +80,8 @@ pub struct Cluster {
     pub sync: SyncState,
     /// `Cluster.timeline`: the timeline that follows the last entry of `/history`; 1 if that is `[]`, 0 if unknown.
     pub timeline: i128,
+    /// The WAL position at which each timeline of `/history` ended, in bytes; none if a line is malformed.
+    pub switchpoints: Arc<BTreeMap<i128, i128>>,
     /// The lines of `/history` as Python prints them, when they contain no timeline: each look at it is logged.
     pub malformed_history: Option<String>,
     /// `/failsafe` when it is an object: member name → API URL, in order.
@@ -129,6 +134,7 @@ impl Cluster {
             failover: failover.map(|key| FailoverKey::load(&key.value.0, key.json.as_deref())).transpose()?,
             sync: SyncState::load(sync.and_then(|key| key.json.as_deref()), behaviours)?,
             timeline,
+            switchpoints: Arc::new(switchpoints(history_json).unwrap_or_default()),
             malformed_history,
             failsafe: failsafe.and_then(|key| key.json.as_deref()).and_then(Node::as_mapping).map(self::failsafe),
         };
@@ -192,18 +198,24 @@ fn last_lsn(status: Option<&DcsKey>, optime_leader: Option<&DcsKey>, behaviours:
 fn timeline(text: Option<&str>, history: Option<&Node>) -> Option<i128> {
     let lines = history.and_then(Node::as_sequence).unwrap_or_default();
     match lines.last() {
-        Some(line) => {
-            let first = match &line.value {
-                Value::Sequence(fields) => fields.first().and_then(|field| python::int(&field.value)),
-                Value::String(text) => {
-                    text.chars().next().and_then(|first| python::int(&Value::String(first.to_string().into())))
-                }
-                _ => None,
-            };
-            first.map(|timeline| timeline.saturating_add(1))
-        }
+        Some(line) => history_field(line, 0).map(|timeline| timeline.saturating_add(1)),
         None if text == Some("[]") => Some(1),
         None => Some(0),
+    }
+}
+
+/// Source: patroni/ha.py, `Ha._is_healthiest_node`, 4.1.6.
+fn switchpoints(history: Option<&Node>) -> Option<BTreeMap<i128, i128>> {
+    let lines = history?.as_sequence()?.iter();
+    lines.map(|line| history_field(line, 0).zip(history_field(line, 1))).collect()
+}
+
+/// `int(line[index])` of a line of `/history`; `None` where Python raises.
+fn history_field(line: &Node, index: usize) -> Option<i128> {
+    match &line.value {
+        Value::Sequence(fields) => python::int(&fields.get(index)?.value),
+        Value::String(text) => python::int(&Value::String(text.chars().nth(index)?.to_string().into())),
+        _ => None,
     }
 }
 

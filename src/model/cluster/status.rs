@@ -18,6 +18,8 @@ pub enum MemberStatus {
         in_recovery: bool,
         /// The greater of the received and the replayed location, in bytes; 0 on a primary.
         wal_position: i128,
+        /// The replayed location, in bytes; 0 if it is not reported.
+        replayed: i128,
         /// `timeline`
         timeline: ReportedTimeline,
         /// `tags`
@@ -145,9 +147,11 @@ impl MemberStatus {
             },
             None => 0,
         };
+        let replayed = wal.and_then(|wal| python::int(&wal.get("replayed_location")?.value));
         Self::Reachable {
             in_recovery,
             wal_position,
+            replayed: replayed.unwrap_or(0),
             timeline: timeline(data),
             tags: Tags::read(data.get("tags"), behaviours),
             watchdog_failed: data.get("watchdog_failed").is_some_and(|node| python::truthy(&node.value)),
@@ -198,6 +202,27 @@ fn received_or_replayed(wal: &Mapping) -> Option<i128> {
     let location = |name: &str| wal.get(name).map_or(&zero, |node| &node.value);
     let (received, replayed) = (location("received_location"), location("replayed_location"));
     python::int(if python::less(received, replayed)? { replayed } else { received })
+}
+
+impl ReportedTimeline {
+    /// The number under which Python finds it in a dictionary of timelines; `None` if it equals no integer.
+    ///
+    /// # Errors
+    ///
+    /// It is of a type that cannot be a key.
+    pub(crate) fn as_key(&self) -> Result<Option<i128>, Raised> {
+        let unhashable = |class: &str| Raised::new("TypeError", format!("unhashable type: '{class}'"));
+        match self {
+            Self::Known(timeline) => Ok(Some(*timeline)),
+            Self::Odd(timeline, text) => Ok((text == "True" || text.ends_with(".0")).then_some(*timeline)),
+            Self::Unknown(text) => match text.as_str() {
+                "[]" => Err(unhashable("list")),
+                "{}" => Err(unhashable("dict")),
+                text => Ok(matches!(text, "0" | "0.0" | "False").then_some(0)),
+            },
+            Self::Invalid(raised) => Err(raised.clone()),
+        }
+    }
 }
 
 impl std::fmt::Display for ReportedTimeline {

@@ -318,7 +318,7 @@ impl<'a> Reader<'a, '_> {
         for variable in &self.environment.variables {
             let Some(rest) = variable.name.strip_prefix(PREFIX) else { continue };
             let Some((section, suffix)) = rest.split_once('_') else { continue };
-            let known = schema::key_of_any_section(suffix, self.merger.version);
+            let known = schema::key_of_any_section(suffix, self.merger.version).or_else(|| self.credential(suffix));
             let Some(known) = known.filter(|_| !section.is_empty() && !self.taken.contains(variable.name.as_str()))
             else {
                 continue;
@@ -347,6 +347,14 @@ impl<'a> Reader<'a, '_> {
             }
         }
         Ok(())
+    }
+
+    /// The key of `USERNAME` or `PASSWORD`, if the release takes these for a section of any name.
+    fn credential(&self, suffix: &str) -> Option<&'static Key> {
+        if !self.merger.behaviours.has(Behaviour::CredentialVariablesStandAlone) {
+            return None;
+        }
+        schema::key_of_variable(&format!("{PREFIX}ETCD_{suffix}")).filter(|key| key.environment == Name::Beside)
     }
 
     fn take_bootstrap_users(&mut self) -> Result<(), Raised> {

@@ -174,7 +174,7 @@ pub enum Environment {
     Prefixed(&'static str),
     /// The section and the key; Patroni takes the key for a section of any name, whether anything reads it there or not.
     AnySection,
-    /// The section and the key; it counts only where other variables make the section.
+    /// The section and the key; it counts only where other variables make the section. Since 4.1.6 it is like [`Self::AnySection`].
     Beside,
 }
 

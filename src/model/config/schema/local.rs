@@ -9,6 +9,7 @@ use crate::parse::secrets::Content;
 const RESTART: Apply = Apply::Restart;
 const BOOTSTRAP: Apply = Apply::Bootstrap;
 const PORT: Kind = INT.minimum(1).maximum(65_535).exact().kind();
+const TIMEOUT: Kind = INT.minimum(1).unit("s").exact().kind();
 const SERVER: Kind = Kind::Address { needs_port: false };
 const PEER: Kind = Kind::Address { needs_port: true };
 const TEXT_MAP: Kind = Kind::Map(&Kind::Any);
@@ -279,7 +280,17 @@ pub(super) const KEYS: &[Key] = &[
     )
     .default("5")
     .apply(RESTART)
-    .releases(THREADS),
+    .releases(THREADS)
+    .env()
+    .env_releases(&[(v(4, 1, 6), None)]),
+    local("restapi.handshake_timeout", TIMEOUT, "How long a client may take for the TLS handshake.")
+        .default("2")
+        .releases(&[(v(4, 1, 6), None)])
+        .env(),
+    local("restapi.request_timeout", TIMEOUT, "How long the REST API waits for a client to send or receive data.")
+        .default("5")
+        .releases(&[(v(4, 1, 6), None)])
+        .env(),
     // ---------------------------------------------------------------------------------------------------- ctl
     local("ctl", Kind::Section, "How patronictl and other members connect to REST APIs."),
     local("ctl.insecure", TRUTHY, "Connects to REST APIs without verifying their certificates.")
@@ -438,7 +449,9 @@ pub(super) const KEYS: &[Key] = &[
     local("consul.port", PORT, "Port to use if host does not include one.").default("8500").apply(RESTART).env_any(),
     local("consul.scheme", one_of(&["http", "https"], true), "Protocol for connections to Consul.")
         .default("http")
-        .apply(RESTART),
+        .apply(RESTART)
+        .env_any()
+        .env_releases(&[(v(4, 1, 6), None)]),
     local("consul.token", Kind::Text, "ACL token for Consul.").env_any(),
     local("consul.verify", Kind::Boolean(super::Truth::Parsed), "Checks the agent's certificate.")
         .apply(RESTART)

@@ -50,6 +50,8 @@ pub(super) const KEYS: &[Key] = &[
     )
     .holds(Content::Access),
     both("postgresql.pg_ident", TEXTS, "Lines of pg_ident.conf.").holds(Content::Name),
+    both("postgresql.pg_hosts", TEXTS, "Lines of pg_hosts.conf, which exists since PostgreSQL 19.")
+        .releases(&[(v(4, 1, 6), None)]),
     both("postgresql.custom_conf", Kind::Path, "File that postgresql.conf includes instead of postgresql.base.conf.")
         .unchecked(),
     both("postgresql.recovery_conf", ANY_MAP, "Recovery settings of standbys.").unchecked(),
