@@ -151,7 +151,7 @@ pub fn action_in_unit(action: &Action, unit: &str) -> String {
 pub fn risk(step: &Step) -> Option<String> {
     let subject = &step.action.subject;
     if step.action.operation().is_some() || step.action.is_of_whole_cluster() {
-        return procedure::risk(&step.action, step.stops_cluster() || step.leaves_subject_leading());
+        return procedure::risk(step);
     }
     Some(match step.action.verb {
         Verb::Wait | Verb::CatchUp | Verb::Examine | Verb::Expire | Verb::Fence | Verb::RepairDcs => return None,

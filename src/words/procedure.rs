@@ -3,7 +3,17 @@
 use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::operation::{AUTHORITY, CERTIFICATE, LAST_LEADER, Operation, REPLICATION_PASSWORD};
 use crate::decision::plan::procedure::Procedure;
+use crate::decision::plan::step::Step;
+use crate::model::version::PatroniVersion;
 use crate::words::phrase::listed;
+
+/// Since this release every reload looks for a new certificate, and the REST API keeps running if it cannot load one.
+///
+/// Source: patroni/\_\_main\_\_.py, `Patroni.reload_config`, and patroni/api.py, `RestApiServer.__initialize`.
+const RELOADS_TLS_SAFELY: PatroniVersion = PatroniVersion::new(4, 1, 6);
+
+const REPLACE_CERTIFICATES: &str =
+    "Keep the old files. Replace those in ssl_cert_file, restapi.certfile, ctl.certfile and sslcert, with their keys.";
 
 const OTHER_READERS: &str =
     "Programs that read Patroni's keys, such as vip-manager or confd, lose the leader until they use the new DCS.";
@@ -57,8 +67,9 @@ pub fn title(operation: Operation, action: &Action, unit: &str) -> String {
     }
 }
 
-/// What would make a step of a procedure unsafe. `is_leader` tells whether its member leads before it.
-pub fn risk(action: &Action, is_leader: bool) -> Option<String> {
+/// What would make a step of a procedure unsafe.
+pub fn risk(step: &Step) -> Option<String> {
+    let (action, is_leader) = (&step.action, step.stops_cluster() || step.leaves_subject_leading());
     let (member, argument) = (&action.subject, action.argument());
     let Some(operation) = action.operation() else {
         return Some(match action.verb {
@@ -79,6 +90,7 @@ pub fn risk(action: &Action, is_leader: bool) -> Option<String> {
         Operation::SetPassword => "Other programs that log in as this user need the new password too. If pg_hba requires scram-sha-256, check that password_encryption has that value.".to_owned(),
         Operation::InstallPassword => "Until the last step, new logins of this user can fail, so go on without a break. Open connections are not affected.".to_owned(),
         Operation::TrustAuthority => "A member or client that is left out cannot connect once the certificates have changed.".to_owned(),
+        Operation::InstallCertificates if reloads_tls_safely(step) => "If a key does not match its certificate or Patroni cannot read it, the REST API keeps the old certificate. Patroni and PostgreSQL then fail at their next start.".to_owned(),
         Operation::InstallCertificates => "If a key does not match its certificate or Patroni cannot read it, the reload stops the REST API, and PostgreSQL fails at its next start.".to_owned(),
         Operation::DropAuthority => "A client that still presents a certificate of the old authority is locked out, so renew those first.".to_owned(),
         Operation::ReloadPatroni if argument == REPLICATION_PASSWORD && !is_leader => {
@@ -92,13 +104,14 @@ pub fn risk(action: &Action, is_leader: bool) -> Option<String> {
 }
 
 /// What to do or to know before an operation.
-pub fn preparation(operation: Operation, action: &Action) -> Option<String> {
-    let member = &action.subject;
+pub fn preparation(operation: Operation, step: &Step) -> Option<String> {
+    let member = &step.action.subject;
     let kill_mode = "the unit has KillMode=process, because systemd would otherwise stop PostgreSQL";
     Some(match operation {
         Operation::InstallPassword => "If an environment variable sets this password, change it there. A reload does not read it, so plan with the unit or the environment file as input.".to_owned(),
         Operation::TrustAuthority => "Add the new authority to the files in ssl_ca_file, sslrootcert and ctl.cacert. If restapi.cafile is set, point it to a new file with both authorities, because a reload reads it only under a new name.".to_owned(),
-        Operation::InstallCertificates => "Keep the old files. Replace those in ssl_cert_file, restapi.certfile, ctl.certfile and sslcert, with their keys. Do not edit Patroni's configuration, because that reload would keep the old certificate of the REST API.".to_owned(),
+        Operation::InstallCertificates if reloads_tls_safely(step) => REPLACE_CERTIFICATES.to_owned(),
+        Operation::InstallCertificates => format!("{REPLACE_CERTIFICATES} Do not edit Patroni's configuration, because that reload would keep the old certificate of the REST API."),
         Operation::DropAuthority => "Remove it from the files in ssl_ca_file, sslrootcert and ctl.cacert. If restapi.cafile is set, point it to a new file with only the new authority.".to_owned(),
         Operation::CheckNewDcs => "Save the output of patronictl show-config. Keep the scope and the namespace as they are.".to_owned(),
         Operation::RestartPatroni => format!("Check on {member} that {kill_mode}."),
@@ -138,4 +151,8 @@ pub fn way_back(operation: Operation) -> Option<&'static str> {
         }
         _ => return None,
     })
+}
+
+fn reloads_tls_safely(step: &Step) -> bool {
+    step.oldest_release.is_some_and(|release| RELOADS_TLS_SAFELY <= release)
 }

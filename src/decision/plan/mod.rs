@@ -150,6 +150,7 @@ fn repair_of_dcs() -> Step {
         action,
         host: None,
         hosts_dcs: false,
+        oldest_release: None,
         former: None,
         writes: Writes::Unknown,
         loses: None,

@@ -151,6 +151,7 @@ impl Rehearsal {
             action: action.clone(),
             host: upkeep.and_then(|upkeep| upkeep.host.clone()),
             hosts_dcs,
+            oldest_release: usual.nodes().iter().map(|node| node.release).min(),
             former: former
                 .map(|(_, value, _)| python::str(&value).to_lowercase())
                 .or_else(|| self.replaced_version(action)),

@@ -5,6 +5,7 @@ use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::simulation::chance::Millis;
 use crate::decision::simulation::journal::Exposure;
 use crate::model::cluster::Raised;
+use crate::model::version::PatroniVersion;
 
 /// An action, with what came of it in every simulated course.
 #[derive(Clone, Debug)]
@@ -15,6 +16,8 @@ pub struct Step {
     pub host: Option<String>,
     /// Whether a server of the DCS runs there.
     pub hosts_dcs: bool,
+    /// The oldest release of Patroni that a member runs before the step, if that is known.
+    pub(crate) oldest_release: Option<PatroniVersion>,
     /// The value of the setting before, in YAML, if one is changed; or the version that the step replaces, if that is known.
     pub former: Option<String>,
     /// What to wait for.

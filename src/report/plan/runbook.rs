@@ -66,7 +66,7 @@ pub fn stops_primary(step: &Step) -> bool {
 pub fn drain(step: &Step, deployment: &Deployment) -> Option<String> {
     let subject = &step.action.subject;
     if let Some(operation) = step.action.operation() {
-        return procedure::preparation(operation, &step.action);
+        return procedure::preparation(operation, step);
     }
     match step.action.verb {
         Verb::Stop if step.action.is_of_whole_cluster() => (step.stopped_members().count() == 1)
