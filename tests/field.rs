@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
 
-use serde_json::Value;
+use patrolint::model::version::PatroniVersion;
+use serde_json::{Value, json};
 
 /// What came of one run in the folder of a case.
 struct Run {
@@ -234,21 +235,71 @@ fn a_value_that_patroni_does_not_take_is_reported_with_its_consequence() {
 }
 
 #[test]
-fn a_release_that_is_not_supported_is_named_in_every_command() {
-    let commands: [&[&str]; 7] = [
+fn a_release_that_is_not_supported_is_named_once_in_every_command() {
+    let commands: [&[&str]; 12] = [
         &["check", "dump.txt"],
-        &["check", "patroni.yml", "--patroni-version", "99.1.0"],
+        &["check", "dump.txt", "--quiet"],
+        &["check", "patroni.yml"],
+        &["status", "dump.txt"],
         &["predict", "crash", "dump.txt"],
         &["predict", "switchover", "--candidate", "db2", "dump.txt"],
         &["quorum", "dump.txt"],
+        &["plan", "restart", "dump.txt"],
         &["diff", "--set", "ttl=40", "dump.txt"],
+        &["diagnose", "dump.txt"],
+        &["report", "dump.txt"],
         &["show", "config", "dump.txt", "patroni.yml"],
     ];
+    let newest = PatroniVersion::newest().to_string();
     for command in commands {
-        let run = patrolint("newer-release", command);
-        let names_the_assumption = ["treated as 4.", "behaves like 4."].iter().any(|words| run.text.contains(words));
-        assert!(run.text.contains("99.1.0") && names_the_assumption, "{command:?}: {}", run.text);
+        let reported = command.contains(&"dump.txt").then_some((&[][..], "99.1.0", newest.as_str()));
+        for (options, release, judged_as) in
+            reported.into_iter().chain([(&["--patroni-version", "4.0.99"][..], "4.0.99", "4.0.11")])
+        {
+            let run = patrolint("newer-release", &[command, options].concat());
+            let said =
+                ["treated as", "behaves like"].map(|words| run.text.matches(&format!("{words} {judged_as}")).count());
+            assert!(
+                run.text.contains(release) && said.iter().sum::<usize>() == 1,
+                "{command:?} {options:?}: {}",
+                run.text
+            );
+        }
     }
+}
+
+#[test]
+fn findings_do_not_pass_an_older_release_off_as_an_unknown_one() {
+    for release in ["3.3.99", "4.0.99", "4.1.99", "4.99.0", "99.0.0"] {
+        let options = ["--patroni-version", release, "--postgres-version", "99", "--env-file", "new.env"];
+        let run = patrolint("newer-release", &[&["check", "dump.txt", "new-keys.yml"][..], &options].concat());
+        let findings = run.document["findings"].as_array().expect("there are findings");
+        for finding in findings.iter().filter(|finding| finding["code"] != "PTL605") {
+            let is_about_it = |field: &str| finding[field].as_str().is_some_and(|text| text.contains(release));
+            assert!(!is_about_it("message") && !is_about_it("latent_in") && finding["code"] != "PTL608", "{finding}");
+        }
+        assert!(run.finds(&["note PTL101", "drain_timeout"]), "{:#?}", run.findings);
+        assert!(run.finds(&["note PTL127", "PATRONI_WATCHDOG_MODE"]), "{:#?}", run.findings);
+    }
+}
+
+#[test]
+fn the_effect_of_a_key_that_may_be_new_is_left_open() {
+    let diff = |release| {
+        patrolint("newer-release", &["diff", "--set", "race_delay=5", "dump.txt", "--patroni-version", release])
+    };
+    assert_eq!(diff("4.1.6").document["coverage"]["gaps"], json!([]));
+    let run = diff("99.1.0");
+    assert_eq!((run.code, &run.document["coverage"]["gaps"][0]["kind"]), (3, &json!("not_checked")), "{}", run.text);
+}
+
+#[test]
+fn a_member_that_is_ahead_on_an_old_timeline_blocks_the_race_only_before_4_1_6() {
+    let predict =
+        |release| patrolint("diverged-member", &["predict", "crash", "ldg2", ".", "--patroni-version", release]);
+    let (before, after) = (predict("4.1.5"), predict("4.1.6"));
+    assert_eq!(before.document["winners"], json!([]), "{}", before.document);
+    assert_eq!(after.document["winners"], json!(["ldg3"]), "{}", after.document);
 }
 
 #[test]

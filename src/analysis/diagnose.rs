@@ -200,6 +200,7 @@ impl Analysis {
         report.findings = mistakes.into_iter().map(|it| it.finding).collect();
         report.is_state_broken = checked.voided.iter().any(|it| it.is_broken_now());
         report.cover(snapshot);
+        report.coverage.add_releases(known.all_releases());
         report.coverage.add_gaps(additions.gaps());
         let is_harmed = report.explained().any(|(_, it)| it.is_harming());
         report.primary_doubt = doubts.primary;

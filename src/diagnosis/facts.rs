@@ -71,6 +71,14 @@ impl<'a> Facts<'a> {
         self.given.or_else(|| self.releases.get(node?).copied().or_else(|| of_world(node?)))
     }
 
+    /// The releases that the user, a text or an answer within the logs names.
+    pub(crate) fn all_releases(&self) -> Vec<PatroniVersion> {
+        match self.given {
+            Some(given) => vec![given],
+            None => self.releases.values().copied().chain(self.stated).collect(),
+        }
+    }
+
     /// The releases that a node may have.
     pub fn releases_of(&self, node: Option<&str>) -> Vec<PatroniVersion> {
         self.release(node).map_or_else(|| KNOWN_RELEASES.to_vec(), |release| vec![release])

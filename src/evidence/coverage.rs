@@ -6,6 +6,7 @@ use crate::evidence::input_assumptions::InputAssumption;
 use crate::evidence::{ClusterSnapshot, ReadFrom, RestAnswer, Snapshot};
 pub use crate::model::gap::{CoverageGap, GapKind};
 use crate::model::guarantee::VoidedGuarantee;
+use crate::model::version::PatroniVersion;
 use crate::parse::forms::content::ViewKind;
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::probe::ProbeLayer;
@@ -116,6 +117,7 @@ impl Coverage {
             assumptions.push(InputAssumption::HarmlessVault(snapshot.encrypted_files.clone()));
         }
         let can_be_clear = gaps.is_empty() && clusters().all(|cluster| cluster.logged_failures.is_empty());
+        assumptions.extend(InputAssumption::of_unknown_releases(snapshot));
         assumptions.extend(snapshot.skipped_lines.clone().filter(|_| can_be_clear));
         Self {
             inputs_used: snapshot.read.len(),
@@ -131,8 +133,14 @@ impl Coverage {
     /// Adds what predictions on the only cluster take for granted, beyond what rules do.
     pub(crate) fn cover_predictions(&mut self, snapshot: &Snapshot) {
         if let [cluster] = snapshot.clusters.as_slice() {
-            self.assumptions
-                .retain(|it| matches!(it, InputAssumption::HarmlessLines { .. } | InputAssumption::HarmlessVault(_)));
+            self.assumptions.retain(|it| {
+                matches!(
+                    it,
+                    InputAssumption::HarmlessLines { .. }
+                        | InputAssumption::HarmlessVault(_)
+                        | InputAssumption::UnknownRelease(_)
+                )
+            });
             let others = InputAssumption::of_predictions(cluster).into_iter().chain(InputAssumption::of_logs(snapshot));
             self.assumptions.splice(..0, others);
         }
@@ -148,8 +156,19 @@ impl Coverage {
             InputAssumption::DefaultSettings | InputAssumption::HarmlessLines { .. } => false,
             InputAssumption::SteadyQuorum(_) => explains_refusal && !has_defaults,
             InputAssumption::Releases(_) => explains_refusal,
-            InputAssumption::OneCluster(_) | InputAssumption::HarmlessVault(_) => true,
+            InputAssumption::OneCluster(_) | InputAssumption::HarmlessVault(_) | InputAssumption::UnknownRelease(_) => {
+                true
+            }
         });
+    }
+
+    /// Adds the releases that an answer rests on, as far as patrolint does not know them.
+    pub(crate) fn add_releases(&mut self, releases: impl IntoIterator<Item = PatroniVersion>) {
+        for release in releases.into_iter().filter(|release| !release.is_known()) {
+            if !self.assumptions.contains(&InputAssumption::UnknownRelease(release)) {
+                self.assumptions.push(InputAssumption::UnknownRelease(release));
+            }
+        }
     }
 
     /// Adds the gaps that it does not have yet.

@@ -47,14 +47,13 @@ impl InferredReleases {
 
 /// The releases that these mentions can mean. It is empty unless one of them is attributed to Patroni.
 pub fn mentioned_releases(mentions: &[VersionMention]) -> BTreeSet<PatroniVersion> {
-    let newest = PatroniVersion::newest();
     let (mut releases, mut series, mut is_attributed) = (BTreeSet::new(), BTreeSet::new(), false);
     for VersionMention { numbers, attribution } in mentions {
         let is_direct = *attribution == Attribution::Direct;
         match numbers[..] {
             [major, minor, patch] => {
                 let release = PatroniVersion::new(major, minor, patch);
-                if release.is_known() || is_direct && newest < release && major <= newest.major + 1 {
+                if release.is_known() || is_direct && release.can_be_new() {
                     releases.insert(release);
                     is_attributed |= *attribution != Attribution::Unnamed;
                 }

@@ -1,7 +1,11 @@
-//! What patrolint takes for granted to complete a pasted table. Every command derives the same, and the coverage states it once.
+//! What patrolint takes for granted to complete the input. Every command derives the same, and the coverage states it once.
+
+use std::collections::BTreeSet;
 
 use crate::evidence::inferred_releases::InferredReleases;
+use crate::evidence::node::{Given, Node};
 use crate::evidence::{ClusterSnapshot, Snapshot};
+use crate::model::version::PatroniVersion;
 
 /// Something that the input does not show, and that an answer rests on.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -12,6 +16,8 @@ pub enum InputAssumption {
     SteadyQuorum(i128),
     /// Members that report no release run one of these.
     Releases(InferredReleases),
+    /// patrolint does not know this release, and answers for [`PatroniVersion::judged_as`] instead.
+    UnknownRelease(PatroniVersion),
     /// These folders or files have the logs of one cluster.
     OneCluster(Vec<String>),
     /// These encrypted files set nothing that matters.
@@ -36,6 +42,22 @@ impl InputAssumption {
         let release = cluster.inferred_releases.clone().filter(|inferred| inferred.possible.len() == 1);
         let quorum = cluster.derived_quorum().map(Self::SteadyQuorum);
         quorum.into_iter().chain(release.map(Self::Releases)).chain(Self::of_logs(snapshot)).collect()
+    }
+
+    /// One for each unknown release that a node runs, or that the user gave.
+    pub(crate) fn of_unknown_releases(snapshot: &Snapshot) -> impl Iterator<Item = Self> {
+        let given = Given { patroni: snapshot.given_release, ..Given::default() };
+        let mut releases = BTreeSet::from_iter(given.patroni);
+        for cluster in &snapshot.clusters {
+            let of_member = |name| Node::of(Some(cluster), Some(name), None, given).release.value();
+            releases.extend(cluster.member_names().into_iter().filter_map(of_member));
+            releases.extend(cluster.inferred_releases.iter().flat_map(|inferred| &inferred.possible));
+        }
+        if given.patroni.is_none() {
+            releases.extend(snapshot.configurations.iter().filter_map(|file| file.pinned.patroni));
+            releases.extend(snapshot.clusters.iter().chain(&snapshot.drafts).filter_map(|it| it.pinned.patroni));
+        }
+        releases.into_iter().filter(|release| !release.is_known()).map(Self::UnknownRelease)
     }
 
     /// What the history rests on.

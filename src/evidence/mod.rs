@@ -131,6 +131,8 @@ pub struct Snapshot {
     pub before_assumptions: Option<Box<ClusterSnapshot>>,
     /// The releases of Patroni that people's texts mention.
     pub mentioned_releases: BTreeSet<PatroniVersion>,
+    /// The release of Patroni that the user gave for all nodes.
+    pub(crate) given_release: Option<PatroniVersion>,
     /// The path of the configuration through which a live cluster was read, as a word of the shell.
     pub live_configuration: Option<String>,
     /// The context of the kubeconfig through which it was read with `-n`.

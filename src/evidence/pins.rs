@@ -39,12 +39,6 @@ impl fmt::Display for UsedPin {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { software, version, file, line } = self;
         let (name, file) = (software.name(), one_line(file));
-        let version = match version.parse::<PatroniVersion>() {
-            Ok(release) if *software == Software::Patroni && !release.is_known() => {
-                format!("{version}, as if it were {}", release.judged_as())
-            }
-            _ => version.clone(),
-        };
         match line {
             Some(line) => write!(formatter, "{name} {version} ({file}:{line})"),
             None => write!(formatter, "{name} {version} (the variables of {file})"),
@@ -59,10 +53,12 @@ pub(super) fn postgres_major(text: &str) -> Option<PostgresVersion> {
 
 /// An exact release such as `3.3.2` or `3.3.2-1.pgdg120+1`. Two numbers alone name a series.
 ///
-/// A release of Patroni 1 counts, because the oldest known one is nearer to it than the newest.
+/// A release of Patroni 1 counts, because the oldest known one is nearer to it than the newest. So does one that can be new.
 fn patroni_release(text: &str) -> Option<PatroniVersion> {
     let has_patch = text.split('.').nth(2).is_some_and(|patch| patch.starts_with(|first: char| first.is_ascii_digit()));
-    text.parse().ok().filter(|release: &PatroniVersion| has_patch && (release.is_known() || is_of_patroni_1(*release)))
+    text.parse().ok().filter(|release: &PatroniVersion| {
+        has_patch && (release.is_known() || is_of_patroni_1(*release) || release.can_be_new())
+    })
 }
 
 fn is_of_patroni_1(release: PatroniVersion) -> bool {
@@ -107,10 +103,10 @@ impl<'a> Scopes<'a> {
         let (defaults, others): (Vec<_>, Vec<_>) = statements.iter().partition(|it| it.is_default());
         for statement in others.into_iter().chain(defaults) {
             let pin = statement.pin();
-            // An image's own version is often 1.x.
-            let pin = pin.filter(|pin| {
-                statement.kind != PinKind::Image || pin.software != Software::Patroni || !pin.version.starts_with("1.")
-            });
+            // The tag of an image is often the image's own version.
+            let is_known = |pin: &UsedPin| pin.version.parse().is_ok_and(PatroniVersion::is_known);
+            let pin = pin
+                .filter(|pin| statement.kind != PinKind::Image || pin.software != Software::Patroni || is_known(pin));
             if let Some(pin) = &pin {
                 scopes.by_version.entry((pin.software, pin.version.clone())).or_insert_with(|| pin.clone());
             }
@@ -171,7 +167,7 @@ impl Snapshot {
         for ((source, has_postgres, pinned), file) in targets.into_iter().zip(&files) {
             let pin = |software| scopes.pin(software, file, renderings.get(&source).copied());
             let (patroni, postgres) = (pin(Software::Patroni), pin(Software::Postgres).filter(|_| !has_postgres));
-            pinned.patroni = patroni.as_ref().and_then(|pin| pin.version.parse().ok()).map(PatroniVersion::judged_as);
+            pinned.patroni = patroni.as_ref().and_then(|pin| pin.version.parse().ok());
             pinned.postgres = postgres.as_ref().and_then(|pin| pin.version.parse().ok());
             used.extend(patroni.into_iter().chain(postgres));
         }
@@ -183,6 +179,7 @@ impl Snapshot {
 
     /// Forgets that pins and inferred releases apply where the user has stated the release.
     pub(crate) fn drop_overridden_pins(&mut self, given: Given) {
+        self.given_release = given.patroni;
         self.pins.retain(|pin| match pin.software {
             Software::Patroni => given.patroni.is_none(),
             Software::Postgres => given.postgres.is_none(),

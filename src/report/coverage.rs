@@ -14,6 +14,9 @@ use crate::words::phrase::counted;
 /// How many gaps a text lists without `--verbose`.
 const LISTED_GAPS: usize = 10;
 
+/// The rule that reports a release of Patroni that patrolint does not know.
+pub(super) const UNKNOWN_RELEASE: &str = "PTL605";
+
 /// The field `coverage` of a JSON report.
 pub fn coverage_json(coverage: &Coverage) -> Value {
     let gaps = coverage

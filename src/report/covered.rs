@@ -9,11 +9,12 @@ use crate::assessment::codes::State;
 use crate::assessment::{Answer, Assessment};
 use crate::evidence::Snapshot;
 use crate::evidence::coverage::{Coverage, CoverageGap, GapKind};
+use crate::evidence::input_assumptions::InputAssumption;
 use crate::model::command::CommandTarget;
 use crate::model::gap::STATE;
 use crate::model::guarantee::VoidedGuarantee;
 use crate::parse::shell::quoted;
-use crate::report::coverage::{add_metrics, add_to_document, add_to_service, coverage_json, lines};
+use crate::report::coverage::{UNKNOWN_RELEASE, add_metrics, add_to_document, add_to_service, coverage_json, lines};
 use crate::report::document::front_page::FrontPage;
 use crate::report::document::{Document, html, markdown, text};
 use crate::report::format::{Format, FormatError, Report};
@@ -268,8 +269,23 @@ impl<'a> CoveredReport<'a> {
         {
             document.gap();
         }
-        add_to_document(&self.coverage, indent, detail, &mut document);
+        add_to_document(&self.unsaid_coverage(), indent, detail, &mut document);
         Ok((title, document))
+    }
+
+    /// The coverage without the unknown releases that a finding in the same document has reported.
+    fn unsaid_coverage(&self) -> Coverage {
+        let chapters = if let Report::Chapters(chapters) = &self.report { chapters.as_slice() } else { &[] };
+        let reports = chapters.iter().flat_map(|chapter| &chapter.report).chain([&self.report]);
+        let checks = reports.filter_map(|report| if let Report::Findings(check) = report { Some(check) } else { None });
+        let mut coverage = self.coverage.clone();
+        for finding in checks.flat_map(|check| &check.findings).filter(|finding| finding.code == UNKNOWN_RELEASE) {
+            coverage.assumptions.retain(|assumption| match assumption {
+                InputAssumption::UnknownRelease(release) => !finding.message.contains(&release.to_string()),
+                _ => true,
+            });
+        }
+        coverage
     }
 
     fn write_json(&self, format: Format, out: &mut impl Write) -> Result<(), FormatError> {
@@ -309,6 +325,7 @@ fn own_coverage(report: &Report<'_>) -> Option<Coverage> {
             let mut coverage = Coverage::of(&report.after.snapshot);
             coverage.add_gaps(Coverage::of(report.before).gaps.into_iter().chain(report.gaps()));
             coverage.gaps.retain(|_| !report.has_same_files());
+            coverage.add_releases(report.cluster.nodes.iter().map(|node| node.version));
             Some(coverage)
         }
         _ => None,

@@ -12,8 +12,9 @@ use crate::rules::place;
 use crate::rules::probe_facts;
 
 /// Names that exist on whatever a page is evaluated.
-const EVERYWHERE: [&str; 27] = [
+const EVERYWHERE: [&str; 28] = [
     "answers",
+    "citus_group",
     "configurations",
     "dcs_doubts",
     "dcs_kind",
@@ -150,7 +151,9 @@ fn unknown_names(page: &Page, names: HashSet<String>) -> impl Iterator<Item = St
 
 fn unknown_name(page: &Page, name: &str) -> Option<String> {
     // A function brings names of its own, and a known bug its members.
-    if page.function.is_some() || page.affects.is_some() && matches!(name, "affected" | "fixed_in") {
+    if page.function.is_some()
+        || page.affects.is_some() && matches!(name, "affected" | "affected_releases" | "fixed_in")
+    {
         return None;
     }
     let mut parts = name.split('.');

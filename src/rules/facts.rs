@@ -546,6 +546,9 @@ impl<'a> Scene<'a> {
         if let Some(version) = self.patroni {
             put("patroni", version.to_string().into());
         }
+        if let Some(group) = self.cluster.and_then(|cluster| cluster.group) {
+            put("citus_group", group.into());
+        }
         if let Some(postgres) = self.postgres() {
             put("postgres", postgres.major().into());
         }
@@ -754,6 +757,14 @@ impl<'a> Subject<'a> {
             let of_node = self.configuration.and_then(|file| self.scene.member_version(file.node.as_deref()?));
             of_node.or(self.scene.patroni).or_else(|| self.configuration?.pinned.patroni)
         })
+    }
+
+    /// A release that reads the subject, and that can have keys which patrolint does not know. Every member reads the dynamic
+    /// configuration.
+    pub fn newer_release(&self) -> Option<PatroniVersion> {
+        let members = self.scene.releases().iter().filter(|_| self.configuration.is_none());
+        let mut readers = self.release().into_iter().chain(members.filter_map(|(_, release)| *release));
+        readers.find(|release| release.is_newer_than_known())
     }
 
     /// The version of PostgreSQL that this is about; `None` if no input contains it.

@@ -58,6 +58,8 @@ pub struct BugExample {
     pub code: String,
     /// The DCS, by the name of its section in a configuration; etcd otherwise.
     pub dcs: Option<String>,
+    /// The Citus group, if the cluster is one.
+    pub citus_group: Option<u32>,
     /// Keys of the DCS: a key, a blank and its value on each line.
     pub keys: String,
 }
@@ -73,6 +75,7 @@ pub fn examples(table: &str, release: PatroniVersion) -> Vec<BugExample> {
         Some(BugExample {
             code: text(entry, "code")?,
             dcs: text(entry, "dcs"),
+            citus_group: entry.get("citus_group").and_then(|group| u32::try_from(python::int(&group.value)?).ok()),
             keys: keys.replace(VERSION, &release.to_string()),
         })
     };
@@ -82,7 +85,7 @@ pub fn examples(table: &str, release: PatroniVersion) -> Vec<BugExample> {
 fn page(entry: &Mapping) -> Result<Page, PageError> {
     let text = |name: &str| entry.get(name).map(|node| python::str(&node.value).trim().to_owned()).unwrap_or_default();
     let (title, effect, fixed) = (text("title"), text("effect"), text("fixed"));
-    let sources = [format!("https://github.com/patroni/patroni/pull/{}", text("pull")), text("source")];
+    let pull = entry.get("pull").map(|_| format!("https://github.com/patroni/patroni/pull/{}", text("pull")));
     let releases = entry.get("affects").and_then(Node::as_mapping).and_then(|affects| affects.effective().next());
     let releases = releases.and_then(|entry| entry.value.as_sequence()).unwrap_or_default();
     let releases: Vec<String> = releases.iter().map(|node| python::str(&node.value)).collect();
@@ -97,13 +100,17 @@ fn page(entry: &Mapping) -> Result<Page, PageError> {
     let fallback = if fixed.is_empty() { "a release with the fix" } else { &fixed };
     let mut fields = entry.clone();
     fields.entries.retain(|entry| {
-        !matches!(entry.key.as_str(), Some("effect" | "fixed" | "pull" | "source" | "example" | "dcs" | "title"))
+        !matches!(
+            entry.key.as_str(),
+            Some("effect" | "fixed" | "pull" | "source" | "example" | "dcs" | "citus_group" | "title")
+        )
     });
     let mut add = |name: &str, text: String| fields.entries.push(field(name, Value::String(text.into())));
-    add("message", format!("{{{{ affected | names }}}}: known bug of Patroni {{{{ affected[0].version }}}}: {effect}"));
+    add("message", format!("{{{{ affected | names }}}}: known bug of Patroni {{{{ affected_releases }}}}: {effect}"));
     add("help", format!("upgrade Patroni to {{% if fixed_in %}}{{{{ fixed_in }}}}{{% else %}}{fallback}{{% endif %}}"));
-    let sources = sources.map(|text| node(Value::String(text.into())));
-    fields.entries.push(field("sources", Value::Sequence(sources.into())));
+    let sources: Vec<Node> =
+        pull.into_iter().chain([text("source")]).map(|text| node(Value::String(text.into()))).collect();
+    fields.entries.push(field("sources", Value::Sequence(sources)));
     Fields { page: NAME, head: "", fields: &fields }.page("bugs", &title, &prose)
 }
 

@@ -448,21 +448,25 @@ fn find(
     };
     let fires = |values: &Value| page.when.as_ref().map_or(Ok(true), |condition| holds(compiled, condition, values));
     if let Some(affects) = &page.affects {
-        let affected = affected(subject, affects)?;
+        let affected = affected(rule, subject, affects)?;
         if affected.is_empty() {
             return Ok(Vec::new());
         }
         let members: Value = affected.iter().map(|name| subject.scene.member_value(name)).collect();
-        let newest = releases(subject, &affected).last().copied();
-        let fixed_in = newest.and_then(|newest| known_bugs::nearest_fix(&[affects], newest));
+        let releases: BTreeSet<_> =
+            releases(subject, &affected).into_iter().map(|it| rule.release_described(it)).collect();
+        let named = releases.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
+        let fixed_in = releases.last().and_then(|newest| known_bugs::nearest_fix(&[affects], *newest));
         let fixed_in = Value::from(fixed_in.map(|release| release.to_string()).unwrap_or_default());
-        let values = extended(values, [("affected", members), ("fixed_in", fixed_in)]);
+        let values = extended(
+            values,
+            [("affected", members), ("fixed_in", fixed_in), ("affected_releases", named.as_str().into())],
+        );
         let found = fires(&values)?.then(|| {
             let labels = affected.iter().filter_map(|name| version_label(subject, name)).collect();
             let mut found = write(&values, labels, Vec::new());
             let is_latent = page.latent && found.severity == Severity::Note;
-            let named = || releases(subject, &affected).iter().map(ToString::to_string).collect::<Vec<_>>();
-            found.latent_in = is_latent.then(|| named().join(" and "));
+            found.latent_in = is_latent.then_some(named);
             found
         });
         return Ok(found.into_iter().collect());
@@ -541,11 +545,12 @@ fn lacking(compiled: &Compiled, error: &minijinja::Error, expression: &str, valu
 }
 
 /// The members whose release is among the affected ones.
-fn affected(subject: &Subject<'_>, affects: &Affects) -> Result<Vec<String>, Vec<String>> {
+fn affected(rule: &Rule, subject: &Subject<'_>, affects: &Affects) -> Result<Vec<String>, Vec<String>> {
     let scene = subject.scene;
     if scene.cluster.is_none() {
         let version = scene.patroni.ok_or_else(|| vec!["the Patroni version is not known".to_owned()])?;
-        return Ok(if affects.includes(version) { vec![format!("Patroni {version}")] } else { Vec::new() });
+        let named = affects.includes(version).then(|| format!("Patroni {}", rule.release_described(version)));
+        return Ok(Vec::from_iter(named));
     }
     let leader = affects.leader_only.then(|| scene.leader().map(|name| (name, scene.member_version(name))));
     let (mut affected, mut unknown) = (Vec::new(), Vec::new());
@@ -574,6 +579,10 @@ fn version_label(subject: &Subject<'_>, member: &str) -> Option<Label> {
 /// Writes a finding as the rule's page words it.
 pub(crate) fn finding(rule: &Rule, subject: Option<&Subject<'_>>, values: &Value, mut labels: Vec<Label>) -> Finding {
     let (page, compiled) = (rule.page(), rule.compiled());
+    let unknown = subject.and_then(|subject| subject.scene.patroni).filter(|release| !release.is_known());
+    let described =
+        unknown.map(|release| extended(values, [("patroni", rule.release_described(release).to_string().into())]));
+    let values = described.as_ref().unwrap_or(values);
     let write = |text: &page::Text| match text.contains('{') {
         true => compiled.text(text, values).ok().map(|text| text.trim().to_owned()),
         false => Some(text.to_string()),

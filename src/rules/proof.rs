@@ -96,7 +96,8 @@ pub fn faults_of_bug(registry: &Registry, table: &str, code: &str) -> Vec<String
         };
         let dcs = example.dcs.as_deref().and_then(DcsKind::of_section);
         let inputs = vec![("dcs:/service/demo".to_owned(), example.keys)];
-        let snapshot = Example { dcs, inputs, ..Example::default() }.snapshot();
+        let mut snapshot = Example { dcs, inputs, ..Example::default() }.snapshot();
+        snapshot.clusters.iter_mut().for_each(|cluster| cluster.group = example.citus_group);
         let outcomes = check_and_count(registry, &snapshot, Given::default(), &Settings::default()).0;
         let own = outcomes.into_iter().filter(|(known, _, _)| known == rule.code());
         for (_, _, outcome) in own {

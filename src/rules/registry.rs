@@ -2,6 +2,7 @@
 
 use std::sync::OnceLock;
 
+use crate::model::version::PatroniVersion;
 use crate::rules::expression::Compiled;
 use crate::rules::functions::{self, Function};
 use crate::rules::page::{IndexEntry, Page, PageError, Text};
@@ -130,6 +131,12 @@ impl Rule {
     /// Whether it comes with patrolint.
     pub(super) fn is_built_in(&self) -> bool {
         !self.encoded.is_empty()
+    }
+
+    /// The release that a finding names for a node that runs `release`. A built-in rule has no facts about a release that patrolint
+    /// does not know, so it names the one that its facts are about. A user's rule can know more.
+    pub(super) fn release_described(&self, release: PatroniVersion) -> PatroniVersion {
+        if self.is_built_in() { release.judged_as() } else { release }
     }
 
     fn new(page: Page) -> Result<Self, String> {

@@ -57,6 +57,10 @@ pub fn assumption(assumption: &InputAssumption) -> String {
         InputAssumption::SteadyQuorum(quorum) => {
             format!("The quorum in /sync is {quorum}, which follows from the roles and synchronous_node_count.")
         }
+        InputAssumption::UnknownRelease(release) => format!(
+            "Patroni {release}, which patrolint does not know, behaves like {} and has the same bugs.",
+            release.judged_as()
+        ),
         InputAssumption::OneCluster(folders) => format!(
             "The logs in {} are of one cluster, because their members have the same names. If they are not, pass each by itself.",
             one_line(&crate::words::phrase::listed(folders))

@@ -12,7 +12,6 @@ use crate::decision::prediction::remarks::Remark;
 use crate::decision::prediction::seen::Seen;
 use crate::decision::prediction::{Gate, KnownBug, MAXIMUM_TRIED};
 use crate::evidence::DcsKind;
-use crate::model::behaviour::OLDEST_COVERED;
 use crate::model::config::global::SupposedSetting;
 use crate::model::time::format_time;
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
@@ -348,12 +347,6 @@ pub fn assumption(assumption: &Assumption) -> String {
             format!("{} will receive the remaining WAL while {leader} shuts down", standbys.join(", "))
         }
         Assumption::Patronictl(release) => format!("patronictl is version {release}, like the leader"),
-        Assumption::JudgedAs { node, release, as_release } if *release < OLDEST_COVERED => {
-            format!("Patroni {release} on {node} behaves like {as_release}, the oldest version that patrolint supports")
-        }
-        Assumption::JudgedAs { node, release, as_release } => {
-            format!("Patroni {release} on {node}, which patrolint does not support, behaves like {as_release}")
-        }
     }
 }
 

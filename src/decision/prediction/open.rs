@@ -15,7 +15,7 @@ use crate::evidence::node::Origin;
 use crate::evidence::world::{ConfigKey, World, WorldNode};
 use crate::evidence::{ClusterSnapshot, Dcs, RestAnswer};
 use crate::input::bounds::MAX_COMPARISONS;
-use crate::model::behaviour::{Behaviours, OLDEST_COVERED};
+use crate::model::behaviour::Behaviours;
 use crate::model::cluster::{MemberStatus, Silence, SyncKey};
 use crate::model::config::global::{GlobalConfig, SupposedSetting};
 use crate::model::version::PatroniVersion;
@@ -256,15 +256,6 @@ pub enum Assumption {
     },
     /// patronictl is of the leader's release.
     Patronictl(PatroniVersion),
-    /// The release of a node is judged as another one.
-    JudgedAs {
-        /// The node.
-        node: String,
-        /// Its release.
-        release: PatroniVersion,
-        /// The one that it is judged as: the oldest that is covered, or the newest known one before it.
-        as_release: PatroniVersion,
-    },
 }
 
 /// A required fact that the input lacks.
@@ -803,17 +794,6 @@ fn assumptions(snapshot: &ClusterSnapshot, world: &World, question: &Question, b
     assumptions.extend(keeping_up(world, question, base));
     if *world.patronictl_origin() == Origin::Assumed && matches!(question, Question::Change { .. }) {
         assumptions.push(Assumption::Patronictl(world.patronictl_version()));
-    }
-    for (name, node) in &world.nodes {
-        let release = node.version();
-        let as_release = if release < OLDEST_COVERED {
-            OLDEST_COVERED
-        } else if *node.version_origin() != Origin::Assumed && !release.is_known() {
-            release.judged_as()
-        } else {
-            continue;
-        };
-        assumptions.push(Assumption::JudgedAs { node: name.clone(), release, as_release });
     }
     assumptions
 }

@@ -3,6 +3,7 @@
 use crate::report::check::grouping::{FindingGroup, distinct};
 use crate::report::check::help::{HelpPart, add_help, parts};
 use crate::report::check::known_bugs::KnownBugs;
+use crate::report::coverage::UNKNOWN_RELEASE;
 use crate::report::document::{Block, Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::Look;
@@ -15,7 +16,8 @@ const HELP_COLUMN: usize = TEXT_COLUMN + "help: ".len();
 /// So many codes fit into the row that counts the remaining notes.
 const MAX_CODES: usize = 7;
 
-/// Adds as many notes as fit into `room` rows, but at least one, and the codes of the others. Helps take the rows that are left.
+/// Adds as many notes as fit into `room` rows, but at least one or the known bugs, and the codes of the others. Helps take the rows
+/// that are left.
 pub(super) fn add(notes: &[&FindingGroup<'_>], bugs: &[KnownBugs<'_>], room: usize, out: &mut Document<'_>) {
     if notes.is_empty() && bugs.is_empty() {
         return;
@@ -23,10 +25,15 @@ pub(super) fn add(notes: &[&FindingGroup<'_>], bugs: &[KnownBugs<'_>], room: usi
     let height = |text: &String| rows(TEXT_COLUMN, TEXT_COLUMN, text);
     let bugs: Vec<String> = bugs.iter().map(KnownBugs::in_brief).collect();
     let mut room = room.saturating_sub(bugs.iter().map(height).sum());
+    // An unknown release puts all other findings in doubt, so its note comes first and is always shown.
+    let is_about_release = |note: &FindingGroup<'_>| note.first().code == UNKNOWN_RELEASE;
+    let mut notes = notes.to_vec();
+    notes.sort_by_key(|note| !is_about_release(note));
     let mut shown = 0;
-    for note in notes {
+    for note in &notes {
         let needed = height(&note.message);
-        if room < needed + usize::from(shown + 1 < notes.len()) && 0 < shown {
+        let may_be_left_out = (0 < shown || !bugs.is_empty()) && !is_about_release(note);
+        if room < needed + usize::from(shown + 1 < notes.len()) && may_be_left_out {
             break;
         }
         (room, shown) = (room.saturating_sub(needed), shown + 1);
@@ -57,7 +64,8 @@ pub(super) fn add(notes: &[&FindingGroup<'_>], bugs: &[KnownBugs<'_>], room: usi
         let mut codes = distinct(others.iter().map(|note| &note.first().code));
         let rest = if MAX_CODES < codes.len() { ", …" } else { "" };
         codes.truncate(MAX_CODES);
-        list.paragraph(2, 2, format!("{}: {}{rest}", counted(others.len(), "more note"), codes.join(", ")));
+        let count = counted(others.len(), if shown.is_empty() { "note" } else { "more note" });
+        list.paragraph(2, 2, format!("{count}: {}{rest}", codes.join(", ")));
     }
     bugs.iter().for_each(|text| add_row("Bugs", text, &mut list));
     list.gap();

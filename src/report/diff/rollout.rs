@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::decision::change::steps::Step;
-use crate::decision::change::{Change, Effect};
+use crate::decision::change::{Change, Effect, Reason};
 use crate::decision::plan::condition::Aspect;
 use crate::decision::prediction::Verdict;
 use crate::evidence::UNNAMED;
 use crate::evidence::coverage::{CoverageGap, GapKind};
 use crate::model::command::CommandTarget;
+use crate::model::config::effective::Because;
 use crate::model::guarantee::VoidedGuarantee;
+use crate::model::version::PatroniVersion;
 use crate::parse::shell::quoted;
 use crate::report::diff::{Report, identity};
 use crate::report::plan::command::Commands;
@@ -60,7 +62,24 @@ impl Report<'_> {
     pub(crate) fn gaps(&self) -> Vec<CoverageGap> {
         let why = "only the members can test that, and a wrong value can keep them from starting or working";
         let untested = self.untested().map(|what| CoverageGap::new(what, GapKind::NotChecked, why.to_owned()));
-        self.rollout.gaps.iter().cloned().chain(untested).collect()
+        let changes = self.cluster.nodes.iter().flat_map(|node| &node.changes);
+        let new_keys: BTreeMap<String, PatroniVersion> =
+            changes.filter_map(|change| Some((change.path.join("."), self.release_that_may_read(change)?))).collect();
+        let new_keys = new_keys.into_iter().map(|(key, release)| {
+            let why = format!("look up in the documentation of Patroni {release} whether it reads this key");
+            CoverageGap::new(format!("the effect of {key}"), GapKind::NotChecked, why)
+        });
+        self.rollout.gaps.iter().cloned().chain(untested).chain(new_keys).collect()
+    }
+
+    /// A release of a node that is too new to tell whether it reads the changed key, which the known releases do not.
+    pub(super) fn release_that_may_read(&self, change: &Change) -> Option<PatroniVersion> {
+        let Effect::Nothing(Reason::UnknownKey | Reason::OtherReleases(_) | Reason::Unused(Because::Unread)) =
+            change.effect
+        else {
+            return None;
+        };
+        self.cluster.nodes.iter().map(|node| node.version).find(|release| release.is_newer_than_known())
     }
 
     /// The values that could not be tested, in words. They do not matter if the change must not be made anyway.

@@ -16,7 +16,6 @@ use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::{Detail, printable};
 use crate::rules::finding::{Finding, Severity};
-use crate::words;
 use crate::words::phrase::counted;
 use crate::words::quorum::{property, stuck, tolerated};
 use crate::words::scalar::scalar;
@@ -72,7 +71,7 @@ impl Text<'_, '_> {
         };
         let patroni = distinct(&|index| {
             let assumed = if nodes[index].is_version_told { "" } else { " (assumed)" };
-            format!("{}{assumed}", words::release(nodes[index].version))
+            format!("{}{assumed}", nodes[index].version)
         });
         let postgres = distinct(&|index| {
             nodes[index].postgres.map_or_else(|| "of unknown version".to_owned(), |version| version.to_string())
@@ -85,7 +84,10 @@ impl Text<'_, '_> {
         let all = self.report.cluster.nodes.iter().filter(|node| node.is_compared()).count();
         let head = |row: &Row<'_>, cluster: Option<&ClusterName>| {
             let what = match row.change.effect {
-                Effect::Nothing(_) => "Has no effect".to_owned(),
+                Effect::Nothing(_) => match self.report.release_that_may_read(row.change) {
+                    Some(release) => format!("Has no effect in Patroni {}", release.judged_as()),
+                    None => "Has no effect".to_owned(),
+                },
                 _ => effect(row.change, sources),
             };
             let nodes = match row.nodes.len() {
@@ -107,7 +109,9 @@ impl Text<'_, '_> {
                 places.push(format!("{more} more"));
             }
             let why = match &row.change.effect {
-                Effect::Nothing(why) => Some(reason(why, sources)),
+                Effect::Nothing(why) if self.report.release_that_may_read(row.change).is_none() => {
+                    Some(reason(why, sources))
+                }
                 _ => None,
             };
             let place = Some(places.join(", ")).filter(|place| !place.is_empty());

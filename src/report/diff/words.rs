@@ -109,7 +109,7 @@ pub fn tolerance(subject: &str, before: Option<usize>, after: usize) -> String {
 pub fn reason(reason: &Reason, sources: &SourceMap) -> String {
     match reason {
         Reason::Unused(because) => configuration::because(because, sources, ""),
-        Reason::UnknownKey => "no Patroni version reads this key".to_owned(),
+        Reason::UnknownKey => "patrolint knows no Patroni version that reads this key".to_owned(),
         Reason::OtherReleases(releases) => {
             format!("this Patroni version does not read it ({})", releases_text(releases))
         }

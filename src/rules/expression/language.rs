@@ -43,6 +43,8 @@ fn language() -> Environment<'static> {
     environment.set_fuel(Some(MAX_STEPS));
     environment.set_recursion_limit(MAX_RECURSION);
     environment.add_test("version", is_version);
+    environment
+        .add_test("newer_than_known", |version: &Value| release(version).map(PatroniVersion::is_newer_than_known));
     environment.add_test("boolean_like", |value: &Value| python::parse_bool(&scalar(value)).is_some());
     environment.add_test("truthy", Value::is_true);
     environment.add_test("matching", |value: &Value, pattern: &str| -> Result<bool, Error> {
@@ -90,14 +92,18 @@ fn language() -> Environment<'static> {
 }
 
 fn is_version(version: &Value, condition: &str) -> Result<bool, Error> {
-    let version = version.as_str().ok_or_else(|| Error::new(ErrorKind::UndefinedError, "no release"))?;
-    let version = version.parse::<PatroniVersion>().map_err(|error| invalid(error.to_string()))?;
+    let version = release(version)?;
     for alternative in condition.split('|') {
         if version.fulfils(alternative).map_err(invalid)? {
             return Ok(true);
         }
     }
     Ok(false)
+}
+
+fn release(version: &Value) -> Result<PatroniVersion, Error> {
+    let version = version.as_str().ok_or_else(|| Error::new(ErrorKind::UndefinedError, "no release"))?;
+    version.parse::<PatroniVersion>().map_err(|error| invalid(error.to_string()))
 }
 
 fn at_path(value: &Value, path: &str) -> Value {

@@ -11,7 +11,7 @@ use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree::{Node, Span, Style};
 use crate::rules::facts::Subject;
-use crate::rules::functions::{Hit, safety, shown};
+use crate::rules::functions::{Hit, UNFORGIVING_RELEASE, safety, shown};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 
@@ -49,7 +49,8 @@ pub fn unknown_variables(subject: &Subject<'_>) -> Found {
             let hit = Hit::at(variable.span, "")
                 .with("name", variable.name.clone())
                 .with("path", path)
-                .with("effect", effect);
+                .with("effect", effect)
+                .with_newer_release(subject);
             hits.push(hit.with("is_dynamic", is_dynamic).with("nearest", nearest.unwrap_or_default()));
         }
     }
@@ -75,7 +76,7 @@ fn misspelt_variables(subject: &Subject<'_>) -> Vec<Hit> {
         };
         let effect = lost_with(subject, &nearest).filter(|_| !is_set).unwrap_or_default();
         let hit = Hit::at(*span, "").with("name", name).with("path", "").with("is_dynamic", false);
-        Some(hit.with("nearest", nearest).with("effect", effect))
+        Some(hit.with("nearest", nearest).with("effect", effect).with_newer_release(subject))
     };
     snapshot.containers.iter().flat_map(|names| names.iter().map(move |name| (name, names))).filter_map(hit).collect()
 }
@@ -103,7 +104,11 @@ pub fn variables_without_effect(subject: &Subject<'_>) -> Found {
     for variable in node.environment.into_iter().flat_map(|environment| environment.variables()) {
         let reason = match meaning(&variable.name, node.version) {
             Meaning::OfOtherReleases(key) => {
-                format!("Patroni {} does not read it; it is read {}", node.version, key.variable_releases_text())
+                format!(
+                    "Patroni {} does not read it; it is read {}",
+                    node.version.judged_as(),
+                    key.variable_releases_text()
+                )
             }
             Meaning::Role if nearest(&variable.name).is_none() => {
                 let creates = Behaviours::of(node.version).has(Behaviour::EnvironmentMakesUsers);
@@ -133,15 +138,20 @@ pub fn variables_without_effect(subject: &Subject<'_>) -> Found {
 
 /// Credentials of etcd that do not count, since no other variable is about etcd.
 ///
-/// Source: patroni/config.py, `Config._build_environment_configuration`, 4.1.5.
+/// Source: patroni/config.py, `Config._build_environment_configuration`, 2.0.0 to 4.1.5.
 pub fn lonely_credentials(subject: &Subject<'_>) -> Found {
-    let Some(node) = node(subject) else { return Ok(Vec::new()) };
+    let Some(mut node) = node(subject) else { return Ok(Vec::new()) };
+    if !node.is_version_told && subject.release().is_none() {
+        node.version = UNFORGIVING_RELEASE;
+    }
     let mut hits = Vec::new();
     for (span, name, unused) in unused(&node) {
         let key = model::key_of_variable(name).filter(|key| key.environment == Name::Beside);
         if let (Because::UnknownVariable, Some(_)) = (&unused.because, key) {
             let section = if name.starts_with("PATRONI_ETCD3_") { "etcd3" } else { "etcd" };
-            hits.push(Hit::at(span, "").with("name", name).with("section", section));
+            let has_others =
+                node.effective().is_ok_and(|effective| effective.settings.at(&[section, "username"]).is_some());
+            hits.push(Hit::at(span, "").with("name", name).with("section", section).with("has_others", has_others));
         }
     }
     Ok(hits)

@@ -25,6 +25,7 @@ mod yaml;
 
 use minijinja::Value;
 
+use crate::model::version::PatroniVersion;
 use crate::parse::edit::Fix;
 use crate::parse::python;
 use crate::parse::tree::{self, Node, Span};
@@ -230,6 +231,10 @@ pub fn is_beyond_a_bound(missing: &str) -> bool {
     missing.starts_with("more ") && missing.contains(BEYOND)
 }
 
+/// Judges the mistakes that only recent releases forgive, if no input states a release. Many nodes still run this one or an older
+/// one, and the corrections are right for all.
+const UNFORGIVING_RELEASE: PatroniVersion = PatroniVersion::new(4, 1, 5);
+
 impl Hit {
     /// A hit that points at one place.
     fn at(span: Span, text: impl Into<String>) -> Self {
@@ -240,6 +245,18 @@ impl Hit {
     fn with(mut self, name: &'static str, value: impl Into<Value>) -> Self {
         self.values.push((name, value.into()));
         self
+    }
+
+    /// This hit with `version`, the release that its facts are about.
+    fn with_release(self, release: PatroniVersion) -> Self {
+        self.with("version", release.judged_as().to_string())
+    }
+
+    /// This hit with `newer`, a release that may read more than patrolint knows, and with `judged_as`. Usually both are empty.
+    fn with_newer_release(self, subject: &Subject<'_>) -> Self {
+        let newer = subject.newer_release();
+        let text = |release: Option<PatroniVersion>| release.map(|release| release.to_string()).unwrap_or_default();
+        self.with("newer", text(newer)).with("judged_as", text(newer.map(PatroniVersion::judged_as)))
     }
 }
 

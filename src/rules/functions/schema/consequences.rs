@@ -111,8 +111,9 @@ const ROWS: [Row; 29] = [
     dynamic(
         "standby_cluster.primary_slot_name",
         Written::Empty,
-        "the standby leader raises AttributeError in every HA loop; without the key it streams without a slot",
+        "before Patroni 4.1.6, the standby leader raises AttributeError in every HA loop; without the key it streams without a slot",
     )
+    .releases("< 4.1.6")
     .fatal(),
 ];
 

@@ -21,7 +21,7 @@ use crate::rules::functions::{Hit, bounded, environment, safety, shown};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 
-/// Keys that Patroni's development branch has after 4.1.5, apart from those of Raft.
+/// Keys that Patroni's development branch has after 4.1.6, apart from those of Raft.
 ///
 /// Source: patroni/validator.py, `schema`, master of 2026-07-24.
 fn is_unreleased(path: &[String], key: &str) -> bool {
@@ -38,11 +38,11 @@ fn is_unreleased(path: &[String], key: &str) -> bool {
 /// Keys of no section, with the nearest known name.
 pub fn unknown_keys(subject: &Subject<'_>) -> Found {
     let newest = PatroniVersion::newest();
-    let newer = subject.release().filter(|release| newest < *release).map(|release| release.to_string());
+    let is_newer = subject.newer_release().is_some();
     let hit = |span: Span, key: &str, section: &str, nearest: &str, is_free: bool, effect: Option<&str>| {
         let hit = Hit::at(span, "").with("key", key).with("section", section).with("nearest", nearest);
         let hit = hit.with("newest", newest.to_string()).with("is_release_known", subject.release().is_some());
-        hit.with("is_free", is_free).with("effect", effect.unwrap_or_default())
+        hit.with("is_free", is_free).with("effect", effect.unwrap_or_default()).with_newer_release(subject)
     };
     let (strangers, left_out) = strangers(subject);
     let mut hits: Vec<Hit> = strangers
@@ -52,14 +52,14 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
             let misspelt = keys::nearest(&stranger.key, &stranger.siblings);
             let is_unreleased = is_unreleased(&stranger.path, &stranger.key);
             // A newer release may have any key, but hardly one that differs from a known one by a letter or two.
-            let newer = newer.as_deref().filter(|_| misspelt.is_none());
-            let may_guess = newer.is_none() && !is_unreleased;
+            let may_be_new = is_newer && misspelt.is_none();
+            let may_guess = !may_be_new && !is_unreleased;
             let meant = misspelt.or_else(|| keys::resembling(&stranger.key, &stranger.siblings).filter(|_| may_guess));
             let path = meant.map(|meant| stranger.path.iter().map(String::as_str).chain([meant]).collect::<Vec<_>>());
             let effect = path.and_then(|path| safety::lost(subject, stranger.document, &path, &stranger.value));
             let is_free = misspelt.is_some_and(|name| !stranger.present.contains(&name));
             hit(stranger.span, &stranger.key, &stranger.section, meant.unwrap_or_default(), is_free, effect)
-                .with("newer", newer.unwrap_or_default())
+                .with("may_be_new", may_be_new)
                 .with("is_unreleased", is_unreleased)
         })
         .collect();
@@ -74,7 +74,7 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
         let effect = safety::lost(subject, model::Document::Local, &["tags", near], &entry.value);
         hits.push(
             hit(entry.key.span, name, "tags", near, is_free(near), effect)
-                .with("newer", "")
+                .with("may_be_new", false)
                 .with("is_unreleased", false),
         );
     }

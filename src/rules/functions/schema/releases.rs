@@ -45,7 +45,7 @@ fn tags_of_other_releases(subject: &Subject<'_>, member: &str) -> Vec<Hit> {
         // The leader reads this one: PTL327.
         let path = ["tags", entry.key.as_str().filter(|name| *name != "sync_priority")?];
         let key = model::find(Document::Local, &path).filter(|key| !key.is_in(version))?;
-        let hit = Hit::at(entry.key.span, "").with("path", path.join(".")).with("version", version.to_string());
+        let hit = Hit::at(entry.key.span, "").with("path", path.join(".")).with_release(version);
         let hit = hit.with("releases", key.releases_text()).with("names", vec![member.to_owned()]);
         let hit = hit.with("is_default", safety::is_default(Document::Local, &path, &entry.value));
         Some(hit.with("gone", "").with("instead", "").with("older", "").with("word", ""))
@@ -93,7 +93,10 @@ pub fn keys_of_other_releases(subject: &Subject<'_>) -> Found {
             _ => Vec::new(),
         };
         let hit = Hit::at(spot.entry.key.span, "").with("path", spot.shown()).with("names", names);
-        let hit = hit.with("version", version.map(|version| version.to_string()).unwrap_or_default());
+        let hit = match version {
+            Some(version) => hit.with_release(version),
+            None => hit.with("version", ""),
+        };
         let hit = hit.with("gone", gone.map(|gone| gone.to_string()).unwrap_or_default()).with("instead", instead);
         let older = version.and_then(|version| older_name(spot, version));
         // The older name beside it does the work.

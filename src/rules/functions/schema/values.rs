@@ -12,7 +12,7 @@ use crate::rules::fault::{Fault, WrongValue};
 use crate::rules::functions::addresses::advertised;
 use crate::rules::functions::keys::{self, Spot};
 use crate::rules::functions::schema::consequences::consequence;
-use crate::rules::functions::{Hit, environment, safety, shown};
+use crate::rules::functions::{Hit, UNFORGIVING_RELEASE, environment, safety, shown};
 use crate::rules::place;
 
 type Found = Result<Vec<Hit>, Vec<String>>;
@@ -138,7 +138,7 @@ pub fn refused_by_mistake(subject: &Subject<'_>) -> Found {
     let refuses = |releases: &str| releases.split('|').any(|range| version.fulfils(range) == Ok(true));
     let hit = |(path, node, _): (&str, &Node, &str)| {
         let hit = Hit::at(node.span, "").with("path", path.to_owned()).with("value", shown(node));
-        hit.with("version", version.to_string())
+        hit.with_release(version)
     };
     Ok(candidates.into_iter().filter(|(_, _, releases)| refuses(releases)).map(hit).collect())
 }
@@ -170,7 +170,7 @@ pub fn raising_configurations(subject: &Subject<'_>) -> Found {
     }
     let span = culprit.map_or_else(|| place::head(subject.scene, document), |entry| entry.key.span);
     let path = culprit.map(|entry| shown(&entry.key)).unwrap_or_default();
-    let hit = Hit::at(span, "").with("raised", raised.to_string()).with("version", version.to_string());
+    let hit = Hit::at(span, "").with("raised", raised.to_string()).with_release(version);
     Ok(vec![hit.with("key", path)])
 }
 
@@ -410,7 +410,7 @@ fn wrong_values<'a>(subject: &Subject<'a>) -> Vec<WrongValue<'a>> {
 
 /// What Patroni makes of a key's wrong value, and whether the node does not work with it.
 fn consequence_of(subject: &Subject<'_>, spot: &Spot<'_>) -> Option<(&'static str, bool)> {
-    let version = subject.release().unwrap_or_else(PatroniVersion::newest);
+    let version = subject.release().unwrap_or(UNFORGIVING_RELEASE);
     consequence(root(subject, spot.document)?, spot.document, spot.path.as_slice(), &spot.entry.value.value, version)
 }
 
