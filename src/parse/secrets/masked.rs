@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use crate::input::source_map::Shown;
 use crate::parse::python;
-use crate::parse::secrets::merged;
+use crate::parse::secrets::{json, merged};
 use crate::parse::tree::Value;
 use crate::parse::tree::character_start;
 
@@ -62,10 +62,14 @@ pub fn comments(text: &str, kept: &Kept) -> Vec<Range<usize>> {
 pub fn redacted(text: &str, kept: &Kept, key: &RandomState) -> String {
     let seen = structure(text, kept, Reader::Parser);
     let mut redacted = String::with_capacity(text.len());
-    let mut at = 0;
+    let (mut at, words_of_json) = (0, json::unquoted_values(text));
     for range in merged(whole(text, &kept.hidden)) {
         redacted.push_str(&seen[at..range.start]);
-        redacted.push_str(&mark(&text[range.clone()], key));
+        let mark = mark(&text[range.clone()], key);
+        // In JSON, the mark for `true` or `null` needs quotes.
+        let needs_quotes = words_of_json.binary_search(&range.start).is_ok() && mark.starts_with("redacted-");
+        let quote = if needs_quotes { "\"" } else { "" };
+        redacted.extend([quote, &mark, quote]);
         at = range.end;
     }
     redacted + &seen[at..]

@@ -7,6 +7,7 @@ mod access;
 mod address;
 mod command;
 mod conninfo;
+pub mod invocation;
 mod masked;
 pub mod prose;
 mod quoted;
@@ -15,7 +16,7 @@ mod unparsed;
 use std::ops::Range;
 
 pub use masked::{Kept, comments, masked, redacted, without_hashes};
-pub use prose::is_secret_key;
+pub use prose::{is_secret_key, json};
 pub use unparsed::unparsed;
 
 /// What the value at a place is, which decides what is shown of it.
@@ -72,6 +73,20 @@ pub fn hidden(content: Content, text: &str) -> Vec<Range<usize>> {
         Content::Access => access::hidden(text),
     };
     merged(found)
+}
+
+/// The parameters of the URLs in a text. Those of a request to an object store include its signature.
+pub fn url_parameters(text: &str) -> Vec<Range<usize>> {
+    let is_end = |letter: char| letter.is_whitespace() || "\"'<>".contains(letter);
+    let (mut found, mut at) = (Vec::new(), 0);
+    for word in text.split_inclusive(is_end) {
+        if let Some(query) = word.find('?').filter(|query| word[..*query].contains('/') && word[*query..].contains('='))
+        {
+            found.push(at + query + 1..at + word.trim_end_matches(is_end).len());
+        }
+        at += word.len();
+    }
+    found
 }
 
 /// Whether libpq reads a connection string as a URL.

@@ -1,5 +1,7 @@
 //! Finds secrets in texts without a place, such as logs and messages, by the words around them; in doubt it hides too much.
 
+pub mod json;
+
 use std::ops::Range;
 use std::sync::LazyLock;
 
@@ -10,12 +12,17 @@ use crate::parse::tree::character_start;
 
 /// The text with `***` in place of everything that looks like a secret, by the words around it or by itself.
 pub fn mask(text: &str) -> String {
-    shown(text, &merged([marked(text), random_words(text)].concat()))
+    json::masked(text, &|text| shown(text, &merged([marked(text), random_words(text)].concat())))
+}
+
+/// The same for a person's sentences, in which the words of a message do not mark a quotation.
+pub fn mask_sentences(text: &str) -> String {
+    shown(text, &merged([ranges(text), random_words(text)].concat()))
 }
 
 /// The text with `***` in place of what the words around it call a secret, and in the commands, settings and SQL that it quotes.
 pub fn mask_marked(text: &str) -> String {
-    shown(text, &merged(marked(text)))
+    json::masked(text, &|text| shown(text, &merged(marked(text))))
 }
 
 fn marked(text: &str) -> Vec<Range<usize>> {
@@ -64,7 +71,8 @@ fn is_random(word: &str) -> bool {
     is_long || bytes.len() < 2 * parts || has_all && MANY_PARTS <= parts
 }
 
-/// The words that look random, with all that is attached to them; WAL positions and the names of WAL files are none.
+/// The words that look random, with all that is attached to them; WAL positions and the names of WAL files,
+/// libraries and C++ symbols are none.
 fn random_words(text: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     let mut at = 0;
@@ -73,6 +81,9 @@ fn random_words(text: &str) -> Vec<Range<usize>> {
     {
         let start = at;
         at += word.len() + text[at + word.len()..].chars().next().map_or(0, char::len_utf8);
+        if word.starts_with("_Z") || word.contains("lib") && word.contains(".so") {
+            continue;
+        }
         let mut part_at = 0;
         for part in word.split(|letter: char| !letter.is_ascii_alphanumeric()) {
             let is_hexadecimal = part.strip_prefix("0x").unwrap_or(part).bytes().all(|byte| byte.is_ascii_hexdigit());
@@ -184,6 +195,9 @@ pub fn ranges(text: &str) -> Vec<Range<usize>> {
         if !is_secret && !is_cipher_key || sign == Sign::Blank && !is_option {
             continue;
         }
+        if sign == Sign::Colon && is_error_code(key, &text[end..]) {
+            continue;
+        }
         let range = value_range(text, name.start, end, sign == Sign::Colon);
         // A path to the key is none.
         if !is_secret && text[range.clone()].contains('/') {
@@ -198,6 +212,7 @@ pub fn ranges(text: &str) -> Vec<Range<usize>> {
     }
     ranges.extend(inline_credentials(text));
     ranges.extend(url_credentials(text));
+    ranges.extend(secret_elements(text));
     let is_before_blank = |(at, word): (usize, &str)| folded[at + word.len()..].starts_with(char::is_whitespace);
     if folded.match_indices("password").any(is_before_blank) {
         let passwords = SQL.captures_iter(text).filter_map(|captures| captures.name("password"));
@@ -209,6 +224,16 @@ pub fn ranges(text: &str) -> Vec<Range<usize>> {
     }
     ranges.retain(|range| !range.is_empty());
     ranges
+}
+
+/// Whether a name and the text after it are an error and its explanation: `ExpiredToken: The provided token has expired`.
+fn is_error_code(name: &str, rest: &str) -> bool {
+    const MIN_WORDS: usize = 3;
+    let name = name.rsplit('.').next().unwrap_or(name);
+    let names_error = ["Expired", "Invalid", "Missing", "No"].iter().any(|start| name.starts_with(start))
+        || ["Error", "Exception", "Failed", "Failure", "Malformed", "Mismatch"].iter().any(|end| name.ends_with(end));
+    let mut words = rest.split(|letter: char| !letter.is_alphabetic());
+    names_error && (0..MIN_WORDS).all(|_| words.next().is_some_and(|word| !word.is_empty()))
 }
 
 /// Whether a text has neither sign nor blank, one of which precedes every secret that [`ranges`] finds.
@@ -232,6 +257,17 @@ fn url_credentials(text: &str) -> Vec<Range<usize>> {
         at += word.len();
     }
     found
+}
+
+/// The contents of XML elements such as `<AWSAccessKeyId>`, with which an object store repeats the credentials that it refuses.
+fn secret_elements(text: &str) -> impl Iterator<Item = Range<usize>> {
+    let mut end = 0;
+    text.split_inclusive('<').filter_map(move |element| {
+        end += element.len();
+        let (name, content) = element.strip_suffix('<')?.split_once('>')?;
+        let is_closed = text[end..].strip_prefix('/').is_some_and(|closing| closing.starts_with(name));
+        (is_closed && is_secret_key(name)).then(|| end - 1 - content.len()..end - 1)
+    })
 }
 
 /// What every secret that [`ranges`] finds has nearby, in lower case; most texts have none of it.
@@ -481,7 +517,7 @@ mod tests {
         check_mask("# password: old one\r\nx: 1", "# password: ***\r\nx: 1");
         check_mask("\tpassword: x: y\n\tb: 1", "\tpassword: ***\n\tb: 1");
         check_mask("{\"a\": {\"password\":\"x\",\"b\":1", "{\"a\": {\"password\":***,\"b\":1");
-        check_mask(r#"{"value": "{\"password\":\"x\",\"b\":1}"}"#, r#"{"value": "{\"password\":***,\"b\":1}"}"#);
+        check_mask(r#"{"value": "{\"password\":\"x\",\"b\":1}"}"#, r#"{"value": "{\"password\":\"***\",\"b\":1}"}"#);
         check_mask("PGPASSWORD=x psql -h a", "PGPASSWORD=*** psql -h a");
         check_mask("export TOKEN='a b'; c", "export TOKEN=***; c");
         check_mask("ALTER USER a PASSWORD 'it''s' VALID", "ALTER USER a PASSWORD *** VALID");

@@ -7,8 +7,8 @@ use crate::parse::secrets::{self, Content, is_secret_key};
 /// What stands before and behind a quotation, and what that is; nothing behind it: it ends with the line.
 ///
 /// Source: patroni/postgresql/__init__.py, bootstrap.py, cancellable.py and validator.py, 2.0.0 to 4.1.5; PostgreSQL 10 to 18, `elog.c`,
-/// `postgres.c`, `pgarch.c`, `shell_archive.c`, `auth.c` and `fe-connect.c`; Python, `subprocess.CalledProcessError`.
-const QUOTATIONS: [(&str, &str, Content); 23] = [
+/// `postgres.c`, `pgarch.c`, `shell_archive.c`, `auth.c` and `fe-connect.c`; Python, `subprocess`; the logs of sudo and cron.
+const QUOTATIONS: [(&str, &str, Content); 27] = [
     ("command was: ", "", Content::Command),
     ("Running custom bootstrap script: ", "", Content::Command),
     ("post_init script ", " returned non-zero code", Content::Command),
@@ -20,6 +20,10 @@ const QUOTATIONS: [(&str, &str, Content); 23] = [
     ("because it was still running: ", "", Content::Command),
     ("callback ", " failed", Content::Command),
     ("Command '", "' returned non-zero", Content::Command),
+    ("Command '", "' timed out after", Content::Command),
+    ("Command '", "' died with", Content::Command),
+    (" COMMAND=", "", Content::Command),
+    (") CMD (", ")", Content::Command),
     (" in permanent_slots: ", "", Content::Hidden),
     ("missing \"=\" after \"", "\" in connection info", Content::Hidden),
     ("invalid connection option \"", "\"", Content::Hidden),
