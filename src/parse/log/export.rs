@@ -7,15 +7,11 @@ use std::collections::BTreeMap;
 use serde_json::value::RawValue;
 
 use crate::parse::log::envelope::Unwrapper;
-use crate::parse::log::record::{self, Record};
+use crate::parse::log::record::{self, CONTAINERS, Record};
 use crate::parse::log::{Line, Stamp};
 
 /// Records lie at most so deep in a document.
 const MAX_DEPTH: usize = 6;
-
-/// The names under which documents have their records.
-const CONTAINERS: [&str; 11] =
-    ["data", "result", "results", "events", "hits", "items", "entries", "logs", "values", "streams", "records"];
 
 /// The records of an export.
 pub(super) struct Export<'t> {

@@ -33,6 +33,7 @@ use crate::parse::log::joining::Joiner;
 
 pub use crate::parse::log::level::{LogLevel, Supplement};
 pub use crate::parse::log::program::{Program, names_cluster_program};
+pub(crate) use crate::parse::log::record::field_names;
 pub use crate::parse::log::stamp::Stamp;
 pub(crate) use crate::parse::log::stream_start::{StreamStart, logical_start};
 
@@ -41,6 +42,21 @@ const MAX_REVERSED_BYTES: usize = 24 << 20;
 
 /// So many bytes at the start of a text show whether the newest line comes first.
 const SAMPLE_BYTES: usize = 64 << 10;
+
+/// How the statements begin that PostgreSQL's replication, pg_rewind and Patroni send with names or paths in them.
+const OWN_STATEMENTS: [&str; 11] = [
+    "BASE_BACKUP",
+    "CREATE_REPLICATION_SLOT ",
+    "DROP_REPLICATION_SLOT ",
+    "READ_REPLICATION_SLOT ",
+    "START_REPLICATION ",
+    "TIMELINE_HISTORY ",
+    "SELECT path, begin,",
+    "SELECT pg_read_binary_file($1)",
+    "WITH RECURSIVE files (path, filename, size, isdir)",
+    "SELECT pg_catalog.pg_create_logical_replication_slot(",
+    "SELECT pg_catalog.pg_create_physical_replication_slot(",
+];
 
 /// A message of a log with the lines that belong to it, or a line of other text.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -73,6 +89,8 @@ pub struct Line {
     pub(crate) guessed_lines: usize,
     /// Whether PostgreSQL logged an SQL statement with it.
     pub has_statement: bool,
+    /// Whether that statement is a replication command, or a query of pg_rewind or of Patroni about slots.
+    pub has_own_statement: bool,
     /// The exceptions of its traceback, the root of the chain first.
     pub exceptions: Vec<String>,
     /// The innermost file and function of Patroni in its traceback: `ha.py run_cycle`.
@@ -117,6 +135,7 @@ impl Line {
     /// is kept as a detail of a `LOG` message, because nothing else names the standby that a WAL sender has lost.
     fn set_statement(&mut self, statement: &str) {
         self.has_statement = true;
+        self.has_own_statement = OWN_STATEMENTS.iter().any(|start| statement.trim_start().starts_with(start));
         if self.level == Some(LogLevel::Info) && self.details.is_empty() {
             let start = StreamStart::read(statement).map(|_| statement.trim_end()).or_else(|| logical_start(statement));
             self.details.extend(start.map(str::to_owned));

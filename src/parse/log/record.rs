@@ -59,6 +59,22 @@ const TRACEBACKS: [&str; 3] = ["exc_info", "exception", "traceback"];
 const INNER: [&str; 9] =
     ["jsonPayload", "kubernetes", "resource", "labels", "_source", "fields", "result", "attributes", "stream"];
 
+/// The names under which documents have their records.
+pub(super) const CONTAINERS: [&str; 11] =
+    ["data", "result", "results", "events", "hits", "items", "entries", "logs", "values", "streams", "records"];
+
+/// The other fields of jsonlog, journald, etcd, Consul and Kubernetes.
+const OTHER_NAMES: &str = "record detail hint context statement query internal_query pid process_id user dbname remote_host \
+    remote_port session_id line_num ps session_start vxid txid state_code backend_type query_id application_name cursor_position \
+    SYSLOG_IDENTIFIER _COMM _PID caller logger @module involvedObject reason kind type field value";
+
+/// The names of the fields that are read of a record. A masked record has to keep them.
+pub(crate) fn field_names() -> impl Iterator<Item = &'static str> {
+    let lists: [&[&str]; 9] =
+        [&OWN_MESSAGES, &STORED_LINES, &TIMES, &LEVELS, &HOSTS, &STREAMS, &TRACEBACKS, &INNER, &CONTAINERS];
+    lists.into_iter().flatten().copied().chain(OTHER_NAMES.split_whitespace())
+}
+
 /// Whether a record with these names can hold a message itself.
 pub(super) fn is_message_name(name: &str) -> bool {
     OWN_MESSAGES.contains(&name) || STORED_LINES.contains(&name) || matches!(name, "jsonPayload" | "_source" | "result")
