@@ -27,6 +27,9 @@ use patrolint::rules::settings::Settings;
 use patrolint::{Analysis, File, Options};
 use rayon::prelude::*;
 
+#[cfg(feature = "online")]
+mod authors;
+
 /// How many combinations `cargo test` tries.
 const TRIED: usize = 600;
 
@@ -440,6 +443,16 @@ const FOREIGN: [&str; 12] = [
 
 /// All that `diagnose`, `check` and `explain` write about a log or a ticket.
 fn told_of(text: &str) -> String {
+    diagnosed(text) + &explained(text)
+}
+
+fn explained(text: &str) -> String {
+    let mut out = Vec::new();
+    message::annotate(&mut text.as_bytes(), Look::new(false, None), &mut out).expect("memory takes it");
+    String::from_utf8_lossy(&out).into_owned()
+}
+
+fn diagnosed(text: &str) -> String {
     let mut out = Vec::new();
     if let Ok(diagnosis) = Analysis::diagnose([File::new("ticket.txt", text)], Options::default()) {
         write(&format::Report::Diagnosis(Box::new(diagnosis)), &mut out);
@@ -447,7 +460,6 @@ fn told_of(text: &str) -> String {
     if let Ok(analysis) = Analysis::of([File::new("ticket.txt", text)], Options::default()) {
         write(&format::Report::Findings(analysis.check()), &mut out);
     }
-    message::annotate(&mut text.as_bytes(), Look::new(false, None), &mut out).expect("memory takes it");
     String::from_utf8_lossy(&out).into_owned()
 }
 
@@ -456,7 +468,10 @@ fn a_secret_that_nothing_marks_is_in_no_quoted_line() {
     for (place, foreign) in FOREIGN.iter().flat_map(|place| UNMARKED.map(|foreign| (place, foreign))) {
         for secret in ["", "-", "!"].map(plain_secret) {
             let text = place.replace('@', "2026-11-23 02:59:10,100").replace('¶', &foreign.replace('§', &secret));
-            assert_silent(&told_of(&text), &secret, &text);
+            // `explain -` repeats the user's own sentence, which is the first line of this ticket.
+            let own_sentences = usize::from(place.starts_with("I had"));
+            let log: String = text.split_inclusive('\n').skip(own_sentences).collect();
+            assert_silent(&(diagnosed(&text) + &explained(&log)), &secret, &text);
         }
     }
 }

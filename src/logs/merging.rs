@@ -10,8 +10,8 @@ use crate::logs::clocks::{dates, skew};
 use crate::logs::extents::{self, LogExtent};
 use crate::logs::file::{FileLog, MAX_RUNS_BYTES, Stream};
 use crate::logs::message;
-use crate::logs::message::catalogue::{EntryOrigin, EventClass};
-use crate::logs::message::masking::{Masker, MessageParts, Redaction};
+use crate::logs::message::catalogue::EntryOrigin;
+use crate::logs::message::masking::{Masker, MessageParts};
 use crate::logs::options::{LogOptions, Window};
 use crate::logs::run::{Run, cut};
 use crate::logs::source::{self, Source};
@@ -19,7 +19,7 @@ use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
 use crate::logs::unreadable::{Tracker, UnreadableStretch};
 use crate::logs::{copies, folding};
 use crate::model::dcs_key::RawValue;
-use crate::parse::log::{LogLevel, Program, Stamp};
+use crate::parse::log::{Program, Stamp};
 use crate::parse::secrets::prose;
 
 /// What the other inputs contribute to the reading of logs.
@@ -198,13 +198,10 @@ fn in_order(mut runs: Vec<Run>) -> Vec<Run> {
 
 /// Masks the runs. A name that one line shows is known in all others.
 fn events(runs: Vec<Run>, reported: &[Option<Reported>], context: LogContext) -> Vec<LogEvent> {
-    let LogContext { options, members, mut masker } = context;
+    let LogContext { members, mut masker, .. } = context;
+    let parts_of = |run: &Run| MessageParts::of_line(&run.line, run.message.as_ref());
     let parts: Vec<Vec<MessageParts>> = runs.iter().map(parts_of).collect();
     parts.iter().flatten().for_each(|parts| masker.learn(parts));
-    // The class of an exception is no secret, and often says most.
-    let classes = runs.iter().flat_map(|run| &run.line.exceptions).filter_map(|text| text.split([':', ' ']).next());
-    let is_class = |name: &&str| name.contains('.') || name.ends_with("Error") || name.ends_with("Exception");
-    classes.filter(is_class).for_each(|name| masker.vocabulary.add(name));
     let hosts = runs
         .iter()
         .filter_map(|run| run.line.host.as_ref())
@@ -220,7 +217,7 @@ fn events(runs: Vec<Run>, reported: &[Option<Reported>], context: LogContext) ->
         .for_each(|name| masker.vocabulary.add(name));
     let mut meanings = BTreeMap::new();
     let event = |((run, parts), reported): ((Run, Vec<MessageParts>), &Option<Reported>)| {
-        let mut event = event(&run, &parts, &masker, options.redaction);
+        let mut event = event(&run, &parts, &masker);
         if let Some((member, url, answer)) =
             event.field("member").zip(event.field("url")).zip(run.field("answer")).map(|((a, b), c)| (a, b, c))
         {
@@ -238,33 +235,16 @@ fn events(runs: Vec<Run>, reported: &[Option<Reported>], context: LogContext) ->
     runs.into_iter().zip(parts).zip(reported).map(event).collect()
 }
 
-/// The message of a run, its details and its exceptions, in this order.
-fn parts_of(run: &Run) -> Vec<MessageParts> {
-    let own = run.message.as_ref().map_or_else(|| MessageParts::of_text(&run.line.text), MessageParts::of);
-    std::iter::once(own)
-        .chain(run.line.details.iter().chain(&run.line.exceptions).map(|text| MessageParts::of_text(text)))
-        .collect()
-}
-
-fn event(run: &Run, parts: &[MessageParts], masker: &Masker, redaction: Redaction) -> LogEvent {
+fn event(run: &Run, parts: &[MessageParts], masker: &Masker) -> LogEvent {
     let (mut texts, fields): (Vec<String>, Vec<Vec<_>>) = parts.iter().map(|parts| masker.show(parts)).unzip();
     let line = &run.line;
     let exceptions = texts.split_off(1 + line.details.len());
     let details = texts.split_off(1);
-    // A person's words and an application's errors can quote anything. All messages of the tools are known, and all fatal ones of
-    // Patroni, so an unknown one quotes something, too.
-    let is_of_tool = line.program == Some(Program::Postgres) && line.process.is_some()
-        || line.has_patroni_format && line.level == Some(LogLevel::Fatal);
-    let is_readable = run.message.is_none()
-        && redaction == Redaction::Standard
-        && line.level.is_some()
-        && run.kind.class != EventClass::Client
-        && !is_of_tool;
+    let is_of_tool = line.program == Some(Program::Postgres) && line.process.is_some();
     let text = match (texts.pop(), exceptions.last()) {
         (_, Some(exception)) if run.message.is_none() && line.text.is_empty() => exception.clone(),
         (_, None) if run.message.is_none() && line.text.is_empty() => "A traceback without its exception".to_owned(),
-        (Some(text), _) if !is_readable => text,
-        _ => masker.show_unknown(&line.text),
+        (text, _) => text.unwrap_or_default(),
     };
     let language = run.message.as_ref().and_then(|message| match message.translation?.origin {
         EntryOrigin::Translated { language, .. } => Some(language),

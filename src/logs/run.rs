@@ -5,8 +5,9 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use smol_str::SmolStr;
 
 use crate::logs::clocks::reading::Reading;
-use crate::logs::message::application::{is_raised_by_function, masked_message};
+use crate::logs::message::application::masked_message;
 use crate::logs::message::catalogue::{EntryOrigin, EventClass};
+use crate::logs::message::functions::is_in_function;
 use crate::logs::message::matcher::KnownMessage;
 use crate::logs::message::wording::FieldType;
 use crate::logs::timeline::Place;
@@ -206,7 +207,7 @@ fn class_by_level(line: &Line, message: Option<&KnownMessage>) -> Option<EventCl
         _ => None,
     });
     match line.level.or(recorded) {
-        Some(_) if message.is_none() && is_raised_by_function(line) => Some(EventClass::Client),
+        Some(_) if message.is_none() && is_in_function(line) => Some(EventClass::Client),
         // The messages of SQL statements are not recorded.
         Some(LogLevel::Error) if line.has_statement && message.is_none() => Some(EventClass::Client),
         Some(LogLevel::Error | LogLevel::Fatal | LogLevel::Panic) => Some(EventClass::Failure),

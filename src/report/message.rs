@@ -6,9 +6,9 @@ use std::io::{self, BufRead, Read, Write};
 use crate::logs::message::catalogue::EntryOrigin;
 use crate::logs::message::masking::Masker;
 use crate::logs::message::matcher::{KnownMessage, Writer};
+use crate::logs::message::transcript::{self, Transcript};
 use crate::logs::message::{BLANK, Explanation, Match, Message, Speaker};
-use crate::parse::log;
-use crate::parse::secrets::prose;
+use crate::parse::{log, pasted};
 use crate::report::terminal::{Look, printable};
 
 /// So many messages that a text may be are shown.
@@ -73,37 +73,76 @@ fn quoted_error(message: &KnownMessage) -> Option<KnownMessage> {
 }
 
 /// Of a line so much is read, in bytes; the rest of it is passed over.
-const MAX_LINE_BYTES: u64 = 1 << 20;
+const MAX_LINE_BYTES: usize = 1 << 20;
 
-/// Writes a log with an explanation below each message that occurs for the first time, line by line as they arrive. Only known words and names are shown.
+/// A log is explained in parts of about this size, in bytes.
+const PART_BYTES: usize = 256 << 10;
+
+/// A program that has more to write does so in blocks of this size, in bytes.
+const BLOCK_BYTES: usize = 4_096;
+
+/// Writes a log or a ticket with an explanation below each message that occurs for the first time, line by line as they arrive.
+/// The user's own sentences are shown, and everything else is masked as in a capture.
 ///
 /// # Errors
 ///
 /// The log cannot be read on, or the writer fails.
 pub fn annotate(log: &mut impl BufRead, look: Look, out: &mut impl Write) -> io::Result<()> {
     let mut explained: HashSet<&str> = HashSet::new();
-    let (mut bytes, mut masker) = (Vec::new(), Masker::default());
-    while 0 < log.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut bytes)? {
-        if !bytes.ends_with(b"\n") && bytes.len() as u64 == MAX_LINE_BYTES {
-            log.skip_until(b'\n')?;
-        }
-        let line = String::from_utf8_lossy(&bytes).trim_end_matches(['\n', '\r']).to_owned();
-        bytes.clear();
-        let masked = prose::mask(&line);
-        masker.vocabulary.add_named(&masked);
-        let message = log::read_line(&line).iter().filter_map(|line| masker.learn_line(line)).last();
-        writeln!(out, "{}", printable(&masker.vocabulary.known(&masked)))?;
-        let explanation = message.as_ref().and_then(|message| {
-            let of_catalogue =
-                || Some(Explanation { meaning: message.definition()?.meaning?, ..Explanation::default() });
-            Message::of(message).into_iter().find_map(Message::explanation).cloned().or_else(of_catalogue)
-        });
-        if let Some(explanation) = explanation.filter(|explanation| explained.insert(explanation.meaning)) {
-            write_explanation(&explanation, look, "    ", out)?;
+    let (mut masker, mut arrivals, mut is_fenced) = (Masker::default(), Arrivals::default(), false);
+    while let Some(part) = arrivals.next_part(log)? {
+        for section in transcript::sections(&part) {
+            for line in Transcript::read(&section, &mut masker).lines(&masker) {
+                is_fenced ^= pasted::plain_line(line.written).starts_with("```");
+                writeln!(out, "{}", printable(line.prose.as_ref().filter(|_| !is_fenced).unwrap_or(&line.masked)))?;
+                let explanation = explanation_of(line.written);
+                if let Some(explanation) = explanation.filter(|explanation| explained.insert(explanation.meaning)) {
+                    write_explanation(&explanation, look, "    ", out)?;
+                }
+            }
         }
         out.flush()?;
     }
     Ok(())
+}
+
+fn explanation_of(line: &str) -> Option<Explanation> {
+    let message = log::read_line(line).iter().filter_map(KnownMessage::of_line).next_back()?;
+    let of_catalogue = || Some(Explanation { meaning: message.definition()?.meaning?, ..Explanation::default() });
+    Message::of(&message).into_iter().find_map(Message::explanation).cloned().or_else(of_catalogue)
+}
+
+/// Cuts a stream into parts without waiting for more. A message stays together, because only its STATEMENT shows that a client wrote it.
+#[derive(Default)]
+struct Arrivals {
+    pending: String,
+    read_bytes: usize,
+}
+
+impl Arrivals {
+    fn next_part(&mut self, log: &mut impl BufRead) -> io::Result<Option<String>> {
+        loop {
+            let available = log.fill_buf()?.len();
+            let mut bytes = Vec::new();
+            let mut length = log.by_ref().take(MAX_LINE_BYTES as u64).read_until(b'\n', &mut bytes)?;
+            if length == 0 {
+                return Ok(Some(std::mem::take(&mut self.pending)).filter(|rest| !rest.is_empty()));
+            }
+            if !bytes.ends_with(b"\n") && length == MAX_LINE_BYTES {
+                length += log.skip_until(b'\n')?;
+            }
+            self.read_bytes += length;
+            let line = String::from_utf8_lossy(&bytes).trim_end_matches(['\n', '\r']).to_owned() + "\n";
+            let begins_message = || log::read_line(line.trim_end()).iter().any(|line| line.level.is_some());
+            if PART_BYTES < self.pending.len() && (4 * MAX_LINE_BYTES < self.pending.len() || begins_message()) {
+                return Ok(Some(std::mem::replace(&mut self.pending, line)));
+            }
+            self.pending += &line;
+            if length == available && !self.read_bytes.is_multiple_of(BLOCK_BYTES) {
+                return Ok(Some(std::mem::take(&mut self.pending)));
+            }
+        }
+    }
 }
 
 /// `WARNING in the log; Patroni 3.2.0 to 4.1.5 (patroni/ha.py, Ha.is_failover_possible)`

@@ -1,16 +1,21 @@
-//! What is shown of a message. A field of a known message is shown or masked by its type, so that the word that explains a failure stays.
+//! What is shown of a message. A field of a known message is shown or masked by its type, and free text by who wrote it.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use crate::logs::message::application::{is_from_statement, without_quotation};
+use crate::logs::message::author::Author;
+use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::{KnownMessage, MAX_NESTING, Writer};
+use crate::logs::message::sentences;
 use crate::logs::message::vocabulary::Vocabulary;
+use crate::logs::message::withheld::Withheld;
 use crate::logs::message::wording::{Blank, FieldType};
 use crate::model::disclosure;
 use crate::model::postgresql::parameter::Parameter;
-use crate::parse::log::Line;
+use crate::parse::log::{Line, Program};
 use crate::parse::python;
-use crate::parse::secrets::{self, Content, prose};
+use crate::parse::secrets::{self, Content, invocation, json, prose};
 use crate::parse::tree::{Node, Value};
 
 const MASK: &str = "***";
@@ -19,10 +24,10 @@ const MASK: &str = "***";
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Redaction {
-    /// All but what looks like a secret, what stands where secrets stand, and the secrets in the configuration.
+    /// All but the arguments of commands, what looks like a secret or stands where secrets stand, and the secrets in the configuration.
     #[default]
     Standard,
-    /// Only the words of known messages, names, numbers and paths.
+    /// Only the words of known messages, names, numbers and paths, and what the operating system, Python, etcd or a backup tool wrote.
     Strict,
 }
 
@@ -34,6 +39,8 @@ pub struct MessageParts {
     fields: Vec<(&'static str, Range<usize>)>,
     /// The ids of the named events in it, the outer one first.
     pub ids: Vec<&'static str>,
+    /// What is masked of its commands and of a client's fields.
+    withheld: Vec<Withheld>,
 }
 
 #[derive(Clone)]
@@ -41,55 +48,97 @@ enum Piece {
     Literal(&'static str),
     /// A field whose type shows that it is harmless, or that is masked already.
     Shown(String),
-    /// Free text, of which known words are shown.
-    Free(String),
+    /// Free text.
+    Free(Author, String),
 }
+
+/// The secrets of the configurations in the input, which are masked wherever they stand.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct KnownSecrets(BTreeSet<String>);
 
 /// Masks the messages of one input.
 #[derive(Clone, Default)]
 pub struct Masker {
-    /// The words that are shown of free text.
+    /// The words that are shown whoever wrote them.
     pub vocabulary: Vocabulary,
+    /// The texts that are hidden whoever wrote them.
+    pub secrets: KnownSecrets,
     redaction: Redaction,
-    secrets: BTreeSet<String>,
 }
 
 impl MessageParts {
-    /// Takes a known message apart.
-    pub fn of(message: &KnownMessage) -> Self {
+    /// Takes a line apart: its message, its details and its exceptions, in this order.
+    pub fn of_line(line: &Line, message: Option<&KnownMessage>) -> Vec<Self> {
+        let mut own = Self::default();
+        match message {
+            Some(message) => own.add_message(message, Author::Unknown, 0),
+            None => own.add_text(&line.text, Author::of_line(line), 0),
+        }
+        let details = line.details.iter().map(|text| {
+            let masked = (line.program == Some(Program::Postgres)).then(|| without_quotation(text)).flatten();
+            Self::of_text(masked.as_ref().unwrap_or(text), Author::of_details(line))
+        });
+        let exceptions = line.exceptions.iter().map(|text| Self::of_exception(text));
+        [own].into_iter().chain(details).chain(exceptions).collect()
+    }
+
+    fn of_text(text: &str, author: Author) -> Self {
         let mut parts = Self::default();
-        parts.add_message(message, 0);
+        parts.add_text(text, author, 0);
         parts
     }
 
-    /// Takes apart a DETAIL, an exception or another text that can quote known messages.
-    pub fn of_text(text: &str) -> Self {
-        let mut parts = Self::default();
-        parts.add_text(text, 0);
+    /// The class of an exception is no secret, and often says most.
+    fn of_exception(text: &str) -> Self {
+        let (class, message) = text.split_at(text.find([':', ' ']).unwrap_or(text.len()));
+        if !class.contains('.') && !class.ends_with("Error") && !class.ends_with("Exception") {
+            return Self::of_text(text, Author::Unknown);
+        }
+        let mut parts = Self { pieces: vec![Piece::Shown(class.to_owned())], ..Self::default() };
+        // The class can be a part of a mark, as in `InvalidToken: …`.
+        let marked = prose::mask_marked(text);
+        parts.add_text(marked.strip_prefix(class).unwrap_or(message), Author::of_exception(class), 0);
         parts
     }
 
-    fn add_message(&mut self, message: &KnownMessage, depth: usize) {
-        self.ids.extend(message.definition().map(|definition| definition.id));
-        self.pieces.push(Piece::Literal(message.entry.wording.start));
+    /// `outer` is the author of the text that quotes the message.
+    fn add_message(&mut self, message: &KnownMessage, outer: Author, depth: usize) {
+        let (entry, definition) = (message.entry, message.definition());
+        let or_outer = |author: Author| if author == Author::Unknown { outer } else { author };
+        let is_of_client = definition.is_some_and(|definition| definition.class == EventClass::Client);
+        self.ids.extend(definition.map(|definition| definition.id));
+        self.pieces.push(Piece::Literal(entry.wording.start));
         let first_field = self.fields.len();
         self.fields.extend(message.fields().map(|(blank, _)| (blank.name, 0..0)));
-        for ((blank, text), index) in message.fields().zip(first_field..) {
+        for (((blank, text), before), index) in message.fields().zip(entry.wording.literals()).zip(first_field..) {
             let start = self.pieces.len();
-            match shown_field(blank, text, message.field("parameter")) {
-                // Of a command, as in a configuration, the names of variables and options are left, which can be parts of a secret.
-                Some(shown) if blank.kind == FieldType::Command => self.pieces.push(Piece::Free(shown)),
-                Some(shown) => self.pieces.push(Piece::Shown(shown)),
-                None => self.add_text(text, depth + 1),
+            if is_of_client && is_from_statement(message, before, blank, text) {
+                self.add_masked(Content::Hidden, before, text);
+            } else if blank.kind == FieldType::Command {
+                self.add_masked(Content::Command, before, text);
+            } else if let Some(shown) = shown_field(blank, text, message.field("parameter")) {
+                self.pieces.push(Piece::Shown(shown));
+            } else {
+                // All of an unknown message is readable, including the fields of a message that it quotes.
+                let author = Author::of_field(entry, before, blank);
+                self.add_text(text, if outer == Author::Program { or_outer(author) } else { author }, depth + 1);
             }
             self.fields[index].1 = start..self.pieces.len();
             self.pieces.push(Piece::Literal(blank.after));
         }
-        self.add_text(message.rest(), depth + 1);
+        self.add_text(message.rest(), or_outer(Author::of_rest(entry)), depth + 1);
+    }
+
+    /// Of a command, as in a configuration, the names of variables and options are left. They can be parts of a secret, so only known ones are shown.
+    fn add_masked(&mut self, content: Content, before: &str, text: &str) {
+        let (hidden, with_context) = (secrets::hidden(content, text), [before, text].concat());
+        self.pieces.push(Piece::Free(Author::Unknown, secrets::shown(text, &hidden)));
+        let moved = hidden.into_iter().map(|part| before.len() + part.start..before.len() + part.end);
+        self.withheld.extend(moved.map(|part| Withheld::at(&with_context, part)));
     }
 
     /// A quoted message begins the text, or follows a colon.
-    fn add_text(&mut self, text: &str, depth: usize) {
+    fn add_text(&mut self, text: &str, author: Author, depth: usize) {
         const MAX_STARTS: usize = 8;
         if text.is_empty() {
             return;
@@ -99,12 +148,11 @@ impl MessageParts {
         let mut starts = starts
             .take(if depth < MAX_NESTING { MAX_STARTS } else { 0 })
             .map(|at| text.len() - text[at..].trim_start_matches([' ', '\'', '"']).len());
-        match starts.find_map(|at| Some((at, KnownMessage::find(&text[at..], Writer::Quoted)?))) {
-            Some((at, message)) => {
-                self.pieces.push(Piece::Free(text[..at].to_owned()));
-                self.add_message(&message, depth);
-            }
-            None => self.pieces.push(Piece::Free(text)),
+        let quoted = starts.find_map(|at| Some((at, KnownMessage::find(&text[at..], Writer::Quoted)?)));
+        let passages = author.passages(&text[..quoted.as_ref().map_or(text.len(), |(at, _)| *at)]);
+        self.pieces.extend(passages.iter().map(|(author, text)| Piece::Free(*author, (*text).to_owned())));
+        if let Some((_, message)) = quoted {
+            self.add_message(&message, passages.last().map_or(author, |(author, _)| *author), depth);
         }
     }
 }
@@ -124,7 +172,6 @@ fn shown_field(blank: &Blank, text: &str, parameter: Option<&str>) -> Option<Str
         FieldType::Path if is_plain && (blank.is_quoted() || text.contains('/')) => {
             secrets::text_of(Content::Path, text)
         }
-        FieldType::Command => secrets::text_of(Content::Command, text),
         FieldType::Value => match parameter {
             Some(name) if !Parameter::definitions(name).is_empty() => {
                 secrets::text_of(disclosure::content_of_setting(&["postgresql", "parameters", name]), text)
@@ -136,14 +183,9 @@ fn shown_field(blank: &Blank, text: &str, parameter: Option<&str>) -> Option<Str
     })
 }
 
-impl Masker {
-    /// Begins with no names and no secrets.
-    pub fn new(redaction: Redaction) -> Self {
-        Self { redaction, ..Self::default() }
-    }
-
-    /// Remembers the secrets of a configuration, which are then masked wherever they stand.
-    pub fn add_secrets_of(&mut self, document: &Node) {
+impl KnownSecrets {
+    /// Adds the secrets of a configuration whose values are masked already.
+    pub fn add_of(&mut self, document: &Node) {
         const MIN_BYTES: usize = 4;
         let entries = document.as_mapping().into_iter().flat_map(|mapping| &mapping.entries);
         for entry in entries {
@@ -152,11 +194,30 @@ impl Masker {
                 // To mask a password such as `postgres` everywhere would give it away.
                 let is_user = document.get("username").and_then(Node::as_str) == Some(secret.as_str());
                 if MIN_BYTES <= secret.len() && !is_user && !Vocabulary::is_word(&secret) {
-                    self.secrets.insert(secret);
+                    self.0.insert(secret);
                 }
             }
-            self.add_secrets_of(&entry.value);
+            self.add_of(&entry.value);
         }
+    }
+
+    /// Where they stand in a text.
+    pub(super) fn places(&self, text: &str) -> Vec<Range<usize>> {
+        let found = self.0.iter().flat_map(|secret| text.match_indices(secret.as_str()));
+        found.map(|(at, secret)| at..at + secret.len()).collect()
+    }
+}
+
+impl std::fmt::Debug for KnownSecrets {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "KnownSecrets({})", self.0.len())
+    }
+}
+
+impl Masker {
+    /// Begins with no names and no secrets.
+    pub fn new(redaction: Redaction) -> Self {
+        Self { redaction, ..Self::default() }
     }
 
     /// Adds the names in a message to the words that are shown.
@@ -164,33 +225,41 @@ impl Masker {
         for piece in &parts.pieces {
             match piece {
                 Piece::Shown(text) => self.vocabulary.add(text),
-                Piece::Free(text) => self.vocabulary.add_named(&prose::mask(text)),
+                Piece::Free(_, text) => self.vocabulary.add_named(&prose::mask(text)),
                 Piece::Literal(_) => {}
             }
         }
     }
 
-    /// Learns from a line that is shown as it was written, word by word: its names, and the words of its translation.
-    pub fn learn_line(&mut self, line: &Line) -> Option<KnownMessage> {
-        let message = KnownMessage::of_line(line);
-        if !line.is_logged() && message.is_none() {
-            return None;
+    /// Adds all words that are shown of a message, so that they also stay in the line as it was written.
+    pub(super) fn learn_words(&mut self, parts: &MessageParts) {
+        self.learn(parts);
+        for piece in &parts.pieces {
+            if let Piece::Free(author @ (Author::System | Author::Library), text) = piece {
+                let shown = self.show_text(*author, text);
+                self.vocabulary.add(&shown);
+            }
         }
-        let parts = message.as_ref().map_or_else(|| MessageParts::of_text(&line.text), MessageParts::of);
-        let others = line.details.iter().chain(&line.exceptions).map(|text| MessageParts::of_text(text));
-        others.chain([parts]).for_each(|parts| self.learn(&parts));
-        let translation = message.iter().flat_map(|message| message.translation);
-        translation.flat_map(|entry| entry.wording.literals()).for_each(|words| self.vocabulary.add(words));
-        self.vocabulary.add(line.host.as_ref().filter(|host| host.is_certain).map_or("", |host| &host.name));
-        message
+    }
+
+    /// What a line must not show of a message, although it may consist of known words and numbers.
+    pub(super) fn withheld(&self, parts: &MessageParts) -> Vec<Withheld> {
+        let mut withheld = parts.withheld.clone();
+        for piece in &parts.pieces {
+            if let Piece::Free(_, text) = piece {
+                let arguments = self.arguments(Author::Unknown, text);
+                withheld.extend(arguments.into_iter().map(|part| Withheld::at(text, part)));
+            }
+        }
+        withheld
     }
 
     /// The message and its fields as they are shown.
     pub fn show(&self, parts: &MessageParts) -> (String, Vec<(&'static str, String)>) {
         let piece = |piece: &Piece| match piece {
             Piece::Literal(text) => (*text).to_owned(),
-            Piece::Shown(text) => self.without_secrets(text),
-            Piece::Free(text) => self.vocabulary.known(&prose::mask(&self.without_secrets(text))),
+            Piece::Shown(text) => hide(text, self.secrets.places(text)),
+            Piece::Free(author, text) => self.show_text(*author, text),
         };
         let pieces: Vec<String> = parts.pieces.iter().map(piece).collect();
         // The words around a field can mark it as a secret, whatever its type.
@@ -203,22 +272,39 @@ impl Masker {
         (text, fields)
     }
 
-    /// What is shown of a line that matches no known message.
-    pub fn show_unknown(&self, text: &str) -> String {
-        // Python quotes the value that it could not handle.
-        let quotes_value = text.contains("Error: ") || text.contains("Exception: ") || text.contains("Error(");
-        match self.redaction {
-            Redaction::Standard if !quotes_value => prose::mask(&self.without_secrets(text)),
-            _ => self.show(&MessageParts::of_text(text)).0,
-        }
+    /// What is shown of a free text. Whoever wrote it, that excludes credentials and the arguments of commands.
+    pub(super) fn show_text(&self, author: Author, text: &str) -> String {
+        json::masked(text, &|text| {
+            let text = hide(text, [self.secrets.places(text), self.arguments(author, text)].concat());
+            match author {
+                Author::Person => prose::mask_sentences(&hide(&text, secrets::url_parameters(&text))),
+                Author::System => prose::mask(&hide(&text, secrets::url_parameters(&text))),
+                Author::Library => self.with_known_values(&prose::mask(&text)),
+                Author::Program if self.redaction == Redaction::Standard => prose::mask(&text),
+                Author::Program | Author::Unknown => self.vocabulary.known(&prose::mask(&text)),
+            }
+        })
     }
 
-    fn without_secrets(&self, text: &str) -> String {
-        let hidden = self
-            .secrets
-            .iter()
-            .flat_map(|secret| text.match_indices(secret.as_str()))
-            .map(|(at, secret)| at..at + secret.len());
-        secrets::shown(text, &secrets::merged(hidden.collect()))
+    /// Where a text has arguments of commands. Words that may as well belong to its sentence are left if they are known, or a person's.
+    fn arguments(&self, author: Author, text: &str) -> Vec<Range<usize>> {
+        let is_of_sentence = |word: &str| author == Author::Person || self.vocabulary.has_words(word);
+        let arguments = invocation::arguments(text).into_iter();
+        arguments.filter(|it| it.is_certain || !is_of_sentence(&text[it.range.clone()])).map(|it| it.range).collect()
     }
+
+    /// A library's message with its sentences, and with known words only of the values in them.
+    fn with_known_values(&self, text: &str) -> String {
+        let (mut shown, mut at) = (String::with_capacity(text.len()), 0);
+        for value in sentences::values(text) {
+            shown += &text[at..value.start];
+            shown += &self.vocabulary.known(&text[value.clone()]);
+            at = value.end;
+        }
+        shown + &text[at..]
+    }
+}
+
+pub(super) fn hide(text: &str, parts: Vec<Range<usize>>) -> String {
+    secrets::shown(text, &secrets::merged(parts))
 }

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use crate::logs::message::catalogue::{
     Catalogue, CatalogueEntry, EntryOrigin, EventClass, EventDefinition, NAMED, RECORDED, TRANSLATED,
 };
+use crate::logs::message::functions::is_raised_by_function;
 use crate::logs::message::wording::{Blank, FieldType, Filling};
 use crate::model::postgresql::parameter::Parameter;
 use crate::parse::log::{Line, LogLevel, Program};
@@ -98,6 +99,9 @@ impl KnownMessage {
     /// The same for the message of a line. Fields of `log.format` that look like words can be left before it.
     pub fn of_line(line: &Line) -> Option<Self> {
         const MAX_SKIPPED_WORDS: usize = 3;
+        if is_raised_by_function(line) {
+            return None;
+        }
         let writer = Writer::of(line);
         let text = line.text.strip_prefix("Error: ").filter(|_| line.level.is_none()).unwrap_or(&line.text);
         // Under syslog the servers of a DCS write their logger, and no level.

@@ -1,15 +1,21 @@
 //! What programs say, and what it means.
 //!
-//! `catalogue` has the messages of all programs as data, `matcher` finds the one that a text is, and `masking` decides what is shown of
-//! it. This file explains Patroni's: `recorded.tsv` is what `tests/python/record_messages.py` found in the released code, and `explained.md`
-//! what we know of it.
+//! `catalogue` has the messages of all programs as data, `matcher` finds the one that a text is, `author` says who wrote each part,
+//! and `masking` decides from that what is shown. This file explains Patroni's messages: `recorded.tsv` is what
+//! `tests/python/record_messages.py` found in the released code, and `explained.md` what we know of it.
 
 pub mod application;
+pub mod application_log;
+pub mod author;
 pub mod catalogue;
+pub mod functions;
 pub mod masking;
 pub mod matcher;
 pub(crate) mod reason;
+mod sentences;
+pub mod transcript;
 pub mod vocabulary;
+mod withheld;
 pub mod wording;
 
 use std::sync::LazyLock;

@@ -8,23 +8,24 @@ use std::sync::LazyLock;
 
 use aho_corasick::AhoCorasick;
 
+use crate::logs::message::author::SHELL_TOOLS;
 use crate::logs::message::catalogue::{NAMED, RECORDED};
 use crate::model::config::schema;
 use crate::model::disclosure::LOGGED_WORDS;
 use crate::model::postgresql::parameter::Parameter;
-use crate::parse::log::LogLevel;
-use crate::parse::python;
-use crate::parse::secrets::{self, Content};
+use crate::parse::log::{LogLevel, field_names};
+use crate::parse::secrets::{self, Content, json, prose};
+use crate::parse::{pasted, python};
 
 /// In lower case.
 static WORDS: LazyLock<HashSet<String>> = LazyLock::new(|| {
     let messages = NAMED.entries.iter().chain(&RECORDED.entries).flat_map(|entry| entry.wording.literals());
     let texts = messages.chain(schema::keys().map(|key| key.path)).chain([LOGGED_WORDS, SHELL_WORDS, HOST_WORDS]);
-    texts.flat_map(words).map(str::to_lowercase).collect()
+    texts.chain(SHELL_TOOLS).chain(field_names()).flat_map(words).map(str::to_lowercase).collect()
 });
 
-/// The programs that archive commands and scripts call, and what a shell says of a crash.
-const SHELL_WORDS: &str = "bash sh cp mv rm mkdir scp ssh rsync gzip gunzip bus dumped segmentation";
+/// What a shell says of a crash.
+const SHELL_WORDS: &str = "bus dumped segmentation";
 
 /// What the other programs in a member's logs call themselves, and the words in their errors by which causes are told apart.
 const HOST_WORDS: &str = "systemd-logind systemd-shutdown etcdmain etcdserver rafthttp embed mvcc fileutil p00 p01 p02 p03 p04 \
@@ -68,7 +69,7 @@ const BEFORE_NAME: [&str; 31] = [
 
 /// So many names are kept, of at most so many bytes.
 const MAX_NAMES: usize = 100_000;
-const MAX_NAME_BYTES: usize = 100;
+const MAX_NAME_BYTES: usize = 255;
 
 /// The words of programs, and the names of one input.
 #[derive(Clone, Debug, Default)]
@@ -116,18 +117,25 @@ impl Vocabulary {
         WORDS.contains(&*python::lower(text))
     }
 
+    /// Whether a term consists of known words and names. A number alone is none.
+    pub fn has_words(&self, term: &str) -> bool {
+        term.contains(char::is_alphabetic) && self.is_harmless(term.trim_end_matches('.'))
+    }
+
     /// The text, line for line, with `***` in place of every other word, and of what the words around it mark as a secret.
-    #[cfg(feature = "online")]
     pub fn redacted(&self, text: &str) -> String {
         let mut redacted = String::with_capacity(text.len());
-        for line in crate::parse::pasted::clean(text).lines() {
+        for line in text.lines() {
             // PostgreSQL indents the further lines of a statement.
-            let is_continued = line.starts_with('\t') && redacted.ends_with("***\n");
-            redacted += &if is_continued {
-                "\t***".to_owned()
+            if line.starts_with('\t')
+                && !line.trim_start().starts_with(['"', '{', '}', ']'])
+                && redacted.ends_with("***\n")
+            {
+                redacted += "\t***";
             } else {
-                self.known(&secrets::prose::mask_marked(line.trim_end()))
-            };
+                let known = |text: &str| self.known(&prose::mask_marked(&without_traces_of_pasting(text)));
+                redacted += json::masked(line, &known).trim_end();
+            }
             redacted.push('\n');
         }
         redacted
@@ -171,9 +179,14 @@ impl Vocabulary {
     }
 }
 
+/// The same as [`pasted::clean`], without the blanks with which that keeps the length.
+fn without_traces_of_pasting(text: &str) -> String {
+    pasted::clean(text.trim_end()).trim_end().to_owned() + &text[text.trim_end().len()..]
+}
+
 /// What stands between terms.
 fn is_separator(letter: char) -> bool {
-    letter.is_whitespace() || "\"'`,;()[]{}<>=|\\".contains(letter)
+    letter.is_whitespace() || "\"'`,;()[]{}<>=|\\«»".contains(letter)
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
