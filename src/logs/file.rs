@@ -542,10 +542,10 @@ impl Reader {
         stream: usize,
     ) {
         let Occurrence { kind, time, clock, .. } = occurrence;
-        if matches!(kind.class, EventClass::Client | EventClass::Routine)
-            && let Some(masked) = application::masked_message(&line, message.as_ref())
+        // An unknown failure stays readable, although it can be a DETAIL without its message.
+        if (message.is_some() || line.has_statement || matches!(kind.class, EventClass::Client | EventClass::Routine))
+            && application::mask(&mut line, message.as_ref())
         {
-            (line.text, line.details) = (masked, Vec::new());
             message = message.and_then(|_| KnownMessage::of_line(&line));
         }
         if 16 << 10 < line.text.len() || message.is_none() {

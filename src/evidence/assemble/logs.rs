@@ -324,14 +324,14 @@ impl Assembly {
             let Ok(mut tree) = file.content.tree.clone() else { continue };
             members.names.extend(file.content.text_at("name").map(str::to_owned));
             disclosure::show(&file.content.text, Some(&mut tree), Origin::Local);
-            masker.add_secrets_of(&tree);
+            masker.secrets.add_of(&tree);
         }
         let dynamic = self
             .snapshot
             .clusters
             .iter()
             .filter_map(|cluster| cluster.dcs.as_ref()?.keys.get("config")?.json.as_deref());
-        dynamic.for_each(|tree| masker.add_secrets_of(tree));
+        dynamic.for_each(|tree| masker.secrets.add_of(tree));
         LogContext { options, members, masker }
     }
 }
