@@ -56,7 +56,7 @@ impl Writer<'_> {
             clusters.entry(&asked.id.cluster).or_default().asked.push(asked);
         }
         let taken_at = self.ended as u64;
-        let mut picture = Picture { files: Vec::new(), failures: failures(taken), taken_at };
+        let mut picture = Picture { failures: failures(taken), taken_at, ..Picture::default() };
         for (base, captured) in captured {
             let cluster = clusters.remove(base.as_str()).unwrap_or_default();
             self.write_cluster(captured, &cluster, taken, &mut picture.files);
@@ -290,6 +290,18 @@ pub(super) fn redacted(text: &str, origin: Origin) -> String {
 pub fn redacted_configuration(bytes: &[u8]) -> String {
     let text = String::from_utf8_lossy(bytes);
     disclosure::redact(&text, yaml::parse(NOWHERE, &text).ok().as_mut(), Origin::Local, &KEY)
+}
+
+impl Picture {
+    /// Remembers the secrets in the files of a node's configuration, so that the logs which are added later do not show them.
+    pub fn remember_secrets(&mut self, files: &[RawFile]) {
+        for file in files {
+            let text = String::from_utf8_lossy(&file.bytes);
+            let Ok(mut tree) = yaml::parse(NOWHERE, &text) else { continue };
+            disclosure::show(&text, Some(&mut tree), Origin::Local);
+            self.secrets.add_of(&tree);
+        }
+    }
 }
 
 /// The most characters of a name in a path: with four bytes each they fit into what file systems take.

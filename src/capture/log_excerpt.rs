@@ -8,8 +8,9 @@ use jiff::tz::TimeZone;
 use crate::input::online::clock::{self, Stopwatch};
 use crate::input::online::log_files::LogFile;
 use crate::input::text::LineDecoder;
+use crate::logs::message::application_log::as_plain_text;
 use crate::parse::log::stamp::{DateForm, SECOND};
-use crate::parse::log::{Line, LogLevel, Stamp, end_of, read_line, read_stream};
+use crate::parse::log::{Stamp, end_of, read_line, read_stream};
 
 /// A log is searched for the start of the period in blocks of this size, in bytes.
 const BLOCK_BYTES: usize = 64 << 10;
@@ -224,17 +225,6 @@ fn is_traffic(line: &str, includes_connections: bool) -> bool {
     };
     let is_one_of = |starts: &[&str]| starts.iter().any(|start| line[at + 3..].starts_with(start));
     is_one_of(&STATEMENTS) || includes_connections && is_one_of(&CONNECTIONS)
-}
-
-/// A record of csvlog or jsonlog as stderr has it. Masking would break the quoting, and the other columns have queries.
-pub(super) fn as_plain_text(line: &Line) -> String {
-    let (Some(time), Some(level)) = (line.time, line.level) else { return String::new() };
-    let level = if level == LogLevel::Info { "LOG".to_owned() } else { level.name().to_uppercase() };
-    let head = format!("{} [{}]", time.iso(), line.pid.unwrap_or(0));
-    let details = line.details.iter().map(|detail| ("DETAIL", detail.as_str()));
-    let messages = [(level.as_str(), line.text.as_str())].into_iter().chain(details);
-    let messages = messages.chain(line.has_statement.then_some(("STATEMENT", "***")));
-    messages.map(|(level, text)| format!("{head} {level}:  {}\n", text.replace('\n', "\n\t"))).collect()
 }
 
 /// Reads up to the first line of the period, and returns what was read from there on. A log without times is kept whole.

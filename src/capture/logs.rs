@@ -2,7 +2,6 @@
 
 use serde_json::json;
 
-use crate::capture::application_text::without_application_text;
 use crate::capture::files::pretty;
 use crate::capture::log_excerpt::Period;
 use crate::capture::{Picture, file_name};
@@ -12,6 +11,7 @@ use crate::input::source_map::one_line;
 use crate::input::{RawFile, offline, text};
 use crate::logs::message::masking::Masker;
 use crate::logs::message::matcher::KnownMessage;
+use crate::logs::message::transcript::Transcript;
 use crate::logs::message::vocabulary::Vocabulary;
 use crate::parse::capture_additions::{LEFT_OUT, LogSources, NOT_A_LOG};
 use crate::parse::format_version::CAPTURE_VERSION;
@@ -66,9 +66,10 @@ impl Picture {
     /// The logs of this host with only harmless words.
     pub fn masked(&self, mut logs: MemberLogs) -> MemberLogs {
         let mut masker = self.masker();
-        logs.files.iter_mut().for_each(|(_, text)| *text = without_application_text(text));
-        logs.files.iter().for_each(|(_, text)| learn(&mut masker, text));
-        logs.files.iter_mut().for_each(|(_, text)| *text = masker.vocabulary.redacted(text));
+        let transcripts: Vec<_> = logs.files.iter().map(|(_, text)| Transcript::read(text, &mut masker)).collect();
+        for ((_, text), transcript) in logs.files.iter_mut().zip(transcripts) {
+            *text = transcript.masked(&masker);
+        }
         logs
     }
 
@@ -103,9 +104,8 @@ impl Picture {
                 left_out.push(format!("the first {lines} lines of {} are left out: {reason}", one_line(&path)));
             }
             bytes_left -= kept.len();
-            let kept = &without_application_text(kept);
-            learn(&mut masker, kept);
-            self.add_log(format!("logs/{path}"), masker.vocabulary.redacted(kept).into_bytes());
+            let transcript = Transcript::read(kept, &mut masker);
+            self.add_log(format!("logs/{path}"), transcript.masked(&masker).into_bytes());
         }
         if !left_out.is_empty() {
             let bytes = (left_out.join("\n") + "\n").into_bytes();
@@ -128,6 +128,7 @@ impl Picture {
         let others = self.files.iter().filter(|file| !file.name.starts_with("logs/"));
         let mut masker = Masker::default();
         masker.vocabulary = Vocabulary::with(others.filter_map(|file| str::from_utf8(&file.bytes).ok()));
+        masker.secrets = self.secrets.clone();
         masker
     }
 }
@@ -150,12 +151,4 @@ pub(super) fn is_log(text: &str) -> bool {
         is_log = is_log || line.is_logged() || !line.exceptions.is_empty() || KnownMessage::of_line(&line).is_some();
     });
     is_log
-}
-
-/// Adds the names in a log to the words that are shown. Some causes are recognised by the functions in a traceback.
-fn learn(masker: &mut Masker, text: &str) {
-    read_text(text, &mut |line| {
-        masker.learn_line(&line);
-        line.functions.iter().for_each(|function| masker.vocabulary.add(function));
-    });
 }

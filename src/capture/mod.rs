@@ -3,7 +3,6 @@
 //! A connection in; files in the forms that the offline path reads out, secrets hidden. So a live
 //! cluster is judged from these files, and a capture replays it.
 
-mod application_text;
 pub mod bundle;
 pub mod client_address;
 mod cluster_view;
@@ -44,6 +43,7 @@ use crate::input::online::pods::{self, Pods};
 use crate::input::online::rest_api::Members;
 use crate::input::online::settings::{Dcs, Limits, Tls};
 use crate::input::online::{self, DcsReader, Keys, OnlineError, raft};
+use crate::logs::message::masking::KnownSecrets;
 use crate::parse::dump::UNCONFIRMED;
 use crate::parse::key_layout::with_single_slashes;
 
@@ -93,6 +93,8 @@ pub struct Picture {
     pub failures: Vec<String>,
     /// When it was taken, in seconds since 1970.
     pub taken_at: u64,
+    /// The secrets of the configuration, which no log may show. They are in none of the files.
+    pub secrets: KnownSecrets,
 }
 
 /// Why there is no picture at all; the environment or the settings are to blame.

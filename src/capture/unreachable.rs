@@ -28,6 +28,6 @@ impl Picture {
             ..RawFile::default()
         };
         let files = vec![file(MANIFEST, pretty(&manifest)), file("dcs/UNREACHABLE.txt", format!("{reason}\n"))];
-        Self { files, failures: vec![reason], taken_at: now.unsigned_abs() }
+        Self { files, failures: vec![reason], taken_at: now.unsigned_abs(), ..Self::default() }
     }
 }

@@ -77,6 +77,7 @@ impl TicketOptions {
         let Some(since) = since.or(self.ssh.then_some(DEFAULT_SINCE)) else {
             let mut picture = online.take(configuration, scope, Scale::Everything)?;
             picture.files.extend(configuration_file(configuration, &picture)?);
+            picture.remember_secrets(&configuration.read()?.0);
             return Ok(picture);
         };
         if online.all_scopes {
@@ -91,6 +92,7 @@ impl TicketOptions {
             Picture::without_cluster(&target, failure.to_string())
         });
         picture.files.extend(configuration_file(configuration, &picture)?);
+        picture.remember_secrets(&configuration.read()?.0);
         if let Some(failure) = online::run(picture.add_key_history(&target))? {
             fail(&mut picture, Failure::new(failure));
         }
