@@ -1,5 +1,7 @@
 //! Logs in a capture.
 
+use std::io::{self, Read};
+
 use serde_json::json;
 
 use crate::capture::files::pretty;
@@ -7,8 +9,9 @@ use crate::capture::log_excerpt::Period;
 use crate::capture::{Picture, file_name};
 use crate::input::bounds::MAX_LOGS_BYTES;
 use crate::input::offline::room::Room;
+use crate::input::offline::{self, stream};
 use crate::input::source_map::one_line;
-use crate::input::{RawFile, offline, text};
+use crate::input::{RawFile, Unread, text};
 use crate::logs::message::masking::Masker;
 use crate::logs::message::matcher::KnownMessage;
 use crate::logs::message::transcript::Transcript;
@@ -16,6 +19,9 @@ use crate::logs::message::vocabulary::Vocabulary;
 use crate::parse::capture_additions::{LEFT_OUT, LogSources, NOT_A_LOG};
 use crate::parse::format_version::CAPTURE_VERSION;
 use crate::parse::log::{end_of, read_text, start_of};
+
+/// The most that one of the included logs may take, in bytes.
+const MAX_LOG_BYTES: usize = MAX_LOGS_BYTES / 2;
 
 /// So many bytes at the start show whether a file is a log.
 const START_BYTES: usize = 64 << 10;
@@ -86,27 +92,40 @@ impl Picture {
         let mut masker = self.masker();
         let prefix = format!("{}/", folder.trim_start_matches("./").trim_end_matches('/'));
         let (mut left_out, mut bytes_left) = (Vec::new(), MAX_LOGS_BYTES);
-        let mut room = Room::beside(&files);
-        for file in files.into_iter().flat_map(|file| offline::unpacked(file, &mut room)) {
-            let parts = file.name.strip_prefix(&prefix).unwrap_or(&file.name).split('/');
+        let mut add = |name: &str, end: Result<LogEnd, String>| {
+            let parts = name.strip_prefix(&prefix).unwrap_or(name).split('/');
             let path = parts.filter(|part| !part.is_empty()).map(file_name).collect::<Vec<_>>().join("/");
-            let text = match text_of_log(file) {
-                Ok(text) => text,
-                Err(reason) => {
-                    left_out.push(format!("{} is left out: {reason}", one_line(&path)));
-                    continue;
-                }
+            let mut end = match end {
+                Ok(end) => end,
+                Err(reason) => return left_out.push(format!("{} is left out: {reason}", one_line(&path))),
             };
-            let kept = end_of(&text, bytes_left.min(MAX_LOGS_BYTES / 2));
-            if kept.len() < text.len() {
-                let (lines, bound) = (text[..text.len() - kept.len()].lines().count(), MAX_LOGS_BYTES >> 20);
-                let reason = format!("logs may take {bound} MiB, and one of them half of that");
-                left_out.push(format!("the first {lines} lines of {} are left out: {reason}", one_line(&path)));
+            end.shorten(bytes_left.min(MAX_LOG_BYTES));
+            if 0 < end.lines_above {
+                let reason = format!("logs may take {} MiB, and one of them half of that", MAX_LOGS_BYTES >> 20);
+                left_out.push(format!(
+                    "the first {} lines of {} are left out: {reason}",
+                    end.lines_above,
+                    one_line(&path)
+                ));
             }
-            bytes_left -= kept.len();
-            let transcript = Transcript::read(kept, &mut masker);
+            bytes_left -= end.text.len();
+            let transcript = Transcript::read(&end.text, &mut masker);
             self.add_log(format!("logs/{path}"), transcript.masked(&masker).into_bytes());
+        };
+        let mut room = Room::beside(&files);
+        let files = files.into_iter().flat_map(|file| offline::unpacked(file, &mut room));
+        let (large, others): (Vec<_>, Vec<_>) =
+            files.partition(|file| matches!(file.unread, Some(Unread::Deferred(_))));
+        for file in others {
+            add(&file.name, LogEnd::of_file(&file));
         }
+        stream::read_deferred(
+            large,
+            |_, source| LogEnd::of_stream(source),
+            |file, end| {
+                add(&file.name, end.map_err(|error| offline::reason(&error)).and_then(LogEnd::checked));
+            },
+        );
         if !left_out.is_empty() {
             let bytes = (left_out.join("\n") + "\n").into_bytes();
             self.files.push(RawFile { name: format!("logs/{LEFT_OUT}"), bytes, ..RawFile::default() });
@@ -133,15 +152,45 @@ impl Picture {
     }
 }
 
-/// # Errors
-///
-/// Why the file is not kept.
-fn text_of_log(file: RawFile) -> Result<String, String> {
-    if let Some(unread) = file.unread {
-        return Err(unread.reason());
+/// The last lines of a log.
+#[derive(Default)]
+struct LogEnd {
+    text: String,
+    lines_above: usize,
+}
+
+impl LogEnd {
+    /// # Errors
+    ///
+    /// Why the file is not kept.
+    fn of_file(file: &RawFile) -> Result<Self, String> {
+        match &file.unread {
+            None => Self { text: text::decode(&file.bytes).text.into_owned(), lines_above: 0 }.checked(),
+            Some(Unread::Binary) => Err(NOT_A_LOG.to_owned()),
+            Some(unread) => Err(unread.reason()),
+        }
     }
-    let text = text::decode(&file.bytes).text.into_owned();
-    if is_log(&text) { Ok(text) } else { Err(NOT_A_LOG.to_owned()) }
+
+    fn of_stream(source: &mut dyn Read) -> io::Result<Self> {
+        let mut end = Self::default();
+        text::decode_stream(source, |lines| {
+            end.text.push_str(lines);
+            if 2 * MAX_LOG_BYTES < end.text.len() {
+                end.shorten(MAX_LOG_BYTES);
+            }
+        })?;
+        Ok(end)
+    }
+
+    fn checked(self) -> Result<Self, String> {
+        if is_log(&self.text) { Ok(self) } else { Err(NOT_A_LOG.to_owned()) }
+    }
+
+    fn shorten(&mut self, max_bytes: usize) {
+        let cut = self.text.len() - end_of(&self.text, max_bytes).len();
+        self.lines_above += self.text[..cut].lines().count();
+        self.text.drain(..cut);
+    }
 }
 
 /// Whether a text is a log, or the output of a program that failed before it could log.

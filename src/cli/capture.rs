@@ -59,7 +59,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     };
     let mut picture = arguments.ticket.collect(&access, arguments.since)?;
     if let Some(folder) = &arguments.include_logs {
-        for line in picture.add_logs(folder, offline::read_all(std::slice::from_ref(folder))?) {
+        for line in picture.add_logs(folder, offline::read_available(std::slice::from_ref(folder))?) {
             let _ = writeln!(io::stderr(), "{line}");
         }
     }

@@ -8,6 +8,7 @@ use clap::Args;
 use crate::cli::output_options::{ColorOption, FileOption};
 use crate::cli::rule_options::RuleOptions;
 use crate::cli::{Exit, Failure};
+use crate::input::text;
 use crate::logs::message::Message;
 use crate::logs::message::matcher::KnownMessage;
 use crate::parse::log::{self, Program};
@@ -89,7 +90,7 @@ fn written(write: impl FnOnce(&mut Vec<u8>) -> io::Result<()>) -> Vec<u8> {
 
 /// Explains the log on standard input, each line as it arrives; a file is written at the end.
 fn annotate(arguments: &Arguments, look: Look) -> Result<Exit, Failure> {
-    let mut log = io::stdin().lock();
+    let mut log = text::without_mark(io::stdin().lock());
     if !arguments.file.is_stdout() {
         let mut out = Vec::new();
         message::annotate(&mut log, look, &mut out).map_err(|error| Failure::new(format!("cannot read -: {error}")))?;

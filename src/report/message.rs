@@ -3,6 +3,8 @@
 use std::collections::HashSet;
 use std::io::{self, BufRead, Read, Write};
 
+use crate::input::bounds::MAX_LINE_BYTES;
+use crate::input::text::LineDecoder;
 use crate::logs::message::catalogue::EntryOrigin;
 use crate::logs::message::masking::Masker;
 use crate::logs::message::matcher::{KnownMessage, Writer};
@@ -72,9 +74,6 @@ fn quoted_error(message: &KnownMessage) -> Option<KnownMessage> {
     known.find(|it| it.definition().is_some_and(|it| it.meaning.is_some()))
 }
 
-/// Of a line so much is read, in bytes; the rest of it is passed over.
-const MAX_LINE_BYTES: usize = 1 << 20;
-
 /// A log is explained in parts of about this size, in bytes.
 const PART_BYTES: usize = 256 << 10;
 
@@ -117,6 +116,7 @@ fn explanation_of(line: &str) -> Option<Explanation> {
 struct Arrivals {
     pending: String,
     read_bytes: usize,
+    decoder: LineDecoder,
 }
 
 impl Arrivals {
@@ -132,7 +132,7 @@ impl Arrivals {
                 length += log.skip_until(b'\n')?;
             }
             self.read_bytes += length;
-            let line = String::from_utf8_lossy(&bytes).trim_end_matches(['\n', '\r']).to_owned() + "\n";
+            let line = self.decoder.decode(&bytes).trim_end_matches(['\n', '\r']).to_owned() + "\n";
             let begins_message = || log::read_line(line.trim_end()).iter().any(|line| line.level.is_some());
             if PART_BYTES < self.pending.len() && (4 * MAX_LINE_BYTES < self.pending.len() || begins_message()) {
                 return Ok(Some(std::mem::replace(&mut self.pending, line)));

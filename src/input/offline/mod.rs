@@ -118,18 +118,29 @@ fn container_of(file: &RawFile) -> Option<Arc<Container>> {
     }
 }
 
+/// Like [`read`], where every path has to be readable and to fit into memory.
+///
+/// # Errors
+///
+/// Those of [`read_available`], and a file that is too large.
+pub fn read_all(paths: &[String]) -> Result<Vec<RawFile>, InputError> {
+    let files = read_available(paths)?;
+    refuse(files, |unread| matches!(unread, Unread::Deferred(DeferredFile { may_matter: true, .. })))
+}
+
 /// Like [`read`], where every path has to be readable.
 ///
 /// # Errors
 ///
 /// Those of [`read`], and a path or a file below it that cannot be read.
-pub fn read_all(paths: &[String]) -> Result<Vec<RawFile>, InputError> {
-    let files = read(paths)?;
-    let refused = |file: &RawFile| match &file.unread {
-        Some(
-            unread @ (Unread::Failed(_) | Unread::Exceeds(_) | Unread::Deferred(DeferredFile { may_matter: true, .. })),
-        ) => Some(InputError::Unreadable { name: file.name.clone(), reason: unread.reason() }),
-        _ => None,
+pub fn read_available(paths: &[String]) -> Result<Vec<RawFile>, InputError> {
+    refuse(read(paths)?, |unread| matches!(unread, Unread::Failed(_) | Unread::Exceeds(_)))
+}
+
+fn refuse(files: Vec<RawFile>, is_error: fn(&Unread) -> bool) -> Result<Vec<RawFile>, InputError> {
+    let refused = |file: &RawFile| {
+        let unread = file.unread.as_ref().filter(|unread| is_error(unread))?;
+        Some(InputError::Unreadable { name: file.name.clone(), reason: unread.reason() })
     };
     files.iter().find_map(refused).map_or(Ok(files), Err)
 }
