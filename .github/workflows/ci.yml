@@ -47,7 +47,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The round api builds the released commit.
+          # The round api reads the released commits.
           fetch-depth: 0
       - run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
