@@ -55,6 +55,11 @@ const VALUES: [(Hindrance, &str); 14] = [
 ];
 
 impl Hindrance {
+    /// Whether it follows from the versions alone, so that no change of the cluster removes it.
+    pub(super) fn is_about_versions(self) -> bool {
+        self.is_missing_version() || matches!(self, Self::UnsupportedPostgres | Self::NewerMajor)
+    }
+
     /// Whether it leaves the verdict open instead of refusing the plan.
     pub(crate) fn is_missing_version(self) -> bool {
         matches!(self, Self::UnknownRelease | Self::UnknownPostgres)

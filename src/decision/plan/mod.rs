@@ -111,7 +111,7 @@ impl Plan {
             Some(Obstacle::Trouble | Obstacle::OtherMajor | Obstacle::NoQuorumMode(_) | Obstacle::SharedHost(..)) => {
                 Vec::new()
             }
-            Some(ref obstacle) if obstacle.hindrance().is_some() => Vec::new(),
+            Some(ref obstacle) if obstacle.hindrance().is_some_and(|(it, _)| it.is_about_versions()) => Vec::new(),
             Some(ref obstacle) => smallest_change(&start, goal, obstacle),
         };
         let waits_first = steps.first().is_some_and(|first| first.action.verb == Verb::Wait);

@@ -40,7 +40,7 @@ pub fn unexpected_parameters(subject: &Subject<'_>) -> Found {
     let undecided = judge_parameters(subject, |entry, name, treated| {
         let is_left_out = treated.iter().all(|(_, treatment)| *treatment == Treatment::Unexpected);
         let is_guess = treated.iter().all(|(server, _)| server.lookup(name) == Lookup::Unknown);
-        if !is_left_out && !(is_guess && looks_misspelt(name)) {
+        if !(is_left_out || is_guess && looks_misspelt(name)) {
             return;
         }
         let postgres = subject.postgres();
