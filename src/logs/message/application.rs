@@ -109,11 +109,13 @@ fn is_looked_up(before: &str, blank: &Blank) -> bool {
     !blank.is_quoted() || objects.iter().any(|object| before.ends_with(object))
 }
 
-/// Whether a name is PostgreSQL's own, that of a constraint which it has checked, or that of a replication slot.
+/// Whether a name is PostgreSQL's own, that of a constraint or an object which it has checked, or that of a replication slot.
 fn is_name_of_server(before: &str, blank: &Blank, name: &str) -> bool {
     let is_identifier = name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_');
     match blank.name {
         "constraint" | "encoding" | "mode" => true,
+        // PostgreSQL checks the privileges of an object only after it has found it in its catalogues.
+        _ if before.starts_with("permission denied for ") || before.starts_with("must be owner of ") => true,
         "parameter" => !Parameter::definitions(name).is_empty(),
         _ => is_identifier && (before.ends_with("slot \"") || name.starts_with("pg_")),
     }
