@@ -15,7 +15,7 @@ const FAILURE_MARKS: [&str; 11] = [
     r"Out of memory|out of memory(:|$)|oom-kill|Killed process \d|I/O error|No space left|segfault|soft lockup",
     // Processes that end or do not start.
     r"terminated by signal|command failed|Failed with result|\bFAILED\b|finished with code=[1-9-]|core dumped|^Failure, exiting",
-    r"exec format error|error while loading shared libraries|symbol lookup error",
+    r"exec format error|error while loading shared libraries|symbol lookup error|: version `[\w.]+' not found \(required by ",
     // Shells and tools, which begin with their own name.
     r"^[a-z/][\w./-]*: (line \d+: )?(cannot|could not|error|failed|unable)[ :]|: line \d+: +\d+ [A-Z]|: (command )?not found$",
     r"^[a-z/-][\w./-]*: (?u:.*): (No such file or directory|Permission denied|Operation not permitted|Connection refused)$",
