@@ -12,6 +12,8 @@ use crate::cli::earlier_output::{OutputKind, Sample};
 use crate::cli::files::{is_same_file, is_standard_input};
 use crate::input::offline;
 use crate::input::{RawFile, has_timed_lines};
+use crate::logs::file::FileLog;
+use crate::logs::options::LogOptions;
 use crate::model::config::schema::{COMMON_NAMES, Document, names_below};
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{FileName, Vocabulary, identify, may_be_output};
@@ -161,6 +163,9 @@ fn user_content(path: &Path, sample: Sample) -> Option<String> {
     let is_of_ansible =
         path.canonicalize().is_ok_and(|path| path.iter().any(|it| it == "group_vars" || it == "host_vars"));
     let may_be_input = is_of_ansible || !may_be_output(FileName::of(&name, true)) || has_timed_lines(&sample.bytes);
+    if FileLog::of_bytes(&name, &sample.bytes, LogOptions::default()).is_only_log() {
+        return Some("a log".to_owned());
+    }
     let [local, dynamic] = [Document::Local, Document::Dynamic].map(|document| names_below(document, &[]));
     let vocabulary = Vocabulary { local: &local, dynamic: &dynamic, common: &COMMON_NAMES };
     let file = RawFile { name, bytes: sample.bytes, named: true, ..RawFile::default() };
