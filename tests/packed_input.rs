@@ -164,6 +164,46 @@ fn an_encrypted_file_is_named_and_fails_nothing() {
 }
 
 #[test]
+fn a_file_of_variables_that_is_not_there_is_named() {
+    let root = folder("absent-variables");
+    let input = project(&root, b"work_mem: 16MB\n");
+    file(&root, "site.yml", "- hosts: postgres\n  vars_files: [vars/secrets.yml]\n  roles: [patroni]\n");
+    let (code, answer) = answer(&["check", &input]);
+    assert_eq!(code, 0);
+    assert!(answer["coverage"]["assumptions"].to_string().contains("vars/secrets.yml"), "{}", answer["coverage"]);
+}
+
+#[test]
+fn the_variables_of_a_container_are_read_or_named() {
+    let root = folder("container-variables");
+    let service = "services:\n  pg1:\n    image: patroni\n    env_file: pg1.env\n    environment:\n      PATRONI_SCOPE: demo\n      PATRONI_NAME: pg1\n";
+    file(&root, "compose.yml", service);
+    let input = root.display().to_string();
+    let absent = answer(&["check", &input]).1;
+    assert!(absent["coverage"]["assumptions"].to_string().contains("pg1.env"), "{}", absent["coverage"]);
+    file(&root, "pg1.env", utf16("PATRONI_LOG_LEVEL=LOUD\n"));
+    let unreadable = answer(&["check", &input]).1;
+    assert!(gap(&unreadable, "pg1.env").is_some(), "{}", unreadable["coverage"]);
+}
+
+#[test]
+fn a_saved_page_beside_the_input_changes_nothing() {
+    let root = folder("saved-page");
+    let page = root.join("report.html").display().to_string();
+    for _ in 0..2 {
+        finish(&mut program(&["report", HEALTHY, &root.display().to_string(), "-o", &page])).exits(0);
+    }
+}
+
+#[test]
+fn the_output_of_tools_is_a_log_that_no_report_replaces() {
+    let text = "localhost:5432 - accepting connections\nserver signaled\n";
+    let log = file(&folder("tool-output"), "patroni.out", text);
+    finish(&mut program(&["status", HEALTHY, "-o", &log])).exits(2);
+    assert_eq!(std::fs::read_to_string(log).expect("it is still there"), text);
+}
+
+#[test]
 fn pictures_use_up_no_limit() {
     let root = folder("pictures");
     for number in 0..3 {

@@ -62,6 +62,7 @@ PACKINGS = [compressed, in_utf16, archived, archived_in_a_folder]
 
 def answer(patrolint, command, path):
     result = subprocess.run([patrolint, *command.split(), '--format', 'json', path], capture_output=True, env={}, check=False)
+    assert 0 <= result.returncode <= 3, f'{command} crashes on {path}: {result.stderr.decode()}'
     document = json.loads(result.stdout or '{}')
     incidents = document.get('diagnosis', document).get('incidents', [])
     causes = [[link['code'] for link in incident.get('chain', [])] for incident in incidents]
@@ -104,7 +105,7 @@ def main():
                 broken += 1
                 print('\n'.join(found), flush=True)
     print(f'seed {options.seed}: {broken} of {len(recordings)} recordings get another answer when they are packed')
-    return 0 < broken
+    return broken > 0
 
 
 if __name__ == '__main__':

@@ -549,7 +549,7 @@ fn no_secret_is_in_the_logs_of_a_capture() {
             packed.write_all(text.as_bytes()).expect("memory takes it");
             let (files, left_out) = captured_logs(vec![
                 ("logs/a.log".into(), text.clone().into_bytes()),
-                ("logs/b.log".into(), text.encode_utf16().flat_map(u16::to_le_bytes).collect()),
+                ("logs/b.log".into(), format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect()),
                 ("logs/c.log.gz".into(), packed.finish().expect("memory takes it")),
                 ("logs/d.json".into(), serde_json::json!({ "message": text }).to_string().into_bytes()),
                 ("logs/pgpass".into(), b"*:5432:*:postgres:postgres\n".to_vec()),

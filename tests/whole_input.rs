@@ -138,7 +138,7 @@ fn the_end_of_a_very_large_log_counts() {
     file(&root, "server.log", line.repeat((65 << 20) / line.len()) + CRASH);
     for command in ["report", "status"] {
         let run = patrolint(&[command, HEALTHY, &root.display().to_string()]).exits(1);
-        assert!(run.stdout.starts_with("CRITICAL") && run.stdout.contains("server.log"), "{}", run.stdout);
+        assert!(run.stdout.starts_with("CRITICAL") && run.stdout.contains("base/5/16384"), "{}", run.stdout);
     }
     fs::remove_dir_all(root).expect("writable");
 }

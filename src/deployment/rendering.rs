@@ -93,6 +93,8 @@ pub struct Evaluation {
     pub unusable: Vec<(String, String)>,
     /// The files that could have changed the result but are encrypted.
     pub encrypted: Vec<String>,
+    /// The files that could have changed the result but are not in the input, as the tool names them.
+    pub absent: Vec<String>,
     /// The files that look like a configuration and are never deployed, each with what it is.
     pub unused: Vec<(String, &'static str)>,
 }

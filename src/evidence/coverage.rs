@@ -113,9 +113,7 @@ impl Coverage {
         let mut servers = clusters().filter_map(|cluster| cluster.dcs.as_ref()).flat_map(|dcs| &dcs.servers);
         let lacks_dcs_health = servers.any(|server| server.not_checked.is_some() && server.error.is_none());
         let mut assumptions = InputAssumption::of_snapshot(snapshot);
-        if !snapshot.encrypted_files.is_empty() {
-            assumptions.push(InputAssumption::HarmlessVault(snapshot.encrypted_files.clone()));
-        }
+        assumptions.extend(InputAssumption::of_unseen_files(snapshot));
         let can_be_clear = gaps.is_empty() && clusters().all(|cluster| cluster.logged_failures.is_empty());
         assumptions.extend(InputAssumption::of_unknown_releases(snapshot));
         assumptions.extend(snapshot.skipped_lines.clone().filter(|_| can_be_clear));
@@ -137,7 +135,7 @@ impl Coverage {
                 matches!(
                     it,
                     InputAssumption::HarmlessLines { .. }
-                        | InputAssumption::HarmlessVault(_)
+                        | InputAssumption::HarmlessFiles { .. }
                         | InputAssumption::UnknownRelease(_)
                 )
             });
@@ -156,9 +154,9 @@ impl Coverage {
             InputAssumption::DefaultSettings | InputAssumption::HarmlessLines { .. } => false,
             InputAssumption::SteadyQuorum(_) => explains_refusal && !has_defaults,
             InputAssumption::Releases(_) => explains_refusal,
-            InputAssumption::OneCluster(_) | InputAssumption::HarmlessVault(_) | InputAssumption::UnknownRelease(_) => {
-                true
-            }
+            InputAssumption::OneCluster(_)
+            | InputAssumption::HarmlessFiles { .. }
+            | InputAssumption::UnknownRelease(_) => true,
         });
     }
 

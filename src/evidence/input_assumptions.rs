@@ -20,8 +20,13 @@ pub enum InputAssumption {
     UnknownRelease(PatroniVersion),
     /// These folders or files have the logs of one cluster.
     OneCluster(Vec<String>),
-    /// These encrypted files set nothing that matters.
-    HarmlessVault(Vec<String>),
+    /// These files of a deployment set nothing that matters. Secrets are kept from patrolint on purpose, so they fail nothing.
+    HarmlessFiles {
+        /// Their names.
+        files: Vec<String>,
+        /// Whether they are encrypted. Otherwise they are not in the input.
+        are_encrypted: bool,
+    },
     /// The lines of the logs that were skipped hide no failure.
     HarmlessLines {
         /// The file with the first of them.
@@ -58,6 +63,13 @@ impl InputAssumption {
             releases.extend(snapshot.clusters.iter().chain(&snapshot.drafts).filter_map(|it| it.pinned.patroni));
         }
         releases.into_iter().filter(|release| !release.is_known()).map(Self::UnknownRelease)
+    }
+
+    /// What the check of a deployment rests on.
+    pub(crate) fn of_unseen_files(snapshot: &Snapshot) -> impl Iterator<Item = Self> {
+        let kinds = [(&snapshot.encrypted_files, true), (&snapshot.absent_files, false)].into_iter();
+        let present = kinds.filter(|(files, _)| !files.is_empty());
+        present.map(|(files, are_encrypted)| Self::HarmlessFiles { files: files.clone(), are_encrypted })
     }
 
     /// What the history rests on.

@@ -103,6 +103,8 @@ pub struct Snapshot {
     pub checkout: checkout::Checkout,
     /// The files that a deployment loads and that are encrypted.
     pub encrypted_files: Vec<String>,
+    /// The files that a deployment loads and that are not in the input.
+    pub absent_files: Vec<String>,
     /// The releases that the repository pins for these configurations.
     pub pins: Vec<pins::UsedPin>,
     /// Files that state something that is used, in the order in which they were read.

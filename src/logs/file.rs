@@ -67,8 +67,9 @@ pub struct FileLog {
     /// Whether there is text that is no output of a logging program.
     has_prose: bool,
     has_messages: bool,
-    has_known_message: bool,
-    /// Whether the head of any line is that of PostgreSQL, or names Patroni.
+    /// Whether any line is a known message, or an error that is reported although it is unknown.
+    has_understood_line: bool,
+    /// Whether any line has a time, and a head that is PostgreSQL's or names Patroni.
     has_server_line: bool,
     last_logged_line: usize,
     output: StandardOutput,
@@ -180,7 +181,7 @@ impl FileLog {
         let is_named_so = name.contains(".log") && (name.starts_with("patroni") || name.starts_with("postgres"));
         let has_lines = self.has_log() || MAX_REMARKS < self.other_lines.len();
         // Patroni's standard output can consist of what its callbacks print.
-        !self.has_known_message && has_lines && (self.has_server_line || is_named_so && !self.output.is_named)
+        !self.has_understood_line && has_lines && (self.has_server_line || is_named_so && !self.output.is_named)
     }
 
     /// The first of the unknown lines and their number, unless the file is known to be the log of another program.
@@ -267,8 +268,10 @@ impl Reader {
         if !line.is_logged() && recognised.kind.is_none() {
             return self.track_text(&line);
         }
-        self.log.has_known_message |= recognised.program.is_some();
-        self.log.has_server_line |= matches!(line.program, Some(Program::Patroni | Program::Postgres));
+        self.log.has_understood_line |=
+            recognised.program.is_some() || recognised.kind.is_some_and(|kind| kind.class == EventClass::Failure);
+        self.log.has_server_line |=
+            line.time.is_some() && matches!(line.program, Some(Program::Patroni | Program::Postgres));
         // The kernel and the programs that print into Patroni's output write no level.
         let needs_no_level = line.program == Some(Program::Kernel) || self.log.output.is_named && line.is_logged();
         self.log.has_messages |= line.level.is_some() || recognised.program.is_some() || needs_no_level;

@@ -65,9 +65,10 @@ pub fn assumption(assumption: &InputAssumption) -> String {
             "The logs in {} are of one cluster, because their members have the same names. If they are not, pass each by itself.",
             one_line(&crate::words::phrase::listed(folders))
         ),
-        InputAssumption::HarmlessVault(files) => format!(
-            "No setting is overridden in {}, which Ansible Vault has encrypted.",
-            one_line(&crate::words::phrase::listed(files))
+        InputAssumption::HarmlessFiles { files, are_encrypted } => format!(
+            "No setting is overridden in {} ({}).",
+            one_line(&crate::words::phrase::listed(files)),
+            if *are_encrypted { "encrypted with Ansible Vault" } else { "loaded by the deployment, but not in the input" }
         ),
         InputAssumption::HarmlessLines { file, first, count } => format!(
             "No failure is hidden in {} of the logs, first at {}:{first}.",

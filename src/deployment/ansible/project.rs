@@ -34,6 +34,8 @@ pub(super) struct Projects<'a> {
     service_files: Vec<RenderedFile>,
     /// The inventories and files of variables of the runs that wrote something.
     inputs: BTreeMap<String, &'static str>,
+    /// The files of variables that these runs load, and that are not in the repository.
+    absent: BTreeSet<String>,
     /// The inventories that a limit has cut.
     cut_inventories: Vec<&'a str>,
 }
@@ -44,9 +46,18 @@ impl<'a> Projects<'a> {
             (path.ends_with(".j2") || format!("/{path}").contains("/templates/")) && is_configuration(text)
         };
         let pending = repository.files().filter(is_template).map(|(path, _)| path).collect();
-        let (templar, seen, renderings, service_files, inputs) = Default::default();
-        let mut projects =
-            Self { repository, templar, pending, seen, renderings, service_files, inputs, cut_inventories: Vec::new() };
+        let (templar, seen, renderings, service_files, inputs, absent) = Default::default();
+        let mut projects = Self {
+            repository,
+            templar,
+            pending,
+            seen,
+            renderings,
+            service_files,
+            inputs,
+            absent,
+            cut_inventories: Vec::new(),
+        };
         let playbooks = playbooks(repository);
         let idle = projects.run_on_inventories(&playbooks);
         projects.run_without_inventory(&playbooks, &idle);
@@ -187,9 +198,11 @@ impl<'a> Projects<'a> {
     /// Keeps what a run wrote, and returns whether it wrote anything.
     fn add(&mut self, name: &str, outputs: Vec<Output>) -> bool {
         let read = self.repository.take_files_of_variables();
+        let absent = self.repository.take_absent();
         if outputs.is_empty() {
             return false;
         }
+        self.absent.extend(absent);
         self.inputs.extend(read.into_iter().map(|path| (path.to_owned(), "a file of variables of Ansible")));
         // Two files of a kind on one host are alternatives, or belong to two clusters.
         let mut counts = BTreeMap::new();
@@ -215,7 +228,9 @@ impl<'a> Projects<'a> {
     }
 
     fn finish(self, playbook: Option<&str>) -> Evaluation {
-        let Self { repository, templar, mut renderings, service_files, inputs, pending, cut_inventories, .. } = self;
+        let Self {
+            repository, templar, mut renderings, service_files, inputs, absent, pending, cut_inventories, ..
+        } = self;
         let broken = repository.broken_files().filter(|_| !renderings.is_empty());
         let broken = broken.map(|(path, obstacle)| (path, checked_without(obstacle)));
         let unrendered = pending.into_iter().filter(|path| repository.role_around(path).is_some());
@@ -251,6 +266,7 @@ impl<'a> Projects<'a> {
             left_out,
             unusable,
             encrypted,
+            absent: absent.into_iter().collect(),
             unused: Vec::new(),
         }
     }

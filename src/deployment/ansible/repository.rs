@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use crate::deployment::ansible::definition::{Layer, layer};
 use crate::deployment::ansible::jinja::UNKNOWN;
@@ -25,6 +25,8 @@ pub(super) struct Repository {
     files: BTreeMap<String, File>,
     /// The folders of the roles.
     roles: BTreeSet<String>,
+    /// The names of files of variables that were asked for and not found.
+    absent: Mutex<BTreeSet<String>>,
 }
 
 struct File {
@@ -78,7 +80,7 @@ impl Repository {
         let files: BTreeMap<String, File> =
             files.filter_map(|file| Some((file.name.clone(), File::of(file)?))).collect();
         let roles = files.keys().filter_map(|path| role_of(path)).map(str::to_owned).collect();
-        Self { files, roles }
+        Self { files, roles, absent: Mutex::default() }
     }
 
     /// All paths with their texts, in order.
@@ -134,6 +136,20 @@ impl Repository {
     pub fn take_files_of_variables(&self) -> Vec<&str> {
         let read = self.files.iter().filter(|(_, file)| file.is_read_as_variables.swap(false, Relaxed));
         read.map(|(path, _)| path.as_str()).collect()
+    }
+
+    /// Notes that there is no file of variables with this name, unless a part of the name is unknown.
+    pub fn note_absent(&self, name: &str) {
+        if let Ok(mut absent) = self.absent.lock()
+            && !name.contains(UNKNOWN)
+        {
+            absent.insert(name.strip_prefix(ROOT).unwrap_or(name).to_owned());
+        }
+    }
+
+    /// The names that were noted as absent since the last call.
+    pub fn take_absent(&self) -> BTreeSet<String> {
+        self.absent.lock().map(|mut absent| std::mem::take(&mut *absent)).unwrap_or_default()
     }
 
     /// The variables of `folder/kind/name`, which is a file with any of the usual endings, or a folder.

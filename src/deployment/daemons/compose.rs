@@ -27,6 +27,7 @@ pub(super) fn daemons(files: &Files, file: &str, deployment: &Deployment) -> Vec
     };
     let mut daemons: Vec<Daemon> =
         layered_services(files, file, deployment).map(of_service).filter(|daemon| files.keeps(daemon)).collect();
+    files.unread_variables.borrow_mut().extend(daemons.iter().flat_map(|it| it.unread_variables.iter().cloned()));
     let is_replicated = 1 < daemons.len();
     daemons.iter_mut().for_each(|daemon| daemon.is_replicated |= is_replicated);
     daemons
@@ -115,8 +116,11 @@ pub(super) fn started(files: &Files, file: &str, layers: &[Layer<'_>], known: &V
         };
         for item in items("env_file") {
             let path = layer.interpolated(item.get("path").unwrap_or(item), known);
-            let path = path.and_then(|path| resolved(layer.file, &path));
-            let Some((path, text)) = path.and_then(|path| files.variables.get_key_value(&path)) else { continue };
+            let Some(path) = path.and_then(|path| resolved(layer.file, &path)) else { continue };
+            let Some((path, text)) = files.variables.get_key_value(&path) else {
+                daemon.unread_variables.push(path);
+                continue;
+            };
             if !files.may_read(text.len() / LINE_BYTES) {
                 break;
             }

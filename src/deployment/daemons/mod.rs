@@ -31,6 +31,8 @@ pub struct Files {
     pub programs: BTreeMap<String, String>,
     /// The paths of all configurations of Patroni.
     pub configurations: Vec<String>,
+    /// The paths of the files of variables that a container of Patroni loads, and that are not among `variables`.
+    pub unread_variables: RefCell<BTreeSet<String>>,
     variables_read: Cell<usize>,
     /// The bounds that are reached: the file, and what is not used.
     left_out: RefCell<BTreeSet<(String, String)>>,
@@ -67,6 +69,8 @@ pub struct Daemon {
     pub service: Option<String>,
     /// Its environment by name, as far as the files hold it.
     pub variables: BTreeMap<String, Variable>,
+    /// The paths of the files that add to its environment, and were not read.
+    pub unread_variables: Vec<String>,
     /// The files that it can read.
     pub mounted: Vec<Mounted>,
     /// The command that starts it.
@@ -80,8 +84,17 @@ pub struct Daemon {
 impl Daemon {
     /// One of which nothing is known but the file that starts it.
     fn of_file(file: &str) -> Self {
-        let (variables, mounted, command, pod) = Default::default();
-        Self { file: file.to_owned(), service: None, variables, mounted, command, is_replicated: false, pod }
+        let (variables, unread_variables, mounted, command, pod) = Default::default();
+        Self {
+            file: file.to_owned(),
+            service: None,
+            variables,
+            unread_variables,
+            mounted,
+            command,
+            is_replicated: false,
+            pod,
+        }
     }
 
     fn is_patronis(&self) -> bool {

@@ -52,6 +52,8 @@ impl Assembly {
         let files: HashSet<&String> = gaps.iter().map(|gap| &gap.input).collect();
         self.snapshot.skipped.retain(|file| !files.contains(&file.name));
         self.snapshot.read.retain(|file| !files.contains(&file.name));
+        // Zeros are the reason why no message of such a log is known.
+        self.snapshot.gaps.retain(|gap| gap.kind != GapKind::UnknownOutput || !files.contains(&gap.input));
         self.snapshot.gaps.extend(gaps);
         let mut named: HashSet<String> =
             self.snapshot.gaps.iter().map(|gap| self.snapshot.sources.file_of(&gap.input).0.to_owned()).collect();

@@ -9,9 +9,10 @@ use crate::evidence::daemons::{Daemons, add_objects};
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
 use crate::evidence::operators;
 use crate::evidence::{AccessFile, ClusterSnapshot, LocalConfiguration, ReadFile, Snapshot, alternatives};
-use crate::input::RawFile;
 use crate::input::bounds::Load;
+use crate::input::{RawFile, text};
 use crate::model::disclosure::{self, Origin};
+use crate::parse::deployment::PREFIX;
 use crate::parse::forms::content::{AccessFile as AccessContent, Configuration};
 use crate::parse::forms::{FileName, completed};
 use crate::parse::path::directory;
@@ -196,7 +197,25 @@ impl Assembly {
                 self.skip(name, format!("it is {}", deployment.what));
             }
         }
+        self.files.unread_variables.take().into_iter().for_each(|path| self.account_for_variables(path));
         daemons
+    }
+
+    /// Names a file of variables that a container of Patroni loads, unless it was read and has nothing for Patroni.
+    fn account_for_variables(&mut self, path: String) {
+        let may_set_patroni = |file: &RawFile| {
+            file.unread.is_some() || file.bytes.contains(&0) || text::decode(&file.bytes).text.contains(PREFIX)
+        };
+        let is_accounted_for = self.snapshot.read.iter().any(|file| file.name == path)
+            || self.snapshot.problems.iter().any(|problem| problem.name == path);
+        match self.unknown_output.iter().find(|file| file.name == path && !file.is_excluded()) {
+            Some(file) if may_set_patroni(file) => {
+                self.snapshot.skipped.retain(|file| file.name != path);
+                self.problem(&path, "it is no UTF-8 text of NAME=value lines, so the container was checked without it");
+            }
+            None if !is_accounted_for => self.snapshot.absent_files.push(path),
+            _ => {}
+        }
     }
 
     /// The node that a configuration's directory is named after, as in `config/pg1/patroni.yml`.

@@ -38,12 +38,12 @@ use crate::evidence::assemble::projects::Projects;
 use crate::evidence::capture_additions::CaptureAdditions;
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
 use crate::evidence::{DcsServer, Skipped, Snapshot, newer_captures};
-use crate::input::RawFile;
 use crate::input::bounds::{Budget, Load};
 use crate::input::offline;
 use crate::input::offline::room::Room;
 use crate::input::render::Renderer;
 use crate::input::source_map::SourceId;
+use crate::input::{RawFile, has_timed_lines};
 use crate::logs::options::LogOptions;
 use crate::model::config::schema::{self, COMMON_NAMES, names_below};
 use crate::model::disclosure::{self, Origin};
@@ -275,9 +275,7 @@ impl Assembly {
         let mut room = Room::beside(&files);
         let mut unpacked = Vec::with_capacity(files.len());
         for file in files {
-            // An archive in a project is a release or a backup.
-            let is_wanted = file.named || self.projects.is_evidence(&file.name) || offline::is_compressed_log(&file);
-            for file in if is_wanted { offline::unpacked(file, &mut room) } else { vec![file] } {
+            for file in if self.is_unpacked(&file) { offline::unpacked(file, &mut room) } else { vec![file] } {
                 match mail::unwrapped(&file) {
                     Some(parts) => unpacked.extend(parts.into_iter().flat_map(|it| offline::unpacked(it, &mut room))),
                     None => unpacked.push(file),
@@ -285,6 +283,12 @@ impl Assembly {
             }
         }
         unpacked.into_iter().map(wrapping::unwrapped).collect()
+    }
+
+    /// An archive in a folder that is checked for its deployment is a release or a backup. A rotated log counts everywhere.
+    fn is_unpacked(&self, file: &RawFile) -> bool {
+        let counts = |start: String| !self.projects.is_in_project(&file.name) || has_timed_lines(start.as_bytes());
+        file.named || self.projects.is_evidence(&file.name) || offline::compressed_text(file).is_some_and(counts)
     }
 
     fn finish(mut self) -> Result<Snapshot, SnapshotError> {
@@ -343,8 +347,9 @@ impl Assembly {
         {
             return Ok(snapshot);
         }
-        let seen: Vec<String> =
-            snapshot.skipped.iter().take(5).map(|skipped| format!("{}: {}", skipped.name, skipped.reason)).collect();
+        let unread = snapshot.gaps.iter().map(|gap| (&gap.input, &gap.reason));
+        let unused = unread.chain(snapshot.skipped.iter().map(|skipped| (&skipped.name, &skipped.reason)));
+        let seen: Vec<String> = unused.take(5).map(|(name, reason)| format!("{name}: {reason}")).collect();
         let help = "pass patroni.yml, a capture, a DCS dump, or the members' responses to GET /patroni";
         let help = if seen.is_empty() { help.to_owned() } else { format!("{help}\n{}", seen.join("\n")) };
         Err(SnapshotError::Nothing { help })

@@ -59,8 +59,10 @@ impl Assembly {
         files: &mut Vec<RawFile>,
         vocabulary: Vocabulary<'_>,
     ) {
-        let Evaluation { renderings, service_files, inputs, left_out, unusable, unused, encrypted } = evaluation;
+        let Evaluation { renderings, service_files, inputs, left_out, unusable, unused, encrypted, absent } =
+            evaluation;
         self.snapshot.encrypted_files.extend(encrypted);
+        self.snapshot.absent_files.extend(absent);
         for (name, what) in unused {
             if !self.named.contains(&name) {
                 files.retain(|file| file.name != name);

@@ -17,7 +17,7 @@ use crate::input::bounds::{MAX_EXPANSION, MAX_FILE_BYTES, MAX_FILES, MAX_NESTING
 use crate::input::offline::container::{Container, Location, OpenContainer, Seekable};
 use crate::input::offline::room::Room;
 use crate::input::offline::{NOT_REGULAR, exclusion, read_bounded, reason, too_large, too_many_files};
-use crate::input::{RawFile, Unread, has_timed_lines, text};
+use crate::input::{RawFile, Unread, text};
 
 /// How a compressed file begins.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
@@ -120,10 +120,10 @@ pub(super) fn is_capture(container: &Container) -> bool {
     is_tar(&start) && memchr::memmem::find(&start, b"\"patrolint_capture\"").is_some()
 }
 
-/// Whether a container is a single log that is compressed.
-pub(super) fn is_compressed_log(container: &Container) -> bool {
+/// The start of the text in a container, if that is a single compressed file.
+pub(super) fn compressed_text(container: &Container) -> Option<String> {
     let start = decompressed_start(container);
-    !is_tar(&start) && has_timed_lines(text::decode(&start).text.as_bytes())
+    (!start.is_empty() && !is_tar(&start)).then(|| text::decode(&start).text.into_owned())
 }
 
 /// The start of what is compressed in a container. It is empty if that is not compressed.

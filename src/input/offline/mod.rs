@@ -104,9 +104,9 @@ pub fn unpacked(file: RawFile, room: &mut Room) -> Vec<RawFile> {
     }
 }
 
-/// Whether a file is a single log that is compressed.
-pub fn is_compressed_log(file: &RawFile) -> bool {
-    container_of(file).is_some_and(|container| archive::is_compressed_log(&container))
+/// The start of the text in a file, if that is a single compressed one.
+pub fn compressed_text(file: &RawFile) -> Option<String> {
+    archive::compressed_text(&*container_of(file)?)
 }
 
 /// `None` if the file is no archive.

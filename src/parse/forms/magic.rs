@@ -38,7 +38,9 @@ pub fn magic(bytes: &[u8]) -> Option<&'static str> {
 pub fn is_text_with_zeros(path: &str, bytes: &[u8]) -> bool {
     let start = &bytes[..bytes.len().min(START_BYTES)];
     let is_named_as_text = [".csv", ".json", ".log", ".out", ".txt"].iter().any(|end| path.ends_with(end));
-    magic(bytes) == Some(BINARY) && start.iter().any(|byte| *byte != 0) && (is_named_as_text || !text::is_binary(start))
+    magic(bytes) == Some(BINARY)
+        && start.iter().any(u8::is_ascii_alphanumeric)
+        && (is_named_as_text || !text::is_binary(start))
 }
 
 #[cfg(test)]

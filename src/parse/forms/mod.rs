@@ -769,7 +769,9 @@ mod tests {
         let configuration = b"scope: demo\nname: pg\xff\n";
         let message = "configuration, the file is not UTF-8: byte 0xff at offset 20 at 20";
         assert_eq!(kind(file("patroni.yml", configuration, true)), message);
-        assert_eq!(kind(file("notes", b"abc\xff", true)), "it is not UTF-8 at byte 3");
+        assert_eq!(kind(file("notes", b"abc\xff", true)), "it is text, which is not a supported form");
+        let zeros = "it has zero bytes, as UTF-16 without a byte order mark does; save it as UTF-8";
+        assert_eq!(kind(file("notes", b"a\0b\0c\0", true)), zeros);
     }
 
     #[test]

@@ -25,8 +25,6 @@ pub(super) struct Unwrapper {
 
 impl Unwrapper {
     pub(super) fn push(&mut self, number: usize, text: &str, out: &mut dyn FnMut(Line)) {
-        // A crash, or logrotate's copytruncate, leaves zeros before the next line.
-        let text = text.trim_start_matches('\0');
         let taken = self.journal.take(number, text);
         if let Some((number, record)) = taken.ended {
             self.push_record(Line::at(number), &record, 0, out);

@@ -200,8 +200,12 @@ impl<'a> Run<'a> {
             scope.layers.extend(target.files.iter().cloned());
         }
         let names = entry.as_sequence().unwrap_or(std::slice::from_ref(entry)).iter().filter_map(Node::as_str);
-        let mut found = names.map(|name| self.repository.find(&around.folders, "vars", &python_str(&scope.text(name))));
+        let names: Vec<String> = names.map(|name| python_str(&scope.text(name))).collect();
+        let mut found = names.iter().map(|name| self.repository.find(&around.folders, "vars", name));
         let paths = found.find(|paths| !paths.is_empty()).unwrap_or_default();
+        if paths.is_empty() {
+            names.iter().for_each(|name| self.repository.note_absent(name));
+        }
         let mut layers: Vec<Layer> = Vec::new();
         for variables in paths.iter().filter_map(|path| self.repository.variables(path)) {
             let earlier = |name: &str| layers.iter().rev().find_map(|layer| layer.get(name));

@@ -182,7 +182,11 @@ impl<'a> Run<'a> {
         let Some(name) = self.text_of(task, argument, around, target) else { return Default::default() };
         let mut folders = around.folders.to_vec();
         folders.insert(if kind == "tasks" { 0 } else { folders.len().min(1) }, directory(around.file).to_owned());
-        (self.repository.find(&folders, kind, &name), !name.contains(UNKNOWN))
+        let paths = self.repository.find(&folders, kind, &name);
+        if paths.is_empty() && kind == "vars" && target.is_certain {
+            self.repository.note_absent(&name);
+        }
+        (paths, !name.contains(UNKNOWN))
     }
 
     fn text_of(
