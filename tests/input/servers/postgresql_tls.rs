@@ -1,6 +1,6 @@
 //! No TLS setting makes a login to PostgreSQL weaker than it is with libpq.
 //!
-//! `fixtures/tls/make-revocation.sh` makes the files. With them, psql 15 connects to a real server with `valid.crl` alone.
+//! `fixtures/tls/make-revocation.sh` makes the files. `openssl verify -crl_check_all`, like libpq, accepts the server only with the two valid lists.
 
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -34,12 +34,14 @@ fn the_system_authorities_imply_verify_full() {
 fn revocation_lists_count_for_the_whole_chain() {
     for mode in ["prefer", "verify-full"] {
         let with = |key: &str, value: &str| json!({"sslmode": mode, "sslrootcert": "authorities.crt", key: value});
-        assert_eq!(log_in(&with("sslcrl", "valid.crl"), &[]).0, [Login::Encrypted]);
-        for list in ["revoked.crl", "intermediate-revoked.crl", "revoked-later.crl"] {
+        for list in ["valid.crl", "version-1-valid.crl"] {
+            assert_eq!(log_in(&with("sslcrl", list), &[]).0, [Login::Encrypted]);
+        }
+        for list in ["revoked.crl", "intermediate-revoked.crl", "revoked-later.crl", "version-1-revoked.crl"] {
             assert_refused(&with("sslcrl", list), &[], "its certificate is revoked");
         }
         assert_refused(&with("sslcrldir", "directory"), &[], "its certificate is revoked");
-        for list in ["expired.crl", "only-root.crl"] {
+        for list in ["expired.crl", "only-root.crl", "forged.crl"] {
             assert_refused(&with("sslcrl", list), &[], "current revocation list");
         }
         assert_refused(&with("sslcrl", "server.crt"), &[], "contains no revocation list");

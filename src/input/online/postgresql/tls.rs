@@ -31,7 +31,7 @@ pub(super) async fn handshake(
             Some(Error::InvalidCertificate(CertificateError::Revoked)) => failed("its certificate is revoked"),
             Some(Error::InvalidCertRevocationList(_)) => failed(
                 "sslcrl and sslcrldir do not show that its certificate is still valid; each authority in its chain needs a \
-                 current revocation list of version 2, and the certificate must be of X.509 version 3",
+                 current revocation list",
             ),
             Some(Error::InvalidCertificate(_)) => failed("its certificate does not pass the check against sslrootcert"),
             _ => failed("the TLS handshake failed"),

@@ -12,7 +12,7 @@ use crate::input::online::tls::chain::{self, ChainLink};
 use crate::input::online::tls::failure::Refusal;
 
 /// Further certificates from a server are ignored, because each can cost the check of a signature.
-const MAX_SENT: usize = 16;
+pub(super) const MAX_SENT: usize = 16;
 
 /// The certificates that the settings or the system trust.
 #[derive(Debug)]

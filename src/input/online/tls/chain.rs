@@ -167,7 +167,7 @@ impl ChainLink {
     }
 
     /// Without `keyUsage`, a key may be used for anything.
-    fn allows(&self, usage: fn(&KeyUsage) -> bool) -> bool {
+    pub fn allows(&self, usage: fn(&KeyUsage) -> bool) -> bool {
         self.fields().get_extension::<KeyUsage>().is_ok_and(|found| found.is_none_or(|(_, allowed)| usage(&allowed)))
     }
 
@@ -184,11 +184,11 @@ impl ChainLink {
         self.fields().version() == Version::V1 && self.fields().extensions().is_none()
     }
 
-    fn basic_constraints(&self) -> Option<BasicConstraints> {
+    pub fn basic_constraints(&self) -> Option<BasicConstraints> {
         self.fields().get_extension().ok()?.map(|(_, constraints)| constraints)
     }
 
-    fn fields(&self) -> &TbsCertificate {
+    pub fn fields(&self) -> &TbsCertificate {
         self.parsed.tbs_certificate()
     }
 }

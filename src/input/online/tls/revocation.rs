@@ -1,26 +1,39 @@
-//! Checks a server's certificate against certificate revocation lists (CRLs).
+//! Checks a server's certificate against certificate revocation lists (CRLs). rustls cannot read those of version 1, which
+//! `openssl ca -gencrl` writes without `crlnumber`.
 
 use std::fs;
-use std::sync::Arc;
 
-use rustls::client::WebPkiServerVerifier;
-use rustls::client::danger::ServerCertVerifier as _;
 use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, ServerName, UnixTime};
-use rustls::{CertRevocationListError, CertificateError, Error, OtherError, RootCertStore};
-use x509_cert::Certificate;
-use x509_cert::der::Decode as _;
+use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, UnixTime};
+use rustls::{CertRevocationListError, CertificateError, Error};
+use x509_cert::crl::TbsCertList;
+use x509_cert::der::asn1::{Any, BitString};
+use x509_cert::der::oid::db::rfc5280::ID_CE_ISSUING_DISTRIBUTION_POINT;
+use x509_cert::der::{Decode as _, Encode as _, Tag};
+use x509_cert::ext::Extension;
+use x509_cert::ext::pkix::{CrlDistributionPoints, IssuingDistributionPoint, KeyUsage};
 
 use crate::input::online::OnlineError;
 use crate::input::online::settings::Tls;
-use crate::input::online::tls::{PROVIDER, read, unusable};
+use crate::input::online::tls::authorities::MAX_SENT;
+use crate::input::online::tls::chain::{self, ChainLink};
+use crate::input::online::tls::{read, signature, unusable};
+
+/// The field `version` of a list of version 2, in DER.
+const VERSION_2: [u8; 3] = [2, 1, 1];
 
 /// Requires a current list from every authority in the chain, as libpq does with `X509_V_FLAG_CRL_CHECK_ALL`.
 #[derive(Debug)]
 pub struct RevocationCheck {
-    verifier: Arc<WebPkiServerVerifier>,
-    /// The trusted certificates that are no roots. rustls would not check them if they were trust anchors.
-    intermediates: Vec<CertificateDer<'static>>,
+    lists: Vec<RevocationList>,
+    trusted: Vec<ChainLink>,
+}
+
+#[derive(Debug)]
+struct RevocationList {
+    fields: TbsCertList,
+    signed_part: Vec<u8>,
+    signature: BitString,
 }
 
 impl RevocationCheck {
@@ -34,48 +47,85 @@ impl RevocationCheck {
         let mut lists = Vec::new();
         for name in files(tls)? {
             let pem = read(&name)?;
-            for list in CertificateRevocationListDer::pem_slice_iter(&pem) {
-                lists.push(list.map_err(|_| unusable(&name, "it contains a malformed revocation list"))?);
+            for der in CertificateRevocationListDer::pem_slice_iter(&pem) {
+                let list = der.ok().and_then(|der| RevocationList::parse(&der));
+                lists.push(list.ok_or_else(|| unusable(&name, "it contains a malformed revocation list"))?);
             }
         }
         if lists.is_empty() {
             return Err(unusable(source, "it contains no revocation list in PEM format"));
         }
-        // rustls takes the first list of an authority, and OpenSSL the newest one.
-        lists.sort_by_cached_key(|list| std::cmp::Reverse(issued_at(list)));
-
-        let (roots, intermediates): (Vec<_>, Vec<_>) = authorities.into_iter().partition(|it| is_self_issued(it));
-        let mut anchors = RootCertStore::empty();
-        anchors.add_parsable_certificates(roots);
-        let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(anchors), Arc::new(PROVIDER.clone()))
-            .with_crls(lists)
-            .enforce_revocation_expiration()
-            .build()
-            .map_err(|_| unusable(source, "patrolint needs revocation lists of version 2, and the root authority"))?;
-        Ok(Some(Self { verifier, intermediates }))
+        Ok(Some(Self { lists, trusted: authorities.iter().filter_map(ChainLink::parse).collect() }))
     }
 
     /// # Errors
     ///
     /// A certificate of the chain is revoked, or the lists do not show that it is not.
-    pub fn verify(
-        &self,
-        certificate: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
-        now: UnixTime,
-    ) -> Result<(), Error> {
-        let intermediates: Vec<_> = intermediates.iter().chain(&self.intermediates).cloned().collect();
-        match self.verifier.verify_server_cert(certificate, &intermediates, name, &[], now) {
-            // rustls checks the name after the chain and the lists. Whether the name matters is the caller's decision.
-            Ok(_)
-            | Err(Error::InvalidCertificate(
-                CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
-            )) => Ok(()),
-            Err(revoked @ Error::InvalidCertificate(CertificateError::Revoked)) => Err(revoked),
-            Err(other) => Err(CertRevocationListError::Other(OtherError(Arc::new(other))).into()),
+    pub fn verify(&self, der: &CertificateDer<'_>, sent: &[CertificateDer<'_>], now: UnixTime) -> Result<(), Error> {
+        const NO_LIST: Error = Error::InvalidCertRevocationList(CertRevocationListError::ParseError);
+        let server = ChainLink::parse(der).ok_or(NO_LIST)?;
+        let sent = Vec::from_iter(sent.iter().take(MAX_SENT).filter_map(ChainLink::parse));
+        let issuers = chain::issuers(&server, &sent, &self.trusted, now).map_err(|_| NO_LIST)?;
+        let links = Vec::from_iter([&server].into_iter().chain(issuers));
+        for (index, link) in links.iter().enumerate() {
+            // The root has issued its own certificate.
+            let issuer = links.get(index + 1).unwrap_or(link);
+            let lists = self.lists.iter().filter(|it| it.is_current(now) && it.covers(link) && it.is_signed_by(issuer));
+            let newest = lists.max_by_key(|it| it.fields.this_update.to_unix_duration()).ok_or(NO_LIST)?;
+            let mut revoked = newest.fields.revoked_certificates.iter().flatten();
+            if revoked.any(|it| it.serial_number == *link.fields().serial_number()) {
+                return Err(CertificateError::Revoked.into());
+            }
         }
+        Ok(())
     }
+}
+
+impl RevocationList {
+    fn parse(der: &[u8]) -> Option<Self> {
+        let [signed, _, signature] = <[Any; 3]>::try_from(Vec::<Any>::from_der(der).ok()?).ok()?;
+        // A list of version 1 leaves the version out, but x509-cert requires it.
+        let fields = [&VERSION_2, signed.value().strip_prefix(&VERSION_2).unwrap_or(signed.value())].concat();
+        Some(Self {
+            fields: Any::new(Tag::Sequence, fields).ok()?.decode_as().ok()?,
+            signed_part: signed.to_der().ok()?,
+            signature: signature.decode_as().ok()?,
+        })
+    }
+
+    fn is_current(&self, now: UnixTime) -> bool {
+        self.fields.this_update.to_unix_duration().as_secs() <= now.as_secs()
+            && self.fields.next_update.is_none_or(|it| now.as_secs() <= it.to_unix_duration().as_secs())
+    }
+
+    /// Whether it would name the certificate if that were revoked. A critical extension limits a list, as in a delta CRL.
+    fn covers(&self, link: &ChainLink) -> bool {
+        let admits = |it: &Extension| match it.extn_id {
+            ID_CE_ISSUING_DISTRIBUTION_POINT => {
+                IssuingDistributionPoint::from_der(it.extn_value.as_bytes()).is_ok_and(|it| is_in_scope(link, &it))
+            }
+            _ => !it.critical,
+        };
+        self.fields.issuer == *link.fields().issuer() && self.fields.crl_extensions.iter().flatten().all(admits)
+    }
+
+    fn is_signed_by(&self, issuer: &ChainLink) -> bool {
+        let (key, bytes) = (issuer.fields().subject_public_key_info(), self.signature.raw_bytes());
+        let mut algorithms = signature::algorithms(&self.fields.signature);
+        issuer.allows(KeyUsage::crl_sign)
+            && algorithms.any(|it| signature::has_signed(key, it, &self.signed_part, bytes))
+    }
+}
+
+/// Source: RFC 5280, section 6.3.3 (b).
+fn is_in_scope(link: &ChainLink, scope: &IssuingDistributionPoint) -> bool {
+    let is_authority = link.basic_constraints().is_some_and(|it| it.ca);
+    let is_other_kind = if is_authority { scope.only_contains_user_certs } else { scope.only_contains_ca_certs };
+    let is_partial = scope.only_some_reasons.is_some() || scope.indirect_crl || scope.only_contains_attribute_certs;
+    let points = link.fields().get_extension::<CrlDistributionPoints>().ok().flatten();
+    let is_named =
+        points.is_some_and(|(_, all)| all.0.iter().any(|it| it.distribution_point == scope.distribution_point));
+    !is_other_kind && !is_partial && (is_named || scope.distribution_point.is_none())
 }
 
 /// The named file, and the files of the directory that OpenSSL would look up, such as `9d66eef0.r0`.
@@ -90,13 +140,4 @@ fn files(tls: &Tls) -> Result<Vec<String>, OnlineError> {
         }
     }
     Ok(names)
-}
-
-fn issued_at(list: &[u8]) -> Option<std::time::Duration> {
-    let list: x509_cert::crl::CertificateList = x509_cert::crl::CertificateList::from_der(list).ok()?;
-    Some(list.tbs_cert_list.this_update.to_unix_duration())
-}
-
-fn is_self_issued(der: &[u8]) -> bool {
-    Certificate::from_der(der).is_ok_and(|it| it.tbs_certificate().subject() == it.tbs_certificate().issuer())
 }

@@ -12,17 +12,21 @@ pub(super) fn has_signed_certificate(key: &SubjectPublicKeyInfoOwned, certificat
     let (Some(message), Some(signature)) = (certificate::signed_part(der), certificate.signature().as_bytes()) else {
         return false;
     };
-    algorithms(certificate).any(|algorithm| has_signed(key, algorithm, &message, signature))
+    algorithms(certificate.tbs_certificate().signature())
+        .any(|algorithm| has_signed(key, algorithm, &message, signature))
 }
 
 pub(super) fn is_supported(key: &SubjectPublicKeyInfoOwned, certificate: &Certificate) -> bool {
-    algorithms(certificate).any(|algorithm| is_same(&key.algorithm, &algorithm.public_key_alg_id()))
+    algorithms(certificate.tbs_certificate().signature())
+        .any(|algorithm| is_same(&key.algorithm, &algorithm.public_key_alg_id()))
 }
 
-/// The algorithms that can check the signature on a certificate, one for each kind of key.
-fn algorithms(certificate: &Certificate) -> impl Iterator<Item = &'static dyn SignatureVerificationAlgorithm> {
+/// The algorithms that can check a signature of this type, one for each kind of key.
+pub(super) fn algorithms(
+    kind: &AlgorithmIdentifierOwned,
+) -> impl Iterator<Item = &'static dyn SignatureVerificationAlgorithm> {
     let all = PROVIDER.signature_verification_algorithms.all.iter().copied();
-    all.filter(|algorithm| is_same(certificate.tbs_certificate().signature(), &algorithm.signature_alg_id()))
+    all.filter(|algorithm| is_same(kind, &algorithm.signature_alg_id()))
 }
 
 pub(super) fn has_signed(

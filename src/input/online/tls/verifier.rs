@@ -57,7 +57,7 @@ impl ServerCertVerifier for Verifier {
         if let Some(authorities) = &self.authorities {
             authorities.verify(der, intermediates, now)?;
             if let Some(revocation) = &self.revocation {
-                revocation.verify(der, intermediates, name, now)?;
+                revocation.verify(der, intermediates, now)?;
             }
             if !self.any_name {
                 verify_name(der, name)?;
