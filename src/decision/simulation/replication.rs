@@ -48,11 +48,13 @@ impl Simulation {
         let node =
             Some(&self.nodes[me]).filter(|node| node.postgres == Postgres::Primary && !node.faults.postgres_hangs)?;
         let names = &node.standby_names.1;
-        let confirming =
-            || self.standbys(me).filter(|it| it.link == Link::Streaming && is_named(names, it)).map(|it| it.position);
-        let is_enough =
-            |position: &Position| names.num <= confirming().filter(|other| position.lsn <= other.lsn).count() as i128;
-        if names.num == 0 { Some(node.position) } else { confirming().filter(is_enough).max_by_key(|it| it.lsn) }
+        if names.num == 0 {
+            return Some(node.position);
+        }
+        let standbys = self.standbys(me).filter(|it| it.link == Link::Streaming && is_named(names, it));
+        let confirmed = Vec::from_iter(standbys.map(|it| it.position));
+        let is_enough = |own: &&Position| names.num <= confirmed.iter().filter(|it| own.lsn <= it.lsn).count() as i128;
+        confirmed.iter().filter(is_enough).max_by_key(|it| it.lsn).copied()
     }
 
     fn acknowledge(&mut self, me: usize) {
