@@ -14,7 +14,7 @@ use crate::diagnosis::history::tracks::logged_streams;
 use crate::diagnosis::refusal::{self, RefusedRequest, Search};
 use crate::diagnosis::session::Session;
 use crate::diagnosis::state::failed_action;
-use crate::diagnosis::ticket::{Ticket, has_description, has_prose_outside_readme};
+use crate::diagnosis::ticket::{Ticket, has_description};
 use crate::diagnosis::undated::UndatedLines;
 use crate::diagnosis::unknowns;
 use crate::evidence::ClusterSnapshot;
@@ -113,7 +113,7 @@ impl Analysis {
         }
         let own = self.snapshot.clusters.first_mut().and_then(|cluster| cluster.logs.take());
         let material = own.map(|logs| *logs).or_else(|| self.snapshot.logs.pop());
-        let mut material = material.unwrap_or_else(|| Material::without_lines(Vec::new()));
+        let mut material = material.unwrap_or_default();
         material.files.clone_from(&self.snapshot.log_files);
         self.diagnose_one(material, pages, facts)
     }
@@ -161,9 +161,7 @@ impl Analysis {
 
     fn diagnose_one(&mut self, material: Material, pages: &CausePages, facts: &[Assumed]) -> diagnosis::Report {
         let lines = std::mem::take(&mut self.snapshot.other_lines);
-        let mut ticket = Ticket::of(&lines);
-        ticket.has_prose &= has_prose_outside_readme(&lines, &material.files);
-        let is_described = has_description(&lines, &material.files);
+        let mut ticket = Ticket::of(&lines, &material.files);
         let session = Session::of(lines);
         let (snapshot, additions, registry) = (&self.snapshot, &self.snapshot.additions, self.registry());
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
@@ -193,7 +191,7 @@ impl Analysis {
             !told.any(|(code, subject)| *code == finding.code && *subject == finding.subject)
         });
         let is_observed =
-            !is_described && present::end_incidents(snapshot, self.given, &diagnosis, &mut explanations, &problems);
+            !ticket.has_prose && present::end_incidents(snapshot, self.given, &diagnosis, &mut explanations, &problems);
         if snapshot.clusters.iter().any(ClusterSnapshot::has_own_state) {
             present::confirm_incidents(&diagnosis.incidents, &mut explanations, &problems);
         }
@@ -237,7 +235,7 @@ impl Analysis {
         }
         report.coverage.add_gaps(unknowns_about(Premise::ClientLogin));
         report.key_changes = std::mem::take(&mut ticket.key_changes);
-        report.coverage.add_gaps(unanswered(&report, &ticket, is_described, snapshot));
+        report.coverage.add_gaps(unanswered(&report, &ticket, snapshot));
         let faults = faults.into_iter().chain(more_faults).chain(pages.unknown_effects());
         report.coverage.add_gaps(
             faults.map(|(code, reason)| {
@@ -320,7 +318,7 @@ pub(super) const UNREAD_SENTENCES: &str =
     "what is pasted shows no failure, but patrolint does not interpret the sentences around it";
 
 /// Somebody describes a problem, or a log is of Patroni or has warnings or unknown lines. That no incident is found is then no all-clear, unless the input shows a cluster that runs.
-fn unanswered(report: &diagnosis::Report, ticket: &Ticket, is_described: bool, snapshot: &Snapshot) -> Option<Unknown> {
+fn unanswered(report: &diagnosis::Report, ticket: &Ticket, snapshot: &Snapshot) -> Option<Unknown> {
     let diagnosis = &report.diagnosis;
     let needs_end = |event: &LogEvent| {
         event.program == Some(Program::Patroni)
@@ -334,7 +332,7 @@ fn unanswered(report: &diagnosis::Report, ticket: &Ticket, is_described: bool, s
         || events.iter().any(|event| event.class == EventClass::State && !event.has("patroni.lock_owner"))
         || snapshot.clusters.iter().any(|cluster| cluster.leader().is_some());
     let reason = match (runs, report.findings.is_empty()) {
-        (true, true) if is_described && diagnosis.incidents.is_empty() => UNREAD_SENTENCES,
+        (true, true) if ticket.has_prose && diagnosis.incidents.is_empty() => UNREAD_SENTENCES,
         (true, true) => return None,
         (true, false) if !ticket.has_prose => return None,
         (true, false) => "it shows no failure, but one of the mistakes in the configuration can be what it is about",

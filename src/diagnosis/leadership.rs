@@ -6,10 +6,11 @@ use crate::diagnosis::attempt::{Attempt, Progress};
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::history::History;
 use crate::diagnosis::race::{NOT_READY, Race, Watchdogs};
-use crate::diagnosis::succession::{RELEASED, Succession};
+use crate::diagnosis::succession::{FULFILLED, RELEASED, Succession};
 use crate::diagnosis::{Action, Check, Incident, Open, Outcome, Possible, proofs};
 use crate::logs::material::Material;
 use crate::logs::message::shown::{Key, Step};
+use crate::logs::run::UNKNOWN_INFO;
 use crate::logs::terms::Term;
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::Stamp;
@@ -177,6 +178,9 @@ impl<'m> Watch<'m> {
             .filter(|_| own.is_none_or(|it| it.has_led(event.time.map_or(0, Stamp::micros), is_lost, history.timing)));
         loss.push(event);
         let mut incident = Incident::of_lines(Action::Failover, leader, &loss);
+        let mut own_lines = history.terms.at(index).into_iter().flat_map(|term| &events[term.event.min(index)..index]);
+        incident.has_removed_request =
+            !is_cancelled && loss.len() == 1 && own_lines.any(|it| it.is(FULFILLED) && it.writer() == winner);
         match succession.last().filter(|it| ends(it) && Some(it.holder.as_str()) != leader) {
             _ if !is_cancelled => (incident.outcome, incident.winner) = (Outcome::Accepted, winner.map(str::to_owned)),
             // The others follow a member whose `pre_promote` script still runs, and it can fail there, too.
@@ -202,13 +206,14 @@ impl<'m> Watch<'m> {
     fn only_silent_member(&self, loss: &[&'m LogEvent], promotion: usize) -> Option<&'m str> {
         let silent = BTreeSet::from_iter(loss.iter().filter_map(|line| line.field("member")));
         let name = silent.first().copied().filter(|_| silent.len() == 1)?;
-        // Patroni logs these only on a replica, or about one.
+        // Patroni logs these only on a replica, or about one. An unknown line can be any of them.
         let is_replica = self.material.timeline.events[..promotion].iter().rev().take(MAX_EVENTS).any(|it| {
-            it.field("candidate") == Some(name)
+            it.kind == UNKNOWN_INFO
+                || it.field("candidate") == Some(name)
                 || it.is_step(Step::Objects) && it.field("member") == Some(name)
                 || it.is("patroni.member_answered") && it.writer() == Some(name)
         });
-        (!is_replica && self.material.unreadable.is_empty() && !self.has_just_started(promotion)).then_some(name)
+        (!is_replica && !self.has_just_started(promotion)).then_some(name)
     }
 
     /// Whether the writer of a line, or its PostgreSQL, started shortly before it.

@@ -83,6 +83,9 @@ pub struct Incident {
     pub nodes: Vec<String>,
     /// What patrolint predicts for the same request on the tables and settings in the material, if it explains the refusal.
     pub prediction: Option<Box<Prediction>>,
+    /// Whether the winner has removed a request from the DCS, and no line shows the loss of the leader.
+    /// That can have been a switchover, a manual failover, or a schedule that a crash has overtaken.
+    pub(crate) has_removed_request: bool,
 }
 
 /// A line that proves something; its secrets are hidden.
@@ -105,12 +108,13 @@ impl From<&LogEvent> for Evidence {
 }
 
 /// What was tried, or happened.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, serde::Serialize, strum::Display)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize, strum::Display)]
 #[strum(serialize_all = "lowercase")]
 #[serde(rename_all = "lowercase")]
 #[cfg_attr(feature = "internals", derive(schemars::JsonSchema))]
 pub enum Action {
     /// Somebody asked for a switchover.
+    #[serde(skip_deserializing)]
     Switchover,
     /// Somebody asked for a failover, or the leader was lost.
     Failover,

@@ -21,7 +21,9 @@ const OTHER: &str = "?";
 
 /// What the REST API can have answered: each different answer once. None: the lines contradict each other.
 pub(super) fn possible_answers(attempt: &Attempt<'_>, history: &History, facts: &Facts<'_>) -> Vec<(u16, String)> {
-    let (asked, local, mut answers, mut found) = (asked(attempt), LOCAL(), Answers::default(), Vec::new());
+    // The REST API does not look at the state of its own process.
+    let (asked, local, mut answers, mut found) =
+        (asked(attempt), LocalState::default(), Answers::default(), Vec::new());
     asked.iter().for_each(|(name, status)| answers.set(name, status.clone()));
     let now = attempt.time().map_or(0.0, |time| time.seconds());
     for behaviours in facts.releases_of(attempt.leader()).into_iter().map(Behaviours::of) {
@@ -80,20 +82,6 @@ fn reachable(nofailover: bool, watchdog_failed: bool) -> MemberStatus {
         watchdog_failed,
     }
 }
-
-/// The facts of a process that the REST API does not look at.
-const LOCAL: fn() -> LocalState = || LocalState {
-    running: true,
-    starting: false,
-    primary: true,
-    timeline: None,
-    lsn: 0,
-    watchdog_healthy: true,
-    in_failsafe: false,
-    system_identifier: String::new(),
-    server_version: None,
-    tags: Tags::default(),
-};
 
 /// All states that the lines allow. `is_by_priority` says whether the configuration has synchronous mode without a quorum.
 fn states(
@@ -155,16 +143,5 @@ fn cluster(leader: Option<String>, members: &BTreeSet<&str>, sync: SyncState, be
         api_url: Some("http://localhost:8008/patroni".to_owned()),
         ..Member::load(name, "{}", None, behaviours)
     };
-    Cluster {
-        initialize: None,
-        leader,
-        last_lsn: 0,
-        members: members.iter().map(member).collect(),
-        failover: None,
-        sync,
-        timeline: 1,
-        switchpoints: Default::default(),
-        malformed_history: None,
-        failsafe: None,
-    }
+    Cluster { leader, members: members.iter().map(member).collect(), sync, timeline: 1, ..Cluster::default() }
 }

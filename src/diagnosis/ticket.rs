@@ -39,7 +39,7 @@ pub struct Ticket {
     pub(crate) mentioned: BTreeSet<String>,
     /// Those of them that stand in a sentence.
     pub(crate) in_prose: BTreeSet<String>,
-    /// Whether a person has written a sentence in it.
+    /// Whether a person describes something in it.
     pub(crate) has_prose: bool,
     /// Whether a sentence says in English that WAL piles up.
     pub(crate) has_wal_growth: bool,
@@ -59,8 +59,8 @@ pub struct Ticket {
 
 impl Ticket {
     /// Reads the lines.
-    pub fn of(lines: &[(Place, RawValue)]) -> Self {
-        let lines: Vec<&str> = lines.iter().map(|(_, RawValue(line))| line.as_str()).collect();
+    pub fn of(lines_with_places: &[(Place, RawValue)], files: &[String]) -> Self {
+        let lines: Vec<&str> = lines_with_places.iter().map(|(_, RawValue(line))| line.as_str()).collect();
         // A line of YAML sets a value and asks nothing.
         let asking = lines.iter().copied().filter(|line| !is_yaml(line));
         let is_plain = |text: &&str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" _-./".contains(&byte));
@@ -81,12 +81,11 @@ impl Ticket {
             has_wal_growth: lines.iter().any(|line| is_sentence(line) && is_about_wal_growth(line)),
             has_replica_lag: asking.clone().any(|line| is_sentence(line) && is_about_replica_lag(line)),
             primaries: primaries::in_session(&lines),
-            has_prose: asking.clone().any(is_sentence),
+            has_prose: has_description(lines_with_places, files),
             mentioned: names(&mut asking.clone()),
-            key_changes: Vec::new(),
-            shows_failure: false,
             disk_usage: DiskUsage::of(&lines),
             sql_rows: rows.collect(),
+            ..Self::default()
         }
     }
 }
@@ -126,17 +125,6 @@ pub(crate) fn has_description(lines: &[(Place, RawValue)], files: &[String]) -> 
             .map(|(_, line)| line.0.as_str())
             .take_while(|line| typed_command(line).is_none());
         !(files.len() > 1 && name.starts_with("README")) && written.any(|line| !is_yaml(line) && is_sentence(line))
-    })
-}
-
-/// Whether there is a sentence, apart from those in a README that only describes the directory.
-pub(crate) fn has_prose_outside_readme(lines: &[(Place, RawValue)], files: &[String]) -> bool {
-    lines.chunk_by(|one, next| one.0.file == next.0.file).any(|lines| {
-        let is_readme =
-            files.len() > 1 && files[lines[0].0.file].rsplit('/').next().is_some_and(|name| name.starts_with("README"));
-        let mut texts = lines.iter().map(|(_, line)| line.0.as_str());
-        (!is_readme || texts.clone().any(|text| text.starts_with("```")))
-            && texts.any(|text| !is_yaml(text) && is_sentence(text))
     })
 }
 

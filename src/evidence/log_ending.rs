@@ -181,13 +181,8 @@ impl<'m> Ending<'m> {
         if let Some((sync, event)) = &self.sync {
             let span = line(event);
             let names = sync.standbys.join(",");
-            let mut value = views::mapping(
-                span,
-                [
-                    ("leader", Value::String(leader.unwrap_or_default().into())),
-                    ("sync_standby", Value::String(names.clone().into())),
-                ],
-            );
+            let fields = [("leader", leader.unwrap_or_default()), ("sync_standby", &names)];
+            let mut value = views::mapping(span, fields.map(|(name, text)| (name, Value::String(text.into()))));
             if let (Value::Mapping(mapping), Some(quorum)) = (&mut value.value, sync.quorum) {
                 mapping.entries.push(views::entry("quorum", Value::Int(quorum), span));
             }
@@ -275,12 +270,8 @@ fn text(span: Span, value: &str) -> Node {
 fn member(span: Span, name: &str, is_leader: bool, answer: Option<&LoggedAnswer>, tags: Option<&Node>) -> DcsKey {
     let role = if is_leader { "primary" } else { "replica" };
     let url = answer.map_or_else(|| format!("http://{name}:8008/patroni"), |answer| answer.url.clone());
-    let fields = [
-        ("api_url", Value::String(url.into())),
-        ("state", Value::String("running".into())),
-        ("role", Value::String(role.into())),
-    ];
-    let mut json = views::mapping(span, fields);
+    let fields = [("api_url", url.as_str()), ("state", "running"), ("role", role)];
+    let mut json = views::mapping(span, fields.map(|(name, text)| (name, Value::String(text.into()))));
     if let Value::Mapping(mapping) = &mut json.value {
         if is_leader {
             mapping.entries.push(views::entry("xlog_location", Value::Int(RELATIVE_ORIGIN), span));

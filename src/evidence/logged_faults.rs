@@ -16,7 +16,6 @@ use crate::parse::python;
 const WATCHDOG: &str = "reported a failed watchdog";
 const PAUSED_REPLAY: &str = "reported paused WAL replay";
 const NO_ANSWER: &str = "did not answer Patroni's request";
-const DAMAGED_ANSWER: &str = "has a response in the log that cannot be read";
 
 /// When and where something was logged.
 #[derive(Clone, Copy)]
@@ -64,17 +63,14 @@ fn open_faults(material: &Material) -> Faults<'_> {
             }
             // A promotion needs a working watchdog, and it ends replay. Nobody asks the leader whether it can take over.
             _ if leads_now || event.is_step(Step::Promotes) => {
-                ends.extend([WATCHDOG, PAUSED_REPLAY, NO_ANSWER, DAMAGED_ANSWER].map(|fault| ((holder, fault), seen)));
+                ends.extend([WATCHDOG, PAUSED_REPLAY, NO_ANSWER].map(|fault| ((holder, fault), seen)));
             }
             _ => {}
         }
     }
-    for answer in &material.damaged_answers {
-        add((Some(answer.member.as_str()), DAMAGED_ANSWER), Sighting { time: answer.time, place: answer.place });
-    }
     for (member, answer) in &material.answers {
         let (body, seen) = (&answer.body.tree, Sighting { time: answer.time, place: answer.place });
-        ends.extend([NO_ANSWER, DAMAGED_ANSWER].map(|fault| ((Some(member.as_str()), fault), seen)));
+        ends.push(((Some(member.as_str()), NO_ANSWER), seen));
         for (fault, flag) in [(WATCHDOG, body.get("watchdog_failed")), (PAUSED_REPLAY, body.at(&["xlog", "paused"]))] {
             match flag.is_some_and(|flag| python::truthy(&flag.value)) {
                 true => add((Some(member.as_str()), fault), seen),

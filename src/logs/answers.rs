@@ -33,14 +33,6 @@ pub struct LoggedAnswer {
     pub body: Body,
 }
 
-/// The last answer of a member in one file, if it cannot be read. Syslog and terminals cut long lines.
-#[derive(Clone, Debug)]
-pub(crate) struct DamagedAnswer {
-    pub member: String,
-    pub time: Option<Stamp>,
-    pub place: Place,
-}
-
 /// The last answer of each member in one file. Folding keeps only the first of a run.
 #[derive(Clone, Default)]
 pub(super) struct LastAnswers {
@@ -94,28 +86,6 @@ impl LoggedAnswer {
     pub fn scope(&self) -> Option<&str> {
         self.body.tree.at(&["patroni", "scope"])?.as_str()
     }
-}
-
-impl DamagedAnswer {
-    pub(super) fn of(run: &Run) -> Option<Self> {
-        let member = run.field("member").filter(|_| run.is("patroni.member_answered"))?;
-        LoggedAnswer::of(run).is_none().then(|| Self { member: member.to_owned(), time: run.time, place: run.place() })
-    }
-}
-
-/// Whether a replica has replayed a commit from after its own start. A primary that has just restarted to step down has not.
-pub(super) fn is_of_lasting_replica(body: &str) -> bool {
-    // Syslog can have cut the end of the document.
-    let text = |name: &str| Some(body.split_once(&format!("\"{name}\": \""))?.1.split_once('"')?.0);
-    let time = |name: &str| Some(Stamp::read(text(name)?)?.0.micros());
-    let times = time("postmaster_start_time").zip(time("replayed_timestamp"));
-    text("role") == Some("replica") && times.is_some_and(|(started, replayed)| started < replayed)
-}
-
-/// The timeline of a replica. A number at the very end is not taken, because syslog can have cut it.
-pub(super) fn replica_timeline(body: &str) -> Option<u32> {
-    let (number, _) = body.split_once("\"timeline\": ")?.1.split_once([',', '}'])?;
-    number.parse().ok().filter(|_| body.contains("\"role\": \"replica\""))
 }
 
 /// What counts in an answer, as it stands there; `…` stands for the rest.

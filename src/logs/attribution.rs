@@ -14,7 +14,7 @@ use crate::parse::log::{Host, Program};
 const MAX_MEMBERS: usize = 2_000;
 
 /// So many files with a known member are compared with one without.
-const MAX_EXAMPLES: usize = 20;
+pub(super) const MAX_EXAMPLES: usize = 20;
 
 /// The words of a file's name that say which program it is of, and not which member.
 const PROGRAM_WORDS: [&str; 24] = [
@@ -73,7 +73,7 @@ impl<K: Ord> Aliases<K> {
 
 /// Sets the member of each run, and the host of a stream whose heading names one.
 pub(super) fn attribute(runs: &mut [Run], streams: &mut [Stream], files: &[String], known: &KnownMembers) {
-    let mut members = Members::of(runs, streams, known);
+    let members = Members::of(runs, streams, known);
     for stream in streams.iter_mut().filter(|stream| stream.host.is_none()) {
         stream.host = stream.heading.as_deref().and_then(host_in_command).map(Host::named);
     }
@@ -84,7 +84,6 @@ pub(super) fn attribute(runs: &mut [Run], streams: &mut [Stream], files: &[Strin
             stream.host = host_in_file_name(path).or_else(|| host_in_folder(path, common)).map(Host::named);
         }
     }
-    members.add_listeners(runs);
     let writers = writers(streams, files, &members);
     let by_place: Vec<Option<SmolStr>> = streams
         .iter()
@@ -135,8 +134,7 @@ fn writers(streams: &[Stream], files: &[String], members: &Members) -> Vec<Optio
         let by_host = || members.on_host(&host(stream)?);
         let by_heading = || members.in_heading(stream.heading.as_deref()?);
         let by_name = || members.in_path(&files[stream.file]).filter(|_| !is_certain(stream) && !follows_prose(stream));
-        let found =
-            || by_host().or_else(by_pid).or_else(|| members.listeners.get(&index)).or_else(by_heading).or_else(by_name);
+        let found = || by_host().or_else(by_pid).or_else(by_heading).or_else(by_name);
         writers[index] = writers[index].take().or_else(found);
     }
     spread(streams, &mut writers, |it| Some((it.file, it.section, host(it))));
@@ -272,10 +270,7 @@ fn host_in_command(heading: &str) -> Option<&str> {
 /// All members that anything names.
 struct Members {
     names: BTreeSet<SmolStr>,
-    addresses: Vec<(String, String)>,
     hosts: Aliases<String>,
-    /// The streams in which PostgreSQL listens on the address of a member.
-    listeners: Aliases<usize>,
 }
 
 impl Members {
@@ -294,15 +289,7 @@ impl Members {
             known.addresses.iter().map(|(address, member)| (address.as_str(), member.as_str())).chain(answered);
         let hosts =
             addresses.filter_map(|(address, member)| Some((short_host(address.rsplit_once(':')?.0), member.into())));
-        Self { names, addresses: known.addresses.clone(), hosts: Aliases::of(hosts), listeners: Aliases::of([]) }
-    }
-
-    fn add_listeners(&mut self, runs: &[Run]) {
-        let member = |run: &Run| {
-            let address = format!("{}:{}", run.field("host")?, run.field("port")?);
-            self.addresses.iter().find(|(own, _)| *own == address).map(|(_, member)| (run.stream, member.into()))
-        };
-        self.listeners = Aliases::of(runs.iter().filter(|run| run.is("postgres.listening")).filter_map(member));
+        Self { names, hosts: Aliases::of(hosts) }
     }
 
     fn on_host(&self, host: &str) -> Option<SmolStr> {

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::logs::attribution::origin;
+use crate::logs::attribution::{MAX_EXAMPLES, origin};
 use crate::logs::file::Stream;
-use crate::logs::run::{Run, is_overdue};
-use crate::parse::log::{Program, Stamp};
+use crate::logs::run::{Kind, Run};
+use crate::logs::timing::MIN_TTL;
+use crate::parse::log::{Line, Program, Stamp};
 use crate::parse::secrets::prose;
-
-const MARKER: u64 = 0;
 
 /// How far such a log reaches.
 #[derive(Clone, Debug)]
@@ -24,7 +23,7 @@ impl LogExtent {
     /// Reads one of the [`markers`].
     pub(super) fn of(run: &Run, until: Option<Stamp>) -> Option<Self> {
         let host = run.line.host.as_ref().filter(|host| host.is_certain).map(|host| &host.name);
-        run.is_marker(MARKER).then(|| Self {
+        (run.kind == Kind::UNREADABLE).then(|| Self {
             file: run.file,
             writer: run.member.as_ref().or(host).map(|name| prose::mask_named(name)),
             end: run.time.map(|time| time.micros().min(until.map_or(i64::MAX, Stamp::micros))),
@@ -37,43 +36,30 @@ pub(super) fn markers(runs: &[Run], streams: &[Stream], files: &[String]) -> Vec
     // The tools that Patroni runs write into its log, without a time.
     let is_telling = |run: &&Run| run.program().is_some_and(|it| it == Program::Patroni || run.line.time.is_some());
     let of_known_programs = BTreeSet::from_iter(runs.iter().filter(is_telling).map(|it| it.file));
-    let names = PatroniLogNames::of(streams, files);
-    let reaches_further = |stream: &Stream| match stream.own_name {
-        Some(_) => is_overdue(stream.last_known, stream.end.time),
-        None => !of_known_programs.contains(&stream.file) && names.fit(&files[stream.file], stream),
+    let named = streams.iter().filter_map(|it| Some((files[it.file].as_str(), it.own_name.as_deref()?)));
+    let examples = Vec::from_iter(BTreeSet::from_iter(named).into_iter().take(MAX_EXAMPLES));
+    let is_meant_as_log = |stream: &Stream, path: &str| {
+        split(path).1.contains("patroni.log") || examples.iter().any(|example| is_named_like(path, stream, *example))
     };
-    let marker =
-        |(index, stream): (usize, &Stream)| Run { file: stream.file, ..Run::marker(MARKER, index, stream.end) };
+    let reaches_further = |stream: &Stream| match stream.own_name {
+        Some(_) => {
+            stream.last_known.zip(stream.end.time).is_some_and(|(known, end)| MIN_TTL <= end.micros() - known.micros())
+        }
+        None => !of_known_programs.contains(&stream.file) && is_meant_as_log(stream, &files[stream.file]),
+    };
+    let marker = |(index, stream): (usize, &Stream)| Run {
+        file: stream.file,
+        ..Run::new(Line::default(), Kind::UNREADABLE, index, stream.end.time, stream.end.clock)
+    };
     streams.iter().enumerate().filter(|(_, stream)| reaches_further(stream)).map(marker).collect()
 }
 
-/// How the files are named in which a Patroni names itself.
-#[derive(Default)]
-struct PatroniLogNames<'f> {
-    without_digits: BTreeSet<String>,
-    /// The folder and the extension of those that are named after their member.
-    by_member: BTreeSet<(&'f str, &'f str)>,
-}
-
-impl<'f> PatroniLogNames<'f> {
-    fn of(streams: &[Stream], files: &'f [String]) -> Self {
-        let mut names = Self::default();
-        for (file, member) in streams.iter().filter_map(|it| Some((it.file, it.own_name.as_deref()?))) {
-            let (folder, name, extension) = split(&files[file]);
-            names.without_digits.insert(without_digits(name));
-            names.by_member.extend(name.contains(member).then_some((folder, extension)));
-        }
-        names
-    }
-
-    /// Whether a file without any known message is meant as a log of Patroni.
-    fn fit(&self, path: &str, stream: &Stream) -> bool {
-        let (folder, name, extension) = split(path);
-        let can_name_member = self.by_member.contains(&(folder, extension)) && !origin(name).is_empty();
-        name.contains("patroni.log")
-            || self.without_digits.contains(&without_digits(name))
-            || can_name_member && !stream.has_other_format
-    }
+/// Whether a file without any known message is named like the log of a member that names itself.
+fn is_named_like(path: &str, stream: &Stream, (example, member): (&str, &str)) -> bool {
+    let ((folder, name, extension), (other_folder, other, other_extension)) = (split(path), split(example));
+    let can_name_member =
+        (folder, extension) == (other_folder, other_extension) && other.contains(member) && !origin(name).is_empty();
+    without_digits(name) == without_digits(other) || can_name_member && !stream.has_other_format
 }
 
 /// The folder, the file name and its extension.

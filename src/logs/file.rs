@@ -16,12 +16,11 @@ use crate::logs::message::application;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::options::{LogOptions, Side};
-use crate::logs::pasted_text::{PastedText, TextRole, is_ellipsis, is_marked};
+use crate::logs::pasted_text::{PastedText, is_ellipsis, is_marked};
 use crate::logs::run::{Kind, Run, SAME_END_OF_WAL, SLOW_STATEMENT, cut, followed_timeline};
 use crate::logs::standard_output::StandardOutput;
 use crate::logs::unknown_lines;
-use crate::logs::unreadable::{Legibility, Tracker};
-use crate::parse::log::{self, Host, Line, Obstacles, Program, Stamp};
+use crate::parse::log::{self, Host, Line, LogLevel, Obstacles, Program, Stamp};
 use crate::parse::wrapping::prints_file;
 
 /// The runs of one file, and those of all files, may take this much memory.
@@ -58,8 +57,6 @@ pub struct FileLog {
     /// How many lines of runs had no room.
     pub(super) dropped: usize,
     pub(super) logged_lines: usize,
-    /// One for each host. The first is that of the lines without one.
-    pub(super) trackers: Vec<Tracker>,
     /// The number of the first unknown line of Patroni or PostgreSQL that is no error, and how many there are.
     unknown_lines: Option<(usize, usize)>,
     /// Whether any of them is not the output of a program that Patroni runs in a step, such as initdb.
@@ -92,7 +89,6 @@ pub(super) struct Stream {
     /// The postmasters that Patroni started, or that logged their start or their being ready.
     pub postmasters: BTreeSet<u32>,
     writer_changes: usize,
-    tracker: usize,
     open: OpenRuns,
     /// The hash of the last line with its time, to tell a copy from a repetition.
     last_line: Option<(u64, i64)>,
@@ -112,8 +108,8 @@ struct Recognised {
     kind: Option<Kind>,
     own_name: Option<SmolStr>,
     program: Option<Program>,
-    is_damaged: bool,
-    has_more_text: bool,
+    /// Whether it has lost a part of a known message, or more text follows that.
+    is_incomplete: bool,
 }
 
 #[derive(Default)]
@@ -123,9 +119,8 @@ struct Reader {
     /// The stream of each host in the present section.
     current: HashMap<Option<Host>, usize>,
     last_stream: Option<usize>,
-    trackers: HashMap<SmolStr, usize>,
-    /// The tracker and the time of the last logged line.
-    last_logged: (usize, Reading),
+    /// Whether Patroni has done something since its last healthy loop, for which it can run another program.
+    is_in_step: bool,
     section: usize,
     heading: Option<String>,
     follows_blank: bool,
@@ -143,7 +138,6 @@ impl FileLog {
     pub fn of_bytes(name: &str, bytes: &[u8], options: LogOptions) -> Self {
         let mut reader = Reader::new(name, options);
         let obstacles = log::read_text(&text::decode(bytes).text, &mut |line| reader.take(line));
-        reader.drop_cut_name();
         reader.keep_empty_log();
         reader.drop_printed_sentences();
         FileLog { obstacles, ..reader.log }
@@ -226,7 +220,7 @@ impl Reader {
     fn new(name: &str, options: LogOptions) -> Self {
         let output = StandardOutput::of_file(name);
         Self {
-            log: FileLog { name: name.to_owned(), trackers: vec![Tracker::default()], output, ..FileLog::default() },
+            log: FileLog { name: name.to_owned(), output, ..FileLog::default() },
             options,
             follows_blank: true,
             pasted: PastedText::of_file(name),
@@ -251,7 +245,8 @@ impl Reader {
             (recognised, message) = self.recognise(hash, &line);
         }
         if !line.is_logged() && recognised.kind.is_none() {
-            return self.track_text(&line);
+            let is_unknown = self.pasted.is_unknown(line.number, &line.text);
+            return self.count_unknown(line.number, usize::from(is_unknown), false);
         }
         self.log.has_understood_line |=
             recognised.program.is_some() || recognised.kind.is_some_and(|kind| kind.class == EventClass::Failure);
@@ -276,14 +271,14 @@ impl Reader {
             self.log.clocks.read(&line, stream);
         }
         stream = self.name_writer(stream, &recognised);
-        self.track(&line, &recognised, stream, reading);
+        self.count_logged(&line, &recognised);
         self.count_unknown(line.number + 1, line.guessed_lines, false);
         let Stream { last_known, end, has_other_format, .. } = &mut self.log.streams[stream];
         (*end, *has_other_format) = (reading, *has_other_format || !line.has_patroni_format);
         if recognised.program == Some(Program::Patroni) {
             *last_known = reading.time;
         }
-        let Some(mut kind) = recognised.kind.or_else(|| Kind::of_unknown(&line, *last_known, reading.time)) else {
+        let Some(mut kind) = recognised.kind.or_else(|| Kind::of_unknown(&line)) else {
             return;
         };
         let side = reading.time.map_or(Side::Before, |time| self.options.side(time));
@@ -310,41 +305,22 @@ impl Reader {
         }
     }
 
-    /// Notes whether a logged line was understood. An unknown error is reported as such.
-    fn track(&mut self, line: &Line, recognised: &Recognised, stream: usize, reading: Reading) {
-        self.last_logged = (self.log.streams[stream].tracker, reading);
-        let tracker = &mut self.log.trackers[self.last_logged.0];
-        let legibility = match recognised.program {
-            _ if recognised.is_damaged => {
-                tracker.set_stream(stream);
-                Legibility::UnknownMessage
-            }
-            Some(Program::Patroni) => {
-                tracker.take_known(Legibility::of_known(recognised.kind), line, stream, reading);
-                if recognised.has_more_text { Legibility::UnknownText } else { return }
-            }
-            None if recognised.kind.is_none_or(|it| it.class == EventClass::Notice) => Legibility::of_unknown(line),
-            _ => return,
-        };
-        tracker.take_unknown(legibility, line, reading);
-        if legibility != Legibility::Irrelevant {
+    /// Counts a logged line that is not understood. An unknown error is reported as such.
+    fn count_logged(&mut self, line: &Line, recognised: &Recognised) {
+        let class = recognised.kind.map(|it| it.class);
+        if recognised.program == Some(Program::Patroni) && class != Some(EventClass::Routine) {
+            self.is_in_step = class != Some(EventClass::State);
+        }
+        let is_unknown = recognised.program.is_none() && class.is_none_or(|it| it == EventClass::Notice);
+        if recognised.is_incomplete || is_unknown && can_be_of_cluster(line) {
             self.count_unknown(line.number, 1, line.level.is_some());
         }
-    }
-
-    /// The same for a line without a head.
-    fn track_text(&mut self, line: &Line) {
-        let role = self.pasted.take(line.number, &line.text);
-        if role == TextRole::Unknown {
-            self.log.trackers[self.last_logged.0].take_unknown(Legibility::UnknownText, line, self.last_logged.1);
-        }
-        self.count_unknown(line.number, usize::from(role != TextRole::Foreign), false);
     }
 
     fn count_unknown(&mut self, first: usize, count: usize, has_level: bool) {
         if 0 < count {
             self.log.unknown_lines.get_or_insert((first, 0)).1 += count;
-            self.log.has_stray_lines |= has_level || !self.log.trackers[self.last_logged.0].is_in_step();
+            self.log.has_stray_lines |= has_level || !self.is_in_step;
         }
     }
 
@@ -365,13 +341,12 @@ impl Reader {
             return (known.clone(), None);
         }
         let message = KnownMessage::of_line(line);
-        let is_damaged = message.as_ref().is_some_and(KnownMessage::is_damaged);
+        let is_cut = message.as_ref().is_some_and(KnownMessage::is_cut);
         let own_name =
             message.as_ref().and_then(|it| it.field("self")).filter(|name| (1..=MAX_NAME_BYTES).contains(&name.len()));
         let recognised = Recognised {
-            kind: if is_damaged { Some(Kind::UNREADABLE) } else { Kind::of(line, message.as_ref()) },
-            is_damaged,
-            has_more_text: message.as_ref().is_some_and(KnownMessage::has_text_after_end),
+            kind: if is_cut { Some(Kind::UNREADABLE) } else { Kind::of(line, message.as_ref()) },
+            is_incomplete: is_cut || message.as_ref().is_some_and(KnownMessage::has_text_after_end),
             own_name: own_name.map(SmolStr::from),
             program: message.as_ref().map(|it| it.entry.program),
         };
@@ -443,11 +418,7 @@ impl Reader {
         if let Some(former) = self.current.insert(host.clone(), streams.len()) {
             streams[former].open.close_all();
         }
-        let name = host.as_ref().filter(|host| host.is_certain).map(|host| host.name.clone());
-        let tracker = name.map_or(0, |name| *self.trackers.entry(name).or_insert(self.log.trackers.len()));
-        self.log.trackers.resize_with(1 + self.trackers.len(), Tracker::default);
         streams.push(Stream {
-            tracker,
             host,
             section: self.section,
             heading: self.heading.clone(),
@@ -474,20 +445,6 @@ impl Reader {
             of_section.filter(|it| it.host == host).for_each(|it| it.is_mixed = true);
         }
         next
-    }
-
-    /// An excerpt can end in the middle of `I am pg-0`, which then names no other member.
-    fn drop_cut_name(&mut self) {
-        let ([.., before, last], [.., run_before, run]) = (&mut self.log.streams[..], &self.log.runs[..]) else {
-            return;
-        };
-        let names = before.own_name.as_deref().zip(last.own_name.as_deref());
-        let is_cut =
-            names.is_some_and(|(whole, cut)| whole != cut && whole.starts_with(cut) && run.line.text.ends_with(cut));
-        if is_cut && before.section == last.section && run.stream != run_before.stream && run.count == 1 {
-            last.own_name = None;
-            self.log.runs.pop();
-        }
     }
 
     /// What programs have printed into Patroni's output is no question of a user.
@@ -556,6 +513,22 @@ impl Reader {
             self.log.dropped += folding::drop_oldest(&mut self.log.runs);
             self.log.streams.iter_mut().for_each(|stream| stream.open.close_all());
             self.runs_bytes = self.log.runs.iter().map(Run::bytes).sum();
+        }
+    }
+}
+
+/// Whether an unknown line can be a message of Patroni or PostgreSQL.
+fn can_be_of_cluster(line: &Line) -> bool {
+    let is_of_other_process =
+        line.process.as_deref().is_some_and(|it| !it.contains("patroni") && !it.starts_with("python"));
+    match line.level {
+        Some(LogLevel::Debug) => false,
+        // Patroni logs the traceback of a failed request without a message.
+        Some(_) if line.text.is_empty() && !line.exceptions.is_empty() => false,
+        None if line.supplement.is_some() || line.text.is_empty() && line.host.is_some() => false,
+        _ => {
+            line.program == Some(Program::Postgres)
+                || line.program.is_none_or(|it| it == Program::Patroni) && !is_of_other_process
         }
     }
 }

@@ -210,8 +210,8 @@ fn goes_on(run: &Run, pause_before: i64, occurrence: Occurrence) -> bool {
             return false;
         }
         _ if pause <= late_loop() => late_loop(),
-        // Refused sessions and writes are ordinary, but the history needs to know when they began and ended.
-        EventClass::Routine | EventClass::Client if !run.is_refusal() => i64::MAX,
+        // The history needs to know when refused sessions and writes, and unknown lines, began and ended.
+        EventClass::Routine | EventClass::Client if !run.is_refusal() && run.kind != Kind::UNREADABLE => i64::MAX,
         EventClass::State if run.count == 1 => late_loop().max(2 * pause_before.min(NEW_FAILURE) + SECOND),
         EventClass::State => late_loop().max(2 * (last.micros() - first.micros()) / (run.count as i64 - 1) + SECOND),
         // A failure that breaks its rhythm may have been repaired in between.

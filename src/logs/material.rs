@@ -3,17 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::logs::answers::{DamagedAnswer, LoggedAnswer};
+use crate::logs::answers::LoggedAnswer;
 use crate::logs::extents::LogExtent;
 use crate::logs::file::FileLog;
-use crate::logs::merging::{LogContext, Merged, Merger};
+use crate::logs::merging::{LogContext, Merger};
 use crate::logs::message::shown::Key;
 use crate::logs::options::Window;
 use crate::logs::source::Source;
 use crate::logs::terms::Terms;
 use crate::logs::timeline::{ClockNote, LogEvent, Timeline};
-use crate::logs::unexplained::{lasting_refusals, warns_of_member};
-use crate::logs::unreadable::UnreadableStretch;
+use crate::logs::unexplained::warns_of_member;
 use crate::model::unknown::{About, Unknown, UnknownKind};
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program};
@@ -53,7 +52,6 @@ pub struct Material {
     pub errors: Vec<RepeatedError>,
     /// The last answer of each member, by its name.
     pub(crate) answers: BTreeMap<String, LoggedAnswer>,
-    pub(crate) damaged_answers: Vec<DamagedAnswer>,
     /// The indexes of the errors in the timeline that nothing explains.
     pub(crate) unexplained: Vec<usize>,
     /// The indexes of the last unusual messages that are no errors and belong to no incident.
@@ -66,8 +64,6 @@ pub struct Material {
     pub(crate) is_from_kubernetes: bool,
     /// The logs of Patroni that reach further than their events.
     pub(crate) extents: Vec<LogExtent>,
-    /// Where unknown lines stand in place of Patroni's own.
-    pub(crate) unreadable: Vec<UnreadableStretch>,
     /// The first line in the logs of Patroni and PostgreSQL that is unknown and no error, and how many there are.
     pub(crate) unknown_lines: Option<(Place, usize)>,
     /// Whether any of them is not the output of a program that Patroni runs. It is not split by cluster.
@@ -104,10 +100,6 @@ impl Material {
         }
         self.files.push(log.name.clone());
         self.merger.add(log);
-    }
-
-    pub(crate) fn without_lines(files: Vec<String>) -> Self {
-        Self { files, ..Self::default() }
     }
 
     /// Who wrote the lines that were read so far.
@@ -153,17 +145,17 @@ impl Material {
         self.members.extend(context.members.names.iter().cloned());
         self.dropped += merger.dropped;
         let has_window = context.options.since.is_some() || context.options.until.is_some();
-        let Merged { timeline, answers, damaged_answers, extents, unreadable, window } =
-            merger.finish(&self.files, context);
-        if has_window && timeline.events.iter().all(|event| window.begins_after_event(event)) {
+        let uncounted;
+        (self.timeline, uncounted, self.window) = merger.finish(&self.files, context);
+        self.extents = uncounted.iter().filter_map(|run| LogExtent::of(run, self.window.until)).collect();
+        self.answers = uncounted.iter().filter_map(LoggedAnswer::of).collect();
+        if has_window && self.timeline.events.iter().all(|event| self.window.begins_after_event(event)) {
             self.obstacles.push(Unknown::new(
                 "the logs",
                 UnknownKind::CutShort,
                 "no line is between --since and --until",
             ));
         }
-        (self.timeline, self.answers, self.extents, self.window) = (timeline, answers, extents, window);
-        (self.damaged_answers, self.unreadable) = (damaged_answers, unreadable);
         self.drop_unproved_vacancies();
         self.terms = Arc::new(Terms::of(&self.timeline));
     }
@@ -219,11 +211,6 @@ impl Material {
         let errors = self.unexplained.iter().map(|index| &self.timeline.events[*index]);
         errors.filter(|it| !self.window.begins_after_event(it)).for_each(|it| count(&mut self.errors, it));
         self.unexplained.retain(|index| !is_harmless(*index));
-        let events = &self.timeline.events;
-        self.unexplained
-            .extend(lasting_refusals(events).into_iter().filter(|index| !is_in_incident(*index, &events[*index])));
-        self.unexplained.sort_unstable();
-        self.unexplained.dedup();
     }
 
     /// What had no room or could not be read, and the contradictions between the logs.

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::logs::answers::{self, DamagedAnswer, LoggedAnswer};
+use crate::logs::answers;
 use crate::logs::attribution::{self, KnownMembers};
 use crate::logs::clocks::reading::Clock;
 use crate::logs::clocks::zones::{Votes, Zones};
 use crate::logs::clocks::{dates, skew};
-use crate::logs::extents::{self, LogExtent};
+use crate::logs::extents;
 use crate::logs::file::{FileLog, MAX_RUNS_BYTES, Stream};
 use crate::logs::message;
 use crate::logs::message::catalogue::EntryOrigin;
@@ -15,10 +15,9 @@ use crate::logs::message::masking::{Masker, MessageParts};
 use crate::logs::options::{LogOptions, Window};
 use crate::logs::parallel::map_in_parallel;
 use crate::logs::reported::Reported;
-use crate::logs::run::{Run, cut};
+use crate::logs::run::{Kind, Run, cut};
 use crate::logs::source::{self, Source};
 use crate::logs::timeline::{ClockNote, LogEvent, Timeline, measured_timing};
-use crate::logs::unreadable::{Tracker, UnreadableStretch};
 use crate::logs::{copies, folding};
 use crate::model::dcs_key::RawValue;
 use crate::parse::log::{Program, Stamp};
@@ -48,17 +47,6 @@ pub(super) struct Merger {
     pub dropped: usize,
 }
 
-/// A timeline, with what its members reported.
-pub(super) struct Merged {
-    pub timeline: Timeline,
-    pub answers: BTreeMap<String, LoggedAnswer>,
-    pub damaged_answers: Vec<DamagedAnswer>,
-    pub extents: Vec<LogExtent>,
-    pub unreadable: Vec<UnreadableStretch>,
-    /// The timeline ends with it, and still has the events before it.
-    pub window: Window,
-}
-
 impl std::fmt::Debug for Merger {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(formatter, "Merger({} runs)", self.runs.len())
@@ -86,9 +74,8 @@ impl Merger {
         self.votes.extend(votes.map(|((clock, other, quarters), count)| {
             ((clock + first_clock, other.map(|it| it + first_clock), quarters), count)
         }));
-        let markers = log.trackers.into_iter().flat_map(Tracker::into_markers);
         let mut runs = log.runs;
-        runs.extend(log.answers.into_runs().chain(markers));
+        runs.extend(log.answers.into_runs());
         for run in &mut runs {
             self.runs_bytes += run.bytes();
             run.file = file;
@@ -130,7 +117,8 @@ impl Merger {
         }
     }
 
-    pub(super) fn finish(mut self, files: &[String], context: LogContext) -> Merged {
+    /// Returns the timeline, the runs that count no line, and the window. The timeline ends with that, and still has the events before it.
+    pub(super) fn finish(mut self, files: &[String], context: LogContext) -> (Timeline, Vec<Run>, Window) {
         self.runs.extend(extents::markers(&self.runs, &self.streams, files));
         self.runs.sort_by_key(|run| run.file);
         let mut clock_notes = dates::complete(&mut self.runs, files, &self.day_first);
@@ -138,23 +126,13 @@ impl Merger {
         let (mut runs, mut uncounted) = self.on_one_clock(files, &mut clock_notes);
         let end = runs.iter().filter_map(|run| run.until).max_by_key(|time| time.micros());
         let window = end.map(|end| context.options.window(end)).unwrap_or_default();
-        let extents = uncounted.iter().filter_map(|run| LogExtent::of(run, window.until)).collect();
-        let unreadable = uncounted.iter().filter_map(|run| UnreadableStretch::of(run, window.until)).collect();
         if let Some(until) = window.until {
             runs.retain_mut(|run| run.cut_at(until));
-            uncounted.retain_mut(|run| run.cut_at(until));
+            // The end of a log is cut back to the window instead.
+            uncounted.retain_mut(|run| run.kind == Kind::UNREADABLE || run.cut_at(until));
         }
-        let answers = uncounted.iter().filter_map(LoggedAnswer::of).collect();
-        let damaged_answers = uncounted.iter().filter_map(DamagedAnswer::of).collect();
         let events = events(runs, context);
-        Merged {
-            timeline: Timeline { timing: measured_timing(&events), events, clock_notes },
-            answers,
-            damaged_answers,
-            extents,
-            unreadable,
-            window,
-        }
+        (Timeline { timing: measured_timing(&events), events, clock_notes }, uncounted, window)
     }
 
     /// The runs without copies, and those that count no line, each in order of time.
@@ -195,13 +173,7 @@ fn in_order(mut runs: Vec<Run>) -> Vec<Run> {
         last = key.map(|micros| (run.file, micros)).or(last.filter(|(file, _)| *file == run.file));
         *key = last.map(|(_, micros)| micros);
     }
-    // Sorting copies the runs, and those of a single log are usually in order.
-    if keys.is_sorted() {
-        return runs;
-    }
-    let mut keyed: Vec<(Option<i64>, Run)> = keys.into_iter().zip(runs).collect();
-    keyed.sort_by_key(|(key, _)| *key);
-    keyed.into_iter().map(|(_, run)| run).collect()
+    sorted_by(keys, runs)
 }
 
 /// Masks the runs. A name that one line shows is known in all others.
@@ -237,8 +209,6 @@ fn events(runs: Vec<Run>, context: LogContext) -> Vec<LogEvent> {
             let essence = masker.vocabulary.known(&prose::mask(&answers::essence(answer, reported.is_some())));
             event.text = format!("Got response from {member} {url}: {essence}");
             event.fields.splice(2.., [("answer", essence)]);
-            event.is_of_lasting_replica = answers::is_of_lasting_replica(answer);
-            event.replica_timeline = answers::replica_timeline(answer);
             event.reported = reported;
         }
         if let Some(message) = &run.message {
@@ -338,10 +308,15 @@ pub fn in_order_of_time<T>(items: Vec<T>, time: impl Fn(&T) -> Option<Stamp>) ->
         last = time(item).map_or(last, Stamp::micros);
         last
     }));
+    sorted_by(keys, items)
+}
+
+/// Sorting copies the items, and those of a single log are usually in order.
+fn sorted_by<K: Copy + Ord, T>(keys: Vec<K>, items: Vec<T>) -> Vec<T> {
     if keys.is_sorted() {
         return items;
     }
-    let mut keyed: Vec<(i64, T)> = keys.into_iter().zip(items).collect();
-    keyed.sort_by_key(|(micros, _)| *micros);
+    let mut keyed = Vec::from_iter(keys.into_iter().zip(items));
+    keyed.sort_by_key(|(key, _)| *key);
     keyed.into_iter().map(|(_, item)| item).collect()
 }

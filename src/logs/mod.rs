@@ -1,6 +1,6 @@
 //! Reads the logs of all members and programs into one timeline. `parse::log` has split them into lines.
 //!
-//! `message` recognises a line. `file` reads each file into runs, with `folding`, `floods` and `unreadable`. `merging` makes the `timeline` of all runs, with `attribution`, `clocks` and `copies`.
+//! `message` recognises a line. `file` reads each file into runs, with `folding` and `floods`. `merging` makes the `timeline` of all runs, with `attribution`, `clocks` and `copies`.
 //! `material` holds it with `terms`, the track of the leader key. `sync` is the track of the synchronous standbys.
 
 #![deny(clippy::disallowed_methods)]
@@ -33,4 +33,3 @@ pub mod timing;
 mod undated;
 pub mod unexplained;
 pub(crate) mod unknown_lines;
-pub(crate) mod unreadable;

@@ -2,6 +2,8 @@
 
 use serde_json::Value;
 
+use crate::parse::log::Stamp;
+
 /// What a member reports at its REST API.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reported {
@@ -13,6 +15,8 @@ pub struct Reported {
     pub version: Option<String>,
     /// Whether it runs as a primary.
     pub is_primary: bool,
+    /// Whether it is a replica that has replayed a commit from after its own start. A primary that has just stepped down has not.
+    pub is_lasting_replica: bool,
     /// Its timeline.
     pub timeline: Option<i64>,
     /// Whether it must not be promoted.
@@ -31,11 +35,14 @@ impl Reported {
         let int = |route: &str| body.pointer(route).and_then(Value::as_i64);
         let truth = |route: &str| body.pointer(route).and_then(Value::as_bool);
         let priority = int("/tags/failover_priority").is_some_and(|priority| priority <= 0);
+        let time = |route: &str| Some(Stamp::read(&text(route)?)?.0.micros());
+        let times = time("/postmaster_start_time").zip(time("/xlog/replayed_timestamp"));
         Some(Self {
             name: text("/patroni/name"),
             scope: text("/patroni/scope"),
             version: text("/patroni/version"),
             is_primary: text("/role").is_some_and(|role| matches!(role.as_str(), "master" | "primary")),
+            is_lasting_replica: times.is_some_and(|(started, replayed)| started < replayed),
             timeline: int("/timeline"),
             nofailover: truth("/tags/nofailover").unwrap_or(priority),
             watchdog_failed: truth("/watchdog_failed").unwrap_or(false),

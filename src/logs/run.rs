@@ -4,14 +4,12 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use smol_str::SmolStr;
 
-use crate::logs::clocks::reading::Reading;
 use crate::logs::message::application::masked_message;
 use crate::logs::message::catalogue::{EntryOrigin, EventClass};
 use crate::logs::message::functions::is_in_function;
 use crate::logs::message::matcher::KnownMessage;
 use crate::logs::message::wording::FieldType;
 use crate::logs::timeline::Place;
-use crate::logs::timing::MIN_TTL;
 use crate::logs::unknown_lines::{has_failure_mark, has_failure_word};
 use crate::parse::log::{Line, LogLevel, Program, Stamp, StreamStart, logical_start};
 
@@ -27,8 +25,8 @@ pub(super) const BACKUP_KEYS: [u64; 3] = [2, 3, 4];
 const BACKUP_IDS: [&str; 3] =
     ["pgbackrest.command_started", "pgbackrest.command_completed", "pgbackrest.command_failed"];
 
-/// The key of Patroni's unknown lines at the level INFO. They are kept if no known line has come for as long as the lowest `ttl`.
-const UNKNOWN_INFO: u64 = 5;
+/// The key of the lines in Patroni's format that are unknown or cut off, and no warnings or errors.
+pub(crate) const UNKNOWN_INFO: u64 = 5;
 /// The key of the end of the WAL if a standby meets it at the same position as last time.
 pub(crate) const SAME_END_OF_WAL: u64 = 6;
 
@@ -61,11 +59,6 @@ pub(super) struct Kind {
 }
 
 impl Run {
-    /// A run that counts no line, and only marks a time in a stream.
-    pub(super) fn marker(key: u64, stream: usize, Reading { time, clock, .. }: Reading) -> Self {
-        Self::new(Line::default(), Kind { id: None, class: EventClass::Routine, key }, stream, time, clock)
-    }
-
     /// A run of one moment that counts no line yet.
     pub(super) fn new(line: Line, kind: Kind, stream: usize, time: Option<Stamp>, clock: Option<usize>) -> Self {
         Self {
@@ -81,10 +74,6 @@ impl Run {
             count: 0,
             member: None,
         }
-    }
-
-    pub(super) fn is_marker(&self, key: u64) -> bool {
-        self.count == 0 && self.kind == Kind { id: None, class: EventClass::Routine, key }
     }
 
     pub(super) fn place(&self) -> Place {
@@ -179,16 +168,10 @@ impl Kind {
         Some(Self { id: definition.map(|it| it.id), class, key: hasher.finish() })
     }
 
-    /// The kind of a line that only shows that Patroni goes on without a known result of its loops.
-    pub(super) fn of_unknown(line: &Line, last_known: Option<Stamp>, now: Option<Stamp>) -> Option<Self> {
-        (is_overdue(last_known, now) && line.has_patroni_format && line.level == Some(LogLevel::Info))
-            .then_some(Self::UNREADABLE)
+    /// The kind of a line in Patroni's format that has no other.
+    pub(super) fn of_unknown(line: &Line) -> Option<Self> {
+        (line.has_patroni_format && line.level == Some(LogLevel::Info)).then_some(Self::UNREADABLE)
     }
-}
-
-/// Whether a healthy Patroni would have logged another known message by now.
-pub(super) fn is_overdue(last_known: Option<Stamp>, now: Option<Stamp>) -> bool {
-    last_known.zip(now).is_some_and(|(known, now)| MIN_TTL <= now.micros() - known.micros())
 }
 
 /// The timeline that a replica switches to. Each one stands for another promotion, so such lines are folded apart.

@@ -89,10 +89,6 @@ pub struct LogEvent {
     pub(crate) wording: Option<usize>,
     /// The response of a member that it quotes.
     pub(crate) reported: Option<Box<Reported>>,
-    /// Whether it quotes the response of a replica that has replayed a commit from after its own start.
-    pub(crate) is_of_lasting_replica: bool,
-    /// The timeline in the response of a replica.
-    pub(crate) replica_timeline: Option<u32>,
     /// Whether Patroni wrote it while the cluster was paused.
     pub is_paused: bool,
     /// What it means, if that is written down.
@@ -163,16 +159,6 @@ impl Timeline {
 }
 
 impl LogEvent {
-    /// Something that the input shows without a message.
-    pub(crate) fn stated(
-        member: Option<String>,
-        time: Option<Stamp>,
-        until: Option<Stamp>,
-        fields: Vec<(&'static str, String)>,
-    ) -> Self {
-        Self { is_known: true, member, time, until, count: 1, fields, ..Self::default() }
-    }
-
     /// When it was first and last written, in microseconds since 1970.
     pub(crate) fn span(&self) -> Option<(i64, i64)> {
         let first = self.time?.micros();

@@ -9,7 +9,7 @@ use crate::logs::message::catalogue::EntryOrigin;
 use crate::logs::message::masking::Masker;
 use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::message::transcript::{self, Transcript};
-use crate::logs::message::{BLANK, Explanation, Match, Message, Speaker};
+use crate::logs::message::{BLANK, Explanation, Match, Message};
 use crate::parse::{log, pasted};
 use crate::report::terminal::{Look, printable};
 
@@ -148,10 +148,10 @@ impl Arrivals {
 /// `WARNING in the log; Patroni 3.2.0 to 4.1.5 (patroni/ha.py, Ha.is_failover_possible)`
 fn origin(message: &Message) -> String {
     let speaker = match message.speaker {
-        Speaker::Log(level) => format!("{} in the log", level.to_uppercase()),
-        Speaker::Loop => "the outcome of an HA loop, in the log".to_owned(),
-        Speaker::Rest => "a REST API response".to_owned(),
-        Speaker::Patronictl => "patronictl".to_owned(),
+        "loop" => "the outcome of an HA loop, in the log".to_owned(),
+        "rest" => "a REST API response".to_owned(),
+        "patronictl" => "patronictl".to_owned(),
+        level => format!("{} in the log", level.to_uppercase()),
     };
     let (file, function) = message.function.split_once(' ').unwrap_or((message.function, ""));
     let function = if function.is_empty() { String::new() } else { format!(", {function}") };

@@ -6,7 +6,7 @@ use crate::diagnosis::history::History;
 use crate::diagnosis::history::tracks::Lack;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::timeline::{LogEvent, is_flood, is_surge};
-use crate::logs::timing::{NEW_FAILURE, SAME_EVENT, SERIES_PAUSE, Timing};
+use crate::logs::timing::{NEW_FAILURE, RIGHT_AFTER, SAME_EVENT, SERIES_PAUSE, STREAM_RETRY, Timing};
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{LogLevel, Program};
 
@@ -115,14 +115,8 @@ fn series(
             earlier => {
                 let absent_since = earlier.map_or(start, |series| series.last);
                 latest.insert(series_key(event), all.len());
-                all.push(ErrorSeries {
-                    events: vec![index],
-                    count: event.count,
-                    first,
-                    last,
-                    has_ended: false,
-                    absent_since,
-                });
+                let events = vec![index];
+                all.push(ErrorSeries { events, count: event.count, first, last, has_ended: false, absent_since });
             }
         }
     }
@@ -157,17 +151,21 @@ pub(super) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
     all
 }
 
-/// A flood of failed statements that begins too early in a log to be known as new, and is too short to be known as usual.
-pub(super) fn early_flood<'e>(events: &'e [LogEvent], history: &History, has_ended: bool) -> Option<&'e LogEvent> {
+/// The first flood of refused logins, writes or statements that a log does not show to be usual.
+///
+/// Refused logins and writes are never usual while they last. Failed statements are if they go on through a long log.
+pub(super) fn doubtful_flood<'e>(events: &'e [LogEvent], history: &History) -> Option<&'e LogEvent> {
     let mut starts = HashMap::new();
     events.iter().filter(|event| event.program == Some(Program::Postgres)).find(|event| {
         let Some((first, last)) = event.span() else { return false };
         let start = *starts.entry(event.writer()).or_insert(first);
-        is_failed_statement(event)
-            && is_flood(event.count, last - first)
-            && has_ended == (SERIES_PAUSE < history.end - last)
-            && last - start < NEW_FAILURE / 2
-            && first - start < 3 * SERIES_PAUSE.max(history.timing.loop_wait())
+        if event.level == Some(LogLevel::Fatal) && event.field("user").is_some() || event.is("postgres.read_only") {
+            return MIN_REPETITIONS <= event.count
+                && event.interval() < RIGHT_AFTER
+                && history.end - last <= STREAM_RETRY;
+        }
+        let is_early = first - start < 3 * SERIES_PAUSE.max(history.timing.loop_wait());
+        is_failed_statement(event) && is_flood(event.count, last - first) && is_early && last - start < NEW_FAILURE / 2
     })
 }
 

@@ -19,6 +19,10 @@ impl<'h> Doubt<'h> {
         Self { member, time, began: None, needs_session: false, reason }
     }
 
+    pub(super) fn of_line(line: &'h LogEvent, reason: String) -> Self {
+        Self::new(line.writer().unwrap_or_default(), line.last_micros(), reason)
+    }
+
     pub(super) fn of_absent(member: &'h str, last: &LogEvent) -> Self {
         let (name, text) = (named(member), &last.text);
         let reason = format!("{name} logged \"{text}\", and no later line shows it in service; add its later log");

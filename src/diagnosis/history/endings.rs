@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnosis::history::History;
-use crate::diagnosis::history::background::{early_flood, sporadic_fatal};
+use crate::diagnosis::history::background::{doubtful_flood, sporadic_fatal};
 use crate::diagnosis::history::doubt::{Doubt, named};
 use crate::diagnosis::history::presence::unseen;
 use crate::diagnosis::history::tracks::Tracks;
 use crate::logs::material::Material;
+use crate::logs::run::UNKNOWN_INFO;
 use crate::logs::timeline::LogEvent;
-use crate::logs::unreadable::{Position, UnreadableStretch};
 use crate::model::unknown::Unknown;
-use crate::parse::log::stamp::SECOND;
+use crate::parse::log::Program;
 
 const UNLISTED: &str = ", because it is not in the list of members";
 
@@ -82,9 +82,8 @@ pub(crate) fn doubts<'h>(
     // Lines with a time cannot end what lines without one show, because their order is not known.
     let undated = Tracks::without_times(&material.timeline);
     let unseen = unseen(material, history.timing.silence());
+    let repeated = doubtful_flood(events, history).or_else(|| sporadic_fatal(events, history));
     let tracks = || history.tracks.iter().chain(undated.iter());
-    let of_line =
-        |line: &'h LogEvent, reason| Doubt::new(line.writer().unwrap_or_default(), line.last_micros(), reason);
     let logged = (stopped_leader(history).filter(|_| !ends_in_incident).into_iter())
         .chain(tracks().filter_map(|(member, own)| Some(open_shutdown(member, &events[own.shutdown?.event]))))
         .chain(open_starts(history, events))
@@ -92,26 +91,17 @@ pub(crate) fn doubts<'h>(
         .chain(tracks().filter_map(|(member, own)| Some(Doubt::of_absent(member, &events[own.unfinished(events)?]))))
         .chain(unseen.failing)
         .chain(open_handovers(history, events).filter(|_| !ends_in_incident))
-        .chain(early_flood(events, history, false).map(|it| of_line(it, failing_statements(it, ""))))
-        .chain(sporadic_fatal(events, history).map(|it| {
-            let (member, text) = (it.writer().unwrap_or("a member"), &it.text);
-            of_line(
-                it,
-                format!("{member} has repeatedly logged the new error \"{text}\"; check whether that is intended"),
-            )
-        }))
+        .chain(repeated.filter(|it| !material.window.begins_after(it.until)).map(repeated_error))
         .chain(unended.iter().map(|(member, event)| {
             let reason = format!("they show a failure of {}, but not its end; add its later log", named(member));
             Doubt::new(member, events[*event].last_micros(), reason)
         }));
     // If a log has no loop because it is unreadable, that says more.
     let unlogged = (unseen.stale.into_iter())
-        .chain(unreadable_ends.into_iter().map(|stretch| unreadable_lines(stretch, material)))
+        .chain(unreadable_ends.into_iter().map(|line| unreadable_lines(line, material)))
         .chain(unseen.without_loop)
         .chain(unlisted_members(history, state));
-    let past = early_flood(events, history, true).filter(|flood| !material.window.begins_after(flood.until));
-    let past = past.and_then(|flood| Some(failing_statements(flood, &format!(", last at {}", flood.until?))));
-    let past = past.or_else(|| Some(unreadable_lines(unreadable_past.last()?, material).reason));
+    let past = unreadable_past.last().map(|line| unreadable_lines(line, material).reason);
     let past = past.or_else(|| history.loops.are_omitted.then(|| OMITTED_LOOPS.to_owned())).map(Unknown::of_logs);
     let mut found = Doubts { past, primary: unknown_primary(history, events, state), ..Doubts::default() };
     // A missing or damaged log can be why the proof is missing, so this doubt comes last.
@@ -210,37 +200,31 @@ fn open_starts<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iterato
     })
 }
 
-/// The stretches that have room for a loop of Patroni: those at the end of a member's logs, and the earlier ones.
-fn unreadable<'m>(
-    history: &History,
-    material: &'m Material,
-) -> (Vec<&'m UnreadableStretch>, Vec<&'m UnreadableStretch>) {
-    let on_time = 0..=history.timing.loop_wait() + SECOND;
-    let has_room = |it: &&UnreadableStretch| {
-        it.position != Position::Middle
-            || it.span.is_none_or(|(from, until)| !on_time.contains(&(until.micros() - from.micros())))
+/// The unknown messages in Patroni's format that do not stand among healthy loops, and so can be its steps or their results.
+/// Those after the last healthy loop of their member come first, and the earlier ones second.
+fn unreadable<'m>(history: &History, material: &'m Material) -> (Vec<&'m LogEvent>, Vec<&'m LogEvent>) {
+    let is_unknown = |it: &&LogEvent| {
+        it.kind == UNKNOWN_INFO
+            || it.program == Some(Program::Patroni) && !it.is_known && !it.is_error() && it.exceptions.is_empty()
     };
+    let unknown = material.timeline.events.iter().filter(is_unknown).filter(|it| !history.loops.is_among_loops(it));
     let last_healthy = BTreeMap::from_iter(history.loops.last_healthy());
-    let stretches = material.unreadable.iter();
-    let (ends, mut past): (Vec<_>, Vec<_>) = stretches.filter(has_room).partition(|it| {
-        let healthy = it.member.as_deref().and_then(|member| last_healthy.get(member));
-        it.is_at_end() && healthy.zip(it.span).is_none_or(|(last, (_, until))| *last <= until.micros())
-    });
-    past.retain(|it| !material.window.begins_after(it.span.map(|(_, until)| until)));
-    past.retain(|it| ends.first().is_none_or(|end| end.first != it.first));
+    let is_at_end =
+        |it: &&LogEvent| it.writer().and_then(|member| last_healthy.get(member).copied()) <= it.last_micros();
+    let (ends, mut past): (Vec<_>, Vec<_>) = unknown.partition(is_at_end);
+    past.retain(|it| !material.window.begins_after(it.until));
     (ends, past)
 }
 
-fn unreadable_lines<'m>(stretch: &'m UnreadableStretch, material: &Material) -> Doubt<'m> {
-    let (file, line) = (&material.files[stretch.first.file], stretch.first.line);
+fn unreadable_lines<'m>(event: &'m LogEvent, material: &Material) -> Doubt<'m> {
+    let (file, line) = (&material.files[event.place.file], event.place.line);
     let reason = format!(
         "{file}:{line} is damaged or unknown, and could hide what Patroni did then; check that part of the log"
     );
-    Doubt::new(stretch.member.as_deref().unwrap_or_default(), stretch.span.map(|(_, until)| until.micros()), reason)
+    Doubt::of_line(event, reason)
 }
 
-fn failing_statements(LogEvent { count, text, .. }: &LogEvent, end: &str) -> String {
-    format!(
-        "they begin too late to show whether it is usual that {count} statements failed with \"{text}\"{end}; add the earlier log"
-    )
+fn repeated_error(event: &LogEvent) -> Doubt<'_> {
+    let (member, text) = (event.writer().unwrap_or("a member"), &event.text);
+    Doubt::of_line(event, format!("{member} has repeatedly logged the error \"{text}\"; check whether that is usual"))
 }

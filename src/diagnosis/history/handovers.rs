@@ -11,7 +11,7 @@ use crate::logs::timeline::Timeline;
 use crate::parse::log::Program;
 
 /// What one member has logged between two healthy loops.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Handover {
     /// Its first line.
     pub event: usize,
@@ -32,13 +32,7 @@ pub(super) fn of(timeline: &Timeline, terms: &Terms) -> Vec<Handover> {
         // A replica that follows nobody in a pause can be promoted by hand.
         let is_promoted = last_keys.insert(event.writer(), key) == Some(Key::FollowsNobody) && key == Key::Leads;
         if is_promoted || terms.shows_change(index, event) {
-            let first = Handover {
-                event: index,
-                span: event.span(),
-                is_open: false,
-                has_demotion: false,
-                has_promotion: false,
-            };
+            let first = Handover { event: index, span: event.span(), ..Handover::default() };
             let own = open.entry(event.writer()).or_insert(first);
             own.span = own
                 .span

@@ -105,6 +105,14 @@ impl HealthyLoops {
         self.healthy.get(member).and_then(|own| self.first_within(own, Interval { from, until })).is_some()
     }
 
+    /// Whether its writer logged healthy loops without a pause from before an event until after it.
+    pub(crate) fn is_among_loops(&self, event: &LogEvent) -> bool {
+        let Some((runs, (first, last))) = event.writer().and_then(|it| self.healthy.get(it)).zip(event.span()) else {
+            return false;
+        };
+        runs.get(runs.partition_point(|it| it.until < last)).is_some_and(|it| it.from <= first)
+    }
+
     pub(crate) fn is_calm_at(&self, time: i64) -> bool {
         self.calm.get(self.calm.partition_point(|it| it.until < time)).is_some_and(|it| it.from <= time)
     }

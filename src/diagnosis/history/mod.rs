@@ -26,7 +26,6 @@ pub(crate) mod standbys;
 
 pub(crate) mod tracks;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::diagnosis::history::background::ErrorSeries;
@@ -51,8 +50,6 @@ pub(crate) struct History {
     pub sync: Vec<(usize, Option<Sync>)>,
     pub tracks: Tracks,
     pub dropped_standbys: Vec<DroppedStandbys>,
-    /// When each of the last synchronous standbys was chosen.
-    chosen_standbys: BTreeMap<String, i64>,
     pub stalls: Vec<Stall>,
     pub handovers: Vec<Handover>,
     pub new_errors: Vec<ErrorSeries>,
@@ -81,7 +78,6 @@ impl History {
             terms,
             tracks,
             end: timeline.end(),
-            chosen_standbys: standbys::chosen(events, &sync),
             sync,
             loops,
             dropped_standbys,
@@ -92,7 +88,12 @@ impl History {
 
     /// Whether the leader has made the member a synchronous standby after this time, and has kept it.
     pub(crate) fn has_rejoined(&self, member: &str, time: i64) -> bool {
-        self.chosen_standbys.get(member).is_some_and(|chosen| time < *chosen)
+        let mut earlier = self.sync.iter().rev().map(|(_, sync)| sync.as_ref()).peekable();
+        let has_member = |sync: &Option<&Sync>| sync.is_some_and(|it| it.standbys.iter().any(|name| name == member));
+        let Some(chosen) = std::iter::from_fn(|| earlier.next_if(has_member)).last().flatten() else { return false };
+        // Patroni only chooses a running member, but a new leader takes over the voters of a quorum as they are.
+        (chosen.quorum.is_none() || earlier.next().flatten().is_some())
+            && chosen.since.is_some_and(|it| time < it.micros())
     }
 
     /// The start of the member's shutdown without an end, if its Patroni reports it as healthy meanwhile.

@@ -93,8 +93,7 @@ fn silences_until<'e>(
 ) -> BTreeMap<&'e str, Vec<Range<i64>>> {
     let (mut found, mut single) = (BTreeMap::<&str, Vec<Range<i64>>>::new(), Vec::new());
     for (member, log) in logs {
-        let pauses =
-            log.pauses.iter().filter(|it| !it.is_stop()).map(|it| it.time.start..it.after.map_or(end, |_| it.time.end));
+        let pauses = log.pauses.iter().map(|it| it.time.start..it.after.map_or(end, |_| it.time.end));
         let pauses = Vec::from_iter(pauses.filter(|it| it.start + shortest < it.end));
         let own = found.entry(member).or_default();
         for between_runs in pauses.chunk_by(|one, other| log.runs_before(one.start) == log.runs_before(other.start)) {
@@ -112,14 +111,6 @@ fn silences_until<'e>(
     found.values_mut().for_each(|own| own.sort_by_key(|it| it.start));
     found.retain(|member, own| !own.is_empty() || logs[member].runs.is_empty());
     found
-}
-
-impl Pause<'_> {
-    /// Whether Patroni had exited. An exception that ends it is printed without a level.
-    fn is_stop(&self) -> bool {
-        let is_fatal = self.before.is_error() && self.before.level.is_none_or(|level| LogLevel::Error < level);
-        is_fatal && self.after.is_some_and(begins_process)
-    }
 }
 
 impl MemberLog<'_> {

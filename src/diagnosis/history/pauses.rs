@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::logs::message::catalogue::EventClass;
+use crate::logs::run::UNKNOWN_INFO;
 use crate::logs::timeline::{LogEvent, Timeline};
 use crate::logs::timing::MIN_TTL;
 use crate::parse::log::{Program, Stamp};
@@ -32,7 +33,7 @@ pub(crate) fn of(Timeline { events, timing, .. }: &Timeline) -> Vec<Pause<'_>> {
             found.push(Pause { next: Some(index), ..*own });
         }
         // A routine line can be repeated on both sides of a pause.
-        let until = if event.class == EventClass::Routine { first } else { last };
+        let until = if event.class == EventClass::Routine && event.kind != UNKNOWN_INFO { first } else { last };
         if own.from.micros() <= until.micros() {
             (own.before, own.from) = (event, until);
         }

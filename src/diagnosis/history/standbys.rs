@@ -1,9 +1,9 @@
-//! The times at which the leader chose and gave up synchronous standbys. PostgreSQL does not name a standby that times out, but Patroni then drops it.
+//! The times at which the leader gave up synchronous standbys. PostgreSQL does not name a standby that times out, but Patroni then drops it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use crate::logs::sync::{self, Sync};
-use crate::logs::timeline::{LogEvent, Timeline};
+use crate::logs::sync;
+use crate::logs::timeline::Timeline;
 use crate::logs::timing::SAME_STEP;
 use crate::parse::log::stamp::SECOND;
 
@@ -61,26 +61,6 @@ pub(super) fn dropped(Timeline { events, timing, .. }: &Timeline) -> Vec<Dropped
             }
             _ => {}
         }
-    }
-    found
-}
-
-/// The synchronous standbys at the end of the logs that were chosen in them, each with that time. Patroni only chooses a running member.
-pub(super) fn chosen(events: &[LogEvent], changes: &[(usize, Option<Sync>)]) -> BTreeMap<String, i64> {
-    let (mut found, mut former) = (BTreeMap::new(), None::<&Sync>);
-    for (index, sync) in changes {
-        let standbys = sync.as_ref().map_or(&[][..], |it| &it.standbys);
-        found.retain(|name, _| standbys.contains(name));
-        // A new leader takes over the voters of a quorum, whether they run or not.
-        let is_new = |name: &&String| {
-            former.map_or(matches!(events[*index].id, Some("patroni.sync_assigning" | "patroni.sync_assigned")), |it| {
-                !it.standbys.contains(name)
-            })
-        };
-        found.extend(
-            standbys.iter().filter(is_new).filter_map(|name| Some((name.clone(), events[*index].time?.micros()))),
-        );
-        former = sync.as_ref();
     }
     found
 }

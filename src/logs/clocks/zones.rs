@@ -162,7 +162,7 @@ fn spans(runs: &[Run], utc: usize) -> Vec<Span<'_>> {
     spans.into_values().collect()
 }
 
-/// Compares the events that two programs of one member both log, and the lines that are in two files.
+/// Compares the events that two programs of one member both log.
 fn vote_by_events(runs: &[Run], votes: &mut Votes) {
     let mut by_kind: BTreeMap<(Option<&str>, &str), Vec<&Run>> = BTreeMap::new();
     for run in runs.iter().filter(|run| run.line.time.is_some()) {
@@ -185,17 +185,6 @@ fn vote_by_events(runs: &[Run], votes: &mut Votes) {
             if let Some(quarters) = quarters(time.micros() - other_time.micros(), 10 * SECOND) {
                 *votes.entry((clock, other.clock, quarters)).or_default() += 2;
             }
-        }
-    }
-    let mut stated: BTreeMap<(u64, i64), Stamp> = BTreeMap::new();
-    let exact =
-        || runs.iter().filter_map(|run| Some((run, run.line.time.and(run.time).filter(|time| time.has_fraction())?)));
-    stated.extend(
-        exact().filter(|(run, _)| run.clock.is_none()).map(|(run, time)| ((run.kind.key, time.local_micros()), time)),
-    );
-    for (run, time) in exact() {
-        if let Some((clock, copy)) = run.clock.zip(stated.get(&(run.kind.key, time.local_micros()))) {
-            *votes.entry((clock, None, (copy.local_micros() - copy.micros()) / QUARTER)).or_default() += 2;
         }
     }
 }

@@ -7,8 +7,7 @@ use crate::logs::message::catalogue::{
 };
 use crate::logs::message::functions::is_raised_by_function;
 use crate::logs::message::wording::{Blank, FieldType, Filling};
-use crate::model::postgresql::parameter::Parameter;
-use crate::parse::log::{Line, LogLevel, Program};
+use crate::parse::log::{Line, Program};
 
 /// Of a message so much is matched, in bytes.
 const MAX_MESSAGE_BYTES: usize = 64 << 10;
@@ -109,13 +108,8 @@ impl KnownMessage {
             text.split_once(": ")
                 .filter(|(logger, _)| !logger.contains(' ') && line.program.is_some_and(Program::is_dcs))
         };
-        // Only PostgreSQL puts two spaces after its level, so they show where the message begins even if the head is damaged.
-        let after_damaged_head = || {
-            let (_, message) = text.split_once(":  ").filter(|_| line.level.is_none() && line.supplement.is_none())?;
-            Self::find(message, Writer::Program(Program::Postgres))
-        };
         let found = Self::find(text, writer).or_else(|| Self::find(after_logger()?.1, writer));
-        found.or_else(after_damaged_head).or_else(|| {
+        found.or_else(|| {
             (writer == Writer::AnyProgram && line.level.is_some()).then_some(())?;
             let starts = text.match_indices(' ').take(MAX_SKIPPED_WORDS).map(|(at, _)| &text[at + 1..]);
             let mut found = starts.filter_map(|text| Self::find(text, Writer::Program(Program::Patroni)));
@@ -148,57 +142,20 @@ impl KnownMessage {
         &self.text[self.filling.end..]
     }
 
-    /// Whether it is a line of a healthy HA loop that has lost its end, a name, or the break before the next line,
-    /// or a garbled request or number, or only the beginning of a milestone or of a change.
-    pub(crate) fn is_damaged(&self) -> bool {
-        if self.entry.program != Program::Patroni {
-            return false;
-        }
-        let Some(definition) = self.definition() else { return self.has_garbled_number() };
-        let is_level = |word: &str| word.strip_suffix(':').and_then(LogLevel::named).is_some();
-        let is_garbled = |text: &str| text.contains(['?', char::REPLACEMENT_CHARACTER]);
-        let is_lost = |name: &str| matches!(name, "" | "None") || is_garbled(name);
+    /// Whether it is a line of Patroni that has lost its end or a name, and would be taken for another message.
+    pub(crate) fn is_cut(&self) -> bool {
+        let Some(definition) = self.definition() else { return false };
+        let is_lost = |name: &str| matches!(name, "" | "None") || name.contains(['?', char::REPLACEMENT_CHARACTER]);
         match definition.id {
-            // These two wordings are also the beginnings of the other results.
+            // These two wordings are also the beginnings of the other results of a loop.
             "patroni.no_action" => self.rest().starts_with('.'),
-            "patroni.paused_without_leader" if self.rest().starts_with(',') || !self.is_paused => true,
-            "patroni.change_requested" => self.fields().any(|(_, text)| is_garbled(text)),
-            "patroni.parameter_changed" => self.may_have_lost_restart_note(),
-            _ if definition.class != EventClass::State => self.begins_milestone(),
-            _ if self.rest().split(' ').any(is_level) => true,
+            "patroni.paused_without_leader" => self.rest().starts_with(',') || !self.is_paused,
+            // These two are the beginnings of a success, and of a change that waits for a restart.
+            "patroni.request_dropped" => self.rest().starts_with(" after"),
+            "patroni.parameter_changed" => self.rest().starts_with(" (") || self.text.contains(" (restart"),
             "patroni.lock_owner" => self.field("self").is_some_and(is_lost),
-            _ => self.fields().any(|(_, name)| is_lost(name)),
+            _ => definition.class == EventClass::State && self.fields().any(|(_, name)| is_lost(name)),
         }
-    }
-
-    /// Recorded wordings take any text. One that fits where the same named wording does not has no number where that needs one.
-    fn has_garbled_number(&self) -> bool {
-        let is_number = |blank: &Blank| matches!(blank.kind, FieldType::Number | FieldType::Lsn);
-        NAMED.beginning_like(&self.text).any(|named| {
-            named.definition().is_some_and(|it| matches!(it.class, EventClass::Notice | EventClass::Milestone))
-                && named.wording.literals().eq(self.entry.wording.literals())
-                && named.wording.blanks.iter().all(is_number)
-        })
-    }
-
-    /// Only a whole line shows that a parameter which can need a restart was set back to its running value.
-    fn may_have_lost_restart_note(&self) -> bool {
-        let definitions = self.field("parameter").map_or(&[][..], Parameter::definitions);
-        let is_whole = |(blank, text): (&Blank, &str)| blank.is_quoted() || !text.contains(['\'', '(', ')']);
-        let has_values = self.field("value").is_some() && self.fields().all(is_whole);
-        (definitions.is_empty() || definitions.iter().any(Parameter::needs_restart))
-            && (!has_values || self.text.ends_with(" to") || self.rest().starts_with(" ("))
-    }
-
-    /// `Cleaning up failover key` is a refusal, and a longer message with that beginning is a success.
-    fn begins_milestone(&self) -> bool {
-        let goes_on = self.rest().strip_prefix(' ').is_some_and(|rest| !rest.starts_with(['(', '[', '{', '|', '-']));
-        let is_longer = |entry: &CatalogueEntry| {
-            let id = self.definition().map(|it| it.id);
-            entry.definition().is_some_and(|it| it.class == EventClass::Milestone && Some(it.id) != id)
-                && entry.wording.source.starts_with(self.entry.wording.source)
-        };
-        goes_on && NAMED.beginning_like(&self.text).any(is_longer)
     }
 
     /// Whether a sentence follows the whole message. That is a line of its own which looked like the rest of a wrapped one.

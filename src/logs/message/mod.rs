@@ -21,6 +21,7 @@ pub mod wording;
 
 use std::sync::LazyLock;
 
+use crate::logs::message::catalogue::{CatalogueEntry, EntryOrigin, RECORDED};
 use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::parse::log::{self, Program};
 
@@ -32,25 +33,12 @@ pub const BLANK: &str = "{}";
 pub struct Message {
     /// Its text, with [`BLANK`] for what is filled in.
     pub text: &'static str,
-    /// Who says it.
-    pub speaker: Speaker,
+    /// Who says it: `loop` for the result of an HA loop, `rest`, `patronictl`, or the level in the log.
+    pub speaker: &'static str,
     /// The file below `patroni/` and the function, as the newest release that has it names them: `ha.py Ha.follow`.
     pub function: &'static str,
     /// The releases that have it, ranges between blanks: `2.0.0-3.3.11 4.0.1`.
     pub releases: &'static str,
-}
-
-/// Who says a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Speaker {
-    /// The log, at this level.
-    Log(&'static str),
-    /// The HA loop, as its outcome, which the log has at the level `info`.
-    Loop,
-    /// The REST API.
-    Rest,
-    /// patronictl.
-    Patronictl,
 }
 
 /// What some messages mean.
@@ -82,18 +70,13 @@ const FILLED_IN: &str = "_";
 const LEAST_SHARE: f64 = 0.7;
 
 static MESSAGES: LazyLock<Vec<Message>> = LazyLock::new(|| {
-    let message = |line: &'static str| {
-        let mut fields = line.split('\t');
-        let (text, speaker) = (fields.next()?, fields.next()?);
-        let speaker = match speaker {
-            "loop" => Speaker::Loop,
-            "rest" => Speaker::Rest,
-            "patronictl" => Speaker::Patronictl,
-            level => Speaker::Log(level),
-        };
-        Some(Message { text, speaker, function: fields.next()?, releases: fields.next()? })
+    let message = |entry: &CatalogueEntry| match entry.origin {
+        EntryOrigin::Recorded { level, file, releases } if entry.program != Program::Postgres => {
+            Some(Message { text: entry.wording.source, speaker: level, function: file, releases })
+        }
+        _ => None,
     };
-    include_str!("recorded.tsv").lines().filter_map(message).collect()
+    RECORDED.entries.iter().filter_map(message).collect()
 });
 
 static EXPLANATIONS: LazyLock<Vec<Explanation>> = LazyLock::new(|| {

@@ -2,12 +2,11 @@
 //!
 //! Patroni takes the key and logs the promotion before it runs `pre_promote`, and the others follow whoever has the key.
 //! The script has no time limit, so neither those lines nor the length of a term prove a primary. A healthy loop of the holder does,
-//! and so does a new timeline.
+//! and so does a later timeline than the holder had as a replica.
 //! Source: patroni/ha.py, `Ha.enforce_primary_role`, and patroni/postgresql/__init__.py, `Postgresql.promote`, 4.0.5.
 
 mod promotion;
 mod reader;
-pub(crate) mod timelines;
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -41,6 +40,8 @@ pub(crate) struct Term {
     awaited_since: Option<i64>,
     /// In a new cluster and in a pause, the key is taken by a member that is a primary already.
     pub can_lack_promotion: bool,
+    /// The timeline that the holder reported in the leader race.
+    former_timeline: Option<i64>,
     is_of_standby_cluster: bool,
     was_demoted: bool,
     /// What the holder answered in the next leader race, and when.

@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::logs::message::shown::{Key, Server};
 use crate::logs::terms::promotion::{Ending, Promotion, is_cancellation};
-use crate::logs::terms::timelines::{KnownTimelines, timeline};
 use crate::logs::terms::{Answer, Term, Terms, UNDATED};
 use crate::logs::timeline::{LogEvent, Timeline};
 use crate::logs::timing::{SAME_EVENT, SAME_STEP, Timing};
-use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 
 /// The first or the last line of a run. A member without a known name is `""`.
@@ -37,16 +35,8 @@ struct View<'e> {
     has_gap: bool,
     /// Until when it has waited for the holder to become a primary.
     awaited_until: Option<i64>,
-    /// When it got a new timeline after its last line on the holder. The key can have moved on by then.
-    late_proof: Option<i64>,
-    /// Whether PostgreSQL was told to follow another server after that line.
-    is_redirected: bool,
-    timelines: KnownTimelines<'e>,
-    /// Whether it has got the timeline of its term.
-    has_timeline: bool,
     /// When its own PostgreSQL last began to accept writes.
     ready_at: Option<i64>,
-    logged_until: i64,
     /// Its last run of healthy loops.
     steady: Option<&'e LogEvent>,
     /// Whether it has seen the leader change since its last healthy loop.
@@ -63,7 +53,9 @@ struct Reader<'e> {
     /// Until when the log of a leader shows that it leads.
     led_until: Option<i64>,
 
-    highest_timeline: Option<u32>,
+    /// The timelines that members have reported since the last election.
+    reported: BTreeMap<&'e str, i64>,
+    highest_timeline: Option<i64>,
     /// Whether a change of the leader has begun that has made no new timeline yet.
     expects_timeline: bool,
     /// When the last new timeline was seen that a change or a start explains.
@@ -95,12 +87,8 @@ impl<'e> Reader<'e> {
         let follows_gap = view.watched_until.is_some_and(|seen| seen + self.timing.late_loop() < time);
         if is_watching {
             view.watched_until = view.watched_until.max(Some(line.until));
-            if follows_gap {
-                view.has_gap = true;
-                view.timelines.interrupt();
-            }
+            view.has_gap |= follows_gap;
         }
-        view.logged_until = view.logged_until.max(line.until);
         let current = view.term.filter(|_| view.free_since.is_none());
         let holder = match event.key() {
             Some(Key::Leads | Key::Takes | Key::Keeps) => Some(witness),
@@ -114,13 +102,6 @@ impl<'e> Reader<'e> {
             }
             _ => event.key_holder(),
         };
-        // The key was still with that holder if it is now, or if the member has watched it all the time.
-        let is_same = holder.is_some() && holder == view.named;
-        if let Some((term, proof)) = view.term.zip(view.late_proof.take_if(|_| is_watching))
-            && (is_same || !follows_gap && (holder.is_none() || event.takes_key()))
-        {
-            self.found.all[term].prove(proof);
-        }
         self.follow_promotion(line, follows_gap);
         match holder {
             Some(holder) => self.see_holder(holder, line, view),
@@ -138,7 +119,7 @@ impl<'e> Reader<'e> {
         if view.term != Some(index) {
             self.enter(index, holder, line, view);
         }
-        (view.has_gap, view.is_redirected, view.named) = (false, false, Some(holder));
+        (view.has_gap, view.named) = (false, Some(holder));
         self.found.by_event.entry(line.index).or_insert(index);
         let term = &mut self.found.all[index];
         term.until = term.until.max(line.until);
@@ -207,6 +188,7 @@ impl<'e> Reader<'e> {
             event: line.index,
             since: time,
             until: time,
+            former_timeline: std::mem::take(&mut self.reported).remove(holder),
             awaited_since: (is_recent || view.is_changing).then_some(time),
             proven_at: ready_at.filter(|it| time - self.timing.late_loop() <= *it && holder != line.witness),
             ..Term::default()
@@ -219,13 +201,6 @@ impl<'e> Reader<'e> {
     /// Moves a member into a term that it has not seen before.
     fn enter(&mut self, index: usize, holder: &str, line: Line<'e>, view: &mut View<'e>) {
         let former = view.term.map(|it| &self.found.all[it]);
-        // An unproven promotion can have made a timeline that the witness has yet to reach.
-        let knows_former = former.filter(|_| !view.has_gap).is_some_and(|term| {
-            term.holder == line.witness
-                || view.timelines.is_current && (term.is_vacant || term.awaited_since.is_none() || view.has_timeline)
-        });
-        view.has_timeline = false;
-        view.timelines.begin_term(holder, knows_former);
         // The bootstrap or the start of a cluster can take any time.
         let own = former.filter(|term| term.holder == line.witness && holder != line.witness);
         let vacant_since = view.free_since.filter(|_| former.is_some()).or(own.map(|term| term.until));
@@ -237,7 +212,7 @@ impl<'e> Reader<'e> {
         let term = &mut self.found.all[index];
         let known = [term.awaited_since, vacant_since, has_waited.then_some(term.since)];
         term.awaited_since = known.into_iter().flatten().min();
-        (view.term, view.free_since, view.late_proof) = (Some(index), None, None);
+        (view.term, view.free_since) = (Some(index), None);
     }
 
     fn leave(&mut self, Line { time, .. }: Line<'e>, view: &View<'e>) {
@@ -273,16 +248,17 @@ impl<'e> Reader<'e> {
             Some("patroni.local_timeline") => view.awaited_until = Some(line.until),
             Some("patroni.primary_timeline") => view.awaited_until = None,
             Some("postgres.ready") if time != UNDATED => view.ready_at = Some(time),
+            Some("patroni.member_answered") => {
+                self.reported.extend(event.field("member").zip(event.reported.as_ref().and_then(|it| it.timeline)))
+            }
             _ => {}
         }
-        let is_proof = view.timelines.take(event) && (time != UNDATED || event.program == Some(Program::Patroni));
         let (Some(index), Some(watched_until)) = (view.term, view.watched_until) else { return };
-        let (term, is_late) = (&mut self.found.all[index], watched_until + SECOND < time);
+        let term = &mut self.found.all[index];
         if watched_until + self.timing.late_loop() < time {
             return;
         }
         term.can_lack_promotion |= event.is_paused || event.has("patroni.clone_started");
-        view.is_redirected |= is_late && event.field("parameter") == Some("primary_conninfo");
         if event.field("member") == Some(&term.holder) {
             let is_replica = event.field("answer").is_some_and(|it| it.contains("\"replica\""));
             if event.has("patroni.member_silent") {
@@ -290,16 +266,14 @@ impl<'e> Reader<'e> {
             } else if is_replica || event.has("patroni.quorum_vote") {
                 term.answer.get_or_insert((Answer::Replica, time));
             }
-            term.is_vacant |=
-                event.is_of_lasting_replica && term.proven_at.is_none() && time - term.until <= self.timing.late_loop();
+            term.is_vacant |= event.reported.as_ref().is_some_and(|it| it.is_lasting_replica)
+                && term.proven_at.is_none()
+                && time - term.until <= self.timing.late_loop();
         }
-        if !is_proof || view.free_since.is_some() || view.is_redirected {
-            return;
-        }
-        view.has_timeline = true;
-        if is_late {
-            view.late_proof.get_or_insert(time);
-        } else if let Some(holder) = view.named {
+        // Patroni asks the holder for its timeline only if that is a primary. A replica can also get older timelines from another replica.
+        let is_new = term.former_timeline.is_some() && term.former_timeline < timeline(event);
+        let is_proof = event.has("patroni.primary_timeline") || event.has("postgres.timeline_followed") && is_new;
+        if let Some(holder) = view.named.filter(|_| is_proof && view.free_since.is_none()) {
             // The run of its loops can go on into the holder's next attempt.
             self.see_holder(holder, Line { until: time, ..line }, view);
             view.term.into_iter().for_each(|it| self.found.all[it].prove(time));
@@ -355,6 +329,9 @@ impl<'e> Reader<'e> {
     }
 
     /// A new timeline that neither a change nor a start explains shows a promotion. If the leader keeps its key, a replica logs nothing else.
+    ///
+    /// Patroni logs the replica's timeline in each loop until the leader is a primary, then that of the primary, and then the history
+    /// if the replica is behind. Source: patroni/postgresql/rewind.py, `Rewind._check_timeline_and_lsn`, 4.0.5.
     fn follow_timelines(&mut self, Line { index, event, time, is_first, .. }: Line<'e>, view: &mut View<'e>) {
         view.started_at = event.shows_start().then_some(time).or(view.started_at);
         let is_own_promotion = matches!(event.id, Some("postgres.promote_requested" | "postgres.timeline_selected"));
@@ -390,13 +367,14 @@ impl<'e> Reader<'e> {
         for (witness, view) in self.views {
             let Some(index) = view.term.filter(|_| view.free_since.is_none()) else { continue };
             self.found.last_seen.insert(witness.to_owned(), index);
-            if Some(view.logged_until - self.timing.late_loop()) <= view.watched_until {
-                view.late_proof.into_iter().for_each(|time| self.found.all[index].prove(time));
-            }
         }
         let dated = self.found.all.iter().filter(|term| term.is_vacant && term.since != UNDATED);
         self.found.vacancies.extend(dated.map(|term| (term.event, term.since)));
         self.found.vacancies.sort_by_key(|(_, time)| *time);
         Terms { timing: self.timing, ..self.found }
     }
+}
+
+fn timeline(event: &LogEvent) -> Option<i64> {
+    event.field("timeline")?.parse().ok()
 }

@@ -3,7 +3,7 @@
 use crate::model::cluster::Tags;
 
 /// The facts that a process does not read from the DCS or from other members.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct LocalState {
     /// PostgreSQL runs; without it the HA loop never comes to the leader race.
     pub running: bool,

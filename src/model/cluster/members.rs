@@ -12,7 +12,7 @@ const FEW: usize = 8;
 /// The members in the order of their keys; shared, because the states of a cluster hardly differ in them.
 ///
 /// Every node's loop asks the same questions about all members. Each is answered once, when it is first asked.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Members(Arc<Indexed>);
 
 #[derive(Debug, Default)]

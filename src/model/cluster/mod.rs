@@ -59,7 +59,7 @@ impl Raised {
 /// One Patroni cluster as `AbstractDCS.get_cluster` returns it.
 ///
 /// Source: patroni/dcs/etcd3.py, `Etcd3._cluster_from_nodes`, 4.1.5; the other stores' loaders do the same.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Cluster {
     /// `/initialize`: PostgreSQL's system identifier.
     pub initialize: Option<String>,

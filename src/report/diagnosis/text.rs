@@ -2,8 +2,8 @@
 
 use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
 use crate::diagnosis::{Evidence, Incident, Outcome, Possible};
+use crate::logs::run::UNKNOWN_INFO;
 use crate::logs::timeline::LogEvent;
-use crate::logs::unreadable::UnreadableStretch;
 use crate::report::check::help::add_help;
 use crate::report::diagnosis::order::{RankedFailure, kinds};
 use crate::report::diagnosis::quotation::cut;
@@ -452,7 +452,7 @@ impl Text<'_> {
             self.out.gap();
         }
         let is_all_clear = !report.has_failure() && report.coverage.is_complete();
-        let can_hide_recovery = material.unreadable.iter().any(UnreadableStretch::is_at_end)
+        let can_hide_recovery = material.timeline.events.iter().any(|it| it.kind == UNKNOWN_INFO)
             && self.report.explanations.iter().any(|it| it.is_ongoing);
         if let Some((first, count)) = material.unknown_lines.filter(|_| is_all_clear || can_hide_recovery) {
             let (lines, file) = (counted(count, "unknown line"), &material.files[first.file]);

@@ -1,10 +1,12 @@
 //! What shows that a failure of a backup tool is over. That depends on the command that failed, because they use different settings.
 
+use std::collections::BTreeSet;
+
 use crate::logs::timeline::LogEvent;
 use crate::logs::timing::{ARCHIVER_RETRY, RIGHT_AFTER};
 use crate::model::dcs_key::RawValue;
+use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
-use crate::parse::log::{Program, Stamp};
 use crate::rules::causes::course::Course;
 use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::occurrence::Ending;
@@ -19,34 +21,6 @@ const ABORTED: &str = "pgbackrest.command_failed";
 
 /// The commands of pgBackRest that PostgreSQL runs.
 const RETRIED_COMMANDS: [&str; 2] = ["archive-push", "archive-get"];
-
-/// What a backup is taken of, and where it is stored.
-#[derive(Clone, Copy, PartialEq, Eq)]
-struct Target<'e> {
-    stanza: &'e str,
-    repository: &'e str,
-}
-
-impl<'e> Target<'e> {
-    /// The options of the backup that an event belongs to, which is the last one that began before it in its file.
-    ///
-    /// Source: src/command/command.c, `cmdBegin`, 2.45. The options are sorted, so `--stanza` shows that `--repo` was not cut off.
-    fn of(event: &LogEvent, observations: &'e Observations) -> Option<Self> {
-        let is_earlier = |it: &&LogEvent| it.place.file == event.place.file && it.place < event.place;
-        let steps = [STARTED, COMPLETED, ABORTED].into_iter().flat_map(|id| backup_steps(id, event.time, observations));
-        let mut steps = Vec::from_iter(steps.filter(is_earlier));
-        steps.sort_by_key(|it| it.place);
-        let is_start = |it: &&LogEvent| it.id == Some(STARTED);
-        // The lines of two backups that run at once cannot be told apart.
-        let start = steps.pop().filter(|it| is_start(it) && !steps.last().is_some_and(is_start))?;
-        let [RawValue(text), ..] = start.unmasked.as_deref()?;
-        let option = |name| text.split(' ').find_map(|word| word.strip_prefix(name));
-        // Without the option, pgBackRest takes the first repository.
-        let target = Self { stanza: option("--stanza=")?, repository: option("--repo=").unwrap_or("1") };
-        // A capture can have masked them.
-        (!target.stanza.contains('*') && !target.repository.contains('*')).then_some(target)
-    }
-}
 
 impl Course<'_> {
     /// Its events, if its page is about archiving or backups.
@@ -69,44 +43,43 @@ impl Course<'_> {
         self.runs_of_tool().all(|run| is_retried(run, self.observations))
     }
 
-    /// If it made backups fail, it lasts until each has been made up for with a backup of the same repository.
+    /// If it made a backup fail, it lasts until the next one is completed. That proves its end only if all are of one repository.
     pub(super) fn backup_ending(&self) -> Option<Ending> {
-        let (observations, mut ends, mut is_unknown) = (self.observations, Vec::new(), false);
-        for run in self.runs_of_tool().filter(|run| is_of_backup(run, observations)) {
-            // The same error of several backups is one run.
-            let is_within = |it: &&LogEvent| {
-                it.place.file == run.place.file
-                    && Period::of(run).distance(Period::of(it)).is_some_and(|it| it <= RIGHT_AFTER)
-            };
-            for failure in backup_steps(ABORTED, run.time, observations).into_iter().filter(is_within).chain([run]) {
-                let (target, mut later) =
-                    (Target::of(failure, observations), backup_steps(COMPLETED, failure.until, observations));
-                later.retain(|it| it.writer() == failure.writer() && failure.last_micros() < it.last_micros());
-                is_unknown |= later.iter().any(|it| target.and(Target::of(it, observations)).is_none());
-                ends.push(
-                    later
-                        .iter()
-                        .find(|it| target.is_some() && Target::of(it, observations) == target)
-                        .and_then(|it| it.last_micros()),
-                );
-            }
-        }
-        match ends.into_iter().collect::<Option<Vec<i64>>>() {
-            Some(ends) => ends.into_iter().max().map(Ending::Ended),
-            None => Some(if is_unknown { Ending::Unknown } else { Ending::Lasts }),
-        }
+        let observations = self.observations;
+        let failure = self.runs_of_tool().filter(|run| is_of_backup(run, observations)).last()?;
+        let steps = |id| backup_steps(id, failure, observations);
+        let Some(next) = steps(COMPLETED).filter_map(LogEvent::last_micros).find(|time| self.last < *time) else {
+            return Some(Ending::Lasts);
+        };
+        let targets = BTreeSet::from_iter(steps(STARTED).map(target));
+        Some(if targets.len() == 1 && !targets.contains(&None) { Ending::Ended(next) } else { Ending::Unknown })
     }
+}
+
+/// The stanza and the repository in the first line of a backup, unless a capture has masked them.
+///
+/// Source: src/command/command.c, `cmdBegin`, 2.45. The options are sorted, so `--stanza` shows that `--repo` was not cut off.
+fn target(start: &LogEvent) -> Option<[&str; 2]> {
+    let [RawValue(text), ..] = start.unmasked.as_deref()?;
+    let option = |name| text.split(' ').find_map(|word| word.strip_prefix(name));
+    Some([option("--stanza=")?, option("--repo=").unwrap_or("1")]).filter(|names| !names.concat().contains('*'))
 }
 
 fn is_of_backup(run: &LogEvent, observations: &Observations) -> bool {
     let commands = Vec::from_iter(failed_commands(run, observations));
-    commands.contains(&"backup")
-        || commands.is_empty() && run.program == Some(Program::PgBackRest) && Target::of(run, observations).is_some()
+    let last = |id| backup_steps(id, run, observations).map(|it| it.place).filter(|it| *it < run.place).max();
+    let is_under_way = run.program == Some(Program::PgBackRest) && last(COMPLETED).max(last(ABORTED)) < last(STARTED);
+    commands.contains(&"backup") || commands.is_empty() && is_under_way
 }
 
-/// The lines of one kind that backups have logged near a time.
-fn backup_steps<'o>(id: &str, time: Option<Stamp>, observations: &'o Observations) -> Vec<&'o LogEvent> {
-    observations.around(id, time).map(|(_, it)| it).filter(|it| it.field("action") == Some("backup")).collect()
+/// The lines of one kind that backups on the same host have logged near another line.
+fn backup_steps<'o>(
+    id: &str,
+    near: &'o LogEvent,
+    observations: &'o Observations,
+) -> impl Iterator<Item = &'o LogEvent> {
+    let lines = observations.around(id, near.until).map(|(_, it)| it);
+    lines.filter(|it| it.field("action") == Some("backup") && it.writer() == near.writer())
 }
 
 fn is_retried(run: &LogEvent, observations: &Observations) -> bool {

@@ -21,6 +21,7 @@ use crate::parse::tree::{self, Node};
 use crate::rules::causes::observations::{self, Observations, Period};
 use crate::rules::causes::page::{CausePage, OnMember, WAITING_SECONDS};
 use crate::rules::causes::platform;
+use crate::rules::expression::mapping;
 
 /// Evaluates the expressions of pages, and remembers those that fail.
 pub(super) struct Context {
@@ -29,7 +30,7 @@ pub(super) struct Context {
 }
 
 /// What a page is evaluated for.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Subject {
     /// The index of its event.
     pub observation: usize,
@@ -65,65 +66,33 @@ impl Context {
         given: Given,
     ) -> Self {
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
-        let row = |row: &Node| {
-            let text = |name: &str| row.get(name).map(|node| python::str(&node.value));
-            let host = text("conn_url").or_else(|| text("api_url")).map(|url| host_and_port(&url).0.to_string());
-            let fields = [
-                ("role", text("role")),
-                ("state", observations::state(row)),
-                ("timeline", text("timeline")),
-                ("host", host),
-            ];
-            let tags = row.get("tags").map_or_else(|| Value::from_object(BTreeMap::<String, Value>::new()), value_of);
-            let fields = fields.into_iter().map(|(name, text)| (name, Value::from(text))).chain([("tags", tags)]);
-            Value::from_object(BTreeMap::from_iter(fields))
-        };
-        let facts = Facts::collect(
-            cluster,
-            &diagnosis.material.timeline.events,
-            &given.patroni.into_iter().collect(),
-            Given { patroni: None, ..given },
-        );
         let events = &diagnosis.material.timeline.events;
+        let facts =
+            Facts::collect(cluster, events, &BTreeSet::from_iter(given.patroni), Given { patroni: None, ..given });
         let writers: BTreeSet<Option<&str>> =
             events.iter().map(LogEvent::writer).chain([None, diagnosis.leader.as_deref()]).collect();
-        let dynamic = cluster
-            .into_iter()
-            .chain(&snapshot.drafts)
-            .find_map(|it| it.dcs.as_ref()?.keys.get("config")?.json.as_deref());
-        let local: Vec<_> = snapshot
-            .configurations
-            .iter()
-            .filter_map(|file| Some((file.node.clone(), file.document.clone()?)))
-            .collect();
+        let stores = || cluster.into_iter().chain(&snapshot.drafts).filter_map(|it| it.dcs.as_ref());
+        let files = snapshot.configurations.iter();
+        let local = Vec::from_iter(files.filter_map(|file| Some((file.node.clone(), file.document.clone()?))));
         let is_kubernetes = events.iter().any(platform::is_of_kubernetes)
             || local.iter().any(|(_, document)| document.get("kubernetes").is_some())
             || diagnosis.material.is_from_kubernetes;
         let dcs = platform::dcs(local.iter().map(|(_, document)| document), events);
+        let scope =
+            diagnosis.scope.as_ref().or_else(|| snapshot.configurations.iter().find_map(|it| it.scope.as_ref()));
+        let rows = cluster.into_iter().flat_map(observations::rows);
+        let release = |writer: Option<&str>| Some((writer.map(str::to_owned), facts.release(writer)?.to_string()));
         let known = Known {
             observations,
-            scope: diagnosis
-                .scope
-                .clone()
-                .or_else(|| snapshot.configurations.iter().find_map(|file| file.scope.clone()))
-                .unwrap_or_else(|| UNNAMED.to_owned()),
+            scope: scope.map_or(UNNAMED, String::as_str).to_owned(),
             last_leader: diagnosis.leader.clone(),
-            dynamic: dynamic.cloned(),
-            is_initialized: cluster
-                .and_then(|it| it.dcs.as_ref()?.keys.get("initialize"))
-                .is_some_and(|key| !key.value.0.is_empty()),
+            dynamic: stores().find_map(|it| it.keys.get("config")?.json.as_deref()).cloned(),
+            is_initialized: stores().filter_map(|it| it.keys.get("initialize")).any(|key| !key.value.0.is_empty()),
             is_kubernetes,
             dcs: dcs.or(is_kubernetes.then_some("kubernetes")),
             local,
-            rows: cluster
-                .into_iter()
-                .flat_map(observations::rows)
-                .map(|(member, node)| (member.to_owned(), row(node)))
-                .collect(),
-            releases: writers
-                .into_iter()
-                .filter_map(|writer| Some((writer.map(str::to_owned), facts.release(writer)?.to_string())))
-                .collect(),
+            rows: rows.map(|(member, key)| (member.to_owned(), row(key))).collect(),
+            releases: writers.into_iter().filter_map(release).collect(),
         };
         Self { known: Arc::new(known), faults: Mutex::default() }
     }
@@ -184,16 +153,11 @@ impl Context {
     }
 
     fn checked<T>(&self, page: &CausePage, result: Result<T, Error>) -> Option<T> {
-        result
-            .map_err(|error| {
-                _ = self
-                    .faults
-                    .lock()
-                    .unwrap_or_else(PoisonError::into_inner)
-                    .entry(page.front.code.clone())
-                    .or_insert_with(|| error.to_string())
-            })
-            .ok()
+        let note = |error: Error| {
+            let mut faults = self.faults.lock().unwrap_or_else(PoisonError::into_inner);
+            faults.entry(page.front.code.clone()).or_insert_with(|| error.to_string());
+        };
+        result.map_err(note).ok()
     }
 }
 
@@ -240,17 +204,10 @@ impl Object for Names {
                 names.nearest(direction, &ids, seconds, on.as_deref())
             })
         };
-        let lookup = |is_local: bool| {
+        let lookup = |document: fn(&Self) -> Option<&Node>| {
             let names = Arc::clone(self);
             Value::from_function(move |path: String| {
-                let document = if is_local {
-                    names.known.local(names.subject.member.as_deref())
-                } else {
-                    names.known.dynamic.as_ref()
-                };
-                document
-                    .and_then(|document| document.at(&path.split('.').collect::<Vec<_>>()))
-                    .map_or_else(|| Value::from(()), value_of)
+                Value::from(document(&names).and_then(|it| it.at(&Vec::from_iter(path.split('.')))).map(value_of))
             })
         };
         Some(match key.as_str()? {
@@ -271,8 +228,8 @@ impl Object for Names {
             "kubernetes" => known.is_kubernetes.into(),
             "ended" => subject.is_ended.into(),
             "seconds" => subject.seconds.into(),
-            "setting" => lookup(false),
-            "local" => lookup(true),
+            "setting" => lookup(|it| it.known.dynamic.as_ref()),
+            "local" => lookup(|it| it.known.local(it.subject.member.as_deref())),
             "changed" => {
                 let names = Arc::clone(self);
                 Value::from_function(move |path: String| names.last_change(&path))
@@ -353,11 +310,8 @@ impl Names {
             let is_rare = other.class == EventClass::Routine && other.count > 1 && longest < other.interval();
             let has_begun = other.time.map(Stamp::micros) < subject.period.start();
             let first = if is_rare && has_begun && direction == Direction::After { other.until } else { other.time };
-            (
-                subject.period.distance(Period { first, ..Period::of(other) }).unwrap_or(longest),
-                index.abs_diff(subject.observation),
-                index,
-            )
+            let distance = subject.period.distance(Period { first, ..Period::of(other) });
+            (distance.unwrap_or(longest), index.abs_diff(subject.observation), index)
         });
         let nearest = distances.filter(|(distance, ..)| *distance <= longest).min();
         nearest.map(|(.., index)| self.event(index, None, self.is_unmasked)).into()
@@ -390,14 +344,8 @@ impl Object for Event {
         let detail = || unmasked.map_or_else(|| event.details.join(" "), |[_, detail, _]| detail.to_owned());
         let exception = || unmasked.map_or(last.first().map_or("", String::as_str), |[.., exception]| exception);
         Some(match key.as_str()? {
-            "id" => event
-                .id
-                .or(observation
-                    .ids
-                    .first()
-                    .map(|id| id.as_str())
-                    .filter(|_| event.program.is_none() && !event.is_error()))
-                .into(),
+            "id" if event.id.is_some() || event.program.is_some() || event.is_error() => event.id.into(),
+            "id" => observation.ids.first().map(|id| id.as_str()).into(),
             "ids" => observation.ids.iter().map(|id| Value::from(id.as_str())).collect(),
             "text" => text().into(),
             "detail" => detail().into(),
@@ -425,6 +373,15 @@ impl Object for Event {
     }
 }
 
+/// A member's key, as `row` shows it.
+fn row(key: &Node) -> Value {
+    let text = |name: &str| key.get(name).map(|node| python::str(&node.value));
+    let host = text("conn_url").or_else(|| text("api_url")).map(|url| host_and_port(&url).0.to_string());
+    let fields = [("role", text("role")), ("state", observations::state(key)), ("timeline", text("timeline"))];
+    let tags = key.get("tags").map_or_else(|| mapping([]), value_of);
+    mapping(fields.map(|(name, text)| (name, text.into())).into_iter().chain([("host", host.into()), ("tags", tags)]))
+}
+
 fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|letter: char| !letter.is_alphanumeric())
 }
@@ -436,13 +393,10 @@ fn value_of(node: &Node) -> Value {
         tree::Value::Bool(is_on) => (*is_on).into(),
         tree::Value::Int(number) => (*number).into(),
         tree::Value::Sequence(items) => items.iter().map(value_of).collect(),
-        tree::Value::Mapping(mapping) => Value::from_object(
-            mapping
-                .entries
-                .iter()
-                .map(|it| (python::str(&it.key.value), value_of(&it.value)))
-                .collect::<BTreeMap<_, _>>(),
-        ),
+        tree::Value::Mapping(mapping) => {
+            let entries = mapping.entries.iter().map(|it| (python::str(&it.key.value), value_of(&it.value)));
+            Value::from_object(BTreeMap::from_iter(entries))
+        }
         other => python::str(other).into(),
     }
 }

@@ -72,9 +72,7 @@ impl<'c> Course<'c> {
         let is_out_of_service = self.interruptions().any(|it| it.until.is_none());
         match (end, backup) {
             (Some(end), _) if self.leaves_no_primary(end) => Ending::Unrepaired,
-            (Some(end), _) if !self.has_open_timeout(true) && !self.may_be_newer(end) => {
-                Ending::Ended(self.earliest(end))
-            }
+            (Some(end), _) if !self.has_open_timeout(true) && !self.may_be_newer(end) => Ending::Ended(end),
             (None, Some(ending)) => ending,
             _ if self.is_dated && loops.has_silence_between(self.last, i64::MAX) => Ending::Unknown,
             _ if self.own.is_interval || is_out_of_service => Ending::Lasts,
@@ -327,12 +325,6 @@ impl<'c> Course<'c> {
             end + self.history.timing.loop_wait() < latest
                 && self.member.is_none_or(|it| self.history.loops.healthy_after(it, latest).is_none())
         })
-    }
-
-    /// The primary's log does not show when a standby that it does not name has recovered. Its own later events do not date that.
-    fn earliest(&self, end: i64) -> i64 {
-        let is_unnamed = self.member.is_none() && self.front.is_about_streaming();
-        if is_unnamed && self.history.loops.is_calm_between(self.last, end) { self.last } else { end }
     }
 
     /// Whether its member has stopped as the primary, and neither the logs nor a later state show a primary after this time.

@@ -6,7 +6,7 @@ use crate::diagnosis::chain::{Explanation, WritesDown};
 use crate::diagnosis::history::outages::Outage;
 use crate::diagnosis::history::standbys::DroppedStandbys;
 use crate::diagnosis::{Incident, Outcome};
-use crate::logs::terms::timelines::position;
+use crate::logs::timeline::LogEvent;
 use crate::logs::timing::SAME_EVENT;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
@@ -241,4 +241,9 @@ pub(super) fn lost_wal(outage: &Outage, clock: Stamp, observations: &Observation
     position(own)?
         .checked_sub(position(fork)?)
         .filter(|bytes| 0 < *bytes && own.field("timeline") == fork.field("timeline"))
+}
+
+fn position(event: &LogEvent) -> Option<u64> {
+    let (high, low) = event.field("lsn")?.split_once('/')?;
+    Some(u64::from(u32::from_str_radix(high, 16).ok()?) << 32 | u64::from(u32::from_str_radix(low, 16).ok()?))
 }

@@ -6,7 +6,6 @@ use crate::diagnosis::chain::{Explanation, is_success};
 use crate::diagnosis::history::History;
 use crate::diagnosis::{Action, Diagnosis, Incident, Outcome};
 use crate::logs::terms::Term;
-use crate::logs::terms::timelines::last_divergence;
 use crate::logs::timeline::LogEvent;
 use crate::logs::timing::SAME_EVENT;
 use crate::model::unknown::Unknown;
@@ -165,16 +164,11 @@ impl Check<'_> {
         self.aftermath(line, true, "the crash")
     }
 
-    /// A rewind or a timeline check shows a member with WAL that the leader lacks.
+    /// Patroni rewinds a member, or quotes the history of the primary, if that member has missed a promotion.
     fn divergence(&self) -> Option<String> {
-        let rewind = self.events.iter().rfind(|it| it.is("patroni.rewind_started") || it.is("rewind.diverged"));
-        let line = last_divergence(self.events).into_iter().chain(rewind).max_by_key(|line| line.last_micros())?;
-        // The quoted history can have lost some of its lines.
-        self.aftermath(
-            line,
-            false,
-            if line.is("patroni.local_timeline") { "that the primary has this WAL" } else { "why it had diverged" },
-        )
+        const IDS: [&str; 3] = ["patroni.rewind_started", "rewind.diverged", "patroni.primary_history"];
+        let line = self.events.iter().rfind(|it| IDS.iter().any(|id| it.is(id)))?;
+        self.aftermath(line, false, "the promotion that it had missed")
     }
 
     /// Only the new leader logs that its promotion is slow. Without those lines, the times still show that it can have been.

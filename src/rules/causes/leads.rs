@@ -20,8 +20,8 @@ const MAX_LEADS: usize = 3;
 /// So many events are searched on each side of a time.
 const MAX_EVENTS: usize = 2_000;
 
-/// Patroni sets these itself whenever the roles change, and overwrites what anybody else sets.
-const RECOVERY_SETTINGS: [&str; 2] = ["primary_conninfo", "primary_slot_name"];
+/// Patroni sets these itself whenever the roles change.
+const MANAGED_SETTINGS: [&str; 3] = ["primary_conninfo", "primary_slot_name", "synchronous_standby_names"];
 
 /// Adds the leads to each incident without a root cause, and notes the remarkable messages outside of all incidents.
 pub(super) fn add(found: &mut [(Incident, Explanation)], material: &mut Material, observations: &Observations) {
@@ -141,25 +141,13 @@ fn new_at(
     leads
 }
 
-/// Whether Patroni on the same member did anything in the second before an event.
-fn follows_patroni(earlier: &[LogEvent], event: &LogEvent) -> bool {
-    let since = event.span().map(|(time, _)| time - SECOND);
-    let mut recent = earlier.iter().rev().take_while(|it| since <= it.span().map(|(time, _)| time));
-    recent.any(|it| {
-        it.writer() == event.writer() && it.program == Some(Program::Patroni) && it.class != EventClass::State
-    })
-}
-
 /// A change that waits for a restart counts until the member has started with it. A reload counts if no setting is named.
 fn last_change(onset: i64, incident: &Incident, events: &[LogEvent], timing: Timing) -> Option<usize> {
     let (mut reload, mut has_started) = (None, false);
     for index in (0..position(events, onset + SECOND)).rev().take(MAX_EVENTS) {
         let event = &events[index];
         let Some((time, _)) = event.span().filter(|_| concerns(incident, event)) else { continue };
-        let is_managed = event.field("parameter").is_some_and(|name| {
-            RECOVERY_SETTINGS.contains(&name)
-                || name == "synchronous_standby_names" && follows_patroni(&events[..index], event)
-        });
+        let is_managed = event.field("parameter").is_some_and(|name| MANAGED_SETTINGS.contains(&name));
         let is_last = reload.is_none_or(|(_, reloaded)| reloaded - time < timing.next_loop());
         match event.id.unwrap_or_default() {
             "postgres.ready" | "postgres.ready_read_only" => has_started |= timing.next_loop() < onset - time,

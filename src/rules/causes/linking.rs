@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::diagnosis::chain::LinkStrength;
-use crate::diagnosis::{Action, Incident, Outcome};
+use crate::diagnosis::{Action, Incident};
 use crate::logs::timeline::LogEvent;
 use crate::logs::timing::{ETCD_PROBE, SAME_EVENT, Timing};
 use crate::parse::log::Program;
@@ -60,7 +60,6 @@ impl<'p> Graph<'p> {
         linker.link_same_messages();
         linker.link_printed_reasons();
         linker.link_nearby_symptoms();
-        linker.link_to_switchovers(episodes);
         Self { causes: linker.causes, causal: linker.causal, occurrences }
     }
 
@@ -325,30 +324,6 @@ impl Linker<'_, '_> {
             if let Some(cause) = near.filter(is_beside).min_by_key(|it| (it.front.symptom, it.node.abs_diff(own.node)))
             {
                 self.link(cause.node, own.node, LinkStrength::Likely);
-            }
-        }
-    }
-
-    /// A switchover has not succeeded if the old leader does not come back, or the new one takes no writes.
-    fn link_to_switchovers(&mut self, episodes: &[Incident]) {
-        let is_open = |it: &&Occurrence<'_>| {
-            it.is_failure()
-                && matches!(it.ending, Ending::Lasts | Ending::JustBegun)
-                && !it.is_interval
-                && matches!(it.front.incident, Some(Action::Join | Action::Write))
-        };
-        let failures = Vec::from_iter(self.occurrences.iter().filter(is_open).map(|it| it.node));
-        let is_done = |it: &Incident| it.is_requested() && it.outcome == Outcome::Accepted && it.winner.is_some();
-        for (_, node) in episodes.iter().zip(self.occurrences.len()..).filter(|(it, _)| is_done(it)) {
-            let Some((first, last)) = self.nodes[node].period.micros() else { continue };
-            for &cause in self.around(&failures, self.nodes[node].period) {
-                if self.nodes[cause]
-                    .period
-                    .start()
-                    .is_some_and(|time| first <= time && time <= last + self.timing().late_loop())
-                {
-                    self.link(cause, node, LinkStrength::Likely);
-                }
             }
         }
     }

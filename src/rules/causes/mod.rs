@@ -10,7 +10,6 @@ mod context;
 mod course;
 pub(crate) mod decisions;
 mod downtime;
-mod flapping;
 mod incidents;
 mod intervals;
 mod leader_changes;

@@ -24,7 +24,7 @@ use crate::parse::forms::content::ViewKind;
 use crate::parse::log::stamp::SECOND;
 use crate::parse::log::{Program, Stamp};
 use crate::parse::python;
-use crate::parse::tree::Node;
+use crate::parse::tree::{Entry, Node};
 use crate::rules::causes::intervals::{self, Interval};
 use crate::rules::causes::page::WAL_ARCHIVED;
 
@@ -62,6 +62,11 @@ pub(super) struct Observations {
     /// The same for each program of each writer, whose log can be rotated.
     last_of_program: HashMap<(String, Option<Program>), i64>,
 }
+
+/// The fields of an observation. Those without a value are left out.
+trait Fields: IntoIterator<Item = (&'static str, Option<String>)> {}
+
+impl<T: IntoIterator<Item = (&'static str, Option<String>)>> Fields for T {}
 
 /// When something began and when it was last seen.
 #[derive(Clone, Copy, Debug, Default)]
@@ -125,12 +130,7 @@ impl Observation {
         let event = &self.event;
         let exception = event.exceptions.last().filter(|exception| **exception != event.text);
         let text = exception.map_or_else(|| event.text.clone(), |exception| format!("{} ({exception})", event.text));
-        self.has_line.then(|| Evidence {
-            place: event.place,
-            time: event.time,
-            node: event.writer().map(str::to_owned),
-            text,
-        })
+        self.has_line.then(|| Evidence { text, ..event.into() })
     }
 }
 
@@ -164,20 +164,18 @@ impl Observations {
         observations.has_malfunction = findings.iter().any(|it| it.severity == Severity::Error || it.is_malfunction());
         let pauses =
             if diagnosis.history.loops.are_omitted { Vec::new() } else { pauses::of(&diagnosis.material.timeline) };
-        observations.add_gaps(&pauses, &diagnosis.material);
+        observations.add_gaps(&pauses, &diagnosis.material.timeline);
         diagnosis.incidents.iter().for_each(|incident| observations.add_episode(incident));
         let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
         if let Some(cluster) = cluster {
             observations.add_rows(cluster);
             observations.add_archiving(cluster);
         }
+        let lacks_members =
+            |it: &ReadFrom| matches!(it, ReadFrom::View(ViewKind::Log | ViewKind::Config | ViewKind::History));
         // A table or a dump shows better than a silent log whether a member is down.
-        if cluster.and_then(|it| it.dcs.as_ref()).is_none_or(|dcs| {
-            dcs.read_from
-                .iter()
-                .all(|it| matches!(it, ReadFrom::View(ViewKind::Log | ViewKind::Config | ViewKind::History)))
-        }) {
-            observations.add_silent_members(&pauses, &diagnosis.material);
+        if cluster.is_none_or(|it| it.dcs.iter().flat_map(|dcs| &dcs.read_from).all(lacks_members)) {
+            observations.add_silent_members(&pauses);
         }
         observations.add_history(events, &pauses, cluster);
         let members = cluster.map(ClusterSnapshot::member_names).unwrap_or_default();
@@ -189,7 +187,7 @@ impl Observations {
                 ("needs_restart", yes_or_no(parameter.needs_restart())),
                 ("controlled", yes_or_no(is_controlled)),
             ];
-            observations.add("ticket.parameter", None, Period::default(), fields);
+            observations.state("ticket.parameter", None, fields);
         }
         for change in ticket.key_changes.iter().filter(|change| change.setting.is_some()) {
             let fields = [
@@ -198,26 +196,21 @@ impl Observations {
                 ("value", change.value.clone()),
                 ("revision", Some(change.revision.to_string())),
             ];
-            observations.add("dcs.setting_changed", None, Period::default(), fields);
+            observations.state("dcs.setting_changed", None, fields);
         }
         if let Some(usage) = ticket.disk_usage {
-            observations.add("ticket.df", None, Period::default(), usage.fields());
+            observations.state("ticket.df", None, usage.fields());
         }
         if ticket.has_replica_lag {
-            observations.add("ticket.replica_lag", None, Period::default(), []);
+            observations.state("ticket.replica_lag", None, []);
         }
         if 1 < ticket.primaries.len() {
             let hosts = Vec::from_iter(ticket.primaries.iter().map(String::as_str)).join(" ");
-            observations.add("ticket.primaries", None, Period::default(), [("hosts", Some(hosts))]);
+            observations.state("ticket.primaries", None, [("hosts", Some(hosts))]);
         }
         for (host, row) in &ticket.sql_rows {
             let fields = row.iter().map(|(name, text)| (*name, Some(text.clone())));
-            observations.add(
-                "sql.row",
-                host.as_deref().filter(|host| members.contains(host)),
-                Period::default(),
-                fields,
-            );
+            observations.state("sql.row", host.as_deref().filter(|host| members.contains(host)), fields);
         }
         for finding in findings {
             let asked = setting_names(&finding.message).find(|name| ticket.mentioned.contains(*name));
@@ -241,7 +234,7 @@ impl Observations {
             let is_mistake =
                 ticket.has_prose && mistakes.iter().any(|it| it.code == finding.code && it.message == finding.message);
             for id in ids.chain(is_mistake.then(|| "ticket.mistake".into())) {
-                observations.add(&id, member, Period::default(), fields.clone()).finding =
+                observations.state(&id, member, fields.clone()).finding =
                     Some((finding.code.clone(), finding.subject.clone()));
             }
         }
@@ -293,13 +286,8 @@ impl Observations {
         let mut ids: Vec<SmolStr> =
             event.id.iter().chain(&event.quoted_ids).map(|id| SmolStr::new_static(id)).collect();
         if event.is_error() {
-            ids.extend(
-                event
-                    .program
-                    .map(|program| format_smolstr!("{}.*", program.name().replace('-', "")))
-                    .into_iter()
-                    .chain(["*".into()]),
-            );
+            ids.extend(event.program.map(|program| format_smolstr!("{}.*", program.name().replace('-', ""))));
+            ids.push("*".into());
         }
         ids.extend((!event.exceptions.is_empty() || !event.functions.is_empty()).then(|| "exception".into()));
         ids.extend(id_in_history.map(SmolStr::new_static));
@@ -318,26 +306,24 @@ impl Observations {
         self.push(Observation { event: event.clone(), ids, has_line: true, interval: None, finding: None });
     }
 
-    fn push(&mut self, observation: Observation) {
+    fn push(&mut self, observation: Observation) -> &mut Observation {
         for id in &observation.ids {
             let list = self.by_id.entry(id.clone()).or_default();
             list.extend((list.last() != Some(&self.all.len())).then_some(self.all.len()));
         }
-        self.all.push(observation);
+        self.all.push_mut(observation)
     }
 
-    fn add(
-        &mut self,
-        id: &str,
-        member: Option<&str>,
-        period: Period,
-        fields: impl IntoIterator<Item = (&'static str, Option<String>)>,
-    ) -> &mut Observation {
+    /// Adds something that the input shows without a line and without a time.
+    fn state(&mut self, id: &str, member: Option<&str>, fields: impl Fields) -> &mut Observation {
+        self.add(id, member, Period::default(), fields)
+    }
+
+    fn add(&mut self, id: &str, member: Option<&str>, period: Period, fields: impl Fields) -> &mut Observation {
         let fields = fields.into_iter().filter_map(|(name, text)| Some((name, text?))).collect();
-        let event = LogEvent::stated(member.map(str::to_owned), period.first, period.last, fields);
-        let index = self.all.len();
-        self.push(Observation { event, ids: vec![id.into()], has_line: false, interval: None, finding: None });
-        &mut self.all[index]
+        let (member, time, until) = (member.map(str::to_owned), period.first, period.last);
+        let event = LogEvent { is_known: true, member, time, until, count: 1, fields, ..LogEvent::default() };
+        self.push(Observation { event, ids: vec![id.into()], has_line: false, interval: None, finding: None })
     }
 
     fn add_history(&mut self, events: &[LogEvent], pauses: &[Pause<'_>], cluster: Option<&ClusterSnapshot>) {
@@ -392,24 +378,16 @@ impl Observations {
         let (leader, period) = (incident.leader.as_deref(), Period::of_incident(incident));
         let is_requested = incident.is_requested();
         if incident.outcome == Outcome::Refused {
-            self.add(
-                "episode.request_refused",
-                leader,
-                period,
-                [("answer", incident.answer.clone()), ("candidate", incident.candidate.clone())],
-            );
+            let fields = [("answer", incident.answer.clone()), ("candidate", incident.candidate.clone())];
+            self.add("episode.request_refused", leader, period, fields);
             return;
         }
         if !is_requested && incident.action == Action::Failover && incident.is_failing() {
             self.add("episode.no_leader", leader, period, []);
         }
         // The others notice the loss only when the key expires, but their PostgreSQL notices it at once.
-        let period = Period {
-            first: period.first.map(|first| {
-                first.shifted(if is_requested { 0 } else { -self.history.timing.ttl().max(self.history.timing.race()) })
-            }),
-            ..period
-        };
+        let delay = if is_requested { 0 } else { self.history.timing.ttl().max(self.history.timing.race()) };
+        let period = Period { first: period.first.map(|first| first.shifted(-delay)), ..period };
         let fields = [
             ("former", incident.leader.clone()),
             ("leader", incident.winner.clone()),
@@ -430,31 +408,22 @@ impl Observations {
 
     fn add_rows(&mut self, cluster: &ClusterSnapshot) {
         if cluster.member_list.as_ref().is_some_and(|list| list.misses_keys) {
-            self.add("table.uninitialized", None, Period::default(), []);
+            self.state("table.uninitialized", None, []);
         }
         for (member, row) in rows(cluster) {
             let text = |node: Option<&Node>| node.map(|node| python::str(&node.value));
             let fields =
                 [("role", text(row.get("role"))), ("state", state(row)), ("timeline", text(row.get("timeline")))];
-            self.add("table.member", Some(member), Period::default(), fields);
-            let reasons = row
-                .get("pending_restart_reason")
-                .and_then(Node::as_mapping)
-                .into_iter()
-                .flat_map(|reasons| reasons.effective());
-            let mut changes: Vec<_> = reasons
-                .map(|it| [text(Some(&it.key)), text(it.value.get("old_value")), text(it.value.get("new_value"))])
-                .collect();
+            self.state("table.member", Some(member), fields);
+            let reasons = row.get("pending_restart_reason").and_then(Node::as_mapping);
+            let change = |it: &Entry| [Some(&it.key), it.value.get("old_value"), it.value.get("new_value")].map(text);
+            let mut changes = Vec::from_iter(reasons.into_iter().flat_map(|it| it.effective()).map(change));
             if changes.is_empty() && row.get("pending_restart").is_some_and(|flag| python::truthy(&flag.value)) {
                 changes.push([None, None, None]);
             }
             for [parameter, former, value] in changes {
-                self.add(
-                    "table.pending_restart",
-                    Some(member),
-                    Period::default(),
-                    [("parameter", parameter), ("former", former), ("value", value)],
-                );
+                let fields = [("parameter", parameter), ("former", former), ("value", value)];
+                self.state("table.pending_restart", Some(member), fields);
             }
         }
     }
@@ -479,14 +448,11 @@ fn listed_state(snapshot: &Snapshot, logs: &Material) -> ListedState {
     let pasted_at = above.filter_map(LogEvent::last_micros).max();
     let captured = clusters().filter(|it| it.is_read_at_once || pasted_at.is_some()).flat_map(rows);
     let streaming = captured.filter(|(_, row)| state(row).as_deref() == Some("streaming"));
+    let taken_at = clusters().filter_map(|it| it.taken_at).map(|seconds| (seconds * SECOND as f64) as i64).min();
     ListedState {
         members: clusters().flat_map(rows).map(|(member, _)| member.to_owned()).collect(),
         streaming: streaming.map(|(member, _)| member.to_owned()).collect(),
-        taken_at: clusters()
-            .filter_map(|it| it.taken_at)
-            .reduce(f64::min)
-            .map(|it| (it * SECOND as f64) as i64)
-            .or(pasted_at),
+        taken_at: taken_at.or(pasted_at),
         sessions: sessions.collect(),
     }
 }

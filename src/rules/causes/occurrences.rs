@@ -9,7 +9,7 @@ use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
 use crate::rules::causes::context::{Context, Subject};
 use crate::rules::causes::course::Course;
-use crate::rules::causes::flapping;
+use crate::rules::causes::incidents::flapping;
 use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::occurrence::{Ending, Occurrence};
 use crate::rules::causes::page::CausePage;
@@ -58,15 +58,8 @@ fn of_page<'p>(
             continue;
         }
         let member = event.writer().map(str::to_owned);
-        let mut subject = Subject {
-            observation: index,
-            member,
-            period: Period::of(event),
-            count: event.count,
-            is_ended: false,
-            seconds: 0,
-            is_for_advice: false,
-        };
+        let (period, count) = (Period::of(event), event.count);
+        let mut subject = Subject { observation: index, member, period, count, ..Subject::default() };
         if let Some((false, is_by_wording)) = front.when.as_ref().map(|when| context.judge(page, when, &subject)) {
             unfit.extend(wording.filter(|_| is_by_wording));
             continue;

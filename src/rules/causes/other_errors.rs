@@ -14,9 +14,6 @@ use crate::rules::causes::observations::{Observations, Period};
 use crate::rules::causes::page::WAITING_SECONDS;
 use crate::rules::causes::reported::Reported;
 
-/// The kernel has found its hardware within this time of a boot.
-const BOOT_MICROS: i64 = 60 * SECOND;
-
 /// `explained` has the occurrences that are in an incident.
 pub(super) fn keep_other_errors(
     material: &mut Material,
@@ -93,15 +90,11 @@ fn set_aside_other_programs(material: &mut Material, observations: &Observations
         let event = &events[*index];
         // The servers of a DCS go on complaining for a while after a failure.
         if let Some((first, last)) = event.span().filter(|_| event.program.is_some_and(Program::is_dcs)) {
-            let period = Period {
-                first: event.time.map(|time| time.shifted(-(observations.history.timing.race() + SAME_EVENT))),
-                last: event.time,
-            };
+            let aftermath = history.timing.race() + SAME_EVENT;
+            let period = Period { first: event.time.map(|time| time.shifted(-aftermath)), last: event.time };
             let mut returns = observations.around("etcd.peer_active", event.time).filter_map(|(_, it)| it.span());
             return (event.has("etcd.peer_unreachable") || event.has("etcd.peer_stream_lost"))
-                && returns.any(|(back, _)| {
-                    back <= first + SECOND && last - back <= (observations.history.timing.race() + SAME_EVENT)
-                })
+                && returns.any(|(back, _)| back <= first + SECOND && last - back <= aftermath)
                 || history.loops.is_calm_between(last, i64::MAX) && failures.has_any_near(period, observations);
         }
         let Some((_, last)) = event.span().filter(|(_, last)| history.loops.is_calm_between(*last, i64::MAX)) else {
@@ -110,7 +103,7 @@ fn set_aside_other_programs(material: &mut Material, observations: &Observations
         let is_old = WAITING_SECONDS * SECOND <= history.end - last;
         let names_program = event.process.iter().chain([&event.text]).any(|text| names_cluster_program(text));
         match event.program {
-            Some(Program::Kernel) => (is_old || is_remark_at_boot(event, observations)) && !names_program,
+            Some(Program::Kernel) => is_old && !names_program,
             Some(Program::Systemd | Program::Other) | None => {
                 event.process.is_some() && !names_program && (is_old || event.system_reason().is_none())
             }
@@ -119,11 +112,4 @@ fn set_aside_other_programs(material: &mut Material, observations: &Observations
     };
     let unrelated = material.unexplained.extract_if(.., has_no_bearing).map(|index| &events[index]);
     material.unrelated_errors = unrelated.filter(|it| !material.window.begins_after_event(it)).map(|it| it.count).sum();
-}
-
-/// Whether the kernel logged an unknown message only while it booted. Nearly every kernel complains about some firmware or driver then.
-fn is_remark_at_boot(event: &LogEvent, observations: &Observations) -> bool {
-    let Some((first, last)) = event.span().filter(|_| event.id.is_none()) else { return false };
-    let boots = observations.around("kernel.boot", event.time).filter(|(_, boot)| boot.writer() == event.writer());
-    boots.filter_map(|(_, boot)| boot.span()).any(|(start, _)| start <= first && last - start <= BOOT_MICROS)
 }

@@ -62,7 +62,6 @@ pub struct FrontMatter {
     pub member: Option<String>,
     #[serde(default)]
     pub shared: bool,
-    #[serde(default, deserialize_with = "action")]
     pub incident: Option<Action>,
     #[serde(default, deserialize_with = "one_or_many")]
     pub ends: Vec<String>,
@@ -89,7 +88,7 @@ pub struct FrontMatter {
 }
 
 /// What a cause explains.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Effect {
     /// The slug of a page, or the name of an episode.
@@ -323,12 +322,9 @@ impl Effect {
     /// The effect of this effect, for an excerpt that lacks the one in between.
     pub(super) fn followed_by(&self, next: &Self, usual_seconds: i64) -> Self {
         let is_stated = self.within.is_some() && next.within.is_some();
-        let on = if self.on == OnMember::Same {
-            next.on
-        } else if next.on == OnMember::Same {
-            self.on
-        } else {
-            OnMember::Any
+        let on = match (self.on, next.on) {
+            (OnMember::Same, on) | (on, OnMember::Same) => on,
+            _ => OnMember::Any,
         };
         Self {
             effect: next.effect.clone(),
@@ -378,14 +374,7 @@ fn expression<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Strin
 
 fn effects<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Effect>, D::Error> {
     let effect = |value: serde_yaml::Value| match value {
-        serde_yaml::Value::String(effect) => Ok(Effect {
-            effect,
-            on: OnMember::Same,
-            within: None,
-            same: Vec::new(),
-            prolongs: false,
-            is_indirect: false,
-        }),
+        serde_yaml::Value::String(effect) => Ok(Effect { effect, ..Effect::default() }),
         value => serde_yaml::from_value(value).map_err(serde::de::Error::custom),
     };
     Vec::deserialize(deserializer)?.into_iter().map(effect).collect()
@@ -398,12 +387,4 @@ fn seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<i64>, D:
         .iter()
         .find_map(|(unit, seconds)| Some(i64::from(text.strip_suffix(unit)?.parse::<u16>().ok()?) * seconds));
     seconds.map(Some).ok_or_else(|| serde::de::Error::custom(format!("{text} is no duration such as 30s, 5m or 2h")))
-}
-
-fn action<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Action>, D::Error> {
-    const NAMES: [&str; 6] = ["join", "write", "outage", "loop", "demotion", "failover"];
-    let name = String::deserialize(deserializer)?;
-    let actions = [Action::Join, Action::Write, Action::Outage, Action::Loop, Action::Demotion, Action::Failover];
-    let action = NAMES.iter().zip(actions).find(|(known, _)| **known == name).map(|(_, action)| action);
-    action.map(Some).ok_or_else(|| serde::de::Error::unknown_variant(&name, &NAMES))
 }

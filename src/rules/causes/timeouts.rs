@@ -1,13 +1,10 @@
 //! When the timeout of a WAL sender is over. A standby that stays stalled makes nobody log anything more, so silence proves nothing.
 
-use std::collections::BTreeSet;
-
 use crate::diagnosis::history::outages::Outage;
 use crate::diagnosis::history::stalls::{may_be_stall, stream_start};
 use crate::logs::timeline::LogEvent;
 use crate::model::cluster::slot_name_from_member_name;
-use crate::parse::log::stamp::SECOND;
-use crate::rules::causes::observations::{Observations, Period};
+use crate::rules::causes::observations::Observations;
 use crate::rules::causes::page::{FrontMatter, events_of_ending};
 
 /// Whether the event is the timeout of a WAL sender whose member the history does not know.
@@ -26,50 +23,17 @@ pub(super) fn is_open(event: &LogEvent, front: &FrontMatter, has_returned: bool,
     }
 }
 
-/// When every standby that can have used the connection had logged one of the page's ends.
+/// When the member with the slot had logged one of the page's ends. Without a slot, anybody can have used the connection.
 pub(super) fn end_of_timeout(timeout: &LogEvent, front: &FrontMatter, observations: &Observations) -> Option<i64> {
     let last = timeout.until.filter(|_| may_be_stall(timeout))?;
     if is_of_lost_primary(timeout, observations) {
         return Some(last.micros());
     }
-    let returns = possible_users(timeout, observations).into_iter().map(|member| {
-        let ids = front.ends.iter().flat_map(|name| events_of_ending(name));
-        let events = ids.flat_map(|id| observations.around(id, Some(last)));
-        let own = events.filter(|(index, it)| observations.all[*index].has_line && it.writer() == Some(member));
-        let times = own.flat_map(|(_, it)| [it.time, it.until]).flatten();
-        times.map(|time| time.micros()).filter(|time| last.micros() < *time).min()
-    });
-    returns.collect::<Option<Vec<i64>>>()?.into_iter().max()
-}
-
-/// The member with the slot, or without a slot all other members. There is none if it may have been somebody outside the input.
-fn possible_users<'o>(timeout: &LogEvent, observations: &'o Observations) -> BTreeSet<&'o str> {
-    let others = observations
-        .history
-        .tracks
-        .members()
-        .map(|(member, _)| member)
-        .filter(|member| Some(*member) != timeout.writer());
-    match stream_start(timeout) {
-        Some(start) => others.filter(|member| slot_name_from_member_name(member) == start.slot).collect(),
-        None if timeout.count <= lost_connections(timeout, observations) => others.collect(),
-        None => BTreeSet::new(),
-    }
-}
-
-/// How many connections the standbys lost at about that time, apart from those that an outage of the primary explains.
-fn lost_connections(timeout: &LogEvent, observations: &Observations) -> usize {
-    let ids = ["postgres.receiver_timeout", "postgres.streaming_interrupted"];
-    let losses = ids.into_iter().flat_map(|id| observations.around(id, timeout.until)).map(|(_, loss)| loss);
-    let is_near = |loss: &&LogEvent| {
-        Period::of(loss).distance(Period::of(timeout)).is_none_or(|it| it <= observations.history.timing.lookback())
-    };
-    let is_in_outage = |loss: &&LogEvent| {
-        loss.span().is_some_and(|(time, _)| {
-            observations.history.outages.since(time).first().is_some_and(|it| it.onset() <= time + SECOND)
-        })
-    };
-    losses.filter(|loss| is_near(loss) && !is_in_outage(loss)).map(|loss| loss.count).sum()
+    let slot = stream_start(timeout)?.slot;
+    let ids = front.ends.iter().flat_map(|name| events_of_ending(name));
+    let lines = ids.flat_map(|id| observations.around(id, Some(last))).filter(|(at, _)| observations.all[*at].has_line);
+    let own = lines.filter(|(_, it)| it.writer().is_some_and(|member| slot_name_from_member_name(member) == slot));
+    own.filter_map(|(_, it)| it.span()).flat_map(<[i64; 2]>::from).filter(|time| last.micros() < *time).min()
 }
 
 /// Whether the primary itself was frozen or cut off. The timeout then says nothing about the standby.

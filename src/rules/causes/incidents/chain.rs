@@ -2,10 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::diagnosis::Action;
 use crate::diagnosis::chain::LinkStrength;
-use crate::diagnosis::{Action, Incident};
-use crate::parse::log::Program;
-use crate::parse::log::stamp::SECOND;
 use crate::rules::causes::incidents::Maker;
 use crate::rules::causes::linking::Graph;
 use crate::rules::causes::occurrence::Occurrence;
@@ -44,7 +42,6 @@ impl<'p> Maker<'_, 'p> {
                 .filter(|(it, strength)| !is_cause(it) && *strength == LinkStrength::Root)
                 .for_each(|link| link.1 = LinkStrength::Likely);
         }
-        self.demote_bystanders(&mut chain);
         // A line that names its member says more than the same failure as the other side logs it.
         chain.sort_by_key(|(it, strength)| {
             (
@@ -96,48 +93,5 @@ impl<'p> Maker<'_, 'p> {
             waiting.extend(effects.remove(&node).unwrap_or_default());
         }
         found
-    }
-
-    /// What began after an episode, does not explain it and is over, is no root beside the cause of that episode.
-    pub(super) fn demote_aftermath(
-        &self,
-        chain: &mut [(&Occurrence<'p>, LinkStrength)],
-        episode: &Incident,
-        node: usize,
-    ) {
-        let causes = self.graph.ancestors([node]);
-        if !chain.iter().any(|(it, strength)| *strength == LinkStrength::Root && causes.contains(&it.node)) {
-            return;
-        }
-        for (it, strength) in chain.iter_mut().filter(|(it, _)| it.subject.is_ended && !causes.contains(&it.node)) {
-            let is_later =
-                episode.time.zip(it.subject.period.first).is_some_and(|(begun, own)| begun.micros() < own.micros());
-            if is_later && *strength == LinkStrength::Root {
-                *strength = LinkStrength::Likely;
-            }
-        }
-        chain.sort_by_key(|(_, strength)| *strength != LinkStrength::Root);
-    }
-
-    /// A leader steps down because of what it suffered itself before. The troubles of other members, and later ones, are no roots beside that.
-    fn demote_bystanders(&self, chain: &mut [(&Occurrence<'p>, LinkStrength)]) {
-        let Some(&(demotion, _)) = chain.iter().find(|(it, _)| it.front.incident == Some(Action::Demotion)) else {
-            return;
-        };
-        let is_bystander = |it: &Occurrence<'_>| {
-            let is_of_another = !it.members.is_empty() && it.members.is_disjoint(&demotion.members);
-            let is_later =
-                demotion.subject.period.until_start_of(it.subject.period).is_some_and(|pause| 5 * SECOND < pause);
-            it.front.incident.is_none_or(|action| action == Action::Outage)
-                && it.event.program == Some(Program::Patroni)
-                && (is_of_another || is_later)
-        };
-        let own = chain.iter().filter(|(it, strength)| *strength == LinkStrength::Root && !is_bystander(it));
-        let own: BTreeSet<&str> = own.map(|(it, _)| it.front.code.as_str()).collect();
-        for (it, strength) in chain.iter_mut().filter(|(_, strength)| *strength == LinkStrength::Root) {
-            if !own.is_empty() && !own.contains(it.front.code.as_str()) {
-                *strength = LinkStrength::Likely;
-            }
-        }
     }
 }

@@ -2,7 +2,7 @@
 
 mod chain;
 mod explanation;
-mod flapping;
+pub(super) mod flapping;
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -42,8 +42,8 @@ pub(super) fn make(
     let (of_episodes, groups) = groups(graph, episodes.len());
     let (last_resorts, mut groups): (Vec<_>, Vec<_>) =
         groups.iter().partition(|nodes| nodes.iter().all(|node| graph.occurrences[*node].front.last_resort));
-    let episodes = episodes.into_iter().zip(graph.occurrences.len()..).zip(&of_episodes);
-    let mut found = Vec::from_iter(episodes.map(|((episode, node), nodes)| maker.of_episode(episode, node, nodes)));
+    let episodes = episodes.into_iter().zip(&of_episodes);
+    let mut found = Vec::from_iter(episodes.map(|(episode, nodes)| maker.of_episode(episode, nodes)));
     found.extend(maker.joined(&groups).iter().filter_map(|nodes| maker.of_group(nodes)));
     let has_line = |node: &usize| observations.all[graph.occurrences[*node].subject.observation].has_line;
     let (mut logged, mut guessed): (Vec<_>, Vec<_>) =
@@ -164,9 +164,8 @@ struct Maker<'m, 'p> {
 }
 
 impl<'p> Maker<'_, 'p> {
-    fn of_episode(&self, mut incident: Incident, node: usize, nodes: &BTreeSet<usize>) -> (Incident, Explanation) {
-        let mut chain = self.ordered(nodes);
-        self.demote_aftermath(&mut chain, &incident, node);
+    fn of_episode(&self, mut incident: Incident, nodes: &BTreeSet<usize>) -> (Incident, Explanation) {
+        let chain = self.ordered(nodes);
         let mut explanation = self.explanation(&chain, nodes);
         // A change of leader fails without a gate if the candidate gives the leader key back.
         let is_logged_change =
@@ -232,17 +231,10 @@ impl<'p> Maker<'_, 'p> {
                 self.date_demotion(&mut incident, &chain);
             }
         }
-        explanation.may_be_requested = chain.is_empty() && self.follows_unseen_request(&incident);
+        explanation.may_be_requested = chain.is_empty() && incident.has_removed_request;
         explanation.is_routine = incident.outcome == Outcome::Accepted
             && chain.first().is_some_and(|(root, _)| root.is_harmless && root.page.is_always_harmless())
             && !chain.iter().any(|(it, _)| it.is_failure());
-        if incident.is_requested()
-            && incident.outcome == Outcome::Accepted
-            && !explanation.is_promoting
-            && self.leaves_cluster_broken(&incident, &chain)
-        {
-            incident.outcome = Outcome::Failed;
-        }
         if explanation.has_root_cause() {
             incident.open.retain(|open| {
                 !matches!(
@@ -260,26 +252,6 @@ impl<'p> Maker<'_, 'p> {
         }
         self.add_chain(&mut incident, &chain, &explanation);
         (incident, explanation)
-    }
-
-    /// Whether the winner of a failover without a known cause has removed a request from the DCS.
-    /// That can have been a switchover, a manual failover, or a schedule that a crash has overtaken.
-    fn follows_unseen_request(&self, incident: &Incident) -> bool {
-        const LINES_OF_LOOP: usize = 10;
-        // Any line beside the promotion shows the loss of the leader.
-        if incident.is_requested() || 1 < incident.evidence.len() {
-            return false;
-        }
-        self.observations.around("patroni.request_fulfilled", incident.time).any(|(_, event)| {
-            let is_of_same_loop = match incident.time.zip(event.time) {
-                Some((time, own)) => (0.0..5.0).contains(&(time.seconds() - own.seconds())),
-                None => incident.evidence.iter().any(|it| {
-                    it.place.file == event.place.file
-                        && (event.place.line..event.place.line + LINES_OF_LOOP).contains(&it.place.line)
-                }),
-            };
-            is_of_same_loop && incident.outcome == Outcome::Accepted && event.writer() == incident.winner.as_deref()
-        })
     }
 
     /// A demotion begins when the primary stopped. Without an outage it was not the leader, and the incident lasts as long as its failures.
@@ -321,18 +293,6 @@ impl<'p> Maker<'_, 'p> {
                 in_incidents.extend(nodes);
             }
         }
-    }
-
-    /// Whether nobody can write after a switchover, or nobody follows the new leader.
-    fn leaves_cluster_broken(&self, incident: &Incident, chain: &[(&Occurrence<'p>, LinkStrength)]) -> bool {
-        let failing = |action| chain.iter().filter(move |(it, _)| it.is_ongoing() && it.front.incident == Some(action));
-        let away: BTreeSet<&str> = failing(Action::Join).flat_map(|(it, _)| &it.members).map(String::as_str).collect();
-        let seen = ["patroni.follows", "patroni.lock_owner", "table.member"]
-            .into_iter()
-            .flat_map(|id| self.observations.around(id, incident.time));
-        let mut others =
-            seen.filter_map(|(_, event)| event.writer()).filter(|member| Some(*member) != incident.winner.as_deref());
-        failing(Action::Write).next().is_some() || !away.is_empty() && others.all(|member| away.contains(member))
     }
 
     /// One mistake that stops several members in the same way is one incident. A symptom can have another cause each time.

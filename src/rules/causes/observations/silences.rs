@@ -4,27 +4,23 @@ use crate::diagnosis::history::line_times::LineTimes;
 use crate::diagnosis::history::omitted_loops::begins_process;
 use crate::diagnosis::history::pauses::Pause;
 use crate::diagnosis::history::standbys::SENDER_TIMEOUT_MICROS;
-use crate::logs::material::Material;
 use crate::logs::message::catalogue::EventClass;
-use crate::logs::timeline::LogEvent;
+use crate::logs::timeline::{LogEvent, Timeline};
 use crate::logs::timing::{MIN_TTL, RIGHT_AFTER};
-use crate::logs::unreadable::Position;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
 use crate::rules::causes::observations::{Observations, Period, yes_or_no};
 
 impl Observations {
     /// Adds each time that a leader's Patroni logs nothing although others go on, or it goes on itself later.
-    pub(super) fn add_gaps(&mut self, pauses: &[Pause<'_>], Material { timeline, unreadable, .. }: &Material) {
+    pub(super) fn add_gaps(&mut self, pauses: &[Pause<'_>], timeline: &Timeline) {
         let (events, timing, lines) = (&timeline.events, timeline.timing, LineTimes::of(timeline.events.iter()));
         let leads = |it: &&Pause<'_>| it.before.class == EventClass::State && it.before.key_holder() == Some(it.member);
         for &Pause { member, before, from, next, .. } in pauses.iter().filter(leads) {
             let (first, next) = (from.micros(), next.map(|index| &events[index]));
             let last = next.and_then(|it| it.time).map_or(self.history.end, Stamp::micros);
             let has_resumed = next.is_some_and(|it| !begins_process(it));
-            // Scripts write unknown lines before a new process starts. Any others can be Patroni's own.
-            let is_unreadable = has_resumed && unreadable.iter().any(|it| it.covers(member, first.midpoint(last)));
-            if is_unreadable || last - first < MIN_TTL.max(timing.late_loop()) {
+            if last - first < MIN_TTL.max(timing.late_loop()) {
                 continue;
             }
             let has_survived = self.history.outages.since(first).first().is_some_and(|it| {
@@ -50,7 +46,7 @@ impl Observations {
     }
 
     /// Adds each log that breaks off in healthy loops, several loops before that of another member ends.
-    pub(super) fn add_silent_members(&mut self, pauses: &[Pause<'_>], material: &Material) {
+    pub(super) fn add_silent_members(&mut self, pauses: &[Pause<'_>]) {
         for &Pause { member, before, from, last_loop, .. } in pauses.iter().filter(|it| it.next.is_none()) {
             let (history, last, moment) =
                 (&self.history, from.micros(), Period { first: Some(from), last: Some(from) });
@@ -64,11 +60,7 @@ impl Observations {
                 .all()
                 .array_windows()
                 .any(|[former, term]| term.holder == member && former.holder != member && last < term.since)
-                || history.has_rejoined(member, last)
-                || material
-                    .unreadable
-                    .iter()
-                    .any(|it| it.position == Position::End && it.member.as_deref() == Some(member));
+                || history.has_rejoined(member, last);
             if !breaks_off || goes_on {
                 continue;
             }
