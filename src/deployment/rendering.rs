@@ -26,6 +26,8 @@ pub struct Rendering {
     pub is_alternative: bool,
     /// The host that it is written to, if that is known.
     pub host: Option<String>,
+    /// The path that it is written to, if that is known.
+    pub destination: Option<String>,
     /// What is deployed together, such as an inventory. Renderings that differ in this are of different clusters.
     pub deployment: String,
     /// The release of Patroni that the deployment's variables name.

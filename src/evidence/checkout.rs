@@ -1,6 +1,7 @@
 //! Two checkouts of one repository. Each is complete, so its nodes are paired with those of the other, and nothing is taken over.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::ops::Range;
 
 use crate::evidence::{ClusterSnapshot, LocalConfiguration, Overlaid, Snapshot};
 use crate::input::source_map::SourceId;
@@ -14,8 +15,24 @@ pub struct Checkout {
     pub is_project: bool,
     /// Where each rendered text goes.
     pub destinations: BTreeMap<SourceId, Destination>,
-    /// The configurations that nothing refers to, although a tool in the repository starts Patroni.
-    pub undeployed: BTreeSet<String>,
+    /// The files that are not certain to reach Patroni as they are, by their paths. All others are certain.
+    pub uncertain: BTreeMap<String, FileAssumption>,
+}
+
+/// What a finding in a file takes for granted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FileAssumption {
+    /// The file is in use, although nothing refers to it and a tool gives Patroni another configuration.
+    InUse,
+    /// The file is Patroni's, although it has only keys that other programs have too.
+    OfPatroni,
+    /// Its placeholders reach Patroni, although a program that patrolint does not follow gets the file.
+    NotFilledIn {
+        /// The file that hands it to that program.
+        handler: String,
+        /// Where it has the marks of a template.
+        marks: Vec<Range<usize>>,
+    },
 }
 
 /// Where a deployment tool puts a file.
@@ -25,6 +42,8 @@ pub struct Destination {
     pub deployment: String,
     /// The host, if it is known.
     pub host: Option<String>,
+    /// The path on the host, if it is known.
+    pub path: Option<String>,
 }
 
 impl Checkout {

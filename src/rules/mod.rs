@@ -9,6 +9,7 @@ mod authoring;
 pub mod baseline;
 mod built_in;
 pub mod causes;
+mod certainty;
 pub mod comparison;
 mod declarations;
 mod deployed_proxies;
@@ -204,6 +205,7 @@ fn verdict(
     let mut found: Vec<&mut Judged<'_>> = judged.values_mut().filter(|judged| !judged.findings.is_empty()).collect();
     for Judged { findings, .. } in &mut found {
         findings.retain(|(_, finding)| holds(finding));
+        findings.iter_mut().for_each(|(_, finding)| certainty::lower_if_uncertain(finding, snapshot));
         findings.iter_mut().for_each(|(_, finding)| relocation::relocate(finding, &snapshot.sources));
         findings.sort_by(|(_, one), (_, two)| (one.span(), &one.message).cmp(&(two.span(), &two.message)));
         // Several nodes may share a file.
@@ -212,6 +214,10 @@ fn verdict(
             if prints_alike {
                 kept.voids.append(&mut copy.voids);
                 kept.is_overridden &= copy.is_overridden;
+                // One node for which the finding is certain is enough.
+                if kept.severity < copy.severity {
+                    (kept.severity, kept.notes) = (copy.severity, std::mem::take(&mut copy.notes));
+                }
             }
             prints_alike
         });
@@ -227,7 +233,6 @@ fn verdict(
         is_passed[rules.partition_point(|rule| rule.code < *added)] = false;
     }
     let mut omitted = omission::apply(snapshot, settings, &mut judgements);
-    samples::lower_undeployed(snapshot, &mut judgements);
     samples::report_once(snapshot, &mut judgements);
     if settings.has_severities() {
         weigh(registry, snapshot, settings, &mut judgements);

@@ -56,19 +56,6 @@ pub(super) fn report_once(snapshot: &Snapshot, judgements: &mut [Judgement]) {
     }
 }
 
-/// Lowers the errors in files that nothing deploys, because an error needs a file that reaches Patroni.
-pub(super) fn lower_undeployed(snapshot: &Snapshot, judgements: &mut [Judgement]) {
-    for found in findings(judgements).flatten().filter(|found| Severity::Warning <= found.severity) {
-        let mut files = found.labels.iter().map(|label| &snapshot.sources.get(label.span.source).name).peekable();
-        if files.peek().is_some() && files.all(|file| snapshot.checkout.undeployed.contains(file)) {
-            found.severity = Severity::Warning;
-            found
-                .notes
-                .push("Nothing in the repository refers to this file. If it is not in use, remove it.".to_owned());
-        }
-    }
-}
-
 /// The configuration files that Compose services run with, and no other node does.
 fn files_of_compose_services(snapshot: &Snapshot) -> HashSet<SourceId> {
     let (mut of_compose, mut of_others) = (HashSet::new(), HashSet::new());

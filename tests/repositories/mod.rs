@@ -1,6 +1,7 @@
 //! Repositories of all kinds in which Patroni is deployed: `check .` finds nothing in a good one, and each planted mistake at its line.
 
 mod ansible;
+mod certainty;
 mod charts;
 mod checkouts;
 mod discovery;

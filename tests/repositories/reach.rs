@@ -214,15 +214,6 @@ fn a_file_that_nothing_refers_to_has_no_error_beside_a_deployment() {
 }
 
 #[test]
-fn a_program_that_rewrites_the_file_may_fill_in_its_marks() {
-    let config = node("$POD_NAME", "$POD_IP");
-    for (mode, code) in [("w", 0), ("r", 1)] {
-        let script = format!("path = '/etc/patroni.yml'\nwith open(path, '{mode}') as file:\n    work(file)\n");
-        assert_eq!(outcome("rewritten", &[("patroni.yml", &config), ("fill.py", &script)]).0, code);
-    }
-}
-
-#[test]
 fn only_the_dcs_that_patroni_uses_needs_its_settings() {
     let (code, found) =
         outcome("second-dcs", &[("patroni.yml", &(node("pg1", "10.0.0.1") + "kubernetes: {namespace: db}\n"))]);

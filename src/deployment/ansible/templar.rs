@@ -88,6 +88,8 @@ pub(super) struct Record {
     /// The expressions that have begun and not ended, and whether each is skipped.
     open: Vec<(ExpressionId, bool)>,
     last: Option<ExpressionId>,
+    /// The open expressions that have called a macro with an unknown condition.
+    guessed_calls: HashSet<ExpressionId>,
 }
 
 /// The templates of a project.
@@ -273,7 +275,11 @@ impl Probe {
         let is_doubtful = reads.has_unknown && expression.has_operator && !is_partly_known
             || reads.has_undefined && !expression.handles_undefined;
         record.has_unknown_items |= is_skipped && expression.adds_items;
-        let value = if is_skipped || is_doubtful { unknown() } else { value.clone() };
+        // Several lines from a guessed branch are still worth checking, but a single value says nothing.
+        let is_guessed_call = record.guessed_calls.remove(&id);
+        reads.is_guess |= is_guessed_call;
+        let is_guessed_value = is_guessed_call && value.as_str().is_none_or(|text| !text.trim().contains('\n'));
+        let value = if is_skipped || is_doubtful || is_guessed_value { unknown() } else { value.clone() };
         let value = self.used(id, expression, value, &reads, &mut record);
         // From here on the value itself shows whether it is unknown.
         (reads.has_unknown, reads.has_undefined) = (false, false);
@@ -315,6 +321,7 @@ impl Probe {
             Purpose::Condition { branch, block } => {
                 if !is_known || reads.is_guess {
                     record.guessed.insert((id.0, block.clone()));
+                    record.guessed_calls.extend(record.open.last().map(|(call, _)| *call));
                 }
                 let is_taken = if is_known { value.is_true() } else { self.context.branch() <= *branch };
                 record.has_more_branches |= !is_known && is_taken;

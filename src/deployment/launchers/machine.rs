@@ -83,6 +83,7 @@ impl<'a> Machine<'a> {
             to = format!("{}/{}", to.trim_end_matches('/'), file_name(from));
         }
         if is_yaml(from) {
+            self.uses.copies.entry(file_name(&to).to_owned()).or_default().insert(file_name(from).to_owned());
             // What a mount hides is still there for other containers of the image.
             let hidden = self.files.insert(to, Reference::new(launcher, from));
             self.uses.kept.extend(hidden);
@@ -166,6 +167,8 @@ impl<'a> Machine<'a> {
             }
             (name, _) if NOT_READING.contains(&name) => {}
             (name, _) => {
+                let handled = words.iter().filter(|word| word.contains(".y") && !name.starts_with("patroni"));
+                self.uses.handled.extend(handled.map(|word| (word.clone(), caller.file.to_owned())));
                 for argument in arguments {
                     self.read(argument);
                     self.keep(caller.file, &self.absolute(argument));
@@ -211,7 +214,7 @@ impl<'a> Machine<'a> {
     }
 
     /// The word with the variables that are known. `${NAME:-default}` gives the default if the variable is not.
-    fn expanded(&self, word: &str) -> String {
+    pub fn expanded(&self, word: &str) -> String {
         let mut parts = word.split('$');
         let mut expanded = parts.next().unwrap_or_default().to_owned();
         for part in parts {
@@ -229,7 +232,7 @@ impl<'a> Machine<'a> {
     }
 }
 
-fn assignment(word: &str) -> Option<(&str, &str)> {
+pub(super) fn assignment(word: &str) -> Option<(&str, &str)> {
     word.split_once('=').filter(|(name, _)| !name.is_empty() && name.chars().all(is_of_name))
 }
 

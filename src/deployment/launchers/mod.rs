@@ -4,10 +4,13 @@
 
 mod container;
 mod machine;
+pub mod substitutions;
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::deployment::launchers::machine::Machine;
+use crate::deployment::launchers::substitutions::Substitution;
 use crate::parse::deployment::spilo;
 use crate::parse::path::{directory, file_name};
 use crate::parse::purpose;
@@ -23,6 +26,9 @@ pub struct Launchers {
     compose_files: BTreeMap<String, String>,
     scripts: BTreeMap<String, String>,
     is_incomplete: bool,
+    /// The commands that fill in a YAML file.
+    pub substitutions: Vec<Substitution>,
+    uses: OnceCell<FileUses>,
 }
 
 /// What becomes of the files of a repository. Each is known by the end of its path, as a launcher spells it.
@@ -34,20 +40,25 @@ pub struct FileUses {
     kept: BTreeSet<Reference>,
     /// Those that a script passes to `diff` or `cmp`.
     compared: BTreeSet<Reference>,
+    /// For a name on a machine, the names of the files that are copied or mounted there.
+    pub copies: BTreeMap<String, BTreeSet<String>>,
+    /// The arguments with a YAML file that other programs than Patroni get, each with the launcher that passes it.
+    pub handled: BTreeSet<(String, String)>,
 }
 
 /// A file as a launcher names it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Reference {
+pub struct Reference {
     /// The folder of the launcher.
     folder: String,
     /// The end of the path, behind any variable or `..`.
-    tail: String,
+    pub tail: String,
 }
 
 impl Launchers {
     /// Keeps the file if it is one.
     pub fn add(&mut self, path: &str, text: &str) {
+        substitutions::find(path, text, &mut self.substitutions);
         let name = file_name(path);
         let count = self.dockerfiles.len() + self.compose_files.len() + self.scripts.len();
         let kind = if ["Dockerfile", "dockerfile", "Containerfile"].iter().any(|word| name.contains(word)) {
@@ -97,8 +108,17 @@ impl Launchers {
         self.compose_files.values().flat_map(|text| text.split_whitespace()).any(spilo::is_image)
     }
 
-    /// Follows each of them.
-    pub fn file_uses(&self) -> FileUses {
+    /// Whether all that this file does with other files is among the [`FileUses`].
+    pub fn is_container_file(&self, path: &str) -> bool {
+        self.dockerfiles.contains_key(path) || self.compose_files.contains_key(path)
+    }
+
+    /// Follows each of them. Call this once all files are added.
+    pub fn file_uses(&self) -> &FileUses {
+        self.uses.get_or_init(|| self.follow())
+    }
+
+    fn follow(&self) -> FileUses {
         let scripts: BTreeMap<&str, Vec<ShellCommand>> =
             self.scripts.iter().map(|(path, text)| (path.as_str(), commands(text))).collect();
         let mut machine = Machine::new(&scripts);
@@ -144,7 +164,7 @@ impl Reference {
     }
 
     /// The working directory or the build context is taken to be the launcher's folder, or one above it.
-    fn is(&self, path: &str) -> bool {
+    pub fn is(&self, path: &str) -> bool {
         let Some(base) = path.strip_suffix(&self.tail) else { return false };
         let is_above =
             |base: &str| self.folder.strip_prefix(base).is_some_and(|it| it.is_empty() || it.starts_with('/'));

@@ -14,8 +14,8 @@ use crate::input::source_map::NOWHERE;
 use crate::input::{RawFile, text};
 use crate::model::disclosure::{self, Origin};
 use crate::parse::deployment::PREFIX;
+use crate::parse::forms::FileName;
 use crate::parse::forms::content::{AccessFile as AccessContent, Configuration};
-use crate::parse::forms::{FileName, completed};
 use crate::parse::path::directory;
 use crate::parse::tree::Node;
 use crate::parse::yaml;
@@ -73,12 +73,7 @@ impl Assembly {
         let renderings = &self.renderings;
         self.configurations
             .retain(|it| !it.content.tree.as_ref().is_ok_and(|tree| renderings.covers(&it.name, tree.span)));
-        for file in self.configurations.iter_mut().filter(|file| file.content.filled_in.is_none()) {
-            let is_walked = self.projects.is_walked(&file.name);
-            if let Some(template) = completed(&file.name, &file.content.text, &self.substitutions, is_walked) {
-                file.content = template;
-            }
-        }
+        self.complete_templates();
         let folders: BTreeSet<&str> = self.configurations.iter().map(|file| directory(&file.name)).collect();
         let units = self.files.deployments.iter().filter(|(_, deployment)| deployment.documents.is_empty());
         let started =
@@ -97,6 +92,7 @@ impl Assembly {
 
     pub(super) fn add_configurations(&mut self) {
         let nodes = std::mem::take(&mut self.nodes);
+        self.note_assumptions(&nodes);
         let names = nodes.iter().flat_map(|files| &files.0).map(|file| file.name.clone());
         self.files.configurations = names.collect();
         let daemons = self.add_daemons();

@@ -52,9 +52,10 @@ impl Assembly {
                     // The document has its own copy of the text. Reading a large log needs the memory of this one.
                     drop(file);
                 }
+                let is_stub = identified.as_ref().is_err_and(|error| self.is_empty_stub(error));
                 match self.projects.without_saved_output(identified) {
                     Ok(document) if !self.budget.admits(document.content.load()) => refused.push(document.name),
-                    identified => self.take(identified, |error| named || error.is_known_form),
+                    identified => self.take(identified, |error| named || error.is_known_form && !is_stub),
                 }
             }
         }
@@ -63,6 +64,13 @@ impl Assembly {
             self.exceeds(&first, format!("it is not used: {}", self.budget.reason()));
             refused.for_each(|name| self.skip(name, self.budget.reason()));
         }
+    }
+
+    /// An empty YAML file in a project says nothing. In a ticket or a capture, its content was lost on the way.
+    fn is_empty_stub(&self, error: &DocumentError) -> bool {
+        error.problem == Problem::Empty
+            && FileName::of(&error.name, false).is_yaml()
+            && self.projects.is_only_deployment(&error.name)
     }
 
     /// Keeps what other files may need of this one, whatever it is.
@@ -77,13 +85,14 @@ impl Assembly {
         if !file.named && environment::sets_only_variables(text) {
             self.files.variables.insert(file.name.clone(), text.to_owned());
         }
-        self.substitutions.add(text);
         self.shell_variables.add(&file.name, text);
         self.launchers.add(&file.name, text);
+        let is_documentation = FileName::of(&file.name, file.named).is_documentation();
+        self.file_mentions.add(&file.name, text, !is_documentation && !self.launchers.is_container_file(&file.name));
         if file.name.ends_with(".sls") {
             self.salt_sources.extend(unreached::salt_sources(text));
         }
-        if !FileName::of(&file.name, file.named).is_documentation() {
+        if !is_documentation {
             self.service_inputs.add(&file.name, text);
         }
         self.pins.extend(pins::statements(&file.name, text));

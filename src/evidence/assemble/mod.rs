@@ -3,6 +3,7 @@
 //! `files` sorts the inputs into an `Assembly`, and `Assembly::finish` runs one pass for each kind of them.
 
 mod account;
+mod certainty;
 mod charts;
 mod configurations;
 mod conflicts;
@@ -33,6 +34,7 @@ use crate::deployment::daemons::Files;
 use crate::deployment::launchers::Launchers;
 use crate::deployment::services::ServiceInputs;
 use crate::deployment::shell_variables::ShellVariables;
+use crate::evidence::assemble::certainty::FileMentions;
 use crate::evidence::assemble::logs::ReadLogs;
 use crate::evidence::assemble::projects::Projects;
 use crate::evidence::capture_additions::CaptureAdditions;
@@ -59,7 +61,6 @@ use crate::parse::mail;
 use crate::parse::pins::PinStatement;
 use crate::parse::probe::Probe;
 use crate::parse::release_mentions::VersionMention;
-use crate::parse::substitution::Substitutions;
 use crate::parse::tree::Node;
 use crate::parse::wrapping;
 
@@ -223,8 +224,7 @@ struct Assembly {
     files: Files,
     /// The files of the services around Patroni.
     service_inputs: ServiceInputs,
-    /// What other files fill in or replace in configurations.
-    substitutions: Substitutions,
+    file_mentions: FileMentions,
     shell_variables: ShellVariables,
     launchers: Launchers,
     /// The names of the files that states of Salt deploy.

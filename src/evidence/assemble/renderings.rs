@@ -15,6 +15,7 @@ use crate::parse::forms::content::{Content, View, ViewKind};
 use crate::parse::forms::problem::DocumentError;
 use crate::parse::forms::{Vocabulary, identify};
 use crate::parse::secrets::{Kept, prose};
+use crate::parse::substitution;
 use crate::parse::tree::Span;
 
 /// The renderings of a run.
@@ -92,7 +93,8 @@ impl Assembly {
         // A folder of its own keeps it from being merged with the files beside the template.
         let name = format!("{}#{}/{}", rendering.template, self.renderings.by_name.len(), rendering.file_name);
         // A script may complete the rendered file on the host.
-        rendering.unknown.extend(self.substitutions.replaced_words(&rendering.text));
+        let patterns = self.patterns_for(&rendering);
+        rendering.unknown.extend(substitution::replaced_words(&rendering.text, &patterns));
         let bytes = std::mem::take(&mut rendering.text).into_bytes();
         let mut content = match identify(&RawFile { name: name.clone(), bytes, named: true, unread: None }, vocabulary)
         {
@@ -173,7 +175,7 @@ impl Assembly {
         }
         let destination = |rendering: &Rendering| {
             let deployment = rendering.deployment.rsplit_once('#').map_or("", |(name, _)| name).to_owned();
-            Destination { deployment, host: rendering.host.clone() }
+            Destination { deployment, host: rendering.host.clone(), path: rendering.destination.clone() }
         };
         self.snapshot.checkout.destinations.extend(rendered.iter().map(|(id, it)| (*id, destination(it))));
         let rendered: HashMap<SourceId, &Rendering> = rendered.into_iter().collect();

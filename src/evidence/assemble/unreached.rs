@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use crate::deployment::launchers::FileUses;
 use crate::evidence::assemble::Assembly;
+use crate::evidence::checkout::FileAssumption;
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
 use crate::evidence::{LocalConfiguration, MadeOf, Snapshot};
 use crate::model::config::schema::{self, DCS_SECTIONS, Document};
@@ -25,10 +26,10 @@ impl Assembly {
         let uses = self.launchers.file_uses();
         let reason = |node: &NodeFiles| match node.0.as_slice() {
             _ if !self.is_found(node.name()) => None,
-            files if files.iter().all(|file| self.is_expected_output(file, &uses)) => {
+            files if files.iter().all(|file| self.is_expected_output(file, uses)) => {
                 Some("the expected output of a test".to_owned())
             }
-            [file] => self.what_else(file, &uses),
+            [file] => self.what_else(file, uses),
             _ => None,
         };
         let reasons: Vec<Option<String>> = self.nodes.iter().map(reason).collect();
@@ -41,7 +42,8 @@ impl Assembly {
             };
             for ConfigurationFile { name, .. } in node.0.into_iter().filter(|file| left_out.insert(file.name.clone())) {
                 self.files.deployments.remove(&name);
-                match uses.overwriter(&name).filter(|_| !has_configuration) {
+                let overwriter = self.launchers.file_uses().overwriter(&name).map(str::to_owned);
+                match overwriter.filter(|_| !has_configuration) {
                     Some(script) => self.problem(&name, format!("{script} overwrites it with a text that patrolint cannot evaluate; check the generated file")),
                     None => {
                         self.foreign += 1;
@@ -69,11 +71,12 @@ impl Assembly {
                 && self.is_found(name)
                 && self.projects.is_in_project(name)
                 && !self.files.deployments.contains_key(*name)
-                && !self.substitutions.may_name(name)
+                && !self.file_mentions.may_name(name)
                 && !self.launchers.may_take_folder_of(name)
         };
-        let undeployed = files.map(|node| &sources.get(node.source).name).filter(is_unnamed).cloned().collect();
-        self.snapshot.checkout.undeployed = undeployed;
+        let undeployed = files.map(|node| &sources.get(node.source).name).filter(is_unnamed);
+        let undeployed: Vec<_> = undeployed.map(|name| (name.clone(), FileAssumption::InUse)).collect();
+        self.snapshot.checkout.uncertain.extend(undeployed);
     }
 
     /// Whether nothing but general keys suggests that the file is Patroni's. What it lacks is then no error.
@@ -82,11 +85,13 @@ impl Assembly {
         let Some(section) = self.lone_postgresql_section(file).filter(|_| self.is_found(&file.name)) else {
             return false;
         };
-        ["connect_address", "data_dir", "listen"].iter().all(|key| section.get(key).is_none())
+        let has_section = |name: &&str| file.content.tree.as_ref().is_ok_and(|tree| tree.get(name).is_some());
+        !DCS_SECTIONS.iter().chain(&["tags", "watchdog"]).any(has_section)
+            && ["connect_address", "data_dir", "listen"].iter().all(|key| section.get(key).is_none())
     }
 
     /// Whether a walk through a repository found the file. A rendering is what a task or a chart deploys.
-    fn is_found(&self, name: &str) -> bool {
+    pub(super) fn is_found(&self, name: &str) -> bool {
         !self.named.contains(name) && self.projects.is_walked(name) && !self.renderings.has(name)
     }
 
@@ -100,7 +105,7 @@ impl Assembly {
         if let Some(script) = uses.overwriter(&file.name) {
             return Some(format!("overwritten by {script} before Patroni starts"));
         }
-        if self.lone_postgresql_section(file).is_some_and(has_foreign_keys) {
+        if self.lone_postgresql_section(file).is_some_and(|section| has_foreign_keys("postgresql", section)) {
             return Some("the configuration of another program".to_owned());
         }
         if let Some(template) = self.template_of_pillar(file) {
@@ -110,10 +115,12 @@ impl Assembly {
     }
 
     /// The section `postgresql` of a file that has no section of Patroni's own, and that nothing connects with Patroni.
+    /// Other programs have sections for etcd, Consul or Kubernetes too.
     fn lone_postgresql_section<'f>(&self, file: &'f ConfigurationFile) -> Option<&'f Node> {
         let tree = file.content.tree.as_ref().ok().filter(|_| file.content.filled_in.is_none())?;
-        let mut own_sections = DCS_SECTIONS.iter().chain(&["bootstrap", "restapi", "tags", "watchdog"]);
-        let is_patronis = own_sections.any(|name| tree.get(name).is_some())
+        let is_own = |name: &str| tree.get(name).is_some_and(|section| !has_foreign_keys(name, section));
+        let is_patronis = is_own("bootstrap")
+            || is_own("restapi")
             || self.projects.below_named_folder(&file.name).to_ascii_lowercase().contains("patroni")
             || self.launchers.pass_to_patroni(&file.name);
         tree.get("postgresql").filter(|_| !is_patronis)
@@ -153,10 +160,10 @@ pub(super) fn salt_sources(text: &str) -> impl Iterator<Item = String> {
     paths.map(|path| FileName::of(path.trim_end_matches([' ', '"', '\'']), false).name.to_owned())
 }
 
-/// Whether a section `postgresql` is a text such as a URL, or at least half of its keys are not Patroni's.
-fn has_foreign_keys(section: &Node) -> bool {
+/// Whether the section of this name is a text such as a URL, or at least half of its keys are not Patroni's.
+fn has_foreign_keys(name: &str, section: &Node) -> bool {
     let Some(mapping) = section.as_mapping() else { return section.as_str().is_some() };
-    let known = schema::names_below(Document::Local, &["postgresql"]);
+    let known = schema::names_below(Document::Local, &[name]);
     let (own, foreign): (Vec<_>, Vec<_>) =
         mapping.effective().partition(|entry| entry.key.as_str().is_some_and(|key| known.contains(&key)));
     !foreign.is_empty() && own.len() <= foreign.len()

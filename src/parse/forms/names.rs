@@ -1,5 +1,7 @@
 //! The names by which a configuration is recognised: those at its top, and that of its file.
 
+use crate::parse::path::{directory, file_name};
+use crate::parse::purpose;
 use crate::parse::tree::{Mapping, Node};
 
 /// The settings that stand at the top of configurations.
@@ -12,6 +14,9 @@ pub struct Vocabulary<'a> {
     /// Those of `local` that stand at the top of many other files as well.
     pub common: &'a [&'a str],
 }
+
+const TEMPLATE_EXTENSIONS: [&str; 10] =
+    ["epp", "erb", "gotmpl", "j2", "jinja", "jinja2", "template", "tftpl", "tmpl", "tpl"];
 
 /// A file's own name; the path above it means nothing.
 #[derive(Clone, Copy, Debug)]
@@ -40,9 +45,14 @@ impl<'a> FileName<'a> {
 
     /// Whether it is named as a template.
     pub fn is_template(self) -> bool {
-        const EXTENSIONS: [&str; 10] =
-            ["epp", "erb", "gotmpl", "j2", "jinja", "jinja2", "template", "tftpl", "tmpl", "tpl"];
-        self.name.rsplit_once('.').is_some_and(|(_, extension)| EXTENSIONS.contains(&extension))
+        self.name.rsplit_once('.').is_some_and(|(_, extension)| TEMPLATE_EXTENSIONS.contains(&extension))
+    }
+
+    /// Whether a path says that its file is still to be completed, as `patroni.tpl.yml` and `templates/patroni.yml` do.
+    pub fn declares_template(path: &'a str) -> bool {
+        let name = file_name(path);
+        let mut words = name.split(['.', '-', '_']).chain([file_name(directory(path))]);
+        words.any(|word| TEMPLATE_EXTENSIONS.contains(&word.trim_end_matches('s'))) || purpose::is_example(name)
     }
 
     /// Whether it is named as the code of a program, in which configurations are examples for tests.

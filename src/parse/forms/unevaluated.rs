@@ -6,6 +6,11 @@ use std::sync::LazyLock;
 use memchr::memmem;
 use regex::bytes::Regex;
 
+use crate::parse::deployment::operator;
+
+/// Languages in which the whole configuration is written, with no template beside it.
+const GENERATORS: [&str; 6] = [".cue", ".dhall", ".jsonnet", ".libsonnet", ".nix", ".pkl"];
+
 /// Keys that few other programs have.
 const KEYS: [&str; 17] = [
     "check_timeline",
@@ -43,7 +48,7 @@ pub(super) fn setting(path: &str, bytes: &[u8]) -> Option<&'static str> {
         return Some("PATRONI_SCOPE");
     }
     if is_test(&path) || !KEYS.iter().any(|key| contains(key)) {
-        return None;
+        return field_of_resource(&path, bytes);
     }
     let assigned =
         ASSIGNMENT.captures_iter(bytes).filter_map(|found| KEYS.into_iter().find(|key| key.as_bytes() == &found[1]));
@@ -54,15 +59,21 @@ pub(super) fn setting(path: &str, bytes: &[u8]) -> Option<&'static str> {
     if names_patroni || assigned.len() > 1 { assigned.first().copied() } else { None }
 }
 
+/// A field that this file sets in an operator's resource, if it is written in one of the [`GENERATORS`] or in Terraform.
+fn field_of_resource(path: &str, bytes: &[u8]) -> Option<&'static str> {
+    GENERATORS.iter().chain(&[".tf"]).find(|extension| path.ends_with(**extension))?;
+    let text = str::from_utf8(bytes).ok().filter(|text| operator::is_likely(text) && text.contains("postgres"))?;
+    ["numberOfInstances", "instances", "parameters", "replicas"].into_iter().find(|field| text.contains(field))
+}
+
 /// Whether a file that sets keys of Patroni holds a node's configuration, and not a default, a command or code that mentions them.
 pub fn is_whole_configuration(path: &str, bytes: &[u8]) -> bool {
-    /// Languages in which the whole configuration is written, with no template beside it.
-    const GENERATORS: [&str; 6] = [".cue", ".dhall", ".jsonnet", ".libsonnet", ".nix", ".pkl"];
     let contains = |word: &str| memmem::find(bytes, word.as_bytes()).is_some();
     let file = super::FileName::of(path, false);
     let is_prose = [".htm", ".html", ".log", ".tex", ".txt"].iter().any(|extension| path.ends_with(extension));
     let has_sections = || ["restapi:", "postgresql:", "bootstrap:", "data_dir:"].into_iter().all(contains);
     GENERATORS.iter().any(|extension| path.ends_with(extension))
+        || field_of_resource(path, bytes).is_some()
         || !file.is_source_code() && !file.is_old_copy() && !is_prose && has_sections() && !contains("<html")
 }
 

@@ -6,11 +6,10 @@ use std::ops::Range;
 use crate::input::bounds::{MAX_CONFIGURATION_BYTES, MAX_SEARCHED_BYTES};
 use crate::parse::deployment::CONFIGURATIONS;
 use crate::parse::forms::content::Configuration;
-use crate::parse::forms::names::Names;
+use crate::parse::forms::names::{FileName, Names};
 use crate::parse::forms::{NOWHERE, Text};
-use crate::parse::purpose;
 use crate::parse::shell_text::{self, ShellQuoting};
-use crate::parse::substitution::Substitutions;
+use crate::parse::substitution;
 use crate::parse::template::{self, Plain};
 use crate::parse::yaml::{self, YamlError};
 
@@ -59,35 +58,31 @@ pub(super) fn template(text: &str) -> Option<Configuration> {
     Some(parsed(text, 0, &template::plain(text))).filter(|read| read.tree.is_ok() || is_own_mistake(read))
 }
 
-/// The file at this path as other files complete it; `None`: Patroni reads it as it stands.
-pub fn completed(path: &str, text: &str, substitutions: &Substitutions, is_walked: bool) -> Option<Configuration> {
-    let words = substitutions.replaced_words(text);
-    let values = substitutions.rewritten_values(path, text);
-    let is_rendered = substitutions.renders(path) || is_walked && is_evident_template(path, text);
-    if !is_rendered && words.is_empty() && values.is_empty() {
-        return None;
-    }
+/// The file at this path as a template; `None`: Patroni reads it as it stands.
+///
+/// `patterns` are those of `sed`, and `None` unless `envsubst` or `sed` is applied to the file.
+pub fn completed(path: &str, text: &str, patterns: Option<&[String]>, is_walked: bool) -> Option<Configuration> {
+    (patterns.is_some() || FileName::declares_template(path) || is_walked && has_template_syntax(text)).then_some(())?;
+    let words = substitution::replaced_words(text, patterns.unwrap_or_default());
+    let values = substitution::rewritten_values(text, patterns.unwrap_or_default());
     let mut blanked = text.to_owned();
     words.iter().for_each(|word| blanked.replace_range(word.clone(), &"x".repeat(word.len())));
-    let mut plain = match is_rendered {
-        true => template::plain(&blanked),
-        false => Plain { text: blanked, filled_in: Vec::new(), conditional: Vec::new() },
-    };
+    let mut plain = template::plain(&blanked);
     plain.filled_in.extend(words.into_iter().chain(values));
     let read = (!plain.filled_in.is_empty()).then(|| parsed(text, 0, &plain))?;
     (read.tree.is_ok() || is_own_mistake(&read)).then_some(read)
 }
 
 /// Whether a file in a repository is a template, although nothing that is known fills it in.
-fn is_evident_template(path: &str, text: &str) -> bool {
+fn has_template_syntax(text: &str) -> bool {
     /// Nobody forgets so many values. A program fills them in, such as an operator.
     const MANY_MARKS: usize = 8;
     const HIERA: [&str; 4] = ["%{alias(", "%{lookup(", "%{facts.", "%{::"];
     let values = text.lines().filter(|line| !line.trim_start().starts_with('#') && !line.contains("command"));
     MANY_MARKS <= values.filter(|line| line.contains("${") || line.contains("{{")).count()
         || HIERA.iter().any(|mark| text.contains(mark))
-        // Readers of an example fill in its marks themselves.
-        || purpose::is_example(path) && text.contains("{{") && yaml::parse(NOWHERE, text).is_err()
+        // Without quotes, `{{ name }}` is no YAML at all.
+        || text.contains("{{") && yaml::parse(NOWHERE, text).is_err()
 }
 
 /// The configuration in a part of a text, which begins at `start` and reads as `plain` without its marks.

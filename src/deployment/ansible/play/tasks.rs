@@ -269,7 +269,8 @@ impl<'a> Run<'a> {
         let Some(kind) = OutputKind::of(destination, template) else { return };
         let mut renderings = output::render(scope, template, kind);
         let name = (!self.hosts.is_symbolic).then_some(&self.hosts.all[host].name);
-        renderings.iter_mut().for_each(|rendering| rendering.host = name.cloned());
+        let path = (destination.starts_with('/') && !destination.contains(UNKNOWN)).then(|| destination.to_owned());
+        renderings.iter_mut().for_each(|it| (it.host, it.destination) = (name.cloned(), path.clone()));
         if !renderings.is_empty() {
             // What is written again replaces the earlier file.
             let is_same =

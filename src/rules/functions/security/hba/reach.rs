@@ -2,6 +2,7 @@
 
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use crate::decision::access::{Access, Origin, Request, Target, access};
 use crate::evidence::LocalConfiguration;
@@ -130,9 +131,23 @@ fn access_files(scene: &Scene<'_>, configuration: &LocalConfiguration) -> Vec<So
         (own.split('/').zip(path.split('/')).take_while(|(one, other)| one == other).count(), is_named)
     };
     let files = scene.snapshot.access_files.iter().filter(|file| !file.is_ident).map(|file| file.source);
+    let files = files.filter(|file| !is_written_elsewhere(scene, configuration, *file));
     let Some(best) = files.clone().map(|file| nearness(configuration, file)).max() else { return Vec::new() };
     let nearest = files.filter(|file| nearness(configuration, *file) == best).take(MAX_SERVERS);
     nearest.filter(|file| scene.configurations.iter().take(MAX_SERVERS).all(|it| nearness(it, *file) <= best)).collect()
+}
+
+/// Whether a task writes this `pg_hba.conf` to another folder than the one in which the node has its own.
+///
+/// Source: patroni/postgresql/config.py, `ConfigHandler.__init__`, 4.1.5.
+fn is_written_elsewhere(scene: &Scene<'_>, configuration: &LocalConfiguration, file: SourceId) -> bool {
+    let snapshot = scene.snapshot;
+    let Some(path) = snapshot.checkout.destinations.get(&file).and_then(|it| it.path.as_deref()) else { return false };
+    let setting = |name: &str| configuration.document.as_ref()?.at(&["postgresql", name]);
+    let Some(folder) = setting("config_dir").or_else(|| setting("data_dir")) else { return false };
+    let Span { source, start, end } = folder.span;
+    let is_other = |folder: &str| Path::new(path).parent() != Some(Path::new(folder));
+    !snapshot.sources.get(source).is_filled_in(start, end) && folder.as_str().is_some_and(is_other)
 }
 
 /// The rules with their places, unless another program writes lines, or PostgreSQL refuses one.
