@@ -5,6 +5,7 @@ use clap::Args;
 use crate::cli::check::CheckedOptions;
 use crate::cli::output_options::FileOption;
 use crate::cli::rule_options::SelectOptions;
+use crate::cli::settings_options::real_folder;
 use crate::cli::{Exit, Failure};
 use crate::rules::baseline::Baseline;
 
@@ -27,6 +28,7 @@ pub struct Arguments {
 /// Writes the findings of the input as a baseline.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let judge = arguments.checked.judge(Some(Baseline::default()))?.selecting(&arguments.select)?;
+    let inputs = judge.found.settings.inputs.clone();
     let analysis = judge.analysis(arguments.checked.selected(&judge, None).load()?);
     // What cannot be read has no findings here, and would be reported later.
     let exit = Exit::Clean.of_input(analysis.snapshot());
@@ -36,7 +38,9 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         return Err(Failure::new(format!("{file} was not replaced, because part of the input cannot be read"))
             .with_help("correct or leave out that input, and run the command again"));
     }
-    let baseline = Baseline::of(&analysis.check().findings, &analysis.snapshot().sources);
+    let folder = arguments.file.output.as_deref().filter(|_| !arguments.file.is_stdout()).and_then(real_folder);
+    let baseline =
+        Baseline::to_store(&analysis.check().findings, &analysis.snapshot().sources, &inputs, folder.as_deref());
     let text = format!("{:#}\n", serde_json::to_value(&baseline).expect("it is plain data"));
     arguments.file.deliver(text.as_bytes())?;
     Ok(exit)

@@ -77,7 +77,7 @@ pub struct DetailOptions {
 pub struct FileOption {
     /// Write to this file instead of standard output
     #[arg(short, long, value_name = "FILE")]
-    output: Option<String>,
+    pub(super) output: Option<String>,
 }
 
 /// When colours are used.

@@ -9,7 +9,7 @@ use crate::cli::Failure;
 use crate::evidence::{ReadFile, Snapshot};
 use crate::input::source_map::SourceMap;
 use crate::input::{offline, text};
-use crate::rules::baseline::Baseline;
+use crate::rules::baseline::{Baseline, InputFolders};
 use crate::rules::settings::{FILE_NAMES, Home, Settings};
 
 /// A configuration of patrolint, or a baseline, is never larger.
@@ -59,13 +59,15 @@ impl SettingsOptions {
     pub fn find(&self, paths: &[String], now: Option<f64>) -> Result<Found, Failure> {
         let run_in = std::env::current_dir().unwrap_or_default();
         let folders: Vec<PathBuf> = paths.iter().map(|path| folder(&run_in, path)).collect();
+        let inputs = input_folders(&run_in, paths);
         let file = match &self.settings {
             Some(file) => Some(PathBuf::from(file)),
             None if self.isolated => None,
             None => offline::find_above(&common(&folders).unwrap_or_else(|| run_in.clone()), &FILE_NAMES),
         };
         let Some(file) = file else {
-            let settings = Settings::default().with_profile(self.profile.as_deref())?;
+            let mut settings = Settings::default().with_profile(self.profile.as_deref())?;
+            settings.inputs = inputs;
             return Ok(Found { settings, ..Found::default() });
         };
         let name = shown(&run_in, &file);
@@ -79,6 +81,7 @@ impl SettingsOptions {
         let today = || SystemTime::now().duration_since(UNIX_EPOCH).ok().map(|now| now.as_secs_f64());
         settings.now = now.or_else(today);
         settings.is_for_all = is_for_all;
+        settings.inputs = inputs;
         if let Some(file) = settings.baseline() {
             settings.known = read_baseline(&shown(&settings.home.run_in, &file))?;
         }
@@ -105,7 +108,24 @@ impl Found {
 pub fn read_baseline(name: &str) -> Result<Baseline, Failure> {
     let help = "write it with patrolint baseline -o FILE PATH";
     let text = read(name, Path::new(name)).map_err(|failure| failure.with_help(help))?;
-    Baseline::read(name, &text).map_err(|message| Failure::new(message).with_help(help))
+    let mut baseline = Baseline::read(name, &text).map_err(|message| Failure::new(message).with_help(help))?;
+    baseline.folder = real_folder(name);
+    Ok(baseline)
+}
+
+/// The absolute path of the folder that a file lies in, without symbolic links. The file need not exist.
+pub(super) fn real_folder(file: &str) -> Option<PathBuf> {
+    std::fs::canonicalize(std::path::absolute(file).ok()?.parent()?).ok()
+}
+
+fn input_folders(run_in: &Path, paths: &[String]) -> InputFolders {
+    let resolved = |path: &Path| {
+        let typed = if path.is_dir() { path } else { path.parent()? };
+        Some((typed.to_owned(), std::fs::canonicalize(run_in.join(typed)).ok()?))
+    };
+    let mut folders: Vec<_> = paths.iter().map(Path::new).filter_map(resolved).collect();
+    folders.dedup();
+    InputFolders { run_in: run_in.to_owned(), folders }
 }
 
 fn read(name: &str, file: &Path) -> Result<String, Failure> {

@@ -1,6 +1,8 @@
 //! The findings that a project had when it began to use patrolint, or before a change: they are not reported again.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
@@ -9,6 +11,7 @@ use crate::model::problem::Problem;
 use crate::parse::format_version::NewerFormat;
 use crate::rules::fingerprint::{Fingerprints, file_name};
 use crate::rules::identity;
+use crate::rules::settings::without_dots;
 
 /// Version of the file: grows when a field changes its meaning or goes away, not when one is added.
 const SCHEMA_VERSION: u32 = 1;
@@ -22,12 +25,32 @@ pub struct Baseline {
     /// The version that wrote the file. Early versions did not record this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     patrolint_version: Option<String>,
+    /// The directory where the names of the files start, as seen from the baseline's own. It is absent if the two are the same, or if that
+    /// is not known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    directory: Option<String>,
     /// By file.
     findings: Vec<Known>,
     /// The file, where it was read from one: then findings that no longer exist are reported.
     #[serde(skip)]
     pub name: Option<String>,
+    /// The absolute path of the folder of that file.
+    #[serde(skip)]
+    pub(crate) folder: Option<PathBuf>,
 }
+
+/// Where the inputs of a run are, however the user has spelt their paths.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct InputFolders {
+    /// The working directory.
+    pub run_in: PathBuf,
+    /// The folder of each input as it was typed, and as an absolute path without symbolic links.
+    pub folders: Vec<(PathBuf, PathBuf)>,
+}
+
+/// What a baseline calls the texts of a run. A text that is not listed keeps its name.
+#[derive(Default)]
+pub(super) struct RecordedNames<'a>(HashMap<&'a str, String>);
 
 /// A finding, by what it is recognised by.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,7 +62,7 @@ pub struct Known {
     pub code: String,
     /// What was wrong, for people who read the file.
     pub(super) message: String,
-    /// The same as in the SARIF and GitLab reports.
+    /// The same as in the SARIF and GitLab reports, if these name the file in the same way.
     pub fingerprint: String,
     /// Finds the problem again if its message has changed. Early versions did not record this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -51,8 +74,10 @@ impl Default for Baseline {
         Self {
             schema_version: SCHEMA_VERSION,
             patrolint_version: Some(env!("CARGO_PKG_VERSION").to_owned()),
+            directory: None,
             findings: Vec::new(),
             name: None,
+            folder: None,
         }
     }
 }
@@ -60,17 +85,46 @@ impl Default for Baseline {
 impl Baseline {
     /// The baseline of a run, by file.
     pub fn of<'a>(findings: impl IntoIterator<Item = &'a Problem>, sources: &SourceMap) -> Self {
+        Self::with_names(findings, sources, &RecordedNames::default())
+    }
+
+    /// The baseline of a run as a file in `folder`, or on standard output. Its names hold in any other checkout of the repository.
+    pub(crate) fn to_store(
+        findings: &[Problem],
+        sources: &SourceMap,
+        inputs: &InputFolders,
+        folder: Option<&Path>,
+    ) -> Self {
+        let root = inputs.root(folder);
+        let below_root = |name: &str| {
+            let path = inputs.absolute(name);
+            Some(path.strip_prefix(root).ok()?.to_string_lossy().into_owned())
+        };
+        let is_elsewhere = |name: &&str| {
+            let is_file = !name.starts_with("dcs:") && !name.starts_with("rest:");
+            is_file && (root != inputs.run_in || Path::new(name).is_absolute())
+        };
+        let renamed = source_names(sources).filter(is_elsewhere).filter_map(|name| Some((name, below_root(name)?)));
+        let directory = folder.filter(|folder| *folder != root).map(|folder| relative_path(folder, root));
+        Self { directory, ..Self::with_names(findings, sources, &RecordedNames(renamed.collect())) }
+    }
+
+    fn with_names<'a>(
+        findings: impl IntoIterator<Item = &'a Problem>,
+        sources: &SourceMap,
+        names: &RecordedNames<'_>,
+    ) -> Self {
         let mut fingerprints = Fingerprints::default();
         let known = findings.into_iter().map(|finding| {
-            let file = place(finding, sources);
+            let file = names.of(place(finding, sources));
             let fingerprint = fingerprints.next(&finding.code, file, &finding.message);
             let (code, message) = (finding.code.clone(), finding.message.clone());
             Known {
-                file: file_name(file).to_owned(),
+                file: file.to_owned(),
                 code,
                 message,
                 fingerprint,
-                identity: Some(identity(finding, sources)),
+                identity: Some(names.identity(finding, sources)),
             }
         });
         let known: BTreeSet<Known> = known.collect();
@@ -97,6 +151,30 @@ impl Baseline {
         self.patrolint_version.as_deref() == Some(env!("CARGO_PKG_VERSION"))
     }
 
+    /// Finds the recorded files among the texts of a run.
+    ///
+    /// A baseline does not say where its names start if it was printed, or if an earlier version wrote it. It may also belong to another
+    /// checkout. So the names start in the likely folder from which most of them lead to a file that was read.
+    pub(super) fn names_of<'a>(&self, sources: &'a SourceMap, inputs: &InputFolders) -> RecordedNames<'a> {
+        let Some(folder) = &self.folder else { return RecordedNames::default() };
+        let recorded: BTreeSet<&str> = self.findings.iter().map(|known| known.file.as_str()).collect();
+        let read: Vec<(&str, PathBuf)> = source_names(sources).map(|name| (name, inputs.absolute(name))).collect();
+        let matches_from = |root: &Path| -> HashMap<&'a str, String> {
+            let by_path: HashMap<PathBuf, &str> =
+                recorded.iter().map(|file| (without_dots(&root.join(file)), *file)).collect();
+            read.iter().filter_map(|(name, path)| Some((*name, (*by_path.get(path)?).to_owned()))).collect()
+        };
+        let stated = folder.join(self.directory.as_deref().unwrap_or_default());
+        let roots = [stated.as_path(), inputs.run_in.as_path()].into_iter().chain(folder.ancestors());
+        let mut names = roots.map(matches_from).min_by_key(|names| Reverse(names.len())).unwrap_or_default();
+        // A file must not pass for its namesake in another folder.
+        let taken: HashSet<String> = names.values().cloned().collect();
+        for (name, path) in read.iter().filter(|(name, _)| taken.contains(file_name(name))) {
+            names.entry(name).or_insert_with(|| path.to_string_lossy().into_owned());
+        }
+        RecordedNames(names)
+    }
+
     /// The known findings.
     pub fn findings(&self) -> &[Known] {
         &self.findings
@@ -108,7 +186,44 @@ pub fn place<'a>(finding: &Problem, sources: &'a SourceMap) -> &'a str {
     finding.span().map_or("", |span| &sources.get(span.source).name)
 }
 
-/// The hash of the rule, the file and the identity of a problem.
-pub(super) fn identity(finding: &Problem, sources: &SourceMap) -> String {
-    Fingerprints::default().next(&finding.code, place(finding, sources), &identity::identity(finding, sources))
+impl InputFolders {
+    fn absolute(&self, name: &str) -> PathBuf {
+        let resolved = |(typed, real): &(PathBuf, PathBuf)| Some(real.join(Path::new(name).strip_prefix(typed).ok()?));
+        without_dots(&self.folders.iter().find_map(resolved).unwrap_or_else(|| self.run_in.join(name)))
+    }
+
+    /// The baseline's folder or the working directory, whichever encloses the inputs more closely.
+    fn root<'a>(&'a self, folder: Option<&'a Path>) -> &'a Path {
+        let has_inputs =
+            |root: &&Path| !self.folders.is_empty() && self.folders.iter().all(|(_, real)| real.starts_with(root));
+        let roots = folder.into_iter().chain([self.run_in.as_path()]).filter(has_inputs);
+        roots.max_by_key(|root| root.components().count()).unwrap_or(&self.run_in)
+    }
+}
+
+impl RecordedNames<'_> {
+    /// The name of a text as the baseline has it.
+    pub(super) fn of<'a>(&'a self, name: &'a str) -> &'a str {
+        file_name(self.0.get(name).map_or(name, String::as_str))
+    }
+
+    /// The hash of the rule, the file and the identity of a problem.
+    pub(super) fn identity(&self, finding: &Problem, sources: &SourceMap) -> String {
+        // A subject can be the name of a file.
+        let subject = finding.subject.iter().map(|word| self.0.get(word.as_str()).unwrap_or(word).clone()).collect();
+        let identity = identity::identity(&Problem { subject, ..finding.clone() }, sources);
+        Fingerprints::default().next(&finding.code, self.of(place(finding, sources)), &identity)
+    }
+}
+
+fn source_names(sources: &SourceMap) -> impl Iterator<Item = &str> {
+    sources.iter().map(|(_, source)| source.name.as_str())
+}
+
+/// The way from one absolute path to another.
+fn relative_path(from: &Path, to: &Path) -> String {
+    let shared = from.components().zip(to.components()).take_while(|(one, other)| one == other).count();
+    let up = from.iter().skip(shared).map(|_| "..".into());
+    let parts: Vec<_> = up.chain(to.iter().skip(shared).map(|part| part.to_string_lossy())).collect();
+    parts.join("/")
 }

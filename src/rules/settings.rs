@@ -20,7 +20,7 @@ use crate::model::time::{ParsedTime, parse_time};
 use crate::model::version::PatroniVersion;
 use crate::parse::tree::{Node, Span};
 use crate::parse::yaml;
-use crate::rules::baseline::Baseline;
+use crate::rules::baseline::{Baseline, InputFolders};
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::selection::RuleSelection;
 
@@ -45,6 +45,8 @@ pub struct Settings {
     pub allowances: Vec<Allowance>,
     /// The findings that were there before.
     pub known: Baseline,
+    /// Where the inputs are, so that a baseline finds its files among them.
+    pub(crate) inputs: InputFolders,
     /// The time of the run in seconds since 1970, by which allowances expire; `None`: none does.
     pub now: Option<f64>,
     /// Whether the run reads all that lies in the folder of the file.
@@ -377,20 +379,24 @@ impl Home {
         if name.starts_with("dcs:") {
             return PathBuf::from(name);
         }
-        let mut path = PathBuf::new();
-        for part in self.run_in.join(name).components() {
-            match part {
-                Component::ParentDir => {
-                    path.pop();
-                }
-                Component::CurDir => {}
-                part => path.push(part),
-            }
-        }
+        let path = without_dots(&self.run_in.join(name));
         let below = path.strip_prefix(&self.folder).map(Path::to_owned).unwrap_or(path);
         // What lies elsewhere is matched from the root on.
         below.components().filter(|part| matches!(part, Component::Normal(_))).collect()
     }
+}
+
+/// A path without `.` and `..`, regardless of symbolic links.
+pub(super) fn without_dots(path: &Path) -> PathBuf {
+    let mut plain = PathBuf::new();
+    for part in path.components() {
+        match part {
+            Component::ParentDir => _ = plain.pop(),
+            Component::CurDir => {}
+            part => plain.push(part),
+        }
+    }
+    plain
 }
 
 /// Patterns as in `.gitignore`: without a slash they match at any depth, and a folder stands for all that is in it.

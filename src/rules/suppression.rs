@@ -14,8 +14,8 @@ use crate::model::problem::{Label, Problem};
 use crate::parse::secrets::prose;
 use crate::parse::tree::Span;
 use crate::rules::Outcome;
-use crate::rules::baseline::{Baseline, Known, identity, place};
-use crate::rules::fingerprint::{Fingerprints, file_name};
+use crate::rules::baseline::{Known, place};
+use crate::rules::fingerprint::Fingerprints;
 use crate::rules::registry::Registry;
 use crate::rules::rewording::MessagePattern;
 use crate::rules::settings::{self, Settings};
@@ -90,7 +90,7 @@ pub fn apply(
             complaint.report(registry, judgements, &unjudged);
         }
     }
-    by_baseline(registry, snapshot, &settings.known, judgements, &mut suppressed);
+    by_baseline(registry, snapshot, settings, judgements, &mut suppressed);
     suppressed
 }
 
@@ -191,18 +191,21 @@ fn by_settings(
 fn by_baseline(
     registry: &Registry,
     snapshot: &Snapshot,
-    baseline: &Baseline,
+    settings: &Settings,
     judgements: &mut Vec<Judgement>,
     suppressed: &mut Vec<Suppressed>,
 ) {
+    let baseline = &settings.known;
     if baseline.findings().is_empty() {
         return;
     }
+    let names = baseline.names_of(&snapshot.sources, &settings.inputs);
     let mut known: HashMap<&str, &Known> =
         baseline.findings().iter().map(|known| (known.fingerprint.as_str(), known)).collect();
     let mut fingerprints = Fingerprints::default();
     take(judgements, suppressed, |finding| {
-        let fingerprint = fingerprints.next(&finding.code, place(finding, &snapshot.sources), &finding.message);
+        let fingerprint =
+            fingerprints.next(&finding.code, names.of(place(finding, &snapshot.sources)), &finding.message);
         known.remove(fingerprint.as_str()).map(|_| ("it is in the baseline".to_owned(), By::Baseline))
     });
     let mut by_identity: HashMap<&str, Vec<&str>> = HashMap::new();
@@ -210,7 +213,7 @@ fn by_baseline(
         by_identity.entry(entry.identity.as_deref().unwrap_or_default()).or_default().push(&entry.fingerprint);
     }
     take(judgements, suppressed, |found| {
-        let fingerprint = by_identity.get_mut(identity(found, &snapshot.sources).as_str())?.pop()?;
+        let fingerprint = by_identity.get_mut(names.identity(found, &snapshot.sources).as_str())?.pop()?;
         known.remove(fingerprint).map(|_| ("it is in the baseline".to_owned(), By::Baseline))
     });
     // Only a file can have been written by another version.
@@ -226,7 +229,7 @@ fn by_baseline(
     }
     take(judgements, suppressed, |finding| {
         let rule = registry.find(&finding.code)?;
-        let entries = left.get_mut(&(rule.code(), file_name(place(finding, &snapshot.sources))))?;
+        let entries = left.get_mut(&(rule.code(), names.of(place(finding, &snapshot.sources))))?;
         let pattern =
             patterns.entry(rule.code()).or_insert_with(|| MessagePattern::of(&rule.page().message)).as_ref()?;
         let is_same = |entry: &&Known| {
@@ -237,7 +240,7 @@ fn by_baseline(
         known.remove(entry.fingerprint.as_str());
         Some(("it is in the baseline".to_owned(), By::Baseline))
     });
-    let read: HashSet<&str> = snapshot.sources.iter().map(|(_, source)| file_name(&source.name)).collect();
+    let read: HashSet<&str> = snapshot.sources.iter().map(|(_, source)| names.of(&source.name)).collect();
     let is_judged = |code: &str| {
         let mut outcomes = judgements.iter().filter(|(judged, ..)| judged == code).map(|(.., outcome)| outcome);
         !outcomes.any(|outcome| matches!(outcome, Outcome::Unknown { .. }))
