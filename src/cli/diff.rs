@@ -116,6 +116,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         let after = if is_complete { before.replaced_by(after) } else { before.overlaid(&after)? };
         let analysis = Analysis::on(before, given).with_rules(arguments.rules.registry()?);
         let mut report = analysis.compared(names, after, None);
+        report.allow_for_unparsed_files();
         report.account_for(changed_files);
         return arguments.deliver(report);
     }

@@ -1,6 +1,6 @@
 //! Which findings appear and which vanish between two inputs.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use crate::evidence::{LocalConfiguration, RestAnswer, Snapshot};
 use crate::model::problem::Problem;
@@ -24,7 +24,7 @@ pub struct Comparison {
 /// Compares findings by code, severity and place: the node or key, and the setting in it, wherever that stands in its text.
 ///
 /// Of several with the same place, those with the same identity are the same; and those with the same identity in the same text,
-/// if the place has moved.
+/// if the place has moved. A finding neither appears nor vanishes if a file that does not parse may hide it in the other input.
 pub fn compare(before: (&Snapshot, &[Judgement]), after: (&Snapshot, &[Judgement])) -> Comparison {
     let (mut old, mut new) = (located(before), located(after));
     let mut remaining = HashSet::new();
@@ -60,6 +60,11 @@ pub fn compare(before: (&Snapshot, &[Judgement]), after: (&Snapshot, &[Judgement
             old.push(larger);
         }
     }
+    take_incomparable(&mut old, before.0, after.0);
+    // A finding gains the places in a file that parses again.
+    for larger in take_incomparable(&mut new, after.0, before.0) {
+        old.retain(|found| !found.is_part_of(&larger));
+    }
     let findings = |located: Vec<Located>| {
         let mut findings: Vec<Problem> = located.into_iter().map(|located| located.finding).collect();
         findings.sort_by(|one, other| other.severity.cmp(&one.severity).then_with(|| one.code.cmp(&other.code)));
@@ -67,6 +72,58 @@ pub fn compare(before: (&Snapshot, &[Judgement]), after: (&Snapshot, &[Judgement
     };
     Comparison { appeared: findings(new), vanished: findings(old), remaining: remaining.len() }
 }
+
+/// The files that cannot be parsed in `side`, unless the same is true in `other`. What they would say is unknown, and not absent.
+pub(crate) fn unparsed_files<'a>(side: &'a Snapshot, other: &Snapshot) -> BTreeSet<&'a str> {
+    fn configurations(snapshot: &Snapshot) -> impl Iterator<Item = &str> {
+        let unparsed = snapshot.configurations.iter().filter(|node| node.document.is_none());
+        unparsed.map(|node| snapshot.file_of(node.source))
+    }
+    let shared = BTreeSet::from_iter(configurations(other));
+    configurations(side).filter(|file| !shared.contains(file)).chain(lost_inputs(side, other)).collect()
+}
+
+/// Those of them on which the configurations depend, such as a Compose file or a file of variables.
+fn lost_inputs<'a>(side: &'a Snapshot, other: &Snapshot) -> BTreeSet<&'a str> {
+    fn broken(snapshot: &Snapshot) -> impl Iterator<Item = &str> {
+        let broken = snapshot.problems.iter().filter(|problem| problem.is_known_form && !problem.is_partial());
+        broken.map(|problem| snapshot.checkout.relative(&problem.name))
+    }
+    if side.has_members() || other.has_members() {
+        return BTreeSet::new();
+    }
+    let shared = BTreeSet::from_iter(broken(other));
+    broken(side).filter(|file| !shared.contains(file)).collect()
+}
+
+/// Whether only one side lacks such a file. Any of its values can then be missing or wrong.
+pub(crate) fn lacks_inputs(one: &Snapshot, other: &Snapshot) -> bool {
+    !lost_inputs(one, other).is_empty() || !lost_inputs(other, one).is_empty()
+}
+
+/// Takes out the findings of `side` that `other` may have too, or that may only follow from a file that was left out.
+fn take_incomparable(findings: &mut Vec<Located>, side: &Snapshot, other: &Snapshot) -> Vec<Located> {
+    let lacks_inputs = lacks_inputs(side, other);
+    if !lacks_inputs && unparsed_files(other, side).is_empty() {
+        return Vec::new();
+    }
+    let nodes = |snapshot: &Snapshot, is_parsed: bool| -> HashSet<String> {
+        let nodes = snapshot.configurations.iter().filter(|node| node.document.is_some() == is_parsed);
+        nodes.map(|node| format!("{NODE}{}", name(snapshot, node))).collect()
+    };
+    let (unparsed, compared) = (nodes(side, false), nodes(other, true));
+    let is_compared = |(text, _): &(String, Vec<String>)| {
+        !lacks_inputs && if text.starts_with(NODE) { compared.contains(text) } else { other.has_members() }
+    };
+    let is_comparable = |found: &Located| {
+        let is_syntax_error = unparsed.contains(&found.place.0);
+        is_syntax_error || is_compared(&found.place) && found.other_places.iter().all(is_compared)
+    };
+    findings.extract_if(.., |found| !is_comparable(found)).collect()
+}
+
+/// What the place of a finding in a node's configuration begins with.
+const NODE: &str = "node ";
 
 /// What two findings have in common that are the same: rule, severity, text, the route in it, identity.
 type Key<'a> = (&'a str, Severity, &'a str, Option<&'a [String]>, Option<&'a str>);
@@ -131,7 +188,7 @@ fn place(snapshot: &Snapshot, span: Span) -> (String, Vec<String>) {
             },
             None => continue,
         };
-        return (format!("node {}", name(snapshot, configuration)), route);
+        return (format!("{NODE}{}", name(snapshot, configuration)), route);
     }
     for cluster in &snapshot.clusters {
         let mut keys = cluster.dcs.iter().flat_map(|dcs| &dcs.keys);

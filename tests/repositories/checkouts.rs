@@ -359,3 +359,39 @@ fn on_every_fixture_a_copy_is_empty_and_a_changed_value_is_not() {
     }
     assert!(copies > 30 && edits > 30, "{copies} copies, {edits} edits");
 }
+
+#[test]
+fn a_node_that_does_not_parse_keeps_its_name_and_its_findings() {
+    let top = folder("checkouts-unparsed-node");
+    for (side, name) in [("good", "pg1"), ("good", "pg2"), ("broken", "pg1"), ("broken", "pg2")] {
+        let text = super::discovery::node(name, &name.replace("pg", "172.30.5.")).replace("loop_wait:", "loop_wiat:");
+        let end = match (side, name) {
+            ("broken", "pg1") => "tags: [\n",
+            ("broken", _) => "tags: {nofailovr: true}\n",
+            _ => "",
+        };
+        file(&top, &format!("{side}/{name}.yml"), text + end);
+    }
+    let codes = |list: &Value| Vec::from_iter(list.as_array().expect("a list").iter().map(|it| it["code"].clone()));
+    for (sides, own, other) in [(["good", "broken"], "appear", "vanish"), (["broken", "good"], "vanish", "appear")] {
+        let report = diff(&top, &sides).1;
+        assert_eq!(codes(&report["findings"][own]), ["PTL001", "PTL101"], "{report}");
+        assert_eq!(report["findings"][other], json!([]));
+        assert_eq!([0, 1].map(|index| report["nodes"][index]["name"].as_str()), ["pg1", "pg2"].map(Some));
+        assert!(report["remarks"].to_string().contains("pg1.yml cannot be parsed"), "{report}");
+    }
+}
+
+#[test]
+fn nothing_changes_with_variables_that_do_not_parse() {
+    let top = folder("checkouts-unparsed-variables");
+    ["old", "new"].iter().for_each(|side| project(&top.join(side)));
+    edit(&top.join("new/prod/group_vars/db.yml"), "buffers: 1GB", "buffers: [");
+    for sides in [["old", "new"], ["new", "old"]] {
+        let (headline, report) = diff(&top, &sides);
+        assert!(headline.starts_with("UNDETERMINED"), "{headline}");
+        for list in ["/changes", "/nodes", "/findings/appear", "/findings/vanish"] {
+            assert_eq!(report.pointer(list), Some(&json!([])), "{report}");
+        }
+    }
+}

@@ -7,6 +7,7 @@ use crate::deployment::services::{ListedSetting, SettingValue};
 use crate::evidence::checkout::{ClusterName, EVERY_NODE, node_name, resources};
 use crate::evidence::pins::Pinned;
 use crate::evidence::{Overlaid, Snapshot};
+use crate::rules::comparison::unparsed_files;
 
 impl std::fmt::Display for ClusterName {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -21,8 +22,12 @@ impl std::fmt::Display for ClusterName {
 
 /// What changes and is no setting of Patroni.
 pub(crate) fn other_changes(before: &Snapshot, after: &Overlaid) -> Vec<StateChange> {
-    let mut found = changed_nodes(before, after);
     let newer = &after.snapshot;
+    // Nodes and services would seem to come or go with a file that does not parse.
+    if !unparsed_files(before, newer).is_empty() || !unparsed_files(newer, before).is_empty() {
+        return Vec::new();
+    }
+    let mut found = changed_nodes(before, after);
     for (node, replaced) in newer.configurations.iter().zip(&after.replaces) {
         let Some(index) = replaced else { continue };
         found.extend(changed_versions(

@@ -17,7 +17,7 @@ use crate::decision::change::observed::{StateChange, uncompared};
 use crate::decision::change::steps::Step;
 use crate::decision::change::transition::Transition;
 use crate::decision::change::{Change, Effect, Place};
-use crate::evidence::checkout::ClusterName;
+use crate::evidence::checkout::{ClusterName, EVERY_NODE, node_name};
 use crate::evidence::{Lacking, LocalConfiguration, Overlaid, Snapshot, Start};
 use crate::input::source_map::SourceMap;
 use crate::model::config::effective::Origin;
@@ -26,7 +26,7 @@ use crate::model::severity::Severity;
 use crate::report::check::grouping::{distinct, grouped_by};
 use crate::report::configuration;
 use crate::report::diff::rollout::Rollout;
-use crate::rules::comparison::Comparison;
+use crate::rules::comparison::{Comparison, lacks_inputs, unparsed_files};
 use crate::words::phrase::{counted, listed};
 
 /// Everything that `patrolint diff` reports.
@@ -89,6 +89,30 @@ impl Report<'_> {
         let mut rows = Vec::from_iter(rows);
         rows.sort_by_key(|(cluster, row)| (*cluster, &row.change.effect));
         rows
+    }
+
+    /// Takes back what only follows from a file of a checkout that does not parse.
+    pub(crate) fn allow_for_unparsed_files(&mut self) {
+        if !self.after.is_checkout {
+            return;
+        }
+        let (before, newer) = (self.before, &self.after.snapshot);
+        if lacks_inputs(before, newer) {
+            self.cluster.nodes.clear();
+            self.steps.clear();
+        }
+        // Such a file names neither its node nor its cluster, but its earlier state may.
+        let pairs = newer.configurations.iter().zip(&self.after.replaces);
+        for (unparsed, replaced) in pairs.filter(|(node, _)| node.document.is_none()) {
+            let file = newer.file_of(unparsed.source);
+            let earlier = replaced.map(|index| &before.configurations[index]).filter(|node| node.document.is_some());
+            for node in self.cluster.nodes.iter_mut().filter(|node| node.file == file && node.name == EVERY_NODE) {
+                node.name = earlier.map_or_else(|| file.to_owned(), |earlier| node_name(before, earlier));
+                if let Some(earlier) = earlier {
+                    node.cluster = ClusterName::of_node(before, earlier);
+                }
+            }
+        }
     }
 
     /// Whether a finding that appears is at least this bad.
@@ -158,6 +182,17 @@ impl Report<'_> {
             (!names.is_empty()).then(|| names.join(", "))
         };
         let [before, after] = &self.names;
+        let newer = &self.after.snapshot;
+        for (files, when) in
+            [(unparsed_files(self.before, newer), "before"), (unparsed_files(newer, self.before), "after")]
+        {
+            if !files.is_empty() {
+                remarks.push(format!(
+                    "{} cannot be parsed {when} the change, so the findings and settings that may depend on that were not compared.",
+                    listed(&Vec::from_iter(files.into_iter().map(str::to_owned)))
+                ));
+            }
+        }
         if let Some(names) = named(&|standing| *standing == Standing::New).filter(|_| !self.after.is_checkout) {
             remarks.push(format!("Only {after} has a configuration for {names}, so it was not compared."));
         }
