@@ -73,11 +73,20 @@ runs:
           echo "The change is not described, because the checkout lacks its base. Set fetch-depth: 0." >> "$GITHUB_STEP_SUMMARY"
           exit 0
         fi
+        # Several paths can lead to the same cluster, so the directory that has them all is compared once.
+        top=
         while read -r line; do
           read -ra words <<< "$line"
           if [ -e "$line" ]; then words=("$line"); fi
           for path in "${words[@]}"; do
-            patrolint diff --format markdown -- "$BASE" "$path" < /dev/null || [ $? != 2 ] ||
-              echo "The change could not be described completely. The log of this step has the reason."
+            path=${path#"$PWD"/}
+            path=${path#./}
+            path=${path%/}
+            top=${top:-${path:-.}}
+            until [[ $top == [./] || $path/ == "$top"/* ]]; do top=$(dirname -- "$top"); done
           done
-        done <<< "$PATHS" | LC_ALL=C awk '(size += length + 1) <= 1000000' >> "$GITHUB_STEP_SUMMARY"
+        done <<< "$PATHS"
+        {
+          patrolint diff --format markdown -- "$BASE" "${top:-.}" < /dev/null || [ $? != 2 ] ||
+            echo "The change could not be described completely. The log of this step has the reason."
+        } | LC_ALL=C awk '(size += length + 1) <= 1000000' >> "$GITHUB_STEP_SUMMARY"

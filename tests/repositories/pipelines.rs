@@ -120,6 +120,15 @@ fn github() {
     };
     assert!(describe("HEAD").contains("postgresql.listen"), "{}", describe("HEAD"));
     assert!(describe("missing").contains("fetch-depth"));
+
+    let summary = path("summary of several paths");
+    let variables = [("PATHS", "./node/patroni.yml node/\nother"), ("BASE", "HEAD"), ("GITHUB_STEP_SUMMARY", &summary)];
+    shell(&top, &text(&steps[2], &["run"]), &variables).exits(0);
+    let summary = std::fs::read_to_string(summary).expect("it is written");
+    assert!(
+        summary.matches("## Configuration change").count() == 1 && summary.contains("postgresql.listen"),
+        "{summary}"
+    );
 }
 
 /// Whoever registers the name on a package index would run code in our users' pipelines.
