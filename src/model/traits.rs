@@ -26,6 +26,8 @@ pub enum Trait {
     FaultTolerance,
     /// It matters only before maintenance, so `check` leaves it out for configuration files.
     BeforeMaintenance,
+    /// Most correct repositories have it, so `check` leaves it out for configuration files while it is a note.
+    UsualInRepositories,
     /// It reports what a value does, so it is left out for a dynamic value that every node overrides.
     EffectOfValue,
     /// It reports something that does not work now, so `diagnose` gives no all-clear beside it.

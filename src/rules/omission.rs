@@ -2,9 +2,11 @@
 
 use crate::evidence::{ClusterSnapshot, Snapshot};
 use crate::model::problem::Problem;
+use crate::model::severity::Severity;
 use crate::model::traits::Trait;
 use crate::rules::Judgement;
 use crate::rules::Outcome;
+use crate::rules::registry::Registry;
 use crate::rules::settings::Settings;
 
 /// A finding that is not reported.
@@ -21,19 +23,31 @@ pub struct OmittedFinding {
 pub enum OmissionReason {
     /// It matters only before maintenance, and only configuration files are checked.
     OnlyBeforeMaintenance,
+    /// It is a note that most correct repositories get.
+    Usual,
     /// It is about a dynamic value that every node overrides.
     Overridden,
 }
 
 /// Call this after the suppressions, so that a comment or a baseline entry for such a finding does not count as unused.
 pub(super) fn apply(snapshot: &Snapshot, settings: &Settings, judgements: &mut [Judgement]) -> Vec<OmittedFinding> {
-    let omits_maintenance =
+    let checks_only_files =
         settings.is_plain_check && settings.selection.select.is_empty() && !snapshot.clusters.iter().any(has_state);
+    // The user's severities are applied later. A note that they raise is wanted.
+    let registry = settings.has_severities().then(Registry::builtin);
+    let is_raised = |problem: &Problem| {
+        let rule = registry.as_ref().and_then(|registry| registry.find(&problem.code));
+        let severity = rule.and_then(|rule| settings.severity(rule, problem, &snapshot.sources));
+        Severity::Note < severity.unwrap_or(problem.severity)
+    };
     let reason = |problem: &Problem| {
         if problem.is_overridden {
             return Some(OmissionReason::Overridden);
         }
-        (omits_maintenance && problem.has(Trait::BeforeMaintenance)).then_some(OmissionReason::OnlyBeforeMaintenance)
+        if checks_only_files && problem.has(Trait::UsualInRepositories) && !is_raised(problem) {
+            return Some(OmissionReason::Usual);
+        }
+        (checks_only_files && problem.has(Trait::BeforeMaintenance)).then_some(OmissionReason::OnlyBeforeMaintenance)
     };
     let mut omitted = Vec::new();
     for (.., outcome) in judgements {

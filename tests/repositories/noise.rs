@@ -123,5 +123,66 @@ fn bootstrap_users_matters_only_for_roles_that_patroni_does_not_create() {
             .replace("  initdb:", &format!("  users:\n    {role}: {{options: [replication]}}\n  initdb:"))
     };
     assert_eq!(outcome("users-own", &[("patroni.yml", &with("replicator"))]), CLEAN);
+    assert_eq!(outcome("users-sample", &[("patroni.yml", &with("admin"))]), CLEAN);
     assert_eq!(outcome("users-other", &[("patroni.yml", &with("barman"))]).1, ["PTL122"]);
+}
+
+#[test]
+fn a_baseline_matches_from_any_working_directory() {
+    let top = cluster("anywhere", with_typo);
+    let (above, below) = (top.parent().expect("it has a parent").to_owned(), top.join("ci"));
+    fs::create_dir_all(&below).expect("the folder is writable");
+    let absolute = top.to_str().expect("it is text");
+    let name = top.file_name().and_then(|name| name.to_str()).expect("it has a name");
+    let spellings = [(&top, "."), (&top, absolute), (&above, name), (&below, "..")];
+    let assert_matches = |file: &str| {
+        for (folder, path) in spellings {
+            let (code, text) = run(folder, &["check", "--fail-on", "warning", "--baseline", file, path]);
+            assert_eq!(code, 0, "{file} for {path}: {text}");
+        }
+    };
+    for file in [format!("{absolute}/known.json"), format!("{absolute}/ci/known.json")] {
+        for (folder, path) in spellings {
+            run(folder, &["baseline", "-o", &file, path]);
+            assert_matches(&file);
+        }
+        // Like one of an earlier version, this does not say where its names start.
+        fs::write(&file, run(&top, &["baseline", "."]).1).expect("the folder is writable");
+        assert_matches(&file);
+    }
+}
+
+#[test]
+fn a_baseline_moves_with_its_checkout_and_covers_no_namesake() {
+    let text = with_typo(1, node("pg1", "172.30.5.1"));
+    let top =
+        folder("noise", "moved", &[("one/pg1.yml", &text), ("pg1.yml", &text.replace("scope: ", "scope: other-"))]);
+    run(&top, &["baseline", "-o", "one/known.json", top.join("one").to_str().expect("it is text")]);
+    let _ = fs::remove_dir_all(top.join("two"));
+    fs::rename(top.join("one"), top.join("two")).expect("the folder is writable");
+    let (_, report) = run(&top, &["check", "--json", "--baseline", "two/known.json", "."]);
+    let report: Value = serde_json::from_str(&report).expect("it is JSON");
+    let typos = report["findings"].as_array().expect("a list").iter().filter(|it| it["code"] == "PTL101");
+    let labels = typos.flat_map(|it| it["labels"].as_array().expect("a list"));
+    assert_eq!(Vec::from_iter(labels.map(|label| label["file"].as_str())), [Some("pg1.yml")]);
+}
+
+#[test]
+fn a_note_that_most_repositories_get_is_only_named() {
+    let folder = cluster("usual", |_, text| text.replace("all all 172.30.5.0/24", "all all 0.0.0.0/0"));
+    let printed = |options: &[&str]| run(&folder, &[&["check", "."], options].concat()).1;
+    assert!(check(&folder).1.iter().all(|it| it.code != "PTL706") && printed(&[]).contains("(PTL706"));
+    assert!(printed(&["--select", "PTL706"]).contains("note[PTL706]"));
+    assert!(printed(&["--profile", "audit"]).contains("error[PTL706]"));
+}
+
+#[test]
+fn several_nodes_without_pg_hba_get_a_warning() {
+    let without_lines = |_, text: String| {
+        let is_rule =
+            |line: &&str| ["pg_hba:", "- host ", "- local "].iter().any(|start| line.trim().starts_with(start));
+        text.split_inclusive('\n').filter(|line| !is_rule(line)).collect()
+    };
+    let findings = check(&cluster("no-lines", without_lines)).1;
+    assert!(findings.iter().any(|it| it.code == "PTL715" && it.severity == "warning"));
 }

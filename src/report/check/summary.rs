@@ -1,6 +1,6 @@
 //! The first and the last lines of a `check` report: the result, and what it rests on.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use crate::evidence::{Dcs, LocalConfiguration, ReadFrom, RestAnswer};
 use crate::input::source_map::SourceId;
@@ -14,6 +14,7 @@ use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::Detail;
 use crate::rules::facts::how_to_fetch;
+use crate::rules::omission::OmissionReason;
 use crate::rules::suppression::By;
 use crate::words::phrase::{counted, listed};
 
@@ -94,7 +95,12 @@ pub(super) fn closing_lines(report: &Report<'_>, groups: &[FindingGroup<'_>], de
     ran.extend(suppressed(report));
     if !report.omitted.is_empty() && detail != Detail::Full {
         let count = grouped(report.omitted.iter().map(|it| &it.finding), snapshot).len();
-        ran.push(format!("Left out {}; -v says why.", counted(count, "finding")));
+        // One of these notes says that a template was checked only in part, which an OK must not hide.
+        let usual = report.omitted.iter().filter(|it| it.reason == OmissionReason::Usual);
+        let rules = BTreeSet::from_iter(usual.map(|it| format!("{} {}", it.finding.code, it.finding.slug)));
+        let rules = Vec::from_iter(rules).join(", ");
+        let named = if rules.is_empty() { rules } else { format!(" ({rules})") };
+        ran.push(format!("Left out {}{named}; -v says why.", counted(count, "finding")));
     }
     let mut lines: Vec<String> = fixable(report, groups).into_iter().chain([ran.join(" ")]).collect();
     lines.extend(skipped_rules(report, detail));

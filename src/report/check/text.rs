@@ -198,6 +198,7 @@ fn write_inputs(report: &Report<'_>, out: &mut Document<'_>) {
             OmissionReason::OnlyBeforeMaintenance => {
                 format!("it matters only before maintenance; --select {code} shows it")
             }
+            OmissionReason::Usual => format!("most correct repositories get this note; --select {code} shows it"),
             OmissionReason::Overridden => "every node overrides this dynamic value".to_owned(),
         };
         format!("{place}{code} {slug}: {reason}")
