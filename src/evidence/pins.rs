@@ -164,12 +164,16 @@ impl Snapshot {
         }
         let files: Vec<String> = targets.iter().map(|(source, ..)| sources.get(*source).name.clone()).collect();
         let (scopes, mut used) = (Scopes::of(statements, &files), BTreeSet::new());
+        let packages = statements.iter().filter(|it| it.software == Software::Postgres && it.kind == PinKind::Package);
+        let installed: HashSet<String> = packages.filter_map(|it| Some(it.pin()?.version)).collect();
         for ((source, has_postgres, pinned), file) in targets.into_iter().zip(&files) {
             let pin = |software| scopes.pin(software, file, renderings.get(&source).copied());
-            let (patroni, postgres) = (pin(Software::Patroni), pin(Software::Postgres).filter(|_| !has_postgres));
+            let patroni = pin(Software::Patroni);
+            // A version in a path outranks the pin, and can be compared with it only if that is what gets installed.
+            let postgres = pin(Software::Postgres).filter(|pin| !has_postgres || installed.contains(&pin.version));
             pinned.patroni = patroni.as_ref().and_then(|pin| pin.version.parse().ok());
             pinned.postgres = postgres.as_ref().and_then(|pin| pin.version.parse().ok());
-            used.extend(patroni.into_iter().chain(postgres));
+            used.extend(patroni.into_iter().chain(postgres.filter(|_| !has_postgres)));
         }
         *pins = used.into_iter().collect();
         let files: HashSet<&str> = pins.iter().map(|pin| pin.file.as_str()).collect();

@@ -42,7 +42,7 @@ impl Software {
 /// How a release is stated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PinKind {
-    /// As a package to install.
+    /// As a package to install, or an image that has only that release.
     Package,
     /// As the tag of an image, which can also be the image's own version.
     Image,
@@ -111,7 +111,7 @@ pub fn statements(file: &str, text: &str) -> Vec<PinStatement> {
     if !is_considered(file) || !has_keyword(text) {
         return Vec::new();
     }
-    let (mut found, mut base_images) = (Vec::new(), Vec::new());
+    let (mut found, mut servers) = (Vec::new(), Vec::new());
     for (index, line) in text.lines().enumerate().filter(|(_, line)| line.len() <= MAX_LINE_BYTES) {
         let line = line.trim_start().split(" #").next().unwrap_or_default().trim_end();
         if line.starts_with(['#', ';']) {
@@ -124,19 +124,21 @@ pub fn statements(file: &str, text: &str) -> Vec<PinStatement> {
             file: file.to_owned(),
             line: index + 1,
         };
-        if let Some(major) = image(&POSTGRES_IMAGE, "postgres:", line) {
-            base_images.push(statement((Software::Postgres, PinKind::Image, Some(major))));
-        } else if has_keyword(line) {
+        let packages = line.split([' ', '"', '\'', '=', ',', ';']).filter_map(|word| word.strip_prefix("postgresql"));
+        let majors = packages.map(|rest| rest.trim_start_matches('-').trim_end_matches("-server"));
+        let majors = majors.filter(|it| it.parse::<u8>().is_ok()).chain(image(&POSTGRES_IMAGE, "postgres:", line));
+        servers.extend(majors.map(|major| statement((Software::Postgres, PinKind::Package, Some(major)))));
+        if has_keyword(line) {
             found.extend(of_line(line).map(statement));
         }
-        if MAX_PER_FILE < found.len() + base_images.len() {
+        if MAX_PER_FILE < found.len() + servers.len() {
             return Vec::new();
         }
     }
-    // The official image has no Patroni. Unless Patroni is installed into it, it is a client or another database.
+    // Unless Patroni is installed beside it, a package or the official image is a client or another database.
     let is_dockerfile = file.to_ascii_lowercase().contains("dockerfile") && text.contains("patroni");
     if is_dockerfile || found.iter().any(|it| it.kind == PinKind::Package) {
-        found.append(&mut base_images);
+        found.append(&mut servers);
     }
     found
 }
@@ -194,10 +196,8 @@ fn may_name_package(line: &str) -> bool {
 fn image<'a>(pattern: &LazyLock<Regex>, name: &str, line: &'a str) -> Option<&'a str> {
     let names_image =
         line.starts_with("FROM ") || ["image", "Image", "IMAGE", "repository"].iter().any(|word| line.contains(word));
-    if !names_image || !line.contains(name) {
-        return None;
-    }
-    Some(pattern.captures(line)?.get(1)?.as_str())
+    let found = if names_image && line.contains(name) { pattern.captures(line) } else { None };
+    Some(found?.get(1)?.as_str())
 }
 
 fn is_considered(file: &str) -> bool {

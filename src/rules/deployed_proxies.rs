@@ -36,6 +36,9 @@ const RULES: [(&str, Severity, Option<&str>); 16] = [
     ("PTL795", Severity::Warning, None),
 ];
 
+/// Those of them that report a backend of PostgreSQL whichever nodes its servers are.
+const FOR_ANY_NODES: [&str; 3] = ["PTL752", "PTL753", "PTL762"];
+
 /// The rule on a line for which HAProxy may refuse its file.
 const REFUSED_FILE: &str = "PTL499";
 
@@ -50,7 +53,8 @@ pub(super) fn check(rule: &Rule, proxies: &[(DeployedProxy<'_>, Subject<'_>)]) -
         condition.as_ref().is_none_or(|condition| holds(rule.compiled(), condition, values) == Ok(true))
     };
     let mut found: Option<Vec<Problem>> = None;
-    for (proxy, subject) in proxies.iter().filter(|(_, subject)| is_true(&page.applies, &subject.values)) {
+    let proxies = proxies.iter().filter(|(proxy, _)| !proxy.has_presumed_nodes || FOR_ANY_NODES.contains(&rule.code()));
+    for (proxy, subject) in proxies.filter(|(_, subject)| is_true(&page.applies, &subject.values)) {
         for hit in function(subject).unwrap_or_default() {
             let Some(mut item) = hit.values.first().and_then(|(_, item)| serde_json::to_value(item).ok()) else {
                 continue;
@@ -97,7 +101,7 @@ impl DeployedProxy<'_> {
             "PTL763" => self.site == SiteKind::Compose || has_direct_route,
             _ => true,
         };
-        if self.is_certain && is_sure { Severity::Error } else { Severity::Warning }
+        if self.is_certain && is_sure && !self.has_presumed_nodes { Severity::Error } else { Severity::Warning }
     }
 
     /// The servers at fault, or else the line that begins the backend or defines the database.

@@ -2,7 +2,7 @@
 //!
 //! No member is the leader here, and a server whose host is not known to be a node may still be one.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use minijinja::Value;
 use serde_json::{Value as Json, json};
@@ -13,11 +13,17 @@ use crate::evidence::tools::is_same_host;
 use crate::evidence::{LocalConfiguration, Snapshot};
 use crate::input::source_map::Source;
 use crate::model::version::PatroniVersion;
-use crate::parse::haproxy::{Backend, CheckKind};
+use crate::parse::haproxy::{Backend, CheckKind, Server};
 use crate::rules::probe_facts::value;
 
 /// So many different files of proxies are checked for one cluster.
 const MAX_PROXIES: usize = 32;
+
+/// So many servers of a proxy are taken for nodes.
+const MAX_PRESUMED_NODES: usize = 32;
+
+/// The ports of PostgreSQL and of the REST API where a configuration does not show them.
+const USUAL_PORTS: (u16, u16) = (5432, 8008);
 
 /// One file of a proxy.
 pub(super) struct DeployedProxy<'a> {
@@ -30,6 +36,8 @@ pub(super) struct DeployedProxy<'a> {
     pub site: SiteKind,
     /// Whether the proxy and the nodes are known to run with these files.
     pub is_certain: bool,
+    /// Whether no server is known to be a node, so that the servers on PostgreSQL's port stand in for the nodes.
+    pub has_presumed_nodes: bool,
 }
 
 /// The proxies that are deployed with the nodes of a cluster. Hosts with the same file count once.
@@ -44,7 +52,10 @@ pub(super) fn all<'a>(
         for (host, service) in site.services(ServiceKind::Haproxy).chain(site.services(ServiceKind::Pgbouncer)) {
             let Some(file) = service.file.as_ref().filter(|_| proxies.len() < MAX_PROXIES) else { continue };
             let source = snapshot.sources.get(file.source);
-            let nodes = members(snapshot, cluster, host);
+            let known = members(snapshot, cluster, host);
+            let presumed = presumed_members(cluster, host, file, &known);
+            let has_presumed_nodes = !presumed.is_empty();
+            let nodes = if has_presumed_nodes { presumed } else { known };
             let tool = match service.kind {
                 ServiceKind::Haproxy => Some(haproxy(file, &nodes, patroni)),
                 _ => pooler(cluster, host, service),
@@ -59,7 +70,15 @@ pub(super) fn all<'a>(
             let first_node =
                 cluster.nodes.iter().find(|it| it.setting(&["bootstrap"]).is_some()).map(|it| it.configuration);
             let is_certain = service.is_certain && cluster.nodes.iter().all(|node| node.service.is_certain);
-            proxies.push(DeployedProxy { values, first_node, source, file, site: site.kind, is_certain });
+            proxies.push(DeployedProxy {
+                values,
+                first_node,
+                source,
+                file,
+                site: site.kind,
+                is_certain,
+                has_presumed_nodes,
+            });
         }
     }
     proxies
@@ -96,6 +115,43 @@ fn members(snapshot: &Snapshot, cluster: &DeployedCluster<'_>, from: &Host) -> V
     all.iter().filter_map(member).collect()
 }
 
+/// HAProxy's servers on the port of the nodes' PostgreSQL, if none is known to be a node. Names of DNS and variables often hide that.
+fn presumed_members(cluster: &DeployedCluster<'_>, from: &Host, file: &ProxyFile, known: &[Json]) -> Vec<Json> {
+    let servers = || file.backends.iter().flat_map(|backend| &backend.servers);
+    let addresses: Vec<&str> = addresses(known).collect();
+    if servers().any(|server| addresses.iter().any(|address| is_same_host(address, host_of(server)))) {
+        return Vec::new();
+    }
+    let port_of = |section| cluster.nodes.iter().find_map(|node| Some(node.address(&[section, "listen"])?.1));
+    let (port, api_port) =
+        (port_of("postgresql").unwrap_or(USUAL_PORTS.0), port_of("restapi").unwrap_or(USUAL_PORTS.1));
+    let runs_patroni = |host: &&Host| host.services.iter().any(|service| service.kind == ServiceKind::Patroni);
+    let may_be_node = |name: &&str| cluster.site.resolve(from, name).iter().all(runs_patroni);
+    let hosts = servers().filter(|server| server.port == Some(port)).map(host_of).filter(may_be_node);
+    let member = |host: &str| {
+        json!({
+            "name": host,
+            "host": host,
+            "addresses": [host],
+            "port": port,
+            "api_port": api_port,
+            "api_scheme": null,
+            "is_leader": false,
+            "is_candidate": false,
+        })
+    };
+    BTreeSet::from_iter(hosts).into_iter().take(MAX_PRESUMED_NODES).map(member).collect()
+}
+
+/// A fact of Ansible often gives the address, while the inventory gives the name.
+fn host_of(server: &Server) -> &str {
+    server.host.as_ref().unwrap_or(&server.name)
+}
+
+fn addresses(members: &[Json]) -> impl Iterator<Item = &str> {
+    members.iter().flat_map(|member| member["addresses"].as_array()).flatten().filter_map(Json::as_str)
+}
+
 /// The ports of PostgreSQL and of the REST API. They are unknown if something maps them to others.
 fn ports(cluster: &DeployedCluster<'_>, node: &DeployedNode<'_>) -> Option<(u16, u16)> {
     let port = |section: &str| {
@@ -118,13 +174,11 @@ fn pooler_ports(snapshot: &Snapshot, cluster: &DeployedCluster<'_>, node: &Deplo
 }
 
 fn haproxy(file: &ProxyFile, members: &[Json], patroni: Option<PatroniVersion>) -> Json {
-    let addresses = members.iter().flat_map(|member| member["addresses"].as_array()).flatten();
-    let addresses: Vec<&str> = addresses.filter_map(Json::as_str).collect();
+    let addresses: Vec<&str> = addresses(members).collect();
     let comparable = |backend: &Backend| {
         let mut backend = backend.clone();
         for server in &mut backend.servers {
-            // A fact of Ansible often gives the address, while the inventory gives the name.
-            let host = server.host.as_ref().unwrap_or(&server.name).clone();
+            let host = host_of(server).to_owned();
             if addresses.iter().any(|address| is_same_host(address, &host)) {
                 server.check.host.get_or_insert_with(|| host.clone());
                 server.host = Some(host);

@@ -207,3 +207,19 @@ fn a_changed_secret_is_a_changed_setting_and_stays_masked() {
     assert_eq!(changed, expected);
     assert!(!format!("{before:?}").contains("hunter2"));
 }
+
+#[test]
+fn a_backend_is_checked_although_its_servers_are_not_known_to_be_nodes() {
+    const NAMES: Edit = ("haproxy.cfg", "172.30.5.", "db.example.");
+    const HTTP: Edit = ("haproxy.cfg", "mode tcp", "mode http");
+    const NO_ROLE: Edit = ("haproxy.cfg", "    option httpchk GET /primary\n", "");
+    let cases: &[(&[Edit], &[&str])] = &[
+        (&[NAMES], &[]),
+        (&[NAMES, HTTP], &["warning PTL762 haproxy.cfg:12"]),
+        (&[NAMES, NO_ROLE], &["warning PTL752 haproxy.cfg:12"]),
+        (&[NAMES, NO_ROLE, ("haproxy.cfg", "listen writes", "listen reads")], &[]),
+        (&[NAMES, NO_ROLE, HTTP, ("haproxy.cfg", ":5432", ":3000")], &[]),
+        (&[NAMES, ("haproxy.cfg", "port 8008", "port 18008")], &[]),
+    ];
+    check_edits("presumed", "folder", cases);
+}

@@ -1001,3 +1001,16 @@ fn names<'a>(scene: &Scene<'a>) -> Vec<(&'a str, Span)> {
     let members = members.filter_map(|name| Some((name, place::key(scene, &format!("members/{name}"), &[])?)));
     files.chain(members).collect()
 }
+
+/// A `bin_dir` of one major version's package, as `major`, while the repository installs another, as `installed`.
+pub fn uninstalled_programs(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+    /// Where the packages of Debian and of Red Hat put the programs.
+    const PACKAGED: [&str; 2] = ["/usr/lib/postgresql/", "/usr/pgsql-"];
+    let hit = subject.configuration.and_then(|file| {
+        let bin_dir = file.document.as_ref()?.at(&["postgresql", "bin_dir"])?;
+        let path = bin_dir.as_str().filter(|path| PACKAGED.iter().any(|folder| path.starts_with(folder)))?;
+        let (major, installed) = (PostgresVersion::of_path(path)?.major(), file.pinned.postgres?.major());
+        (major != installed).then(|| Hit::at(bin_dir.span, "").with("major", major).with("installed", installed))
+    });
+    Ok(Vec::from_iter(hit))
+}

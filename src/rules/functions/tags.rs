@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::evidence::checkout::member_name;
 use crate::model::config::schema::{self, Document};
 use crate::model::problem::Label;
 use crate::parse::tree::{Mapping, Node};
@@ -51,6 +52,24 @@ pub fn configured_replication_loops(subject: &Subject<'_>) -> Found {
         let labels = spans.map(|span| Label { span: *span, text: String::new() }).collect();
         let hit = Hit { labels, ..Hit::default() }.with("has_others", names.len() < upstream.len());
         hit.with("names", names.into_iter().map(str::to_owned).collect::<Vec<_>>())
+    });
+    Ok(hits.collect())
+}
+
+/// Each `replicatefrom` in the files of a cluster that names none of its nodes, as `upstream`, with the `names` of these.
+pub fn unknown_upstreams(subject: &Subject<'_>) -> Found {
+    let scene = subject.scene;
+    // A single file shows nothing about the other nodes, and a running cluster has its own rule.
+    if scene.configurations.len() < 2 || !scene.member_names().is_empty() {
+        return Ok(Vec::new());
+    }
+    let names = scene.configurations.iter().map(|file| member_name(scene.snapshot, file));
+    let Some(names) = names.collect::<Option<BTreeSet<String>>>() else { return Ok(Vec::new()) };
+    let hits = scene.configurations.iter().filter_map(|file| {
+        let tag = file.document.as_ref()?.at(&["tags", "replicatefrom"])?;
+        let is_known = !scene.snapshot.sources.get(tag.span.source).is_filled_in(tag.span.start, tag.span.end);
+        let upstream = tag.as_str().filter(|name| is_known && !name.is_empty() && !names.contains(*name))?;
+        Some(Hit::at(tag.span, "").with("upstream", upstream).with("names", Vec::from_iter(names.iter().cloned())))
     });
     Ok(hits.collect())
 }
