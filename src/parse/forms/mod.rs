@@ -301,6 +301,9 @@ pub fn identify(file: &RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, 
     if let Some(line) = grave::first_altered_setting(&name, &text) {
         return Err(fail(Problem::Unexplained(line), true));
     }
+    // Standard input has no name that shows it to be YAML.
+    let is_piped = named && file.can_be_prose() && other_tools::is_manifests(&text);
+    let file = if is_piped { FileName { name: "manifests.yaml", ..file } } else { file };
     match content(file, &text, vocabulary).and_then(|recognised| as_saved(recognised, encoding)) {
         Ok((form, content)) => Ok(Document { form, content: with_grave_message(content, &text), name }),
         Err(problem) => {

@@ -121,6 +121,13 @@ pub fn of_lines(text: &str) -> Option<&'static str> {
     of_names(&at_margin(text).collect::<Vec<_>>())
 }
 
+/// Whether a text holds Kubernetes manifests and nothing else, as the output of `helm template` and `kustomize build` does.
+pub fn is_manifests(text: &str) -> bool {
+    let is_key = |line: &str| line.split_once(':').is_some_and(|(key, _)| key.chars().all(char::is_alphabetic));
+    let is_yaml = |line: &str| line.is_empty() || line.starts_with([' ', '#', '-']) || is_key(line);
+    text.lines().all(is_yaml) && ["apiVersion", "kind"].iter().all(|key| at_margin(text).any(|name| name == *key))
+}
+
 fn of_names(top: &[&str]) -> Option<&'static str> {
     MAPPINGS.iter().find(|(names, _)| names.iter().all(|name| top.contains(name))).map(|(_, tool)| *tool)
 }
