@@ -2,6 +2,7 @@
 
 use crate::analysis::Analysis;
 use crate::decision::change::cluster::{ClusterChanges, cluster_changes};
+use crate::decision::change::operator::OperatorAction;
 use crate::decision::change::steps::steps;
 use crate::decision::change::untested::untested_setting;
 use crate::decision::change::{Effect, observed, servers};
@@ -78,7 +79,10 @@ impl Analysis {
         rollout.deployment = Some(Deployment::of(&self.snapshot, cluster));
         rollout.pending = cluster.expected_restarts.keys().filter(|name| cluster.has_member(name)).cloned().collect();
         let nodes = changes.nodes.iter().filter(|node| cluster.has_member(&node.name));
-        let of_patroni = nodes.filter(|node| node.changes.iter().any(|it| it.effect == Effect::RestartPatroni));
+        let of_patroni = nodes.filter(|node| {
+            node.operator_action() == Some(OperatorAction::ReplacesPods)
+                || node.changes.iter().any(|it| it.effect == Effect::RestartPatroni)
+        });
         let of_patroni = Vec::from_iter(of_patroni.map(|node| node.name.clone()));
         let members = [of_patroni.clone(), rollout.pending.clone()].concat();
         if members.is_empty() {

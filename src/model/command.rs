@@ -11,7 +11,6 @@ use strum::VariantArray;
 
 use crate::model::action::ActionKind;
 use crate::model::kubectl::{Kubectl, changes_in};
-use crate::parse::pod_owner::Operator;
 use crate::parse::shell::quoted;
 
 /// After these, a command is meant to be run, even if the sentence goes on behind it.
@@ -185,13 +184,11 @@ impl CommandTarget {
             );
         }
         let (changes, behind) = changes_in(rest);
+        let is_left = |(setting, value): &(String, String)| {
+            kubectl.operator.is_some_and(|operator| operator.facts().needs_patronictl(setting, value))
+        };
         match kubectl.change(&self.scope, &changes).filter(|_| verb == "edit-config") {
-            // Zalando's operator leaves a value alone once its resource no longer has it.
-            Some(change)
-                if kubectl.operator == Some(Operator::Zalando) && changes.iter().any(|(_, value)| value == "null") =>
-            {
-                format!("{change} && {command}")
-            }
+            Some(change) if changes.iter().any(is_left) => format!("{change} && {command}"),
             Some(change) => change + behind,
             None => command,
         }
@@ -248,6 +245,7 @@ fn split_subcommand<'t>(before: &str, text: &'t str, scope: &str) -> Option<(&'s
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::parse::pod_owner::Operator;
 
     fn completed(target: &CommandTarget, advice: &str) -> String {
         let mut advice = advice.to_owned();
@@ -300,6 +298,10 @@ mod tests {
             r#"kubectl -n pg patch postgresql a-ha --type merge -p '{"spec":{"postgresql":{"parameters":{"cron.host":"a b"}}}}'."#
         );
         assert_eq!(render(Operator::Crunchy, "patronictl edit-config"), "kubectl -n pg edit postgrescluster a");
+        let overwritten = render(Operator::Crunchy, "patronictl edit-config -p wal_level=replica");
+        assert_eq!(overwritten, "kubectl -n pg edit postgrescluster a");
+        let refused = render(Operator::Zalando, "patronictl edit-config -s synchronous_mode=quorum");
+        assert_eq!(refused, "kubectl -n pg edit postgresql a-ha");
         let kept = "patronictl edit-config -s check_timeline=true";
         assert_eq!(render(Operator::Zalando, kept), format!("kubectl -n pg exec -it a-0 -- {kept}"));
     }

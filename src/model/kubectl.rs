@@ -1,24 +1,10 @@
 //! Writes commands for a cluster in Kubernetes. A change of the dynamic configuration goes to the operator's resource, or it is undone.
-//!
-//! Source: Crunchy's internal/patroni/config.go, and `checkAndSetGlobalPostgreSQLConfiguration` in Zalando's pkg/cluster/sync.go.
 
 use serde_json::{Value, json};
 
+use crate::parse::deployment::operator::facts::{FieldType, OperatorFacts};
 use crate::parse::pod_owner::Operator;
 use crate::parse::shell::quoted;
-
-/// Besides PostgreSQL's parameters, Zalando's resource has only these settings.
-const ZALANDO_SETTINGS: [&str; 9] = [
-    "failsafe_mode",
-    "loop_wait",
-    "maximum_lag_on_failover",
-    "retry_timeout",
-    "slots",
-    "synchronous_mode",
-    "synchronous_mode_strict",
-    "synchronous_node_count",
-    "ttl",
-];
 
 /// The place of a cluster in Kubernetes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,16 +32,15 @@ impl Kubectl {
     /// The command that makes these changes in the operator's resource, or that opens it if a patch cannot make them.
     /// `None` if no operator would undo them.
     pub fn change(&self, scope: &str, changes: &[(String, String)]) -> Option<String> {
-        let (operator, name) = (self.operator?, scope.strip_suffix("-ha").unwrap_or(scope));
-        let resource = match operator {
-            Operator::Crunchy => format!("postgrescluster {}", quoted(name)),
-            Operator::Percona => format!("perconapgcluster {}", quoted(name)),
-            Operator::Zalando => format!("postgresql {}", quoted(scope)),
-        };
-        if !changes.is_empty() && changes.iter().all(|(setting, _)| field(operator, setting).is_none()) {
+        let facts = self.operator?.facts();
+        // The operators that own the whole configuration append this to the name of the resource.
+        let name = scope.strip_suffix("-ha").filter(|_| facts.whole_configuration.is_some()).unwrap_or(scope);
+        let resource = format!("{} {}", facts.kind.to_lowercase(), quoted(name));
+        let owned = Vec::from_iter(changes.iter().filter(|(setting, _)| facts.owns(setting)));
+        if owned.is_empty() && !changes.is_empty() {
             return None;
         }
-        Some(match patch(operator, changes).filter(Value::is_object) {
+        Some(match patch(facts, &owned).filter(Value::is_object) {
             Some(spec) => format!(
                 "kubectl {} patch {resource} --type merge -p {}",
                 self.options(),
@@ -66,33 +51,63 @@ impl Kubectl {
     }
 }
 
-/// The path of a setting below `spec`.
-fn field(operator: Operator, setting: &str) -> Option<Vec<&str>> {
-    // The name of a parameter can have dots.
-    let path = Vec::from_iter(setting.splitn(3, '.'));
-    match (operator, path.as_slice()) {
-        (Operator::Zalando, ["postgresql", "parameters", _]) => Some(path),
-        (Operator::Zalando, ["postgresql", "pg_hba"]) => Some(vec!["patroni", "pg_hba"]),
-        (Operator::Zalando, _) => ZALANDO_SETTINGS.contains(path.first()?).then(|| [vec!["patroni"], path].concat()),
-        (_, ["ttl"]) => Some(vec!["patroni", "leaderLeaseDurationSeconds"]),
-        (_, ["loop_wait"]) => Some(vec!["patroni", "syncPeriodSeconds"]),
-        _ => Some([vec!["patroni", "dynamicConfiguration"], path].concat()),
+impl OperatorFacts {
+    /// Whether the operator undoes a change of this setting that is made with patronictl.
+    pub fn owns(&self, setting: &str) -> bool {
+        self.whole_configuration.is_some() || self.field(setting).is_some()
+    }
+
+    /// Whether a change of this setting makes the operator replace every pod.
+    pub fn replaces_pods(&self, setting: &str) -> bool {
+        self.in_pods.split_whitespace().any(|name| name == setting.trim_start_matches("postgresql.parameters."))
+    }
+
+    /// Whether the resource cannot hold this value, because the field is a boolean.
+    pub fn refuses(&self, setting: &str, value: &str) -> bool {
+        self.has_field(setting, FieldType::Boolean) && value != "null" && boolean(value).is_none()
+    }
+
+    /// Whether the old value stays in the DCS if the resource gets this one, which is `null` for none.
+    pub fn keeps_old_value(&self, setting: &str, value: &str) -> bool {
+        let is_parameter = setting.starts_with("postgresql.parameters.") && !self.replaces_pods(setting);
+        let is_skipped = self.has_field(setting, FieldType::NonZero) && matches!(value, "0" | "null");
+        self.whole_configuration.is_none() && (is_skipped || is_parameter && value == "null")
+    }
+
+    /// Whether patronictl has to make this change, after the resource has stopped the operator from undoing it.
+    pub fn needs_patronictl(&self, setting: &str, value: &str) -> bool {
+        // Whether a removal reaches the DCS can also depend on the operator's own configuration.
+        let is_removal = self.whole_configuration.is_none() && value == "null" && !self.replaces_pods(setting);
+        !self.owns(setting) || is_removal || self.keeps_old_value(setting, value)
+    }
+
+    fn has_field(&self, setting: &str, kind: FieldType) -> bool {
+        self.fields.iter().any(|field| (field.0, field.2) == (setting, kind))
     }
 }
 
-fn patch(operator: Operator, changes: &[(String, String)]) -> Option<Value> {
+/// The truth that a value of `edit-config` stands for.
+pub fn boolean(text: &str) -> Option<bool> {
+    match text.to_ascii_lowercase().as_str() {
+        "on" | "true" | "yes" => Some(true),
+        "off" | "false" | "no" => Some(false),
+        _ => None,
+    }
+}
+
+fn patch(facts: &OperatorFacts, changes: &[&(String, String)]) -> Option<Value> {
     let mut spec = Value::Null;
     for (setting, text) in changes {
         let value = match text.as_str() {
             "null" => Value::Null,
             _ if setting.starts_with("postgresql.parameters.") => text.trim_matches('"').into(),
-            "on" | "true" => true.into(),
-            "off" | "false" => false.into(),
+            _ if let Some(truth) = boolean(text) => truth.into(),
+            _ if facts.refuses(setting, text) => return None,
             // A list would replace the operator's own entries.
             _ if text.starts_with(['[', '{']) => return None,
             _ => text.parse::<i64>().map_or_else(|_| text.as_str().into(), Value::from),
         };
-        let mut path = field(operator, setting)?.into_iter();
+        let mut path = facts.field(setting)?.into_iter();
         *path.try_fold(&mut spec, |node, name| (node.is_null() || node.is_object()).then(|| &mut node[name]))? = value;
     }
     Some(spec)

@@ -1,14 +1,14 @@
 //! What controls the pod of a member in Kubernetes.
 
-/// An operator that writes the dynamic configuration from its own resource.
+/// An operator that writes the dynamic configuration from its own resource. [`Operator::facts`] says how.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::EnumString, strum::Display)]
 #[strum(serialize_all = "lowercase")]
 pub enum Operator {
-    /// Crunchy's operator. It replaces the whole dynamic configuration.
+    /// Crunchy's operator.
     Crunchy,
     /// Percona's operator, which is built on Crunchy's, but has a resource of its own.
     Percona,
-    /// Zalando's operator. It resets the settings that its manifest has fields for.
+    /// Zalando's operator.
     Zalando,
 }
 

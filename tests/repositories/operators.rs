@@ -1,7 +1,12 @@
 //! The resources of operators, and the releases that a repository pins.
 
+use std::fs::File;
+
+use serde_json::{Value, json};
+
 use super::{HALF, OTHER_HALF, check, check_tree};
 use crate::support::folder::folder;
+use crate::support::program::{finish, program};
 
 const ZALANDO: &str = r#"apiVersion: acid.zalan.do/v1
 kind: postgresql
@@ -137,6 +142,117 @@ fn advice_names_the_field() {
         report.contains("spec.postgresql.parameters.max_connections") && !report.contains("edit-config"),
         "{report}"
     );
+}
+
+#[test]
+fn percona_does_not_read_the_parameters_in_config() {
+    let percona = CRUNCHY
+        .replace("postgres-operator.crunchydata.com/v1beta1", "pgv2.percona.com/v2")
+        .replace("PostgresCluster", "PerconaPGCluster")
+        .replace("work_mem", "auto_explain.log_min_duration")
+        .replace("8MB", "5s");
+    let (_, findings, report) = check(&folder("repositories", "percona", &[("bills.yaml", &percona)]));
+    let finding = findings.iter().find(|finding| finding.code == "PTL572").expect("a finding");
+    assert_eq!(finding.severity, "warning");
+    assert!(report.contains("spec.patroni.dynamicConfiguration.postgresql.parameters.auto_explain.log_min_duration"));
+}
+
+#[test]
+fn a_field_that_an_operator_may_have_is_not_called_unknown() {
+    let has_unknown_field = |name: &str, text: String| {
+        let (_, findings, _) = check(&folder("repositories", name, &[("bills.yaml", &text)]));
+        findings.iter().any(|finding| finding.code == "PTL571")
+    };
+    assert!(!has_unknown_field("postgis", CRUNCHY.replace("  instances:", "  postGISVersion: '3.4'\n  instances:")));
+    assert!(!has_unknown_field("newer", CRUNCHY.replace("  patroni:", "  patroni:\n    someNewField: 1")));
+    assert!(has_unknown_field("misspelt", CRUNCHY.replace("  patroni:", "  patoni:")));
+}
+
+#[test]
+fn rendered_manifests_are_read_from_standard_input() {
+    let statefulset = "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: pg}\nspec:\n  template:\n    spec:\n      \
+                       containers:\n      - name: pg\n        env:\n        - name: PATRONI_SCOEP\n          value: pg\n";
+    let resource = CRUNCHY.replace("8MB", "8mb");
+    for (name, manifest) in [("piped-resource", resource.as_str()), ("piped-statefulset", statefulset)] {
+        let text = format!(
+            "---\n# Source: db/templates/notes.yaml\napiVersion: v1\nkind: ConfigMap\nmetadata: {{name: notes}}\ndata:\n  \
+             usage: |\n    $ patronictl list\n---\n# Source: db/templates/db.yaml\n{manifest}"
+        );
+        let path = folder("repositories", name, &[("all.yaml", &text)]).join("all.yaml");
+        let findings = |argument: &str| {
+            let run = finish(program(&["check", "--format=json", argument]).stdin(File::open(&path).unwrap()));
+            let report: Value = serde_json::from_str(&run.stdout).expect("a report");
+            let findings = report["findings"].as_array().unwrap().iter();
+            (run.code, Vec::from_iter(findings.map(|it| (it["code"].clone(), it["labels"][0]["line"].clone()))))
+        };
+        let piped = findings("-");
+        assert!(!piped.1.is_empty(), "{name}");
+        assert_eq!(piped, findings(path.to_str().unwrap()));
+    }
+}
+
+/// The exit code of `diff`, what each change takes, and the steps.
+fn change_of(arguments: &[&str]) -> (i32, String) {
+    let run = finish(program(&["diff", "--format=json"]).args(arguments));
+    let report: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|_| panic!("{}", run.stderr));
+    let each = |list: &str, field: &str| {
+        let items = report[list].as_array().unwrap().iter();
+        Vec::from_iter(items.map(|item| item[field].as_str().map(|text| format!("{text}\n")).unwrap_or_default()))
+    };
+    let steps = each("steps", "what").into_iter().zip(each("steps", "command"));
+    let steps: String = steps.map(|(what, command)| what + &command).collect();
+    (run.code, each("changes", "takes").concat() + &steps)
+}
+
+#[test]
+fn a_change_of_a_running_cluster_follows_its_operator() {
+    let text = include_str!("../../fixtures/outputs/kubectl/endpoints/all.json");
+    let pods_with = |name: &str, labels: &[(&str, &str)]| {
+        // kubectl printed a warning first.
+        let mut list: Value = serde_json::from_str(&text[text.find('{').unwrap()..]).unwrap();
+        for pod in list["items"].as_array_mut().unwrap().iter_mut().filter(|item| item["kind"] == "Pod") {
+            labels.iter().for_each(|(name, value)| pod["metadata"]["labels"][name] = json!(value));
+        }
+        folder("repositories", name, &[("all.json", list.to_string().as_str())]).join("all.json")
+    };
+    let zalando = pods_with("zalando-pods", &[("application", "spilo"), ("team", "acid")]);
+    let crunchy = pods_with("crunchy-pods", &[("postgres-operator.crunchydata.com/instance-set", "a")]);
+    let mut answers = String::new();
+    for (operator, pods, edit, code) in [
+        ("Zalando", &zalando, "-p work_mem=8MB", 0),
+        ("Zalando", &zalando, "-p log_rotation_age=1h", 0),
+        ("Zalando", &zalando, "-p shared_buffers=256MB", 0),
+        ("Zalando", &zalando, "-p max_connections=300", 0),
+        ("Zalando", &zalando, "-s synchronous_mode=quorum", 1),
+        ("Zalando", &zalando, "-s maximum_lag_on_failover=0", 0),
+        ("Zalando", &zalando, "-s check_timeline=true -s ttl=60", 0),
+        ("Crunchy", &crunchy, "-p log_rotation_age=1h", 0),
+        ("Crunchy", &crunchy, "-p max_connections=300", 0),
+        ("Crunchy", &crunchy, "-p archive_command=/bin/true", 1),
+        ("Crunchy", &crunchy, "-s postgresql.use_pg_rewind=false", 1),
+    ] {
+        let answer = change_of(&Vec::from_iter(edit.split(' ').chain(pods.to_str())));
+        assert_eq!(answer.0, code, "{operator} {edit}: {}", answer.1);
+        answers += &format!("# {operator} {edit}\n{}\n", answer.1);
+    }
+    insta::assert_snapshot!(answers);
+}
+
+#[test]
+fn a_change_of_a_resource_follows_its_operator() {
+    let mut answers = String::new();
+    for (name, resource, old, new) in [
+        ("pods", ZALANDO, "10.0.0.0/8", "10.0.0.0/9"),
+        ("removal", ZALANDO, "      archive_mode: \"on\"\n", ""),
+        ("restart", CRUNCHY, "work_mem: 8MB", "max_connections: 300"),
+    ] {
+        let changed = resource.replace(old, new);
+        let files = [("old/db.yaml", resource), ("new/db.yaml", changed.as_str())];
+        let top = folder("repositories", &format!("operator-{name}"), &files);
+        let [old, new] = ["old", "new"].map(|side| top.join(side).to_str().unwrap().to_owned());
+        answers += &format!("# {name}\n{}\n", change_of(&[&old, &new]).1);
+    }
+    insta::assert_snapshot!(answers);
 }
 
 #[test]

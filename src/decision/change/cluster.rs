@@ -20,6 +20,7 @@ use crate::model::config::schema::DCS_SECTIONS;
 use crate::model::postgresql::server::Server;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
+use crate::parse::pod_owner::Operator;
 use crate::parse::secrets::without_hashes;
 use crate::parse::tree::Value;
 
@@ -82,6 +83,8 @@ pub struct NodeChanges {
     pub(crate) is_name_known: bool,
     /// The path of its configuration below the root of a checkout.
     pub(crate) file: String,
+    /// The operator that would carry out the change of its dynamic configuration.
+    pub(crate) operator: Option<Operator>,
 }
 
 /// What of a node could be compared.
@@ -159,6 +162,9 @@ pub fn cluster_changes(before: &Snapshot, after: &Overlaid, given: Given) -> Clu
         [(index, cluster)] => (Some(*index), transition(cluster, &after.snapshot.clusters[*index], &nodes, given)),
         _ => (None, (None, Err(NotFollowed::SeveralClusters))),
     };
+    // Between two captures, the operator has acted already.
+    let operator = state.filter(|_| !after.has_state).and_then(|index| before.clusters[index].operator());
+    nodes.iter_mut().for_each(|node| node.leave_to(operator));
     let of_files = || nodes.iter().find_map(|node| node.cluster.scope.clone());
     let of_clusters = before.clusters.iter().map(|cluster| cluster.scope.clone()).find(|scope| !scope.is_empty());
     let scope = of_clusters.filter(|_| !after.is_checkout).or_else(of_files);
@@ -258,6 +264,7 @@ fn member_changes(
     name: &str,
     given: Given,
 ) -> NodeChanges {
+    let resources = [old, new].map(|cluster| cluster.managed.as_deref());
     let (old, new) = (NodeConfiguration::of_member(old, name, given), NodeConfiguration::of_member(new, name, given));
     let mut node = NodeChanges::new(name.to_owned(), Standing::DynamicAlone, &new, [Start::File; 2]);
     node.postgres = new.postgres.or(old.postgres);
@@ -266,6 +273,7 @@ fn member_changes(
         |side: &NodeConfiguration<'_>| dynamic_alone(side.dynamic, node.version, Behaviours::of(node.version));
     let (old, new) = (effective(&old), effective(&new));
     node.compare(&old, &new, server, [old_sources, new_sources]);
+    node.follow_resources(resources);
     node
 }
 
@@ -289,6 +297,7 @@ impl NodeChanges {
             is_unevaluated: false,
             is_name_known: true,
             file: String::new(),
+            operator: None,
         }
     }
 

@@ -3,6 +3,7 @@
 pub mod cluster;
 pub mod consequences;
 pub(crate) mod observed;
+pub(crate) mod operator;
 pub mod parameters;
 pub(crate) mod servers;
 pub mod steps;

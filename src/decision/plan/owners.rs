@@ -23,21 +23,22 @@ impl Plan {
 
 impl Action {
     /// Whether the operator undoes it if it is done with patronictl.
-    ///
-    /// Source: `ReplaceConfiguration` in Crunchy's internal/patroni/api.go, and Zalando's pkg/cluster/sync.go.
     pub(crate) fn is_undone_by(&self, operator: Operator) -> bool {
         match self.verb {
             Verb::Set => true,
-            Verb::Pause | Verb::Resume | Verb::PromoteCluster | Verb::DemoteCluster => operator != Operator::Zalando,
+            Verb::Pause | Verb::Resume | Verb::PromoteCluster | Verb::DemoteCluster => {
+                operator.facts().whole_configuration.is_some()
+            }
             _ => false,
         }
     }
 }
 
 fn mishap(Step { action, after, .. }: &Step, owners: &BTreeMap<String, PodOwner>) -> Option<Mishap> {
-    if action.verb == Verb::Set && action.value == "quorum" {
-        let is_zalando = owners.values().any(|owner| owner.operator == Some(Operator::Zalando));
-        return is_zalando.then_some(Mishap::OperatorResetsMode);
+    if action.verb == Verb::Set {
+        let mut operators = owners.values().filter_map(|owner| owner.operator);
+        let is_refused = operators.any(|operator| operator.facts().refuses(&action.subject, &action.value));
+        return is_refused.then_some(Mishap::OperatorResetsMode);
     }
     let own = owners.get(&action.subject).filter(|own| action.verb == Verb::Retire && own.set.is_some())?;
     let mut pods = owners.iter().filter(|(_, owner)| owner.set == own.set).map(|(pod, _)| pod);

@@ -11,7 +11,7 @@ use crate::model::config::effective::Origin;
 use crate::model::unknown::{Unknown, UnknownKind};
 use crate::parse::shell::quoted;
 use crate::report::diff::Report;
-use crate::report::diff::rollout::WordedStep;
+use crate::report::diff::rollout::{WordedStep, operator_action};
 use crate::words::phrase::listed;
 
 impl Report<'_> {
@@ -106,9 +106,18 @@ fn steps_of_cluster(cluster: &ClusterName, nodes: &[&NodeChanges]) -> Vec<Worded
     let is_dynamic = !with(&|change| change.place == Place::Dynamic && change.effect < Effect::Bootstrap).is_empty();
     let of_postgresql = with(&|change| matches!(change.effect, Effect::RestartPostgresql(_)));
     if cluster.has_operator {
-        let restart = if of_postgresql.is_empty() { "" } else { " Check that it also restarts PostgreSQL." };
-        let text = format!("Wait until the operator has written the settings of {cluster} to the DCS.{restart}");
-        return Vec::from_iter(is_dynamic.then_some((text, None)));
+        let unknown = (!of_postgresql.is_empty()).then_some("Check that it also restarts PostgreSQL.");
+        let action = operator_action(nodes.iter().copied()).or(unknown).map(|text| format!(" {text}"));
+        let wait =
+            format!("Wait until the operator has applied the settings of {cluster}.{}", action.unwrap_or_default());
+        let kept = Vec::from_iter(BTreeSet::from_iter(nodes.iter().flat_map(|node| node.kept_by_operator())));
+        let removal = (!kept.is_empty()).then(|| {
+            format!(
+                "Remove {} with patronictl edit-config, because the operator leaves old values in the DCS.",
+                listed(&kept)
+            )
+        });
+        return is_dynamic.then_some(wait).into_iter().chain(removal).map(|text| (text, None)).collect();
     }
     let scope = cluster.scope.as_deref().map(quoted);
     let plan = |task: &str| {

@@ -1,9 +1,11 @@
-//! Whether a change can be made, and the steps that make it. Every restart comes from the planner.
+//! Whether a change can be made, and the steps that make it. Every restart comes from the planner, unless an operator makes it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::decision::change::cluster::NodeChanges;
+use crate::decision::change::operator::{OperatorAction, OperatorVeto};
 use crate::decision::change::steps::Step;
-use crate::decision::change::{Change, Effect, Reason};
+use crate::decision::change::{Change, Effect, Place, Reason};
 use crate::decision::plan::condition::Aspect;
 use crate::decision::prediction::Verdict;
 use crate::evidence::UNNAMED;
@@ -50,12 +52,51 @@ impl Rollout {
     }
 }
 
+/// What the operator does to these nodes by itself, as a sentence.
+pub(super) fn operator_action<'a>(nodes: impl IntoIterator<Item = &'a NodeChanges>) -> Option<&'static str> {
+    Some(match nodes.into_iter().filter_map(NodeChanges::operator_action).min()? {
+        OperatorAction::ReplacesPods => "The operator replaces every pod by itself, which causes a switchover.",
+        OperatorAction::RestartsPostgresql => {
+            "The operator restarts PostgreSQL by itself, and the primary without a switchover."
+        }
+        OperatorAction::MayRestartPostgresql => {
+            "If a restart becomes pending, the operator restarts PostgreSQL by itself."
+        }
+    })
+}
+
 impl Report<'_> {
     /// Whether the change must not be made as it is.
     pub(super) fn is_no_go(&self) -> bool {
         !self.rollout.blockers.is_empty()
+            || self.operator_veto().is_some()
             || self.rollout.objection().is_some()
             || !identity::hazards(&self.cluster).is_empty()
+    }
+
+    /// Why the operator of a running cluster would not apply the change, and what to do instead. In a resource, findings say that.
+    pub(super) fn operator_veto(&self) -> Option<(String, String)> {
+        self.cluster.state?;
+        let (setting, reason) = match self.cluster.nodes.iter().find_map(NodeChanges::operator_veto)? {
+            OperatorVeto::Overwrites { setting, value: Some(value) } => {
+                (setting, format!("it always sets it to {value}"))
+            }
+            OperatorVeto::Overwrites { setting, value: None } => (setting, "it always writes its own value".to_owned()),
+            OperatorVeto::NeedsBoolean { setting } => (setting, "its resource allows only true and false".to_owned()),
+        };
+        let name = setting.trim_start_matches("postgresql.parameters.");
+        Some((
+            format!("The operator would not apply this value of {name}, because {reason}."),
+            format!(
+                "Leave {name} out of the change, then run diff again. The operator would also undo patronictl edit-config."
+            ),
+        ))
+    }
+
+    /// Whether the operator makes all restarts that the change needs. It does not restart Patroni for a node's own configuration.
+    pub(super) fn is_restarted_by_operator(&self) -> bool {
+        operator_action(&self.cluster.nodes).is_some()
+            && !self.changes().any(|change| change.effect == Effect::RestartPatroni && change.place == Place::Local)
     }
 
     /// What keeps the answer from being a GO, apart from gaps in the input.
@@ -99,8 +140,13 @@ impl Report<'_> {
         if self.after.is_checkout {
             return [steps, self.deployment_steps()].concat();
         }
+        // The first command starts the restarts, so there is no later chance to check or to stop.
+        let warning = operator_action(&self.cluster.nodes)
+            .map(|action| format!("Choose a time at which clients may be disconnected. {action}"));
+        steps.extend(warning.map(|text| (text, None)));
         steps.extend(self.steps.iter().filter_map(|step| self.installation(step)));
         match (&self.rollout.plan, &self.rollout.deployment) {
+            _ if self.is_restarted_by_operator() => {}
             (Some(plan), Some(deployment)) if self.rollout.gaps.is_empty() => {
                 steps.extend(self.restarts(plan, deployment))
             }
@@ -111,11 +157,10 @@ impl Report<'_> {
             self.changes().any(|change| change.path.first().is_some_and(|first| first == "postgresql"));
         let verify = self.rollout.deployment.as_ref().filter(|_| is_of_postgresql || self.untested().is_some());
         let undo = self.untested().map_or("", |_| " If this or an earlier step fails, undo the change at once.");
+        let when =
+            if self.is_restarted_by_operator() { "when the operator has finished" } else { "after the next HA loop" };
         steps.extend(verify.map(|it| {
-            (
-                format!("Check the result after the next HA loop.{undo}"),
-                Some(format!("patrolint status {}", self.commands(it).live())),
-            )
+            (format!("Check the result {when}.{undo}"), Some(format!("patrolint status {}", self.commands(it).live())))
         }));
         steps
     }
@@ -130,6 +175,9 @@ impl Report<'_> {
         if !hazards.is_empty() {
             let first = "Do not apply this with a plain restart. Undo the risky change, then run diff again for the steps of any other changes.";
             return [first.to_owned()].into_iter().chain(hazards.into_iter().map(|it| it.advice)).collect();
+        }
+        if let Some((_, advice)) = self.operator_veto() {
+            return vec![advice];
         }
         let first = "Do not apply this change yet. Remove the blocker, then run diff again.".to_owned();
         let objection = self.rollout.objection().filter(|_| self.rollout.blockers.is_empty());
@@ -187,7 +235,16 @@ impl Report<'_> {
             Step::EditDynamic => {
                 let command = target.patronictl("edit-config", self.rollout.edit.as_deref().unwrap_or_default());
                 let masked = if command.contains("***") { " Replace *** with the real value." } else { "" };
-                Some((format!("Change the dynamic configuration.{masked}"), Some(command)))
+                let has_parameter =
+                    self.changes().any(|change| change.path.get(1).is_some_and(|it| it == "parameters"));
+                let operator = self.cluster.nodes.iter().find_map(|node| node.operator).filter(|_| has_parameter);
+                let overriding = operator.and_then(|operator| operator.facts().overriding_parameters).map(|field| {
+                    format!(" If the resource has the parameter in spec.{field}, change it there instead, because that value wins.")
+                });
+                Some((
+                    format!("Change the dynamic configuration.{masked}{}", overriding.unwrap_or_default()),
+                    Some(command),
+                ))
             }
             Step::Reload(nodes) => Some((
                 format!("Install the new configuration on {}, then reload Patroni.", nodes.join(", ")),

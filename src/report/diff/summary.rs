@@ -7,6 +7,7 @@ use crate::decision::quorum::margins::Property;
 use crate::model::postgresql::server::Server;
 use crate::model::severity::Severity;
 use crate::report::check::grouping::{distinct, grouped_by};
+use crate::report::diff::rollout::operator_action;
 use crate::report::diff::words::{consequence, tolerance};
 use crate::report::diff::{Report, Row, grouped, identity};
 use crate::report::document::{Cell, Document};
@@ -25,7 +26,8 @@ pub fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &mut Docu
     }
     let restarts =
         rows.iter().any(|row| matches!(row.change.effect, Effect::RestartPatroni | Effect::RestartPostgresql(_)));
-    let mut consequences = consequences(report);
+    // What the operator does not apply has no consequences.
+    let mut consequences = if report.operator_veto().is_some() { Vec::new() } else { consequences(report) };
     let effects = || rows.iter().map(|row| &row.change.effect).filter(|it| !matches!(it, Effect::Nothing(_)));
     if effects().next().is_some() && effects().all(|it| *it == Effect::Bootstrap) {
         consequences.iter_mut().for_each(|(_, text)| *text = format!("This applies to a new cluster. {text}"));
@@ -68,6 +70,9 @@ pub fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &mut Docu
 }
 
 fn blocker(report: &Report<'_>) -> Option<String> {
+    if let Some((veto, _)) = report.operator_veto() {
+        return Some(veto);
+    }
     match report.rollout.blockers.first() {
         Some(lost) => Some(format!("After this change, {} ({}).", lost.message, lost.code)),
         None => Some(format!(
@@ -119,9 +124,8 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
     let needs: Vec<String> = needs.into_iter().flatten().collect();
     let rows_with = |is_meant: fn(&Effect) -> bool| rows.iter().filter(|row| is_meant(&row.change.effect)).count();
     let mut sentences = Vec::from_iter((!needs.is_empty()).then(|| format!("This needs {}.", listed(&needs))));
-    if let Some(deployment) =
-        report.rollout.deployment.as_ref().filter(|_| report.rollout.plan.is_some() && report.gaps().is_empty())
-    {
+    let is_planned = report.rollout.plan.is_some() && report.gaps().is_empty() && !report.is_restarted_by_operator();
+    if let Some(deployment) = report.rollout.deployment.as_ref().filter(|_| is_planned) {
         let reach = if deployment.has_sql { "" } else { ", but PostgreSQL was not checked" };
         sentences.push(format!("The plan for that is a GO{reach}."));
     }
@@ -137,6 +141,7 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
         sentences.extend(unknown.map(|version| format!("patrolint does not know PostgreSQL {version}.")));
         sentences.push("Some values may take effect only after a PostgreSQL restart.".to_owned());
     }
+    sentences.extend(operator_action(&report.cluster.nodes).map(str::to_owned));
     if sentences.is_empty() && rows_with(|it| *it == Effect::Live) > 0 {
         sentences.push("No restart is needed.".to_owned());
     }

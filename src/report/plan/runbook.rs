@@ -36,16 +36,15 @@ pub fn title(action: &Action, deployment: &Deployment) -> String {
 
 /// A change of the dynamic configuration as a change of the operator's resource.
 fn in_resource(Action { verb, subject, value }: &Action, operator: Operator) -> String {
-    let (section, resource) = match operator {
-        Operator::Crunchy => ("spec.patroni.dynamicConfiguration", "the PostgresCluster"),
-        Operator::Percona => ("spec.patroni.dynamicConfiguration", "the PerconaPGCluster"),
-        Operator::Zalando => ("spec.patroni", "the postgresql resource"),
-    };
-    let set = |name: &str, value: &str| format!("Set {section}.{name} to {value} in {resource}");
+    let facts = operator.facts();
+    let resource = format!("the {} resource", facts.kind);
+    let field =
+        |name: &str| facts.field(name).map_or_else(|| name.to_owned(), |path| format!("spec.{}", path.join(".")));
+    let set = |name: &str, value: &str| format!("Set {} to {value} in {resource}", field(name));
     match (verb, value.as_str()) {
         (Verb::Pause, _) => set("pause", "true"),
         (Verb::Resume, _) => {
-            format!("Remove {section}.pause from {resource}, or run patronictl resume if it is not there")
+            format!("Remove {} from {resource}, or run patronictl resume if it is not there", field("pause"))
         }
         (Verb::PromoteCluster, _) => format!("Set spec.standby.enabled to false in {resource}"),
         (Verb::DemoteCluster, _) => format!("Enable spec.standby with host {subject} and port {value} in {resource}"),

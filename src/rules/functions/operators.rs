@@ -32,22 +32,23 @@ pub fn operator_instances(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>
     Ok(Vec::from_iter(hit))
 }
 
-/// The fields that the definition of the resource does not have.
+/// The fields that are misspelt or misplaced. Any other unknown name may be a field of a newer operator.
 pub fn unknown_fields(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let Some(managed) = managed(subject) else { return Ok(Vec::new()) };
     let hits = managed.faults.iter().filter_map(|FieldFault { span, section, kind }| {
         let FaultKind::Unknown { known, is_closed } = kind else { return None };
         let name = shown(subject, *span)?;
         let setting = setting(name);
-        let nearest = nearest(name, known).or_else(|| similar(name, known).filter(|_| *is_closed && setting.is_none()));
+        let nearest = nearest(name, known, *is_closed)
+            .or_else(|| similar(name, known).filter(|_| *is_closed && setting.is_none()));
         // Newer operators have more fields, and a short name such as `pause` can be a field as well as a setting.
         let is_misplaced = setting.is_some() && (name.contains('_') || ["parameters", "slots", "ttl"].contains(&name));
-        (*is_closed || nearest.is_some() || is_misplaced).then_some(())?;
+        let is_safety = SAFETY_FIELDS.contains(&nearest.unwrap_or(name));
+        (nearest.is_some() || is_misplaced || *is_closed && (setting.is_some() || is_safety)).then_some(())?;
         let place = setting.as_deref().and_then(|setting| managed.layout.field(setting));
         let fix = nearest.and_then(|nearest| Fix::replace(&subject.scene.snapshot.sources, *span, nearest, false));
         let hit = Hit { fix, ..Hit::at(*span, "") }.with("name", name).with("section", section.clone());
         let hit = hit.with("nearest", nearest.unwrap_or_default()).with("place", place.unwrap_or_default());
-        let is_safety = SAFETY_FIELDS.contains(&nearest.unwrap_or(name));
         Some(hit.with("is_setting", setting.is_some()).with("is_safety", is_safety))
     });
     Ok(hits.collect())
@@ -58,9 +59,10 @@ pub fn overridden_fields(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>>
     let Some(managed) = managed(subject) else { return Ok(Vec::new()) };
     let hits = managed.faults.iter().filter_map(|FieldFault { span, section, kind }| {
         let FaultKind::Overridden { setting, used } = kind else { return None };
-        let name = setting.rsplit('.').next().unwrap_or_default();
+        let last = setting.rsplit('.').next().unwrap_or_default();
+        let name = setting.strip_prefix("postgresql.parameters.").unwrap_or(last);
         let hit = Hit::at(*span, "has no effect").with("name", name).with("section", section.clone());
-        let hit = hit.with("place", managed.layout.field(setting).filter(|_| name != "wal_level").unwrap_or_default());
+        let hit = hit.with("place", managed.layout.field(setting).unwrap_or_default());
         Some(hit.with("used", used.clone().unwrap_or_default()))
     });
     Ok(hits.collect())
@@ -88,11 +90,13 @@ fn shown<'a>(subject: &Subject<'a>, span: Span) -> Option<&'a str> {
 }
 
 /// The known field that a name is a misspelling of, in any case and with or without underscores.
-fn nearest(name: &str, known: &[&'static str]) -> Option<&'static str> {
+fn nearest(name: &str, known: &[&'static str], is_closed: bool) -> Option<&'static str> {
     let folded = |name: &str| name.to_ascii_lowercase().replace(['_', '-'], "");
     let name = folded(name);
     let distances = known.iter().map(|known| (strsim::damerau_levenshtein(&name, &folded(known)), *known));
-    distances.min().filter(|(distance, _)| *distance <= if name.len() < 10 { 1 } else { 2 }).map(|(_, known)| known)
+    // Among the fields that are not read, `postGISVersion` is only two letters away from `postgresVersion`.
+    let most = if is_closed && 10 <= name.len() { 2 } else { 1 };
+    distances.min().filter(|(distance, _)| *distance <= most).map(|(_, known)| known)
 }
 
 /// The known field that is most like a name which is shortened, or has its words in another order.

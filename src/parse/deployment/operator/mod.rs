@@ -1,11 +1,13 @@
 //! What operators make of their resources: the dynamic configuration, the number of instances, and the fields that have no effect.
 
+pub mod facts;
 mod kubeblocks;
 mod pgo;
 mod reading;
 mod stackgres;
 mod zalando;
 
+use crate::parse::pod_owner::Operator;
 use crate::parse::tree::{Node, Span};
 
 pub(super) use crate::parse::deployment::operator::reading::{renamed, section, whole};
@@ -85,6 +87,8 @@ pub enum Layout {
     Zalando,
     /// `PostgresCluster`, `PerconaPGCluster` and their charts.
     Pgo {
+        /// Whose facts apply. For a chart they are Percona's, which also hold for Crunchy Data.
+        operator: Operator,
         /// What the paths of the fields begin with.
         prefix: &'static str,
         /// Whether it has parameters in `config.parameters`, which override the others.
@@ -144,8 +148,9 @@ impl Layout {
     /// The field for a setting such as `ttl` or `postgresql.parameters.work_mem`; `None`: the operator has none.
     pub fn field(self, setting: &str) -> Option<String> {
         match self {
-            Self::Zalando => zalando::field(setting),
-            Self::Pgo { prefix, has_config } => pgo::field(prefix, has_config, setting),
+            Self::Zalando if setting.is_empty() => Some("spec.patroni".to_owned()),
+            Self::Zalando => Some(format!("spec.{}", Operator::Zalando.facts().field(setting)?.join("."))),
+            Self::Pgo { operator, prefix, has_config } => pgo::field(operator, prefix, has_config, setting),
             Self::StackGres { prefix, parameters } => stackgres::field(prefix, parameters, setting),
             Self::KubeBlocks => kubeblocks::field(setting),
         }

@@ -3,10 +3,13 @@
 //! Source: in both operators, `DynamicConfiguration`, `NewParameters` and the definitions in config/crd; in Crunchy Data's,
 //! `generatePostgresParameters`; the charts `postgres` of postgres-operator-examples and `pg-db` of percona-helm-charts.
 
+use std::sync::LazyLock;
+
 use crate::parse::deployment::operator::reading::{
     PARAMETER, PARAMETERS, entries, entry, integer, items, renamed, text,
 };
 use crate::parse::deployment::operator::{Instances, Layout, Resource};
+use crate::parse::pod_owner::Operator;
 use crate::parse::tree::{Entry, Node, Value};
 
 const SPEC: &[&str] = &["authentication", "config", "instances", "patroni", "postgresVersion", "standby"];
@@ -15,101 +18,60 @@ const CONFIG: &[&str] = &["files", "parameters"];
 
 const INSTANCE_SET: &[&str] = &["replicas"];
 
-const PATRONI: &[&str] = &[
-    "createReplicaMethods",
-    "dynamicConfiguration",
-    "leaderLeaseDurationSeconds",
-    "logging",
-    "port",
-    "removeDataDirectoryOnDivergedTimelines",
-    "switchover",
-    "syncPeriodSeconds",
-];
-
-/// The fields that always replace a setting, with their defaults.
-const TIMES: [(&str, &str, &str); 2] =
-    [("leaderLeaseDurationSeconds", "ttl", "30"), ("syncPeriodSeconds", "loop_wait", "10")];
-
-/// The parameters that both operators write last, with the values that do not vary.
-const MANDATORY: [(&str, Option<&str>); 7] = [
-    ("archive_command", None),
-    ("archive_mode", Some("on")),
-    ("ssl", Some("on")),
-    ("ssl_ca_file", Some("/pgconf/tls/ca.crt")),
-    ("ssl_cert_file", Some("/pgconf/tls/tls.crt")),
-    ("ssl_key_file", Some("/pgconf/tls/tls.key")),
-    ("unix_socket_directories", Some("/tmp/postgres")),
-];
+static PATRONI: LazyLock<Vec<&str>> = LazyLock::new(|| {
+    let others =
+        "createReplicaMethods dynamicConfiguration logging port removeDataDirectoryOnDivergedTimelines switchover";
+    Operator::Percona.facts().in_patroni(others)
+});
 
 /// The parameters that Crunchy Data's definition forbids in `config.parameters`, beside those that [`is_forbidden`] names.
-const FORBIDDEN: [&str; 20] = [
-    "archive_command",
-    "archive_mode",
-    "cluster_name",
-    "config_file",
-    "data_directory",
-    "external_pid_file",
-    "hba_file",
-    "hot_standby",
-    "ident_file",
-    "listen_addresses",
-    "log_file_mode",
-    "logging_collector",
-    "port",
-    "primary_conninfo",
-    "primary_slot_name",
-    "recovery_min_apply_delay",
-    "restore_command",
-    "ssl",
-    "synchronous_standby_names",
-    "wal_log_hints",
-];
+const FORBIDDEN: &str = "archive_command archive_mode cluster_name config_file data_directory external_pid_file hba_file \
+                         hot_standby ident_file listen_addresses log_file_mode logging_collector port primary_conninfo \
+                         primary_slot_name recovery_min_apply_delay restore_command ssl synchronous_standby_names wal_log_hints";
 
 pub(super) fn crunchy_cluster(document: &Node) -> Option<Resource> {
-    let spec = document.get("spec")?;
-    let mut resource = percona_cluster(document)?;
-    // Percona's operator has `logical` as its default only.
-    if let Some(level) = entry(spec.at(&["config", "parameters"]), "wal_level") {
-        if level.value.as_str() != Some("logical") {
-            resource.refuse("spec.config.parameters", level, "must be logical", "remove it");
-        }
-    } else {
-        resource.overwrite("spec.patroni.dynamicConfiguration", PARAMETERS, "wal_level", Some("logical"));
-    }
-    for parameter in entries(spec.at(&["config", "parameters"])) {
-        if parameter.key.as_str().is_some_and(is_forbidden) {
-            resource.refuse("spec.config.parameters", parameter, "is reserved for the operator", "remove it");
-        }
-    }
-    Some(resource)
+    Some(cluster(document.get("spec")?, Operator::Crunchy))
 }
 
 pub(super) fn percona_cluster(document: &Node) -> Option<Resource> {
-    let spec = document.get("spec")?;
-    let mut resource = read(spec, "spec.");
+    Some(cluster(document.get("spec")?, Operator::Percona))
+}
+
+fn cluster(spec: &Node, operator: Operator) -> Resource {
+    const SECTION: &str = "spec.config.parameters";
+    let mut resource = read(spec, operator, "spec.");
     resource.check_names("spec", Some(spec), SPEC, false);
     resource.check_names("spec.config", spec.get("config"), CONFIG, true);
     let parameters = spec.at(&["config", "parameters"]);
-    for parameter in entries(parameters).filter(|entry| matches!(entry.value.value, Value::Bool(_) | Value::Float(_))) {
-        resource.refuse(
-            "spec.config.parameters",
-            parameter,
-            "must be a string or an integer",
-            "put the value in quotes",
-        );
+    let has_config = parameters.is_some() && operator.facts().overriding_parameters.is_some();
+    for parameter in entries(parameters) {
+        let name = parameter.key.as_str().unwrap_or_default();
+        if matches!(parameter.value.value, Value::Bool(_) | Value::Float(_)) {
+            resource.refuse(SECTION, parameter, "must be a string or an integer", "put the value in quotes");
+        }
+        if !has_config {
+            resource.discard(PARAMETERS, parameter.clone());
+            resource.overridden(SECTION, parameter, format!("{PARAMETER}{name}"), None);
+            continue;
+        }
+        if name == "wal_level" && parameter.value.as_str() != Some("logical") {
+            resource.refuse(SECTION, parameter, "must be logical", "remove it");
+        } else if is_forbidden(name) {
+            resource.refuse(SECTION, parameter, "is reserved for the operator", "remove it");
+        }
+        resource.set(PARAMETERS, [parameter.clone()]);
     }
-    resource.set(PARAMETERS, entries(parameters).cloned());
-    resource.layout = Layout::Pgo { prefix: "spec.", has_config: parameters.is_some() };
-    Some(resource)
+    resource.layout = Layout::Pgo { operator, prefix: "spec.", has_config };
+    resource
 }
 
 /// The charts pass the fields on under the same names.
 pub(super) fn values(values: &Node) -> Option<Resource> {
     let has_field = |name: &&str| values.at(&["patroni", name]).is_some();
-    let has_patroni = ["dynamicConfiguration", TIMES[0].0, TIMES[1].0].iter().any(has_field);
+    let has_patroni = ["dynamicConfiguration", "leaderLeaseDurationSeconds", "syncPeriodSeconds"].iter().any(has_field);
     let replicas = entry(Some(values), "instanceReplicas");
     (has_patroni || replicas.is_some()).then_some(())?;
-    let mut resource = read(values, "");
+    let mut resource = read(values, Operator::Percona, "");
     resource.is_patch = values.get("postgresVersion").is_none();
     if resource.instances.is_none() {
         resource.set_instances("instanceReplicas".to_owned(), replicas);
@@ -117,21 +79,23 @@ pub(super) fn values(values: &Node) -> Option<Resource> {
     Some(resource)
 }
 
-fn read(spec: &Node, prefix: &'static str) -> Resource {
+fn read(spec: &Node, operator: Operator, prefix: &'static str) -> Resource {
     let patroni = spec.get("patroni");
-    let mut resource = Resource::new(Layout::Pgo { prefix, has_config: false }, patroni.unwrap_or(spec));
+    let mut resource = Resource::new(Layout::Pgo { operator, prefix, has_config: false }, patroni.unwrap_or(spec));
     resource.is_patch = spec.get("postgresVersion").is_none() || spec.get("instances").is_none();
     resource.is_standby = entry(Some(spec), "standby")
         .is_some_and(|it| it.value.get("enabled").and_then(text).as_deref() != Some("false"));
     resource.set_postgres(spec.get("postgresVersion"));
-    resource.check_names(&format!("{prefix}patroni"), patroni, PATRONI, true);
+    resource.check_names(&format!("{prefix}patroni"), patroni, &PATRONI, true);
     read_instances(&mut resource, prefix, entry(Some(spec), "instances"));
 
     let written = patroni.and_then(|patroni| patroni.get("dynamicConfiguration"));
     let section = format!("{prefix}patroni.dynamicConfiguration");
     resource.set(&[], entries(written).cloned());
-    for (field, setting, default) in TIMES {
-        let field = entry(patroni, field);
+    for &(setting, field, _) in operator.facts().fields {
+        // These fields replace the setting even if they are absent.
+        let default = if setting == "ttl" { "30" } else { "10" };
+        let field = entry(patroni, field.trim_start_matches("patroni."));
         let used = field.map_or(Some(default.to_owned()), |field| integer(&field.value).map(|it| it.to_string()));
         match used {
             Some(used) => resource.overwrite(&section, &[], setting, Some(&used)),
@@ -139,9 +103,9 @@ fn read(spec: &Node, prefix: &'static str) -> Resource {
         }
         resource.set(&[], field.map(|field| renamed(field.clone(), setting)));
     }
-    resource.overwrite(&section, &["postgresql"], "use_pg_rewind", Some("true"));
-    for (name, used) in MANDATORY {
-        resource.overwrite(&section, PARAMETERS, name, used);
+    for (setting, used) in operator.facts().overwritten() {
+        let Some((path, name)) = setting.rsplit_once('.') else { continue };
+        resource.overwrite(&section, &Vec::from_iter(path.split('.')), name, used);
     }
     if let Some(slots) = entry(written, "slots") {
         resource.set_default(&["postgresql"], "use_slots", Value::Bool(false), slots.key.span);
@@ -184,20 +148,17 @@ fn read_access(resource: &mut Resource, spec: &Node) {
 }
 
 fn is_forbidden(name: &str) -> bool {
-    FORBIDDEN.contains(&name)
+    FORBIDDEN.split(' ').any(|forbidden| forbidden == name)
         || name.starts_with("ssl_") && !["ssl_ecdh_curve", "ssl_groups"].contains(&name)
         || name.starts_with("unix_socket_")
         || name.starts_with("recovery_target")
 }
 
-pub(super) fn field(prefix: &str, has_config: bool, setting: &str) -> Option<String> {
-    let parameter = setting.strip_prefix(PARAMETER);
-    if setting == "postgresql.use_pg_rewind" || MANDATORY.iter().any(|(name, _)| parameter == Some(name)) {
-        return None;
-    }
-    Some(match (TIMES.iter().find(|(_, name, _)| *name == setting), parameter) {
-        (Some((field, ..)), _) => format!("{prefix}patroni.{field}"),
-        (_, Some(name)) if has_config => format!("{prefix}config.parameters.{name}"),
-        _ => format!("{prefix}patroni.dynamicConfiguration.{setting}").trim_end_matches('.').to_owned(),
+pub(super) fn field(operator: Operator, prefix: &str, has_config: bool, setting: &str) -> Option<String> {
+    let (facts, parameter) = (operator.facts(), setting.strip_prefix(PARAMETER));
+    let field = facts.field(setting)?.join(".");
+    Some(match facts.overriding_parameters.zip(parameter) {
+        Some((section, name)) if has_config && !is_forbidden(name) => format!("{prefix}{section}.{name}"),
+        _ => format!("{prefix}{field}"),
     })
 }

@@ -46,10 +46,15 @@ impl Resource {
         let Value::Mapping(settings) = &mut parent.value else { return None };
         let taken = settings.entry(name)?.clone();
         settings.remove(&taken.key.value);
-        let mut dropped = mapping(taken.key.span, Vec::new());
-        insert(&mut dropped, path, vec![taken.clone()]);
-        self.dropped.push(dropped);
+        self.discard(path, taken.clone());
         Some(taken)
+    }
+
+    /// Notes a setting that does not reach the dynamic configuration.
+    pub(super) fn discard(&mut self, path: &[&str], entry: Entry) {
+        let mut dropped = mapping(entry.key.span, Vec::new());
+        insert(&mut dropped, path, vec![entry]);
+        self.dropped.push(dropped);
     }
 
     /// Takes out a setting that the operator writes itself. That is a fault unless it writes the same value.

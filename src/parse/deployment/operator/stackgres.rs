@@ -21,22 +21,9 @@ const POSTGRES_CONFIG: &[&str] = &["postgresVersion", "postgresql.conf"];
 const MODES: [&str; 5] = ["async", "strict-sync", "strict-sync-all", "sync", "sync-all"];
 
 /// The parameters that the operator keeps to itself.
-const BLOCKLIST: [&str; 14] = [
-    "archive_command",
-    "archive_mode",
-    "dynamic_library_path",
-    "lc_messages",
-    "listen_addresses",
-    "log_destination",
-    "log_directory",
-    "log_filename",
-    "log_rotation_age",
-    "log_rotation_size",
-    "log_truncate_on_rotation",
-    "logging_collector",
-    "port",
-    "wal_log_hints",
-];
+const BLOCKLIST: &str = "archive_command archive_mode dynamic_library_path lc_messages listen_addresses log_destination \
+                         log_directory log_filename log_rotation_age log_rotation_size log_truncate_on_rotation \
+                         logging_collector port wal_log_hints";
 
 pub(super) fn cluster(document: &Node) -> Option<Resource> {
     let spec = document.get("spec")?;
@@ -132,7 +119,7 @@ fn read_replication(resource: &mut Resource, prefix: &str, dynamic_section: &str
 
 fn read_parameters(resource: &mut Resource, section: &str, parameters: Option<&Node>) {
     resource.set(PARAMETERS, entries(parameters).cloned());
-    for name in BLOCKLIST {
+    for name in BLOCKLIST.split(' ') {
         if let Some(parameter) = resource.take(PARAMETERS, name) {
             resource.overridden(section, &parameter, format!("{PARAMETER}{name}"), None);
         }
@@ -141,7 +128,7 @@ fn read_parameters(resource: &mut Resource, section: &str, parameters: Option<&N
 
 pub(super) fn field(prefix: &str, parameters: &str, setting: &str) -> Option<String> {
     match (setting, setting.strip_prefix(PARAMETER)) {
-        (_, Some(name)) => (!BLOCKLIST.contains(&name))
+        (_, Some(name)) => (!BLOCKLIST.split(' ').any(|blocked| blocked == name))
             .then(|| format!("{name} in {parameters}").trim_start_matches(" in ").to_owned()),
         ("synchronous_mode" | "synchronous_mode_strict", _) => Some(format!("{prefix}replication.mode")),
         ("synchronous_node_count", _) => Some(format!("{prefix}replication.syncInstances")),

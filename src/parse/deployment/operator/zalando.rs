@@ -2,8 +2,12 @@
 //!
 //! Source: postgres-operator, `generateSpiloJSONConfiguration` and manifests/postgresql.crd.yaml; Spilo, `TEMPLATE` in configure_spilo.py.
 
-use crate::parse::deployment::operator::reading::{PARAMETER, PARAMETERS, PG_HBA, entries, entry, renamed};
+use std::sync::LazyLock;
+
+use crate::parse::deployment::operator::facts::FieldType;
+use crate::parse::deployment::operator::reading::{PARAMETERS, entries, entry, renamed};
 use crate::parse::deployment::operator::{Layout, Resource};
+use crate::parse::pod_owner::Operator;
 use crate::parse::tree::{Node, Value};
 
 const SPEC: &[&str] = &["numberOfInstances", "patroni", "postgresql", "standby"];
@@ -12,25 +16,7 @@ const SPEC: &[&str] = &["numberOfInstances", "patroni", "postgresql", "standby"]
 const POSTGRESQL: &[&str] = &["env", "labels", "parameters", "version"];
 
 /// `log` and `multisite` are CYBERTEC's.
-const PATRONI: &[&str] = &[
-    "failsafe_mode",
-    "initdb",
-    "log",
-    "loop_wait",
-    "maximum_lag_on_failover",
-    "multisite",
-    "pg_hba",
-    "retry_timeout",
-    "slots",
-    "synchronous_mode",
-    "synchronous_mode_strict",
-    "synchronous_node_count",
-    "ttl",
-];
-
-const BOOLEANS: [&str; 3] = ["failsafe_mode", "synchronous_mode", "synchronous_mode_strict"];
-
-const INTEGERS: [&str; 5] = ["loop_wait", "maximum_lag_on_failover", "retry_timeout", "synchronous_node_count", "ttl"];
+static PATRONI: LazyLock<Vec<&str>> = LazyLock::new(|| Operator::Zalando.facts().in_patroni("initdb log multisite"));
 
 pub(super) fn cluster(document: &Node) -> Option<Resource> {
     let spec = document.get("spec")?;
@@ -40,7 +26,7 @@ pub(super) fn cluster(document: &Node) -> Option<Resource> {
     resource.is_standby = entry(Some(spec), "standby").is_some();
     resource.set_instances("spec.numberOfInstances".to_owned(), entry(Some(spec), "numberOfInstances"));
     resource.check_names("spec", Some(spec), SPEC, false);
-    resource.check_names("spec.patroni", patroni, PATRONI, true);
+    resource.check_names("spec.patroni", patroni, &PATRONI, true);
     resource.check_names("spec.postgresql", postgresql, POSTGRESQL, true);
     read_patroni(&mut resource, patroni);
 
@@ -65,26 +51,21 @@ pub(super) fn cluster(document: &Node) -> Option<Resource> {
 }
 
 fn read_patroni(resource: &mut Resource, patroni: Option<&Node>) {
-    for entry in entries(patroni) {
-        let name = entry.key.as_str().unwrap_or_default();
-        let refusal = match &entry.value.value {
-            Value::Bool(_) if BOOLEANS.contains(&name) => None,
+    for (setting, field, kind) in Operator::Zalando.facts().fields {
+        let Some(entry) = field.strip_prefix("patroni.").and_then(|name| entry(patroni, name)) else { continue };
+        match (kind, &entry.value.value) {
             // The operator leaves out a zero, so the default applies.
-            Value::Int(0) if INTEGERS.contains(&name) => continue,
-            Value::Int(_) | Value::Float(_) if INTEGERS.contains(&name) => None,
-            _ if BOOLEANS.contains(&name) => Some(("must be a boolean", "write true or false, without quotes")),
-            _ if INTEGERS.contains(&name) => Some(("must be an integer", "write a number, without quotes or a unit")),
-            _ if name == "slots" => None,
-            _ if name == "pg_hba" => {
-                resource.set(&["postgresql"], [entry.clone()]);
-                continue;
+            (FieldType::Integer | FieldType::NonZero, Value::Int(0)) => continue,
+            (FieldType::Boolean, Value::Bool(_)) | (FieldType::Collection, _) => {}
+            (FieldType::Boolean, _) => {
+                resource.refuse("spec.patroni", entry, "must be a boolean", "write true or false, without quotes");
             }
-            _ => continue,
-        };
-        resource.set(&[], [entry.clone()]);
-        if let Some((reason, remedy)) = refusal {
-            resource.refuse("spec.patroni", entry, reason, remedy);
+            (_, Value::Int(_) | Value::Float(_)) => {}
+            _ => {
+                resource.refuse("spec.patroni", entry, "must be an integer", "write a number, without quotes or a unit")
+            }
         }
+        resource.set(setting.split_once('.').map(|(section, _)| section).as_slice(), [entry.clone()]);
     }
 }
 
@@ -93,14 +74,4 @@ pub(super) fn operator_configuration(document: &Node) -> Option<Resource> {
     let mut resource = Resource::new(Layout::Zalando, patroni);
     resource.set(&[], [renamed(entry(Some(patroni), "enable_patroni_failsafe_mode")?.clone(), "failsafe_mode")]);
     Some(resource)
-}
-
-pub(super) fn field(setting: &str) -> Option<String> {
-    let top = setting.split('.').next().unwrap_or_default();
-    match setting {
-        "" => Some("spec.patroni".to_owned()),
-        PG_HBA => Some("spec.patroni.pg_hba".to_owned()),
-        _ if setting == "postgresql.parameters" || setting.starts_with(PARAMETER) => Some(format!("spec.{setting}")),
-        _ => PATRONI.contains(&top).then(|| format!("spec.patroni.{setting}")),
-    }
 }
