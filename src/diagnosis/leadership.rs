@@ -68,7 +68,7 @@ struct Watch<'m> {
     loss: Vec<&'m LogEvent>,
     race: Race<'m>,
     watchdogs: Watchdogs<'m>,
-    /// The last failover and its promotion, until the former leader follows. One that stalled or was cut off notices its loss late.
+    /// The last failover and its promotion, until the former leader has stepped down. One that stalled or was cut off does so late.
     unaware: Option<(usize, &'m LogEvent)>,
 }
 
@@ -110,7 +110,10 @@ impl<'m> Watch<'m> {
         } else if is_led {
             self.race = Race::default();
         }
-        self.unaware.take_if(|_| is_of_former && event.key() == Some(Key::Follows) || event.is_step(Step::Promotes));
+        let has_noticed =
+            |at: usize| self.found[at].evidence.last().is_some_and(|it| it.node.as_deref() == event.writer());
+        let is_aware = |at| event.key() == Some(Key::Follows) || event.key() == Some(Key::Named) && has_noticed(at);
+        self.unaware.take_if(|(at, _)| is_of_former && is_aware(*at) || event.is_step(Step::Promotes));
         let late = self
             .unaware
             .filter(|(_, it)| is_of_former && event.key() == Some(Key::StepsDown) && self.can_follow(it, event));
