@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +11,6 @@ use crate::model::problem::Problem;
 use crate::parse::format_version::NewerFormat;
 use crate::rules::fingerprint::{Fingerprints, file_name};
 use crate::rules::identity;
-use crate::rules::settings::without_dots;
 
 /// Version of the file: grows when a field changes its meaning or goes away, not when one is added.
 const SCHEMA_VERSION: u32 = 1;
@@ -218,6 +217,19 @@ impl RecordedNames<'_> {
 
 fn source_names(sources: &SourceMap) -> impl Iterator<Item = &str> {
     sources.iter().map(|(_, source)| source.name.as_str())
+}
+
+/// A path without `.` and `..`, regardless of symbolic links.
+pub(super) fn without_dots(path: &Path) -> PathBuf {
+    let mut plain = PathBuf::new();
+    for part in path.components() {
+        match part {
+            Component::ParentDir => _ = plain.pop(),
+            Component::CurDir => {}
+            part => plain.push(part),
+        }
+    }
+    plain
 }
 
 /// The way from one absolute path to another.

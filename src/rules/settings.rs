@@ -20,7 +20,7 @@ use crate::model::time::{ParsedTime, parse_time};
 use crate::model::version::PatroniVersion;
 use crate::parse::tree::{Node, Span};
 use crate::parse::yaml;
-use crate::rules::baseline::{Baseline, InputFolders};
+use crate::rules::baseline::{Baseline, InputFolders, without_dots};
 use crate::rules::registry::{Registry, Rule};
 use crate::rules::selection::RuleSelection;
 
@@ -384,19 +384,6 @@ impl Home {
         // What lies elsewhere is matched from the root on.
         below.components().filter(|part| matches!(part, Component::Normal(_))).collect()
     }
-}
-
-/// A path without `.` and `..`, regardless of symbolic links.
-pub(super) fn without_dots(path: &Path) -> PathBuf {
-    let mut plain = PathBuf::new();
-    for part in path.components() {
-        match part {
-            Component::ParentDir => _ = plain.pop(),
-            Component::CurDir => {}
-            part => plain.push(part),
-        }
-    }
-    plain
 }
 
 /// Patterns as in `.gitignore`: without a slash they match at any depth, and a folder stands for all that is in it.
