@@ -42,6 +42,10 @@ PGBACKREST_LINES = [
     'compress-level=99', 'log-path=log', 'log-path=/tmp//log', 'log-path=/tmp/', 'buffer-size=3MiB', '=1', '[other', '; a comment',
     'repo2-cipher-type=none\nrepo2-path=relative', 'repo1-type=cifs',
 ]
+# pgBackRest 2.45 accepts these, and 2.60.0 stops with error 032.
+REFUSED_BY_NEWER_PGBACKREST = {
+    'archive-timeout=60x', 'archive-timeout=60 # why', 'io-timeout=30.5', 'io-timeout=30.5x', 'io-timeout=30.5 # why',
+}
 
 VIP_MANAGER = '''\
 ip: 10.0.0.9
@@ -129,8 +133,9 @@ class RefusedFilesTest(unittest.TestCase):
             path.write_text(text)
             theirs = run(*command, 'archive-push', history, **lab.owner)
             report = json.loads(patrolint('check', '--online', '--sql', '--format', 'json', '-c', lab.configuration).stdout)
+            is_refused = theirs.returncode != 0 or line in REFUSED_BY_NEWER_PGBACKREST
             with self.subTest(line):
-                self.assertEqual(theirs.returncode != 0, 'PTL788' in codes(report) | codes(report, 'unknown'), theirs.stdout)
+                self.assertEqual(is_refused, 'PTL788' in codes(report) | codes(report, 'unknown'), theirs.stdout)
 
     def test_vip_manager(self):
         path = self.servers.folder / 'vip-manager.yml'
