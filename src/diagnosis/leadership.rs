@@ -125,10 +125,8 @@ impl<'m> Watch<'m> {
             },
             Some(Step::StaysOut) if event.key() == Some(Key::FollowsNobody) || !self.is_changing_at(event.until) => {
                 if self.race.lines.is_empty() {
-                    let former = terms
-                        .earlier(index)
-                        .next()
-                        .filter(|it| it.has_led(event.time.map_or(0, Stamp::micros), true, timing));
+                    let now = event.time.map_or(0, Stamp::micros);
+                    let former = terms.earlier(index).next().filter(|it| it.has_led(now, true, timing));
                     self.race.former_leader = former.map(|term| term.holder.as_str());
                 }
                 self.race.lines.push(event);
@@ -151,7 +149,8 @@ impl<'m> Watch<'m> {
     /// A member has logged its promotion, and nobody asked for it.
     fn promoted(&mut self, index: usize, event: &'m LogEvent) {
         let (events, history, winner) = (&self.material.timeline.events, self.history, event.writer());
-        let former = history.terms.at(index).and_then(|own| history.terms.former(own));
+        let term = history.terms.at(index);
+        let former = term.and_then(|own| history.terms.former(own));
         let mut loss = std::mem::take(&mut self.loss);
         loss.retain(|line| self.can_follow(line, event));
         let stepped_down = loss.iter().find(|line| !line.is(SILENT)).copied();
@@ -177,11 +176,12 @@ impl<'m> Watch<'m> {
         // A member also releases the leader key if its promotion fails.
         let is_lost = is_cancelled || loss.iter().any(|line| !line.is(RELEASED));
         let own = history.terms.earlier(index).take(MAX_EVENTS).find(|term| Some(term.holder.as_str()) == leader);
-        let leader = leader
-            .filter(|_| own.is_none_or(|it| it.has_led(event.time.map_or(0, Stamp::micros), is_lost, history.timing)));
+        let has_failed = stepped_down.is_some() && term.is_some_and(|it| history.terms.follows_vacancy(it));
+        let now = event.time.map_or(0, Stamp::micros);
+        let leader = leader.filter(|_| own.map_or(!has_failed, |it| it.has_led(now, is_lost, history.timing)));
         loss.push(event);
         let mut incident = Incident::of_lines(Action::Failover, leader, &loss);
-        let mut own_lines = history.terms.at(index).into_iter().flat_map(|term| &events[term.event.min(index)..index]);
+        let mut own_lines = term.into_iter().flat_map(|it| &events[it.event.min(index)..index]);
         incident.has_removed_request =
             !is_cancelled && loss.len() == 1 && own_lines.any(|it| it.is(FULFILLED) && it.writer() == winner);
         match succession.last().filter(|it| ends(it) && Some(it.holder.as_str()) != leader) {

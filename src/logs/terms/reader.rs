@@ -52,7 +52,6 @@ struct Reader<'e> {
     views: BTreeMap<&'e str, View<'e>>,
     /// Until when the log of a leader shows that it leads.
     led_until: Option<i64>,
-
     /// The timelines that members have reported since the last election.
     reported: BTreeMap<&'e str, i64>,
     highest_timeline: Option<i64>,

@@ -203,13 +203,13 @@ impl<'c> Course<'c> {
 
     /// Whether its member has come back since, or for a failure of the DCS the leader. Nothing shows that this lasts.
     fn has_returned(&self) -> bool {
-        let outage = self.history.outages.all.last().filter(|it| {
-            self.front.incident == Some(Action::Outage) && self.front.quiet.is_some() && it.onset() <= self.last
-        });
-        let resumed =
-            outage.and_then(|it| it.resumed).filter(|it| it + self.history.timing.loop_wait() < self.history.end);
+        let (front, History { outages, loops, timing, end, .. }) = (self.front, self.history);
+        let is_of_dcs = front.incident == Some(Action::Outage);
+        let outage = outages.all.last().filter(|it| is_of_dcs && front.quiet.is_some() && it.onset() <= self.last);
+        let resumed = outage.and_then(|it| it.resumed).filter(|it| it + timing.loop_wait() < *end);
         Some(self.last) < self.interruptions().filter_map(|it| it.until).chain(resumed).max()
-            || self.front.is_about_archiving() && self.has_restarted()
+            || is_of_dcs && front.ends.iter().any(|it| it == "loops") && loops.is_calm_between(self.last, i64::MAX)
+            || front.is_about_archiving() && self.has_restarted()
     }
 
     /// Whether its own log shows a later start. The archiver tries again at once then, so a lasting failure would have been logged.
