@@ -73,11 +73,11 @@ pub fn sets_only_variables(text: &str) -> bool {
     text.len() <= MAX_BYTES && lines.peek().is_some() && lines.all(is_assignment)
 }
 
-/// Whether a line sets a variable with a name in capitals.
+/// Whether a line sets a variable with a name in capitals, or one of Patroni's, such as `PATRONI_admin_PASSWORD`.
 pub fn is_assignment(line: &str) -> bool {
     let name = line.strip_prefix("export ").unwrap_or(line).split_once('=').map(|(name, _)| name);
     let is_of_name = |letter: char| letter.is_ascii_uppercase() || letter.is_ascii_digit() || letter == '_';
-    name.is_some_and(|name| !name.is_empty() && name.chars().all(is_of_name))
+    name.is_some_and(|name| is_name(name) && (name.starts_with("PATRONI_") || name.chars().all(is_of_name)))
 }
 
 fn is_name(text: &str) -> bool {

@@ -92,6 +92,30 @@ const PLAY: &str = "- hosts: db\n  tasks:\n    - template: {src: patroni.yml.j2,
 const HOSTS: (&str, &str) = ("inventory", "[db]\npg1 address=172.30.5.1\npg2 address=172.30.5.2\n");
 
 #[test]
+fn sed_fills_in_the_copy_of_a_rendered_template() {
+    let config = node("$HOST_NAME", "{{ address }}");
+    let play = PLAY.replace("/etc/patroni.yml", "/etc/patroni.yml.tmpl");
+    for (edited, is_found) in [("patroni.yml", false), ("motd.yml", true)] {
+        let script =
+            format!("cp /etc/patroni.yml.tmpl /etc/patroni.yml\nsed -i \"s/\\$HOST_NAME/$1/\" /etc/{edited}\n");
+        let files = [("site.yml", &*play), HOSTS, ("templates/patroni.yml.j2", &config), ("boot.sh", &script)];
+        let (_, found) = outcome("sed-copy", &files);
+        assert_eq!(found.contains(&"PTL011".to_owned()), is_found, "{edited}: {found:?}");
+    }
+}
+
+#[test]
+fn a_variable_of_patroni_can_have_small_letters() {
+    let compose = "services:\n  pg1:\n    image: patroni\n    env_file: patroni.env\n    \
+                   command: patroni /etc/patroni.yml\n    volumes: [./patroni.yml:/etc/patroni.yml]\n";
+    let variables = "PATRONI_SCOPE=orders\nPATRONI_app_OPTIONS=createdb\n";
+    let config = node("pg1", "10.0.0.1");
+    let files = [("compose.yml", compose), ("patroni.env", variables), ("patroni.yml", &config)];
+    let (code, printed) = run(&folder("certainty", "small-letters", &files), &["check", "."]);
+    assert!(code == 0 && !printed.contains("NAME=value"), "{printed}");
+}
+
+#[test]
 fn the_guessed_branch_of_a_macro_is_no_value() {
     let lease = "{% macro lease(short) %}{% if short %}1{% else %}30{% endif %}{% endmacro %}\n";
     let config = node("{{ inventory_hostname }}", "{{ address }}");

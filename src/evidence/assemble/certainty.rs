@@ -9,7 +9,7 @@ use crate::deployment::rendering::Rendering;
 use crate::evidence::assemble::Assembly;
 use crate::evidence::checkout::FileAssumption;
 use crate::evidence::node_files::NodeFiles;
-use crate::parse::forms::completed;
+use crate::parse::forms::{FileName, completed};
 use crate::parse::path::{file_name, nearest};
 use crate::parse::template;
 
@@ -76,6 +76,10 @@ impl Assembly {
         let is_applied = |it: &&Substitution| {
             let name = file_name(&it.file.tail);
             match &rendering.destination {
+                // A start script copies `patroni.yml.tmpl` to `patroni.yml` before it edits the copy.
+                Some(path) if FileName::declares_template(path) => {
+                    !name.is_empty() && file_name(path).starts_with(name)
+                }
                 Some(path) => name == file_name(path),
                 None => name == rendering.file_name || !name.is_empty() && rendering.text.contains(name),
             }
