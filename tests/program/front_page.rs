@@ -49,7 +49,7 @@ fn the_verdict_and_the_tiles_follow_the_cluster() {
         ("status/hazards", 0, "WARNING"),
         ("captured/strict-no-standby-415", 1, "CRITICAL"),
         ("captured/failsafe-415-etcd-down", 1, "CRITICAL"),
-        ("config/nodes-drift", 0, "OK"),
+        ("config/sample-4.1-etcd3", 0, "OK"),
     ] {
         let html = page(&format!("fixtures/{input}"), code);
         assert_eq!(texts("word", &html), [verdict], "{input}");
