@@ -203,14 +203,15 @@ fn open_starts<'h>(history: &'h History, events: &'h [LogEvent]) -> impl Iterato
 /// The unknown messages in Patroni's format that do not stand among healthy loops, and so can be its steps or their results.
 /// Those after the last healthy loop of their member come first, and the earlier ones second.
 fn unreadable<'m>(history: &History, material: &'m Material) -> (Vec<&'m LogEvent>, Vec<&'m LogEvent>) {
+    let events = &material.timeline.events;
+    let logs = BTreeSet::from_iter(events.iter().filter_map(|it| it.program.and(Some(it.place.file))));
     let is_unknown = |it: &&LogEvent| {
-        it.kind == UNKNOWN_INFO
+        it.kind == UNKNOWN_INFO && (it.writer().is_some() || logs.contains(&it.place.file))
             || it.program == Some(Program::Patroni) && !it.is_known && !it.is_error() && it.exceptions.is_empty()
     };
-    let unknown = material.timeline.events.iter().filter(is_unknown).filter(|it| !history.loops.is_among_loops(it));
+    let unknown = events.iter().filter(is_unknown).filter(|it| !history.loops.is_among_loops(it));
     let last_healthy = BTreeMap::from_iter(history.loops.last_healthy());
-    let is_at_end =
-        |it: &&LogEvent| it.writer().and_then(|member| last_healthy.get(member).copied()) <= it.last_micros();
+    let is_at_end = |it: &&LogEvent| it.writer().and_then(|name| last_healthy.get(name).copied()) <= it.last_micros();
     let (ends, mut past): (Vec<_>, Vec<_>) = unknown.partition(is_at_end);
     past.retain(|it| !material.window.begins_after(it.until));
     (ends, past)
