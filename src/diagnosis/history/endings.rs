@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnosis::history::History;
-use crate::diagnosis::history::background::{doubtful_flood, sporadic_fatal};
+use crate::diagnosis::history::background::{doubtful_flood, is_failed_statement, sporadic_fatal};
 use crate::diagnosis::history::doubt::{Doubt, named};
 use crate::diagnosis::history::presence::unseen;
 use crate::diagnosis::history::tracks::Tracks;
@@ -77,7 +77,7 @@ pub(crate) fn doubts<'h>(
     ends_in_incident: bool,
     last_incident: Option<i64>,
 ) -> Doubts {
-    let events = &material.timeline.events;
+    let (events, window) = (&material.timeline.events, &material.window);
     let (unreadable_ends, unreadable_past) = unreadable(history, material);
     // Lines with a time cannot end what lines without one show, because their order is not known.
     let undated = Tracks::without_times(&material.timeline);
@@ -91,7 +91,7 @@ pub(crate) fn doubts<'h>(
         .chain(tracks().filter_map(|(member, own)| Some(Doubt::of_absent(member, &events[own.unfinished(events)?]))))
         .chain(unseen.failing)
         .chain(open_handovers(history, events).filter(|_| !ends_in_incident))
-        .chain(repeated.filter(|it| !material.window.begins_after(it.until)).map(repeated_error))
+        .chain(repeated.filter(|it| !is_failed_statement(it) || !window.begins_after(it.until)).map(repeated_error))
         .chain(unended.iter().map(|(member, event)| {
             let reason = format!("they show a failure of {}, but not its end; add its later log", named(member));
             Doubt::new(member, events[*event].last_micros(), reason)
