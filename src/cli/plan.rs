@@ -1,5 +1,6 @@
 //! `patrolint plan`
 
+mod targets;
 mod task;
 pub(super) mod word_order;
 

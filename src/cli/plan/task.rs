@@ -6,14 +6,13 @@ use strum::VariantNames;
 
 use crate::cli::input_options::InputOptions;
 use crate::cli::plan::PlanOptions;
+use crate::cli::plan::targets::{restore, upgrade};
 use crate::cli::quorum::site;
 use crate::cli::{Failure, in_any_case};
 use crate::decision::plan::goal::{DcsSection, Goal};
-use crate::decision::plan::rebuild::request::{RestoreRequest, TransferMode, UpgradeRequest};
+use crate::decision::plan::rebuild::request::TransferMode;
 use crate::decision::quorum::Site;
 use crate::decision::quorum::situation::Mode;
-use crate::model::postgresql::version::PostgresVersion;
-use crate::model::restore_target::RestoreTargetError;
 use crate::rules::settings::hint;
 
 /// A subcommand of `plan`.
@@ -152,17 +151,17 @@ impl Task {
 #[derive(Debug)]
 pub(super) struct TaskOptions {
     /// The members of `--candidate` or `--node`.
-    members: Vec<String>,
-    candidate: Option<String>,
+    pub members: Vec<String>,
+    pub candidate: Option<String>,
     /// The value of `--to`.
-    target: String,
-    mode: Option<TransferMode>,
-    bin_dir: Option<String>,
-    backup: Option<String>,
-    timeline: Option<u32>,
+    pub target: String,
+    pub mode: Option<TransferMode>,
+    pub bin_dir: Option<String>,
+    pub backup: Option<String>,
+    pub timeline: Option<u32>,
     sites: Vec<Site>,
-    lost: Vec<String>,
-    leader: Option<String>,
+    pub lost: Vec<String>,
+    pub leader: Option<String>,
     has_new_authority: bool,
 }
 
@@ -306,41 +305,6 @@ fn switchover(members: &[String], _: &TaskOptions) -> Result<Goal, Failure> {
             .with_help("name only the member to promote"));
     }
     Ok(Goal::Switchover(members.first().cloned()))
-}
-
-/// Patroni's version numbers end far below those of PostgreSQL. Only the input shows whether 16.4 is another major version.
-fn upgrade(_: &[String], options: &TaskOptions) -> Result<Goal, Failure> {
-    let TaskOptions { target, mode, bin_dir, lost, .. } = options;
-    let is_major = mode.is_some() || bin_dir.is_some() || !lost.is_empty();
-    match (target.parse::<PostgresVersion>(), target.parse()) {
-        (Ok(version), _) if is_major || version.with_minor().is_none() => {
-            let (mode, bin_dir, lost) = (mode.unwrap_or_default(), bin_dir.clone(), lost.clone());
-            Ok(Goal::UpgradeMajor(UpgradeRequest { version, mode, bin_dir, lost }))
-        }
-        (Ok(_), _) => Ok(Goal::UpgradePostgres(target.clone())),
-        (Err(_), Ok(_)) if is_major => {
-            Err(Failure::new("--mode, --bin-dir and --lost are for a major upgrade of PostgreSQL"))
-        }
-        (Err(_), Ok(version)) => Ok(Goal::UpgradePatroni(version)),
-        _ => Err(Failure::new(format!("{target} is not a version"))
-            .with_help("name a Patroni version such as 4.1.5, or a PostgreSQL version such as 16.4")),
-    }
-}
-
-fn restore(_: &[String], options: &TaskOptions) -> Result<Goal, Failure> {
-    let unusable = |error: RestoreTargetError| {
-        Failure::new(format!("cannot restore to {}", options.target)).with_help(error.to_string())
-    };
-    Ok(Goal::Restore(RestoreRequest {
-        target: options.target.parse().map_err(unusable)?,
-        backup: options.backup.clone(),
-        timeline: options.timeline,
-        candidate: options.candidate.clone(),
-        leader: options.leader.clone(),
-        // A misspelt candidate must not count as a member.
-        members: options.members.iter().skip(usize::from(options.candidate.is_some())).cloned().collect(),
-        lost: options.lost.clone(),
-    }))
 }
 
 fn switch_site(operands: &[String], options: &TaskOptions) -> Result<Goal, Failure> {
