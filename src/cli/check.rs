@@ -10,10 +10,11 @@ use crate::analysis::Analysis;
 use crate::cli::analysis_options::AnalysisOptions;
 use crate::cli::fix_options::{Change, FixOptions};
 use crate::cli::fleet_options::{FleetOptions, Job};
-use crate::cli::input_options::{InputOptions, Selection};
+use crate::cli::input_options::InputOptions;
 use crate::cli::judge::Judge;
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, Series, print, with_all_but_yaml};
 use crate::cli::rule_options::{FailOnOption, SelectOptions};
+use crate::cli::selection::Selection;
 use crate::cli::settings_options::read_baseline;
 #[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;

@@ -7,7 +7,8 @@ use clap::Args;
 use crate::analysis::Analysis;
 use crate::cli::configuration_options::TwoConfigurations;
 use crate::cli::diff::checkouts::{Checkouts, is_revision};
-use crate::cli::input_options::{ClusterChoice, ForceOption, InputOptions, PostgresOption, Selection, TimeOption};
+use crate::cli::input_options::{ClusterChoice, ForceOption, InputOptions, PostgresOption, TimeOption};
+use crate::cli::selection::Selection;
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::output_options::{DetailOptions, OutputOptions};

@@ -1,6 +1,5 @@
 //! What is looked at.
 
-use std::path::PathBuf;
 use std::str::FromStr;
 #[cfg(feature = "online")]
 use std::sync::{Arc, OnceLock};
@@ -20,6 +19,7 @@ use crate::cli::online_hint::OnlineHint;
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::output_options::Series;
+use crate::cli::selection::Selection;
 #[cfg(feature = "online")]
 use crate::cli::site;
 #[cfg(feature = "online")]
@@ -32,8 +32,7 @@ use crate::evidence::assumed::Assumed;
 use crate::evidence::node::Given;
 use crate::evidence::{ClusterSnapshot, LoadOptions, Skipped, Snapshot, SnapshotError};
 use crate::input::bounds::{Budget, DEFAULT_MEMORY_MIB};
-use crate::input::offline::revision::Past;
-use crate::input::offline::{self, Entries, InputError};
+use crate::input::offline::{self, Entries};
 use crate::input::render::{Job, Programs, Renderer};
 use crate::input::{RawFile, Unread};
 use crate::logs::options::{LogOptions, TimeBound};
@@ -45,7 +44,6 @@ use crate::parse::shell::quoted;
 use crate::report::monitoring::{Labels, group_label};
 use crate::report::plan::deployment::Deployment;
 use crate::rules::expression::joined;
-use crate::rules::settings::Settings;
 use crate::words::phrase::counted;
 
 /// Options of every command that reads a cluster.
@@ -98,40 +96,6 @@ enum NamedUse<'a> {
     Access,
     /// The question is about it. This is the node that the environment of `--env-file` is of.
     Subject(Option<&'a str>),
-}
-
-/// Which of the files below the paths count, and how.
-#[derive(Clone, Debug, Default)]
-pub struct Selection {
-    /// What is read of a directory.
-    pub entries: Entries,
-    /// The settings that leave some out, and the name of their own file.
-    pub by: Option<(Settings, String)>,
-    /// The files are those of an earlier revision; names are relative to the folder.
-    pub past: Option<(Past, PathBuf)>,
-    /// Whether Helm and Kustomize are run.
-    pub renders: bool,
-}
-
-impl Selection {
-    fn read(&self, paths: &[String]) -> Result<Vec<RawFile>, InputError> {
-        Ok(self.apply(offline::read_entries(paths, self.entries)?))
-    }
-
-    /// Empties the files that are left out, with the reason.
-    fn apply(&self, mut files: Vec<RawFile>) -> Vec<RawFile> {
-        if let Some((past, run_in)) = &self.past {
-            files = past.of(files, run_in);
-        }
-        let Some((settings, name)) = &self.by else { return files };
-        let is_own = |file: &RawFile| settings.home.is_file(&file.name, name);
-        let mut files: Vec<RawFile> = files.into_iter().filter(|file| !is_own(file)).collect();
-        for file in files.iter_mut().filter(|file| settings.excludes(&file.name)) {
-            let unread = Some(Unread::Deselected(format!("{name} leaves it out")));
-            *file = RawFile { name: std::mem::take(&mut file.name), unread, ..RawFile::default() };
-        }
-        files
-    }
 }
 
 /// Options that choose among clusters and releases.

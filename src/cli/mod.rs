@@ -41,6 +41,7 @@ mod rules;
 mod schema;
 #[cfg(feature = "online")]
 mod seconds;
+mod selection;
 mod settings_options;
 mod show;
 #[cfg(feature = "online")]
