@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
+use std::process::Command;
 
 use serde_json::{Value, json};
 
@@ -12,6 +13,10 @@ const RELEASED: &str = "fixtures/released/7dcedbe";
 const CAPTURES: [&str; 2] = ["capture.tar.zst", "../25f0f03/capture.tar.zst"];
 const FULL_CAPTURE: &str = "../c272fe6/capture.tar.zst";
 const SSH_CAPTURE: &str = "../29c62585/capture.tar.zst";
+const THOROUGH_CAPTURE: &str = "../1fb70d7e/capture.tar.zst";
+
+/// The file that `init` was given in 1fb70d7e. It is absent, so a run that uses it ends before any connection.
+const CONFIGURATION_OF_INIT: &str = "/var/lib/postgresql/demo.yml";
 
 /// Runs a command in the folder of the released files.
 fn run(arguments: &[&str]) -> Run {
@@ -59,7 +64,10 @@ fn assert_opens(path: &Path) {
             chain.to_string().contains(name.split('-').next().expect("the name begins with the code"))
         }
         _ if folder.ends_with("rules") => finish(program(&["rules", "test", name]).current_dir(folder)).code == 0,
-        "plan.json" => field(&["plan", "--check", name, "capture.tar.zst"], "/progress/differences") == json!([]),
+        _ if name.ends_with("plan.json") => {
+            field(&["plan", "--check", name, "capture.tar.zst"], "/progress/differences") == json!([])
+        }
+        _ if name.ends_with("plan.sh") => !cfg!(feature = "online") || script_reaches_configuration(folder, name),
         "baseline.json" => {
             let input = if folder.join("patroni.yml").exists() { "patroni.yml" } else { "capture.tar.zst" };
             field(&["check", "--isolated", "--baseline", name, input], "/suppressed") != json!([])
@@ -68,6 +76,7 @@ fn assert_opens(path: &Path) {
             let suppressed = field(&["check", "patroni.yml"], "/suppressed");
             suppressed.as_array().expect("a list").iter().any(|it| it["by"] == "settings")
         }
+        "site.yml" if folder.ends_with("1fb70d7e/patrolint") => !cfg!(feature = "online") || uses_init_key(folder),
         "site.yml" => !cfg!(feature = "online") || opens_site(folder),
         _ => panic!("no test opens {}", path.display()),
     };
@@ -81,6 +90,23 @@ fn opens_site(folder: &Path) -> bool {
     let mut command = program(&["status", "--dcs", &url, "--scope", "demo"]);
     let run = finish(command.env("XDG_CONFIG_HOME", folder.parent().expect("it is below a home"))).exits(2);
     run.stderr.starts_with("error: /opt/haproxy/haproxy.cfg in site.yml ")
+}
+
+/// Only the key `init` tells a bare command where the configuration is.
+fn uses_init_key(folder: &Path) -> bool {
+    let run = finish(program(&["status"]).env("XDG_CONFIG_HOME", folder.parent().expect("it is below a home")));
+    run.exits(2).stderr.contains(CONFIGURATION_OF_INIT)
+}
+
+/// The script's first call of patrolint has to be understood, and to find the cluster in `site.yml`.
+fn script_reaches_configuration(folder: &Path, name: &str) -> bool {
+    let programs = Path::new(env!("CARGO_BIN_EXE_patrolint")).parent().expect("the program is in a folder");
+    let mut script = Command::new("/bin/sh");
+    script.args([name, "--execute"]).current_dir(folder).env_clear();
+    // The hook replaces ssh, and the PATH has no other program that a step needs.
+    script.env("PLAN_HOOK", "true").env("PATH", programs).env("XDG_CONFIG_HOME", folder);
+    let stderr = finish(&mut script).exits(1).stderr;
+    stderr.contains(CONFIGURATION_OF_INIT) && stderr.contains("STOPPED at step 1:")
 }
 
 #[test]
@@ -224,6 +250,63 @@ fn a_baseline_of_a_capture_of_all_hosts_suppresses_its_findings() {
         serde_json::from_str(&finish(program(&arguments).current_dir(released)).stdout).expect("it is JSON");
     let suppressed = each(&report["suppressed"], |it| json!([it["finding"]["code"], it["by"]]));
     for code in ["PTL210", "PTL472", "PTL514", "PTL664", "PTL701", "PTL769", "PTB002"] {
+        assert_has(&suppressed, json!([code, "baseline"]));
+    }
+}
+
+#[test]
+fn a_thorough_capture_opens_whole() {
+    let inputs = &json_of(&["check", "--isolated", THOROUGH_CAPTURE])["inputs"];
+    assert_eq!(inputs["problems"], json!([]));
+    // Of its 41 files, only the copies of what the DCS holds, the histories and the lists of logs may go unused.
+    let skipped = inputs["skipped"].as_array().expect("a list");
+    for file in skipped.iter().filter_map(|skipped| skipped["file"].as_str()) {
+        let unused = ["cluster.json", "config.json", "history.json", "sources.json"];
+        assert!(unused.iter().any(|name| file.ends_with(name)), "{file}");
+    }
+    assert_eq!(inputs["read"].as_array().expect("a list").len() + skipped.len(), 41);
+
+    // Only the facts that --thorough adds show every claim of these tasks.
+    for task in [["restore", "--to", "2027-01-09 01:17:27.072155+00"], ["upgrade", "--to", "18.6"]] {
+        let plan = json_of(&[&["plan"], &task[..], &[THOROUGH_CAPTURE]].concat());
+        assert_eq!(plan["verdict"], "go", "{task:?}");
+        let claims = plan["claims"].as_array().expect("a list");
+        assert!(claims.len() >= 7, "{task:?}");
+        assert!(claims.iter().all(|claim| claim["standing"] == "shown"), "{claims:?}");
+    }
+}
+
+#[test]
+fn plans_of_a_reboot_a_restore_and_an_upgrade_open_whole() {
+    let actions = |steps: &Value| each(steps, |step| json!([step["verb"], step["subject"], step["value"]]));
+    for task in ["reboot", "restore", "upgrade"] {
+        let name = format!("../1fb70d7e/{task}-plan.json");
+        let recorded: Value = serde_json::from_str(&read(&name)).expect("it is JSON");
+        let checked = json_of(&["plan", "--check", &name, THOROUGH_CAPTURE]);
+        assert_eq!(checked["verdict"], "go", "{task}");
+        assert_eq!(actions(&checked["steps"]), actions(&recorded["steps"]), "{task}");
+        assert_eq!(actions(&checked["rollback"]), actions(&recorded["rollback"]), "{task}");
+        assert_eq!(checked["point_of_no_return"], recorded["point_of_no_return"], "{task}");
+        assert_contains_fields(&checked["rebuild"]["work"], &recorded["rebuild"]["work"]);
+    }
+}
+
+/// A later version may add fields to an object, but must keep the recorded ones.
+fn assert_contains_fields(found: &Value, recorded: &Value) {
+    match recorded.as_object() {
+        Some(fields) => fields.iter().for_each(|(name, value)| assert_contains_fields(&found[name], value)),
+        None => assert_eq!(found, recorded),
+    }
+}
+
+#[test]
+fn a_baseline_of_a_thorough_capture_suppresses_its_findings() {
+    let arguments = ["check", "--isolated", "--baseline", "baseline.json", "capture.tar.zst", "--format", "json"];
+    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/released/1fb70d7e");
+    let report: Value =
+        serde_json::from_str(&finish(program(&arguments).current_dir(released)).stdout).expect("it is JSON");
+    let suppressed = each(&report["suppressed"], |it| json!([it["finding"]["code"], it["by"]]));
+    for code in ["PTL210", "PTL514", "PTL546", "PTL664", "PTL701", "PTL706", "PTB174", "PTB177"] {
         assert_has(&suppressed, json!([code, "baseline"]));
     }
 }
