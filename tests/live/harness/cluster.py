@@ -67,12 +67,12 @@ class Cluster(BaseCluster):
     # The names of the programs that may stream from a healthy leader, beside the members.
     subscribers = frozenset()
 
-    def __init__(self, setup, members, etcd_on_members=False):
+    def __init__(self, setup, members, etcd_on_members=False, network=None):
         self.setup, self.servers = setup, Servers()
         self.environment, self.programs = environment(setup[0]), postgresql(setup[1])
         self.folder = self.servers.folder
         self.folder.chmod(0o755)
-        self.network = Network(self.servers)
+        self.network = network or Network(self.servers)
         hosts = [self.network.host() for _ in range(members)]
         if etcd_on_members:
             self.etcd = Etcd(self.servers, members, namespaces=hosts, options=lambda _: ETCD_TIMEOUTS)

@@ -25,8 +25,8 @@ class Stage(Cluster):
     """`primary` and `replica` are the members that had these roles when the hazard was planted. `replica` is the candidate."""
     subscribers = frozenset({'pg_receivewal', 'pg_recvlogical'})
 
-    def __init__(self, setup, members):
-        super().__init__(setup, members)
+    def __init__(self, setup, members, network=None):
+        super().__init__(setup, members, network=network)
         self.rounds, self.replica = 0, self.members[1]
         self.shared = self.primary.make(self.folder / 'shared')
         self.configure({'bootstrap.dcs.loop_wait': 1})

@@ -180,7 +180,7 @@ class Connections(StoreChecks, ConsulTest):
         quorum = patrolint('quorum', '--online', '-c', self.configuration(section | {'dc': 'dc1'}), '--format', 'json', '-v')
         self.assertNotIn(other.agent.raft_address, quorum.text)
         self.assertEqual({}, self.patronictl(section))
-        self.assertIn('contains no cluster demo', self.check(section).stderr)
+        self.assertIn('PTL495', self.check(section).stdout)
         self.assert_neither_reads('No path to datacenter', section | {'dc': 'dc3'})
 
 

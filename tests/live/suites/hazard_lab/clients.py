@@ -229,10 +229,11 @@ def passwords_of_clients(stage):
     way = 'plan', 'switchover', '--online', proxy.file, '--client-dsn', f'{proxy.dsn} password={SECRET}'
     untrusted = stage.online(*way, '--no-sql', '--json', trust=None)
     expect(untrusted.code == 3 and f'--sql-trust {stage.replica.address}' in untrusted.stdout, untrusted.text)
-    script = stage.online(*way, '--format', 'sh').stdout
+    script = stage.shared / 'plan.sh'
+    stage.online(*way, '-o', f'sh={script}')
     variables = {'PLAN_PATIENCE': '3', 'PLAN_HOOK': 'true', 'PATH': f'{os.path.dirname(binary())}:{stage.environment}/bin:/usr/bin:/bin'}
-    stopped = stage.run_on(stage.primary, 'sh', '-c', script, 'plan', '--execute', variables=variables)
+    stopped = stage.run_on(stage.primary, 'sh', script, '--execute', variables=variables)
     expect('STOPPED at step 1' in stopped.stderr and stage.primary.leads(), stopped.text)
     variables.update(PGPASSWORD=SECRET, PLAN_PATIENCE='30')
-    done = stage.run_on(stage.primary, 'sh', '-c', script, 'plan', '--execute', variables=variables)
+    done = stage.run_on(stage.primary, 'sh', script, '--execute', variables=variables)
     expect('Done.' in done.stdout and stage.replica.leads() and not stage.write_error(proxy.dsn), done.text)

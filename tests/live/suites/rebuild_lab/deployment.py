@@ -2,9 +2,13 @@
 
 import time
 
-from harness.runner import expect
+from harness import isolation, programs
+from harness.lab import environment
+from harness.runner import expect, install
+from harness.servers import binary
 from harness.stage import Stage
 from suites.rebuild_lab import hosts
+from suites.rebuild_lab.desk import Desk
 from suites.rebuild_lab.ledger import TIMELINE, Ledger
 from suites.switchover_lab import services
 
@@ -12,20 +16,43 @@ PATRONI, MAJORS = "4.1.5", (13, 15, 16, 18)
 PGBACKREST = "pgbackrest --stanza=demo"
 
 
-class Site(Stage):
-    """The operator works on `desk`, the third member."""
+def rerun_in_namespaces():
+    """Installs the programs, and runs this script again in new namespaces. Returns its exit code."""
+    install((PATRONI, major) for major in MAJORS)
+    programs.pgbackrest()
+    binary()
+    return isolation.rerun(str(environment(PATRONI) / "bin" / "python"))
 
-    def __init__(self, major):
-        super().__init__((PATRONI, major), 3)
-        self.major, self.desk, self.repository = major, self.members[2], self.shared / "repository"
+
+def prepare_namespaces(scratch):
+    isolation.prepare(scratch)
+    services.make_etc_private(scratch)
+    isolation.share_binary(scratch)
+
+
+class Site(Stage):
+    """The operator works on `desk`, which is no member. A site `beside` another one shares its network and its ssh keys."""
+
+    def __init__(self, major, beside=None):
+        super().__init__((PATRONI, major), 3, beside and beside.network)
+        self.major, self.desk, self.repository = major, None, self.shared / "repository"
         self.is_versioned = self.is_synchronous = self.has_config_dir = False
-        hosts.start_ssh(self.members)
+        self.ssh_keys = beside.ssh_keys if beside else hosts.make_keys(self)
+        for member in self.members:
+            member.start_sshd(self.ssh_keys)
 
     def new_member(self, name, host):
         return hosts.Host(self, name, host)
 
-    def open(self, versioned=False, synchronous=False, initdb=("data-checksums",), **parameters):
-        """Starts the cluster and the client. With `versioned`, the path of the data directory has the major version."""
+    def open(self, plain_ssh=False, **options):
+        """Starts the cluster, runs `init` on the desk, and starts the client."""
+        self.create(**options)
+        self.desk = Desk(self)
+        self.desk.init(plain_ssh)
+        self.ledger = Ledger(self)
+
+    def create(self, versioned=False, synchronous=False, initdb=("data-checksums",), **parameters):
+        """Starts the cluster. With `versioned`, the path of the data directory has the major version."""
         self.is_versioned, self.is_synchronous = versioned, synchronous
         for member in self.members:
             for major in MAJORS:
@@ -38,7 +65,6 @@ class Site(Stage):
         self.start_with(archive_mode="on", archive_command=f"{PGBACKREST} archive-push %p", wal_retrieve_retry_interval="1s", **parameters)
         self.boot()
         self.primary.must(f"{PGBACKREST} stanza-create")
-        self.ledger = Ledger(self)
 
     def use(self, major):
         """Writes the paths of this major version into the files of Patroni and pgBackRest on every member."""
@@ -118,6 +144,16 @@ class Site(Stage):
         self.ledger.advance()
         leader.start()
         self.settle()
+
+    def wait_for_expiry(self, members):
+        def have_expired():
+            """the expiry of the stopped members' keys"""
+            return self.keys().keys().isdisjoint(f"members/{member.name}" for member in members)
+
+        self.wait(have_expired)
+
+    def stopped(self):
+        return [member for member in self.members if not member.postmaster()]
 
     def lower(self, name, value):
         self.parameters(**{name: value})

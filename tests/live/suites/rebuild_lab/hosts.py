@@ -41,12 +41,6 @@ PasswordAuthentication no
 KbdInteractiveAuthentication no
 SetEnv {variables}
 """
-SSH = """Port {port}
-IdentityFile {keys}/client
-IdentitiesOnly yes
-IdentityAgent none
-UserKnownHostsFile {keys}/known_hosts
-"""
 
 
 class Host(Member):
@@ -140,14 +134,9 @@ class Host(Member):
                     os.kill(pid, number)
 
 
-def start_ssh(members):
-    """Lets a plain `ssh` reach each member by its address and by its name. /etc has to be the lab's own."""
-    cluster = members[0].cluster
+def make_keys(cluster):
+    """The folder with the key that all hosts have, and the operator's key."""
     keys = Member.make(cluster.folder / "ssh")
     for name in ("host", "client"):
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", keys / name], check=True, **owner())
-    services.write(keys / "known_hosts", f"[{cluster.network.prefix}.*]:{services.SSH_PORT} {(keys / 'host.pub').read_text()}")
-    names = "".join(f"Host {member.name}\nHostName {member.address}\n" for member in members)
-    (services.ETC / "ssh" / "ssh_config").write_text(SSH.format(port=services.SSH_PORT, keys=keys) + names)
-    for member in members:
-        member.start_sshd(keys)
+    return keys

@@ -1,35 +1,42 @@
-"""Makes a plan on the operator's host, and runs its script as printed."""
+"""Makes a plan on the desk with a bare command, and runs its script as printed."""
 
 import itertools
 import json
 import re
 import select
-import shlex
+import signal
 import subprocess
+import time
+import typing
 
-from harness.runner import Miss, expect
+from harness.runner import expect
 from harness.servers import SECRET
 from harness.stage import end_group
 from suites.switchover_lab.maintenance import relocated
 
 PROMPT = 'Do this step manually, then type "done": '
 STEP_SECONDS = 180
+POLL_SECONDS = 0.02
 NUMBERS = itertools.count(1)
 
 
-def patrolint(site, *arguments):
-    outcome = site.online(*arguments, "--online", on=site.desk, variables={"COLUMNS": "120"}, seconds=STEP_SECONDS)
-    print(f"$ patrolint {shlex.join(map(str, arguments))}   # exit code {outcome.code}, {outcome.seconds:.1f} s", flush=True)
-    print(outcome.text, flush=True)
-    return outcome
+class ScriptRun(typing.NamedTuple):
+    code: int
+    output: str
+
+
+def steps_begun(output):
+    return [int(number) for number in re.findall(r"^== (\d+)\. ", output, re.MULTILINE)]
 
 
 class Plan:
     def __init__(self, site, *arguments):
-        name = site.shared / f"plan-{next(NUMBERS)}"
-        self.site, self.saved, self.script = site, name.with_suffix(".json"), name.with_suffix(".sh")
-        self.arguments = arguments
-        self.outcome = patrolint(site, "plan", *arguments, "--ssh", "-o", f"json={self.saved}", "-o", f"sh={self.script}")
+        name = site.desk.home / f"plan-{next(NUMBERS)}"
+        self.site, self.desk, self.arguments = site, site.desk, arguments
+        self.saved, self.script = name.with_suffix(".json"), name.with_suffix(".sh")
+        # The step in which the script was killed last.
+        self.killed_in = None
+        self.outcome = self.desk.patrolint("plan", *arguments, "-o", f"json={self.saved.name}", "-o", f"sh={self.script.name}")
         self.json = json.loads(self.saved.read_text()) if self.saved.exists() else {}
         expect("verdict" in self.json, f"plan {arguments[0]} wrote no plan, and its exit code is {self.outcome.code}")
 
@@ -40,45 +47,74 @@ class Plan:
     def expect_same_from_capture(self):
         """A thorough capture has the same blockers. It is left beside the plan, with /srv in place of the lab's folder."""
         site, capture = self.site, self.saved.with_suffix(".tar.zst")
-        site.online("capture", "--thorough", "--ssh", "-o", capture, on=site.desk, seconds=STEP_SECONDS)
-        replayed = json.loads(site.patrolint("plan", *self.arguments, capture, "--format", "json", on=site.desk).stdout)
+        self.desk.patrolint("capture", "--thorough", "-o", capture.name)
+        replayed = site.patrolint("plan", *self.arguments, capture.name, "--format", "json", on=self.desk).json
         claims = [[blocker["claim"] for blocker in plan["blockers"]] for plan in (self.json, replayed)]
         expect(claims[0] == claims[1], f"the capture has other blockers: {replayed['blockers']}")
         capture.write_bytes(relocated(capture.read_bytes(), site.folder, site.environment))
 
-    def execute(self, *options, **manual):
-        """Runs the script, and returns its exit code. `manual` has a function for the verb of each manual step, which gives the answer."""
-        desk, steps = self.site.desk, self.json["rollback" if "--rollback" in options else "steps"]
+    def check(self, *options):
+        return self.desk.patrolint("plan", "--check", self.saved.name, *options)
+
+    def execute(self, *options, variables=None, kill_when=None, **manual):
+        """Runs the script. `manual` has a function for the verb of each manual step, which gives the answer."""
+        steps = self.json["rollback" if "--rollback" in options else "steps"]
         print(f"$ sh {self.script.name} --execute", *options, flush=True)
-        command = [*desk.entry(), "sh", self.script, "--execute", *options]
-        variables = {**desk.shell_variables(), "PLAN_TIMEOUT": str(STEP_SECONDS - 60)}
+        command = [*self.desk.entry(), "sh", self.script.name, "--execute", *options]
+        variables = {**self.desk.shell_variables(), "PLAN_TIMEOUT": str(STEP_SECONDS - 60), **(variables or {})}
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
         process, output = subprocess.Popen(command, env=variables, bufsize=0, start_new_session=True, **pipes), ""
         try:
-            while part := read(process):
+            while part := read(process, kill_when):
                 print(part, end="", flush=True)
                 output += part
                 if output.endswith(PROMPT):
-                    number = int(re.findall(r"^== (\d+)\. ", output, re.MULTILINE)[-1])
+                    number = steps_begun(output)[-1]
                     verb = next(step["verb"] for step in steps if step["number"] == number)
                     expect(verb in manual, f"step {number} ({verb}) is manual")
+                    # A terminal would echo the end of the answer's line.
                     print(flush=True)
+                    output += "\n"
                     process.stdin.write(f"{manual[verb]()}\n".encode())
             expect(SECRET not in output + self.script.read_text(), "the script shows a password")
-            return process.wait(10)
+            return ScriptRun(process.wait(10), output)
         finally:
             end_group(process)
 
-    def finish(self, **manual):
+    def go_on(self, **options):
+        """Runs the script without --from. It has to begin with its first step, or where it was killed."""
         self.expect_verdict("go", 0)
-        expect(self.execute(**manual) == 0, "the script failed")
-        check = patrolint(self.site, "plan", "--check", self.saved, "--done", len(self.json["steps"]))
+        run = self.execute(**options)
+        # The kill can come between the end of a step and the title of the next one.
+        allowed = (self.killed_in, self.killed_in + 1) if self.killed_in else (1,)
+        begun = steps_begun(run.output)
+        expect(begun and begun[0] in allowed, f"the script ran the steps {begun}, but had to begin with step {allowed[0]}")
+        return run
+
+    def kill(self, condition, **manual):
+        """Runs the script until the condition holds, and then kills its process group. Returns its output."""
+        run = self.go_on(kill_when=condition, **manual)
+        expect(run.code == -signal.SIGKILL, f"the script ended with exit code {run.code} before {condition.__doc__}")
+        self.killed_in = steps_begun(run.output)[-1]
+        print(f"\nThe script was killed in step {self.killed_in}.", flush=True)
+        return run.output
+
+    def finish(self, **manual):
+        run, last = self.go_on(**manual), len(self.json["steps"])
+        expect(run.code == 0, "the script failed")
+        check = self.check("--done", last)
         expect(check.code == 0 and check.stdout.startswith("DONE"), "plan --check does not say DONE after the last step")
+        expect(self.check("--done", last + 1).code == 2, "plan --check accepts a step that does not exist")
+        again = self.execute()
+        expect(again.code == 0 and not steps_begun(again.output), "a finished script does not just say so")
+
+    def roll_back(self, **manual):
+        expect(self.execute("--rollback", **manual).code == 0, "the rollback failed")
 
     def abandon(self, verb, action, **manual):
         """Stops the script in the manual step with this verb, after the action, and rolls back."""
         self.expect_verdict("go", 0)
-        number = next((step["number"] for step in self.json["steps"] if step["verb"] == verb), None)
+        number = self.number_of(verb)
         expect(number and number < self.json["point_of_no_return"], f"no step {verb} comes before the point of no return")
         reached = []
 
@@ -86,19 +122,27 @@ class Plan:
             reached.append(action())
             return "no"
 
-        code = self.execute(**{verb: refuse})
+        run = self.execute(**{verb: refuse})
         expect(reached, f"the script ended before the step {verb}")
-        expect(code != 0, "the script went on after the answer no")
-        expect(self.execute("--rollback", **manual) == 0, "the rollback failed")
+        expect(run.code != 0, "the script went on after the answer no")
+        self.roll_back(**manual)
+
+    def number_of(self, verb):
+        """The number of the first step with this verb, or `None`."""
+        return next((step["number"] for step in self.json["steps"] if step["verb"] == verb), None)
 
     def look(self):
         """While the script waits in a manual step, the plan is neither finished nor off its course."""
-        check = patrolint(self.site, "plan", "--check", self.saved)
+        check = self.check()
         expect(check.code in (0, 3) and not check.stdout.startswith("DONE"), "plan --check contradicts a script that waits")
         return "done"
 
 
-def read(process):
-    if not select.select([process.stdout], [], [], STEP_SECONDS)[0]:
-        raise Miss(f"the script printed nothing for {STEP_SECONDS} s")
+def read(process, kill_when):
+    """The next part of a script's output. It is empty at the end."""
+    deadline = time.monotonic() + STEP_SECONDS
+    while not select.select([process.stdout], [], [], POLL_SECONDS)[0]:
+        expect(time.monotonic() < deadline, f"the script printed nothing for {STEP_SECONDS} s")
+        if kill_when and process.poll() is None and kill_when():
+            end_group(process)
     return process.stdout.read(4096).decode(errors="replace")

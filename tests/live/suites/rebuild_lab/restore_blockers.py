@@ -106,7 +106,8 @@ def leave_alone(site, member):
 
 def rebuild(site, member):
     site.members[0].start()
-    site.wait(site.members[0].leads)
+    # pg2 has just lost the tag nofailover, so either of the two can win.
+    site.wait(site.leader)
     member.wipe()
     member.start()
 

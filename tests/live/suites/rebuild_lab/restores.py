@@ -48,7 +48,7 @@ def down(site, random):
 
 def points(site, random):
     """restores to a named restore point, and then to an LSN"""
-    site.open()
+    site.open(plain_ssh=True)
     site.back_up()
     moment = random.choice(site.ledger.marks(4))
     restore(site, moment.name, moment)
@@ -95,7 +95,7 @@ def again(site, random):
     first, second = random.sample(site.ledger.marks(4), 2)
     settings, timeline = site.settings(), site.timeline()
     plan = Plan(site, "restore", "--to", first.time)
-    expect(plan.execute(inspect=lambda: "no") != 0, "the script went on after the answer no")
+    expect(plan.execute(inspect=lambda: "no").code != 0, "the script went on after the answer no")
     advice = next(step["drain"] for step in plan.json["steps"] if step["verb"] == "inspect")
     plan = Plan(site, "restore", "--to", second.time, *advice[advice.index("--candidate") : -1].split())
     plan.finish(inspect=plan.look)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the scripts of `plan restore` and of a major `plan upgrade` as printed on real clusters, and plants blockers for both.
+"""Runs the scripts of a stop, a start, a restore and a major upgrade on real clusters, from a host that is no member.
 
 Needs root and Linux. Everything runs in new namespaces for processes, mounts and the network, which end with the run.
 """
@@ -14,33 +14,31 @@ import traceback
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
-from harness import isolation, programs
-from harness.lab import environment
-from harness.runner import Arguments, Miss, expect, install, report
-from harness.servers import binary
-from suites.rebuild_lab import restore_blockers, restores, upgrade_blockers, upgrades
-from suites.rebuild_lab.deployment import MAJORS, PATRONI, Site
+from harness.runner import Arguments, Miss, expect, report
+from suites.rebuild_lab import kills, restore_blockers, restores, twin, upgrade_blockers, upgrades
+from suites.rebuild_lab.deployment import Site, prepare_namespaces, rerun_in_namespaces
 from suites.rebuild_lab.plans import Plan
-from suites.switchover_lab import services
 
 
 def stop_and_start(site, _):
-    """tests the lab's hosts with the script of plan stop, and a start over ssh"""
+    """stops the cluster, and starts it with a bare plan start after the member keys have expired"""
     site.open(synchronous=True)
     site.back_up()
     site.settle()
     settings, leader = site.settings(), site.leader()
-    expect(Plan(site, "stop").execute() == 0, "the script failed")
-    site.desk.must(f"ssh -n {leader.name} sudo systemctl start patroni")
-    site.wait(leader.leads)
-    for member in site.members:
-        site.desk.must(f"ssh -n {member.name} sudo systemctl start patroni")
+    Plan(site, "stop").finish()
+    expect(site.stopped() == site.members, "a member still runs")
+    site.wait_for_expiry(site.members)
+    Plan(site, "start").finish()
+    expect(not site.stopped(), f"the script has not started {[member.name for member in site.stopped()]}")
+    expect(leader.leads(), f"{leader.name} does not lead again")
     site.expect_health(site.major, settings)
 
 
 # The function of each scenario, and the major version that its cluster begins with.
 SCENARIOS = {
     "stop-start": (stop_and_start, 15),
+    "twin": (twin.run, 15),
     "restore-failover": (restores.across_failover, 15),
     "restore-down": (restores.down, 18),
     "restore-points": (restores.points, 13),
@@ -48,11 +46,15 @@ SCENARIOS = {
     "restore-on-leader": (restores.on_leader, 15),
     "restore-again": (restores.again, 15),
     "restore-spread-out": (restores.spread_out, 16),
+    "restore-killed": (kills.resume_restore, 15),
+    "restore-killed-rollback": (kills.roll_restore_back, 15),
     "restore-blockers": (restore_blockers.run, 15),
     "restore-refusals": (restore_blockers.exclusive, 15),
     "upgrade-link": (upgrades.link, 15),
     "upgrade-copy": (upgrades.copy, 13),
     "upgrade-spread-out": (upgrades.spread_out, 16),
+    "upgrade-killed": (kills.resume_upgrade, 15),
+    "upgrade-killed-rollback": (kills.roll_upgrade_back, 15),
     "upgrade-guards": (upgrades.guards, 15),
     "upgrade-blockers": (upgrade_blockers.run, upgrade_blockers.OLD),
 }
@@ -80,7 +82,7 @@ def keep(site, folder):
     shutil.rmtree(folder, ignore_errors=True)
     for member in site.members:
         shutil.copytree(member.logs, folder / member.name)
-    for file in site.shared.glob("plan-*"):
+    for file in site.desk.home.glob("plan-*") if site.desk else ():
         shutil.copy(file, folder)
 
 
@@ -90,16 +92,11 @@ def main():
     arguments.add_argument("--seed", type=int, default=random.randrange(1 << 30), metavar="N", help="repeat the choices of an earlier run")
     arguments.add_argument("--keep", type=pathlib.Path, metavar="DIR", help="save the plans and the logs of each scenario here")
     options = arguments.parse_args()
-    names = arguments.choose(options, SCENARIOS, lambda name: [name], lambda name: f"{name:18} {SCENARIOS[name][0].__doc__}")
+    names = arguments.choose(options, SCENARIOS, lambda name: [name], lambda name: f"{name:23} {SCENARIOS[name][0].__doc__}")
     if not options.scratch:
         arguments.require_root()
-        install((PATRONI, major) for major in MAJORS)
-        programs.pgbackrest()
-        binary()
-        return isolation.rerun(str(environment(PATRONI) / "bin" / "python"))
-    isolation.prepare(options.scratch)
-    services.make_etc_private(options.scratch)
-    isolation.share_binary(options.scratch)
+        return rerun_in_namespaces()
+    prepare_namespaces(options.scratch)
     results = []
     for name in names:
         began = time.monotonic()

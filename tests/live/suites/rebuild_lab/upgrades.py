@@ -8,7 +8,7 @@ FIXED = "SELECT current_setting('data_checksums'), current_setting('wal_segment_
 
 
 def release(site, major):
-    return site.desk.must(f"{site.desk.bin_dir(major)}/pg_config --version").split()[1]
+    return site.primary.must(f"{site.primary.bin_dir(major)}/pg_config --version").split()[1]
 
 
 def upgrade(site, major, mode):
@@ -45,7 +45,7 @@ def link(site, _):
 
 def copy(site, _):
     """upgrades from 13 to 16 by copying, in synchronous mode, with small WAL segments and the same data_dir"""
-    site.open(synchronous=True, initdb=("data-checksums", {"wal-segsize": "4"}))
+    site.open(plain_ssh=True, synchronous=True, initdb=("data-checksums", {"wal-segsize": "4"}))
     upgrade(site, 16, "copy")
 
 
@@ -63,7 +63,7 @@ def guards(site, _):
     site.settle()
     leader, arguments = site.leader(), ("upgrade", "--to", release(site, 18), "--mode", "link")
     site.execute(leader, "CREATE VIEW gone AS SELECT checkpoints_timed FROM pg_stat_bgwriter")
-    expect(Plan(site, *arguments).execute() != 0 and leader.leads(), "the script did not stop while the cluster ran")
+    expect(Plan(site, *arguments).execute().code != 0 and leader.leads(), "the script did not stop while the cluster ran")
     site.execute(leader, "DROP VIEW gone", "CREATE VIEW kept AS SELECT pid FROM pg_stat_activity")
     plan = Plan(site, *arguments)
 
@@ -72,6 +72,6 @@ def guards(site, _):
         leader.must(f"{pg_ctl} -l by-hand.log start && {pg_ctl} stop")
         return "no"
 
-    expect(plan.execute(configure=start_by_hand) != 0, "the script went on after the answer no")
-    expect(plan.execute("--rollback") != 0, "the rollback did not refuse")
+    expect(plan.execute(configure=start_by_hand).code != 0, "the script went on after the answer no")
+    expect(plan.execute("--rollback").code != 0, "the rollback did not refuse")
     expect((leader.data / "PG_VERSION").read_text() == "18\n", "the rollback has touched the new data directory")

@@ -109,12 +109,16 @@ class Site:
             (folder / file.name).write_bytes(relocated(file.read_bytes(), self.stage.folder, self.stage.environment))
 
 
+def with_usual_paths(content, folder, patroni):
+    """Replaces the lab's folder, and those of Patroni and the other programs."""
+    return content.replace(bytes(folder), b"/srv").replace(bytes(patroni), b"/opt/patroni").replace(bytes(programs.folder()), b"/opt")
+
+
 def relocated(capture, folder, patroni):
     plain, result = subprocess.check_output(["zstd", "-dc"], input=capture), io.BytesIO()
     with tarfile.open(fileobj=io.BytesIO(plain)) as old, tarfile.open(fileobj=result, mode="w") as new:
         for entry in filter(tarfile.TarInfo.isfile, old):
-            content = old.extractfile(entry).read().replace(bytes(folder), b"/srv").replace(bytes(patroni), b"/opt/patroni")
-            content = content.replace(bytes(programs.folder()), b"/opt")
+            content = with_usual_paths(old.extractfile(entry).read(), folder, patroni)
             entry.size = len(content)
             new.addfile(entry, io.BytesIO(content))
     return subprocess.check_output(["zstd", "-19c"], input=result.getvalue())
