@@ -118,6 +118,23 @@ def healthy_cluster(tickets):
     assert live.code == 0, live.text
 
 
+def same_verdict_as_live(tickets):
+    """One member archives with another command, and each tries its own replication login."""
+    lab, options = tickets.lab, [*tickets.ssh, "--sql", "--sql-trust", HOST]
+    settings = [node.data / "postgresql.auto.conf" for node in lab.nodes.values()]
+    before = [path.read_text() for path in settings]
+    for path, command in zip(settings, ["true", "true", "true other"], strict=True):
+        path.write_text(f"{path.read_text()}archive_mode = on\narchive_command = '{command}'\n")
+    live = patrolint("check", "--format", "json", "-c", lab.nodes["pg1"].configuration, *options)
+    _, files = tickets.capture("compared", *options)
+    for path, text in zip(settings, before, strict=True):
+        path.write_text(text)
+    replayed = patrolint("check", "--format", "json", tickets.folder / "compared.tar.zst")
+    for outcome in (live, replayed):
+        assert "PTL471" in {finding["code"] for finding in outcome.json["findings"]}, outcome.text
+    assert sum(name.endswith("-logins.jsonl") for name in files) == len(lab.nodes), sorted(files)
+
+
 def several_captures(tickets):
     paths = []
     for member in tickets.lab.nodes:
@@ -240,6 +257,7 @@ def main():
         for test in (
             healthy_cluster,
             several_captures,
+            same_verdict_as_live,
             rotated_and_large_logs,
             journal,
             members_that_fail,

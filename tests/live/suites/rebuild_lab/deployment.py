@@ -37,12 +37,18 @@ class Site(Stage):
         super().__init__((PATRONI, major), 3, beside and beside.network)
         self.major, self.desk, self.repository = major, None, self.shared / "repository"
         self.is_versioned = self.is_synchronous = self.has_config_dir = False
+        self.misses = []
         self.ssh_keys = beside.ssh_keys if beside else hosts.make_keys(self)
         for member in self.members:
             member.start_sshd(self.ssh_keys)
 
     def new_member(self, name, host):
         return hosts.Host(self, name, host)
+
+    def expect_answer(self, holds, otherwise):
+        """A wrong answer fails the scenario. It does not end it, because the cluster is unharmed."""
+        if not holds:
+            self.misses.append(otherwise)
 
     def open(self, plain_ssh=False, **options):
         """Starts the cluster, runs `init` on the desk, and starts the client."""

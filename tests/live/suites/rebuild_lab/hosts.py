@@ -113,6 +113,15 @@ class Host(Member):
             return bool(pathlib.Path(f"/proc/{int(self.pid_file.read_text())}/cmdline").read_bytes())
         return False
 
+    def runs_version(self, major):
+        """Whether any server of this major version runs on the host, also one that Patroni does not know."""
+        server = self.bin_dir(major) / "postgres"
+        for pid in self.host.pids():
+            with contextlib.suppress(OSError):
+                if server.samefile(f"/proc/{pid}/exe"):
+                    return True
+        return False
+
     def start(self):
         self.must("systemctl start patroni")
 

@@ -5,7 +5,7 @@ import pathlib
 import re
 
 from harness.runner import expect
-from suites.rebuild_lab.plans import Plan
+from suites.rebuild_lab.plans import Plan, is_under_way
 from suites.rebuild_lab.upgrades import release
 
 NEW = 18
@@ -57,9 +57,9 @@ def expect_answers_without_keys(site, plan):
     status, check = site.desk.patrolint("status"), plan.check()
     wait = site.desk.patrolint("wait", "leader=none", "--timeout", 20)
     expect(not site.keys(), "the lab killed the script too late, and the keys are back")
-    expect(status.code in (1, 3), f"without keys, the exit code of status is {status.code}")
-    expect(check.code in (0, 3) and not check.stdout.startswith("DONE"), "without keys, plan --check contradicts the script")
-    expect(wait.code == 0, "without keys, wait does not see that there is no leader")
+    site.expect_answer(status.code in (1, 3), f"without keys, the exit code of status is {status.code}")
+    site.expect_answer(is_under_way(check), "without keys, plan --check contradicts the script")
+    site.expect_answer(wait.code == 0, "without keys, wait does not see that there is no leader")
 
 
 def roll_restore_back(site, random):
@@ -75,12 +75,12 @@ def roll_restore_back(site, random):
     site.expect_health(site.major, settings)
 
 
-def killed_upgrade(site, mode):
+def killed_upgrade(site):
     """Returns the plan, and the dynamic configuration before it."""
     site.execute(site.leader(), MANY_TABLES)
     site.back_up()
     site.settle()
-    settings, plan = site.settings(), Plan(site, "upgrade", "--to", release(site, NEW), "--mode", mode)
+    settings, plan = site.settings(), Plan(site, "upgrade", "--to", release(site, NEW), "--mode", "link")
     plan.kill(restores_schema)
     expect(plan.killed_in == plan.number_of("upgrade-data"), "the lab killed the script in another step than that of pg_upgrade")
     return plan, settings
@@ -89,7 +89,7 @@ def killed_upgrade(site, mode):
 def resume_upgrade(site, _):
     """kills an upgrade while pg_upgrade runs, and resumes it"""
     site.open(versioned=True)
-    plan, settings = killed_upgrade(site, "link")
+    plan, settings = killed_upgrade(site)
 
     def configure():
         site.use(NEW)
@@ -102,8 +102,8 @@ def resume_upgrade(site, _):
 def roll_upgrade_back(site, _):
     """kills an upgrade while pg_upgrade runs, and rolls it back"""
     site.open()
-    plan, settings = killed_upgrade(site, "link")
+    plan, settings = killed_upgrade(site)
+    expect(site.primary.runs_version(NEW), "the kill has left no server of the new version behind")
     plan.roll_back(unconfigure=lambda: "done")
-    left = site.primary.shell(f"pgrep --list-full --full '^{site.primary.bin_dir(NEW)}/'").stdout
-    expect(not left, f"programs of the new version still run: {left}")
+    expect(not site.primary.runs_version(NEW), "the server that pg_upgrade has started still runs")
     site.expect_health(site.major, settings)

@@ -103,8 +103,8 @@ class Plan:
         run, last = self.go_on(**manual), len(self.json["steps"])
         expect(run.code == 0, "the script failed")
         check = self.check("--done", last)
-        expect(check.code == 0 and check.stdout.startswith("DONE"), "plan --check does not say DONE after the last step")
-        expect(self.check("--done", last + 1).code == 2, "plan --check accepts a step that does not exist")
+        self.site.expect_answer(check.code == 0 and check.stdout.startswith("DONE"), "plan --check does not say DONE after the last step")
+        self.site.expect_answer(self.check("--done", last + 1).code == 2, "plan --check accepts a step that does not exist")
         again = self.execute()
         expect(again.code == 0 and not steps_begun(again.output), "a finished script does not just say so")
 
@@ -134,8 +134,12 @@ class Plan:
     def look(self):
         """While the script waits in a manual step, the plan is neither finished nor off its course."""
         check = self.check()
-        expect(check.code in (0, 3) and not check.stdout.startswith("DONE"), "plan --check contradicts a script that waits")
+        self.site.expect_answer(is_under_way(check), "plan --check contradicts a script that waits")
         return "done"
+
+
+def is_under_way(check):
+    return check.code in (0, 3) and not check.stdout.startswith("DONE")
 
 
 def read(process, kill_when):

@@ -71,11 +71,11 @@ def play(name, options):
             if not isinstance(error, Miss):
                 traceback.print_exc()
             site.print_logs()
-            return str(error).splitlines() or [repr(error)]
+            site.misses += str(error).splitlines() or [repr(error)]
         finally:
             if options.keep:
                 keep(site, options.keep / name)
-    return []
+    return site.misses
 
 
 def keep(site, folder):
