@@ -121,13 +121,15 @@ impl CheckedOptions {
     pub(super) fn evidence(&self, judge: &Judge) -> InputOptions {
         let mut input = self.selected(judge, None);
         input.selection.entries = Entries::All;
+        input.selection.needs_state = !input.is_live();
         input
     }
 
     /// The input without what the settings leave out.
     pub(super) fn selected(&self, Judge { found, .. }: &Judge, past: Option<(Past, PathBuf)>) -> InputOptions {
         let by = found.file.clone().map(|file| (found.settings.clone(), file));
-        let selection = Selection { entries: Entries::OfRepository, by, past, renders: self.render };
+        let selection =
+            Selection { entries: Entries::OfRepository, by, past, renders: self.render, needs_state: false };
         InputOptions { selection, ..self.input.clone() }
     }
 }

@@ -8,6 +8,7 @@ use crate::cli::rule_options::{RuleOptions, SelectOptions};
 use crate::cli::settings_options::Found;
 use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
+use crate::evidence::pins::Pinned;
 use crate::rules::causes::pages::CausePages;
 use crate::rules::registry::Registry;
 
@@ -22,17 +23,12 @@ pub struct Judge {
 }
 
 impl Judge {
-    /// What options give outranks the settings.
+    /// Loads the rules that the options and the settings name.
     pub(super) fn new(found: Found, rules: &RuleOptions, given: Given) -> Result<Self, Failure> {
         let settings = &found.settings;
         let registry =
             rules.registry_with(settings.rule_folders().map(|folder| folder.to_string_lossy().into_owned()))?;
         settings.check_names(&registry)?;
-        let given = Given {
-            patroni: given.patroni.or(settings.patroni()),
-            postgres: given.postgres.or(settings.postgres()),
-            ..given
-        };
         Ok(Self {
             accepted: Vec::new(),
             found,
@@ -63,6 +59,10 @@ impl Judge {
     /// An input, ready to be judged.
     pub(super) fn analysis(&self, mut snapshot: Snapshot) -> Analysis {
         let settings = self.found.clone().join(&mut snapshot);
+        if let Some(file) = &self.found.file {
+            let versions = Pinned { patroni: settings.patroni(), postgres: settings.postgres() };
+            snapshot.apply_settings_versions(file, versions, self.given);
+        }
         Analysis::with_causes(snapshot, self.given, self.causes.as_ref())
             .with_rules(Arc::clone(&self.registry))
             .with_settings(settings)

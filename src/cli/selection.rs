@@ -1,11 +1,20 @@
 //! Which files of an input are read.
 
-use std::path::PathBuf;
+mod file_role;
+mod needed_files;
 
+use std::path::PathBuf;
+use std::sync::Once;
+
+use crate::cli::Failure;
+use crate::cli::files::leave_out_standard_output;
+use crate::cli::selection::needed_files::ExcludingInput;
 use crate::input::offline::revision::Past;
 use crate::input::offline::{self, Entries, InputError};
+use crate::input::source_map::one_line;
 use crate::input::{RawFile, Unread};
 use crate::rules::settings::Settings;
+use crate::words::phrase::counted;
 
 /// Which of the files below the paths count, and how.
 #[derive(Clone, Debug, Default)]
@@ -18,25 +27,39 @@ pub struct Selection {
     pub past: Option<(Past, PathBuf)>,
     /// Whether Helm and Kustomize are run.
     pub renders: bool,
+    /// Whether the command asks for the state of a cluster, and has only these files for it.
+    pub needs_state: bool,
 }
 
 impl Selection {
+    /// The files at these paths. Those that the settings leave out are empty, and have the reason.
     pub(super) fn read(&self, paths: &[String]) -> Result<Vec<RawFile>, InputError> {
-        Ok(self.apply(offline::read_entries(paths, self.entries)?))
-    }
-
-    /// Empties the files that are left out, with the reason.
-    fn apply(&self, mut files: Vec<RawFile>) -> Vec<RawFile> {
+        let mut files = offline::read_entries(paths, self.entries)?;
+        leave_out_standard_output(&mut files);
         if let Some((past, run_in)) = &self.past {
             files = past.of(files, run_in);
         }
-        let Some((settings, name)) = &self.by else { return files };
-        let is_own = |file: &RawFile| settings.home.is_file(&file.name, name);
-        let mut files: Vec<RawFile> = files.into_iter().filter(|file| !is_own(file)).collect();
-        for file in files.iter_mut().filter(|file| settings.excludes(&file.name)) {
-            let unread = Some(Unread::Deselected(format!("{name} leaves it out")));
+        let Some((settings, settings_file)) = &self.by else { return Ok(files) };
+        files.retain(|file| !settings.home.is_file(&file.name, settings_file));
+        let needed = ExcludingInput::new(&files, settings).needed_files(paths, self.needs_state);
+        warn_of_needed_files(settings_file, &Vec::from_iter(needed.iter().map(String::as_str)));
+        for file in files.iter_mut().filter(|file| settings.excludes(&file.name) && !needed.contains(&file.name)) {
+            let unread = Some(Unread::Deselected(format!("{settings_file} leaves it out")));
             *file = RawFile { name: std::mem::take(&mut file.name), unread, ..RawFile::default() };
         }
-        files
+        Ok(files)
     }
+}
+
+/// Says that `exclude` was not applied to these files.
+fn warn_of_needed_files(settings_file: &str, names: &[&str]) {
+    // --watch, --fix and --fleet read many times in one run.
+    static WARNING: Once = Once::new();
+    let files = match names {
+        [] => return,
+        [only] => one_line(only).into_owned(),
+        [first, others @ ..] => format!("{} and {}", one_line(first), counted(others.len(), "more file")),
+    };
+    let message = format!("{settings_file} excludes {files}, but the state of a cluster is always read in full");
+    WARNING.call_once(|| Failure::new(message).warn());
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::evidence::inferred_releases::InferredReleases;
 use crate::evidence::node::{Given, Node};
+use crate::evidence::settings_versions::SettingsVersionUse;
 use crate::evidence::{ClusterSnapshot, Snapshot};
 use crate::model::version::PatroniVersion;
 
@@ -38,6 +39,8 @@ pub enum InputAssumption {
     },
     /// This major of PostgreSQL, which patrolint does not know, behaves like the newest known one.
     UnknownMajor(u8),
+    /// A version in `patrolint.yml` stands in for what the members run, or gives way to it.
+    SettingsVersion(SettingsVersionUse),
 }
 
 impl InputAssumption {
@@ -59,8 +62,10 @@ impl InputAssumption {
             releases.extend(cluster.inferred_releases.iter().flat_map(|inferred| &inferred.possible));
         }
         if given.patroni.is_none() {
-            releases.extend(snapshot.configurations.iter().filter_map(|file| file.pinned.patroni));
-            releases.extend(snapshot.clusters.iter().chain(&snapshot.drafts).filter_map(|it| it.pinned.patroni));
+            let files = snapshot.configurations.iter();
+            releases.extend(files.filter_map(|file| file.settings_versions.patroni.or(file.pinned.patroni)));
+            let clusters = snapshot.clusters.iter().chain(&snapshot.drafts);
+            releases.extend(clusters.filter_map(|it| it.settings_versions.patroni.or(it.pinned.patroni)));
         }
         releases.into_iter().filter(|release| !release.is_known()).map(Self::UnknownRelease)
     }

@@ -30,6 +30,8 @@ pub struct Given {
 pub enum Origin {
     /// The command line.
     CommandLine,
+    /// `patrolint.yml`. It states a version only for a cluster that does not show one.
+    Settings,
     /// The member's own answer of its REST API.
     Rest,
     /// The member's key in the DCS.
@@ -120,11 +122,14 @@ impl<'a> Node<'a> {
         });
         let in_key = key.and_then(|key| release_in(key.json.as_deref()?.get("version")));
         let inferred = of_cluster.and_then(|(cluster, name)| cluster.inferred_releases.as_ref()?.only_release_of(name));
+        let settings = cluster.map(|it| it.settings_versions).or(configuration.map(|it| it.settings_versions));
+        let settings = settings.unwrap_or_default();
         Self {
             key,
             rest,
             release: Fact::of([
                 (Origin::CommandLine, stated.or(given.patroni)),
+                (Origin::Settings, settings.patroni),
                 (Origin::Rest, own.and_then(|own| release_in(own.at(&["patroni", "version"])))),
                 (Origin::MemberKey, in_key),
                 (Origin::Input, printed.and_then(|printed| printed.patroni.as_ref()?.parse().ok())),
@@ -133,6 +138,7 @@ impl<'a> Node<'a> {
             ]),
             postgres: Fact::of([
                 (Origin::CommandLine, given.postgres),
+                (Origin::Settings, settings.postgres),
                 (Origin::Rest, own.and_then(server_version)),
                 (Origin::Input, of_cluster.and_then(|(cluster, name)| probed_version(cluster.probes.sql.get(name)?))),
                 (Origin::Input, printed.and_then(|printed| printed.postgres.as_ref()?.parse().ok())),
@@ -184,7 +190,7 @@ impl ClusterSnapshot {
     /// else the newest that a member states; `None`: no input states any.
     pub fn deciding_release(&self, given: Given) -> Option<PatroniVersion> {
         let of = |name: &str| Node::of(Some(self), Some(name), None, given).release.value();
-        let of_leader = given.patroni.or_else(|| of(self.leader()?));
+        let of_leader = given.patroni.or(self.settings_versions.patroni).or_else(|| of(self.leader()?));
         of_leader.or_else(|| self.member_names().into_iter().filter_map(of).max())
     }
 
@@ -212,11 +218,12 @@ impl ClusterSnapshot {
         preferred.into_iter().flatten().chain(self.probes.sql.values())
     }
 
-    /// The version of PostgreSQL of the cluster, by its REST answers: the leader's, else that of another member. Without them, by a probe.
+    /// The version of PostgreSQL of the cluster, by its REST answers: the leader's, else that of another member. Without them, by a probe
+    /// or by `patrolint.yml`.
     pub fn postgres(&self) -> Option<PostgresVersion> {
         let of = |name: &str| server_version(self.rest.get(name)?.own(name)?);
         let answered = self.leader().and_then(of).or_else(|| self.rest.keys().find_map(|name| of(name)));
-        answered.or_else(|| self.probes.sql.values().find_map(probed_version))
+        answered.or_else(|| self.probes.sql.values().find_map(probed_version)).or(self.settings_versions.postgres)
     }
 }
 

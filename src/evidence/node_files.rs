@@ -121,8 +121,21 @@ impl LocalConfiguration {
         let text = |name: &str| document.as_ref()?.get(name)?.as_str().map(str::to_owned);
         let (node, scope) = (text("name"), text("scope"));
         let made_of = MadeOf::OneFile;
-        let (container, pod, pinned) = Default::default();
-        Self { source, node, scope, document, error, made_of, environment: None, cluster: None, container, pod, pinned }
+        let (container, pod, pinned, settings_versions) = Default::default();
+        Self {
+            source,
+            node,
+            scope,
+            document,
+            error,
+            made_of,
+            environment: None,
+            cluster: None,
+            container,
+            pod,
+            pinned,
+            settings_versions,
+        }
     }
 
     /// The files that it is made of, in the order in which Patroni reads them; `None`: it is started without any.

@@ -326,6 +326,7 @@ impl Collector<'_> {
 fn of_origin<T: std::fmt::Display>(statement: Statement<T>) -> Voice {
     let place = match statement.origin {
         Origin::CommandLine => "command line",
+        Origin::Settings => "patrolint.yml",
         Origin::Rest => "REST answer",
         Origin::MemberKey => "member key",
         Origin::Configuration => "paths in patroni.yml",

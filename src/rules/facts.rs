@@ -267,7 +267,7 @@ impl<'a> Outline<'a> {
             // Of the server that they belong to no more is known than what all others have in common.
             let mut versions = scenes.iter().filter_map(|it| postgres(it.cluster, &it.configurations, given));
             let first = versions.next().filter(|first| versions.all(|other| other.major() == first.major()));
-            let given = Given { postgres: given.postgres.or(first), ..given };
+            let given = Given { postgres: given.postgres.or(first).or(snapshot.settings_versions.postgres), ..given };
             let of_file =
                 |file: &AccessFile| Self { is_draft: true, access_file: Some(*file), given, ..scene(None, Vec::new()) };
             scenes.extend(snapshot.access_files.iter().map(of_file));
@@ -326,7 +326,11 @@ impl<'a> Scene<'a> {
         };
         scene.patroni = match cluster {
             Some(cluster) => cluster.deciding_release(given).or(cluster.pinned.patroni),
-            None => given.patroni.or_else(|| common_release(&scene.configurations)),
+            None => {
+                let first = scene.configurations.first();
+                let of_settings = first.map_or(snapshot.settings_versions, |file| file.settings_versions);
+                given.patroni.or(of_settings.patroni).or_else(|| common_release(&scene.configurations))
+            }
         };
         if let Some(dcs) = cluster.and_then(|cluster| cluster.dcs.as_ref()) {
             scene.loaded = Some(Cluster::load(&dcs.keys, Behaviours::of(scene.version())));

@@ -3,6 +3,7 @@
 use crate::evidence::coverage::{Coverage, Layer, LayerCoverage};
 use crate::evidence::inferred_releases::{InferredReleases, ReleaseSource};
 use crate::evidence::input_assumptions::InputAssumption;
+use crate::evidence::settings_versions::{SettingsVersionOutcome, SettingsVersionUse};
 use crate::input::source_map::one_line;
 use crate::model::guarantee::Guarantee;
 use crate::model::postgresql::parameter::KNOWN_MAJORS;
@@ -51,6 +52,7 @@ pub fn assumption(assumption: &InputAssumption) -> String {
         InputAssumption::UnknownMajor(major) => {
             format!("PostgreSQL {major}, which patrolint does not know, behaves like {}.", KNOWN_MAJORS.end())
         }
+        InputAssumption::SettingsVersion(usage) => settings_version(usage),
         InputAssumption::DefaultSettings => {
             "The settings are Patroni's defaults, apart from what the roles show (add the output of patronictl show-config \
              to check yours)."
@@ -86,6 +88,20 @@ pub fn assumption(assumption: &InputAssumption) -> String {
                 ReleaseSource::Patronictl => format!("The members run Patroni {releases}, like patronictl."),
                 ReleaseSource::Text => format!("The members run Patroni {releases}, as the text says."),
             }
+        }
+    }
+}
+
+fn settings_version(SettingsVersionUse { file, software, version, outcome }: &SettingsVersionUse) -> String {
+    let (file, software) = (one_line(file), software.name());
+    match outcome {
+        SettingsVersionOutcome::Used => format!("The members run {software} {version}, as {file} says."),
+        SettingsVersionOutcome::Reported(versions) => {
+            let versions = crate::words::phrase::listed(&Vec::from_iter(versions.iter().cloned()));
+            format!("Members run {software} {versions}, as they report, although {file} says {version}.")
+        }
+        SettingsVersionOutcome::RuledOut => {
+            format!("The members do not run {software} {version} as {file} says, because the input rules that out.")
         }
     }
 }

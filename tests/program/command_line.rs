@@ -144,9 +144,10 @@ fn sibling_commands_take_the_same_options() {
 fn a_prediction_reads_settings_only_on_request() {
     let top = folder("settings-on-request");
     let settings = file(&top, "patrolint.yml", "patroni_version: 4.0.5\n");
-    let dump = fs::read("fixtures/captured/quorum-415-3n-nc1/dcs/etcdctl-get.json").expect("a recorded dump");
-    let question = format!("predict switchover --candidate pg2 '{}'", file(&top, "dump.json", dump));
-    run(&question).exits(0);
+    // A table does not show the version.
+    let table = fs::read("fixtures/captured/quorum-405-3n-nc1/patronictl/list.txt").expect("a recorded table");
+    let question = format!("predict switchover --candidate pg2 '{}'", file(&top, "list.txt", table));
+    run(&question).exits(3);
     run(&format!("{question} --settings '{settings}'")).exits(1);
 }
 
@@ -230,7 +231,9 @@ fn the_extension_chooses_the_format() {
         let run = check(&format!("{options}{name}"));
         assert_eq!(run.stderr.starts_with("warning: "), warns, "{name}: {}", run.stderr);
         let written = fs::read_to_string(top.join(name)).expect("the file is written");
-        assert_eq!(written, check(&format!("-f {format}")).stdout, "{name}");
+        let is_mark = |line: &&str| line.contains("Written by patrolint. Checksum: ");
+        let unmarked: String = written.split_inclusive('\n').filter(|line| !is_mark(line)).collect();
+        assert_eq!(unmarked, check(&format!("-f {format}")).stdout, "{name}");
     }
 }
 

@@ -7,4 +7,5 @@ pub mod findings_text;
 pub mod fixes;
 pub mod hosts;
 pub mod pages;
+pub mod precedence;
 pub mod settings;
