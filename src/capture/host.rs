@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
+use std::path::PathBuf;
 
 use crate::input::offline;
 use crate::input::online::discovery;
 use crate::input::online::host::node::{NodeSettings, Postmaster, read_text};
-use crate::input::online::host::process::PatroniProcess;
+use crate::input::online::host::process::{PatroniProcess, Process};
 use crate::input::online::host::{self, is_own_address};
 use crate::input::source_map::SourceMap;
 use crate::model::config::connection;
@@ -32,6 +33,26 @@ pub fn is_this_host(settings: &Section) -> bool {
     let mut addresses = ["postgresql.connect_address", "restapi.connect_address", "postgresql.listen"].into_iter();
     let address = addresses.find_map(|route| node.get(route));
     !is_of_another && (Postmaster::of(&data_dir).is_some() || address.is_some_and(is_own_address))
+}
+
+/// A Patroni on this machine whose configuration can be read.
+pub(super) struct RunningPatroni {
+    pub process: Process,
+    /// Whether it is the member that was asked for.
+    pub is_own: bool,
+    /// Its `log.dir`.
+    pub log_directory: Option<PathBuf>,
+}
+
+/// Those that run here, compared with the member of these settings.
+pub(super) fn running_patronis(settings: &Section) -> Vec<RunningPatroni> {
+    let node = node_settings(settings);
+    let running = |other: NodeSettings| {
+        let patroni = other.patroni.as_ref()?;
+        let log_directory = other.get("log.dir").and_then(|path| patroni.resolve(path));
+        Some(RunningPatroni { process: patroni.process, is_own: is_same_member(&node, &other), log_directory })
+    };
+    running_members().into_iter().filter_map(running).collect()
 }
 
 /// Reads this machine.
@@ -117,8 +138,11 @@ fn running_members() -> Vec<NodeSettings> {
 }
 
 fn own_patroni(node: &NodeSettings, running: &[NodeSettings]) -> Option<PatroniProcess> {
+    running.iter().find(|other| is_same_member(node, other))?.patroni.clone()
+}
+
+fn is_same_member(node: &NodeSettings, running: &NodeSettings) -> bool {
     // A name that only the daemon's environment sets is not in the given configuration.
-    let agrees = |other: &NodeSettings, route: &str| node.get(route).is_none_or(|own| other.get(route) == Some(own));
-    let is_own = |other: &&NodeSettings| ["scope", "name", "postgresql.data_dir"].iter().all(|it| agrees(other, it));
-    running.iter().find(is_own)?.patroni.clone()
+    let agrees = |route: &str| node.get(route).is_none_or(|own| running.get(route) == Some(own));
+    ["scope", "name", "postgresql.data_dir"].into_iter().all(agrees)
 }

@@ -5,14 +5,16 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use regex::Regex;
+
 use crate::capture::log_excerpt::{Excerpt, Period, Selection};
-use crate::capture::log_places::{self, Installation, LogPlace, PlaceGroups};
+use crate::capture::log_places::{self, Installation, LogPlace, ProgramLogs};
 use crate::capture::logs::{MemberLogs, is_log};
+use crate::capture::{Picture, Target};
 use crate::input::offline::reason;
 use crate::input::online::clock::Stopwatch;
 use crate::input::online::journal::{self, JournalQuery};
 use crate::input::online::log_files::LogFile;
-use crate::input::online::settings::Dcs;
 use crate::parse::capture_additions::{LogSource, NOT_A_LOG};
 
 /// How long the logs of one program are read, in milliseconds.
@@ -20,6 +22,9 @@ const LIMIT_MS: u64 = 15_000;
 
 /// The most files of one program.
 const MAX_FILES: usize = 50;
+
+/// Why a usual place is not read.
+const OF_OTHERS: &str = "another instance on this host writes there";
 
 /// A program whose log is collected.
 #[derive(Clone, Copy, Debug)]
@@ -46,6 +51,9 @@ struct Collector<'a> {
 /// The search for the logs of one program.
 struct Search {
     program: LoggingProgram,
+    places: ProgramLogs,
+    /// Whether the place that is tried is only a usual one.
+    is_guessing: bool,
     watch: Stopwatch,
     bytes_left: usize,
     files: usize,
@@ -55,20 +63,22 @@ struct Search {
     is_incomplete: bool,
 }
 
-/// Collects the logs of a member, of etcd and of the kernel. They still have their secrets.
-pub fn collect(installation: &Installation, dcs: &Dcs, period: &Period) -> MemberLogs {
-    let mut collector =
-        Collector { period, logs: MemberLogs::new(installation.member(), period), seen: HashSet::new() };
-    let is_member = collector.logs.sources.member.is_some() && installation.is_here();
+/// Collects the logs of the target's member on this host, of its etcd and of the kernel. They still have their secrets.
+pub fn collect(installation: &Installation, target: &Target, picture: &Picture, period: &Period) -> MemberLogs {
+    // With --scope, the configuration can be only the way to the DCS.
+    let member = installation.member().filter(|_| !installation.is_of_other_scope(target.scope.as_deref()));
+    let mut collector = Collector { period, logs: MemberLogs::new(member.clone(), period), seen: HashSet::new() };
+    let is_member = member.is_some() && installation.is_here();
     if is_member {
         collector.add_member(installation);
     } else {
-        collector.logs.sources.missing.push(match installation.member() {
+        collector.logs.sources.missing.push(match member {
             Some(_) => "its Patroni and its data directory are not on this host".to_owned(),
-            None => "the configuration is not that of a member".to_owned(),
+            None => "the configuration is not that of a member of this cluster".to_owned(),
         });
     }
-    let has_etcd = log_places::etcd(dcs).is_some_and(|places| collector.search(ETCD, places).is_found);
+    let etcd = log_places::etcd::logs(&target.dcs, &listed_dcs_servers(picture));
+    let has_etcd = etcd.is_some_and(|places| collector.search(ETCD, places).is_found);
     // What the kernel of a workstation says would only mislead.
     if is_member || has_etcd {
         collector.search(KERNEL, log_places::kernel());
@@ -76,14 +86,24 @@ pub fn collect(installation: &Installation, dcs: &Dcs, period: &Period) -> Membe
     collector.logs
 }
 
+/// The URLs of the servers that the DCS has listed.
+fn listed_dcs_servers(picture: &Picture) -> Vec<String> {
+    let Some(folder) = picture.cluster_folders().pop() else { return Vec::new() };
+    let document = picture.json(&folder, "dcs/servers.json");
+    let servers = document["servers"].as_array().into_iter().flatten();
+    servers.filter_map(|server| server["endpoint"].as_str()).map(str::to_owned).collect()
+}
+
 impl Collector<'_> {
     fn add_member(&mut self, installation: &Installation) {
-        let own = installation.patroni_log().map(|place| self.search(PATRONI, vec![vec![place]]));
+        let own = installation.patroni_log().map(|places| self.search(PATRONI, places));
         let output = self.search(OUTPUT, installation.patroni_output());
         let separate;
         let postgresql = if output.is_found && installation.postgresql_logs_to_output() {
             // Only the files of a collector that was turned off in the period can add something.
-            self.search(POSTGRESQL, installation.postgresql().into_iter().take(1).collect());
+            let mut places = installation.postgresql();
+            places.groups.truncate(1);
+            self.search(POSTGRESQL, places);
             self.logs.sources.sources.retain(|source| source.program != POSTGRESQL.name || source.file.is_some());
             &output
         } else {
@@ -99,9 +119,18 @@ impl Collector<'_> {
         }
     }
 
-    fn search(&mut self, program: LoggingProgram, groups: PlaceGroups) -> Search {
-        let (watch, bytes_left) = (Stopwatch::start(), program.max_bytes);
-        let mut search = Search { program, watch, bytes_left, files: 0, is_found: false, is_incomplete: false };
+    fn search(&mut self, program: LoggingProgram, places: ProgramLogs) -> Search {
+        let groups = places.groups.clone();
+        let mut search = Search {
+            program,
+            places,
+            is_guessing: false,
+            watch: Stopwatch::start(),
+            bytes_left: program.max_bytes,
+            files: 0,
+            is_found: false,
+            is_incomplete: false,
+        };
         let mut tried = Vec::new();
         for group in groups {
             for place in group {
@@ -113,26 +142,48 @@ impl Collector<'_> {
             if search.is_found {
                 break;
             }
+            search.is_guessing = true;
         }
         search
     }
 
     fn try_place(&mut self, search: &mut Search, place: &LogPlace) {
         match place {
-            LogPlace::Files(directory, prefix) => self.add_files(search, directory, prefix, &[]),
-            LogPlace::Syslog(name, marks) => self.add_files(search, Path::new("/var/log"), name, marks),
+            LogPlace::Files(directory, prefix) => self.add_files(search, directory, prefix, None, &[]),
+            LogPlace::SharedDirectory(directory, filename) => {
+                self.add_files(search, directory, filename.prefix(), filename.pattern(), &[]);
+            }
+            LogPlace::Syslog(name, _) if search.places.is_used_by_others(place) => {
+                self.note(search, format!("/var/log/{name}*"), OF_OTHERS.to_owned());
+            }
+            LogPlace::Syslog(name, tag) => {
+                let marks = [format!(" {tag}["), format!(" {tag}:")];
+                self.add_files(search, Path::new("/var/log"), name, None, &marks.each_ref().map(String::as_str));
+            }
+            LogPlace::Journal(query) if search.places.is_used_by_others(place) => {
+                self.note(search, query.describe(), OF_OTHERS.to_owned());
+            }
             LogPlace::Journal(query) => self.add_journal(search, query),
             LogPlace::Unreadable(why) => self.note(search, "the output of the process".to_owned(), (*why).to_owned()),
         }
     }
 
-    fn add_files(&mut self, search: &mut Search, directory: &Path, prefix: &str, marks: &[&str]) {
+    /// Adds the files whose names begin with `prefix` and match `names`. With `marks`, only the lines that have one are taken.
+    fn add_files(&mut self, search: &mut Search, directory: &Path, prefix: &str, names: Option<Regex>, marks: &[&str]) {
         let pattern = format!("{}*", directory.join(prefix).display());
-        let files = match LogFile::list(directory, prefix) {
+        let mut files = match LogFile::list(directory, prefix) {
             Ok(files) if files.is_empty() => return self.note(search, pattern, problem(&ErrorKind::NotFound.into())),
             Ok(files) => files,
             Err(error) => return self.note(search, pattern, problem(&error)),
         };
+        let is_named_so = |path: &Path| {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            names.as_ref().is_none_or(|names| names.is_match(&name))
+        };
+        files.retain(|file| is_named_so(&file.path) && !search.places.is_file_of_others(&file.path));
+        if files.is_empty() {
+            return self.note(search, pattern, OF_OTHERS.to_owned());
+        }
         let recent = files.iter().take_while(|file| self.period.since <= file.modified).count();
         if recent == 0 {
             // An idle PostgreSQL can be silent for days. A file of a Patroni that runs would not be that old.
@@ -190,6 +241,9 @@ impl Collector<'_> {
         if !excerpt.text.is_empty() && !is_log(&excerpt.text) {
             return self.note(search, from, NOT_A_LOG.to_owned());
         }
+        if search.is_guessing && search.program.name == PATRONI.name && self.is_of_other_member(&excerpt.text) {
+            return self.note(search, from, "it is the log of another member".to_owned());
+        }
         let cut = excerpt.is_cut.then(|| "earlier lines are left out for lack of room".to_owned());
         let problem = excerpt.error.as_ref().map(problem).or(cut);
         search.is_found = true;
@@ -205,6 +259,14 @@ impl Collector<'_> {
             self.logs.files.push((name, excerpt.text));
         }
         self.logs.sources.sources.push(source);
+    }
+
+    /// Patroni names itself in each HA loop, which identifies the log of a process that no longer runs.
+    fn is_of_other_member(&self, text: &str) -> bool {
+        let after_phrase = |phrase| text.split(phrase).skip(1);
+        let writers = after_phrase("; I am ").chain(after_phrase(". I am ("));
+        let mut names = writers.filter_map(|rest| rest.split([')', '"', '\r', '\n']).next()).peekable();
+        names.peek().is_some() && names.all(|name| Some(name) != self.logs.sources.member.as_deref())
     }
 
     /// Notes a place that gave nothing.

@@ -1,11 +1,15 @@
 //! Where the logs of a member are on this host, by its configuration and its running processes.
 
+pub(super) mod etcd;
+
 use std::path::{Path, PathBuf};
 
+use regex::Regex;
+
+use crate::capture::host::{self, RunningPatroni};
 use crate::input::offline::read_regular;
 use crate::input::online::journal::JournalQuery;
 use crate::input::online::log_files::{self, Destination, LogWriter};
-use crate::input::online::settings::Dcs;
 use crate::model::config::effective::{Section, Setting};
 use crate::parse::python;
 
@@ -14,16 +18,89 @@ use crate::parse::python;
 pub(super) enum LogPlace {
     /// The files in a directory whose names begin like this, which includes the rotated ones.
     Files(PathBuf, String),
-    /// The lines with one of these marks in the files of syslog with this name.
-    Syslog(&'static str, &'static [&'static str]),
+    /// The files that PostgreSQL writes with this `log_filename`, in a directory that other servers can use, too.
+    SharedDirectory(PathBuf, LogFilename),
+    /// The lines of the program with this tag in the files of syslog with this name.
+    Syslog(&'static str, String),
     /// The journal, or the kernel's buffer.
     Journal(JournalQuery),
     /// The output of a process, which cannot be read for this reason.
     Unreadable(&'static str),
 }
 
-/// The places of one program. A later group is tried only if the earlier ones have no log.
-pub(super) type PlaceGroups = Vec<Vec<LogPlace>>;
+/// Where the log of one program is searched for. A host can run the same program for other clusters.
+#[derive(Debug, Default)]
+pub(super) struct ProgramLogs {
+    /// The first group has the known places, and the others the usual ones. A group is tried only if the earlier ones have no log.
+    pub groups: Vec<Vec<LogPlace>>,
+    /// Where the other running instances of the program write.
+    of_others: Vec<LogPlace>,
+    /// Whether syslog tells it from those.
+    has_own_syslog_tag: bool,
+}
+
+impl ProgramLogs {
+    pub(super) fn new(groups: Vec<Vec<LogPlace>>, of_others: Vec<LogPlace>) -> Self {
+        Self { groups, of_others, has_own_syslog_tag: false }
+    }
+
+    fn known(&self) -> &[LogPlace] {
+        self.groups.first().map_or(&[], Vec::as_slice)
+    }
+
+    /// Whether a usual place has the lines of another instance.
+    pub(super) fn is_used_by_others(&self, place: &LogPlace) -> bool {
+        match place {
+            // Syslog has one tag for all instances, and the process IDs of the past are unknown.
+            LogPlace::Syslog(..) => !self.of_others.is_empty() && !self.has_own_syslog_tag,
+            _ => self.of_others.contains(place) && !self.known().contains(place),
+        }
+    }
+
+    /// Whether a file is the log of another instance, or a rotated one. The longer name decides, as between `db.log` and `db.log.b`.
+    pub(super) fn is_file_of_others(&self, file: &Path) -> bool {
+        let best_match = |places: &[LogPlace]| places.iter().filter_map(|place| place.matched_length(file)).max();
+        best_match(self.known()) < best_match(&self.of_others)
+    }
+}
+
+impl LogPlace {
+    /// The length of the name of this place, if a file has that name or is rotated from it.
+    fn matched_length(&self, file: &Path) -> Option<usize> {
+        let Self::Files(directory, name) = self else { return None };
+        let rest = file.file_name()?.to_str()?.strip_prefix(name)?;
+        let is_match = !rest.starts_with(char::is_alphanumeric) && log_files::is_same_path(directory, file.parent()?);
+        is_match.then_some(name.len())
+    }
+}
+
+/// A value of PostgreSQL's `log_filename`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct LogFilename(String);
+
+impl LogFilename {
+    /// How the names of all its files begin. csvlog and jsonlog replace the ending `.log`.
+    pub(super) fn prefix(&self) -> &str {
+        self.0.split('%').next().unwrap_or_default().trim_end_matches(".log")
+    }
+
+    /// Matches the names of its files. Debian's `postgresql-15-main.log` begins like `postgresql-%Y.log`, but does not match.
+    pub(super) fn pattern(&self) -> Option<Regex> {
+        let mut parts = self.0.trim_end_matches(".log").split('%');
+        let mut pattern = format!("^{}", regex::escape(parts.next()?));
+        for part in parts {
+            let mut letters = part.chars();
+            pattern += match letters.next() {
+                Some('Y' | 'G') => r"\d{4}",
+                Some('a' | 'A' | 'b' | 'B') => r"\D+",
+                Some('d' | 'H' | 'm' | 'M' | 'S' | 'y') => r"\d{2}",
+                _ => ".*",
+            };
+            pattern += &regex::escape(letters.as_str());
+        }
+        Regex::new(&pattern).ok()
+    }
+}
 
 /// A member as it is installed on this host.
 #[derive(Debug)]
@@ -31,24 +108,39 @@ pub struct Installation {
     settings: Section,
     configuration: Option<PathBuf>,
     patroni: Option<LogWriter>,
+    /// Where the Patroni processes of other members write.
+    of_other_patronis: Vec<LogPlace>,
 }
 
 impl Installation {
     /// Looks for the Patroni that runs with the configuration at `path`, whose content is `settings`.
     pub fn of(path: Option<&str>, settings: Section) -> Self {
         let configuration = path.map(PathBuf::from);
-        let mut processes = LogWriter::of_program("patroni");
-        let is_alone = processes.len() == 1;
-        processes.retain(|process| {
-            let arguments = process.arguments_of("patroni").unwrap_or_default();
-            let is_own = |argument: &String| {
-                let path = process.directory().unwrap_or_default().join(argument);
-                configuration.as_ref().is_some_and(|own| log_files::is_same_path(own, &path))
+        let (processes, readable) = (LogWriter::of_program("patroni"), host::running_patronis(&settings));
+        let (is_alone, is_identified) = (processes.len() == 1, readable.iter().any(|it| it.is_own));
+        let (mut patroni, mut of_other_patronis) = (None, Vec::new());
+        for process in processes {
+            let running = readable.iter().find(|it| it.process == process.process);
+            let is_own = match is_identified {
+                true => Some(running.is_some_and(|it| it.is_own)),
+                false => is_started_with(&process, configuration.as_deref(), running, is_alone),
             };
-            // Without an argument, Patroni has its configuration from the environment.
-            arguments.iter().any(is_own) || arguments.is_empty() && is_alone
-        });
-        Self { settings, configuration, patroni: processes.into_iter().next() }
+            match is_own {
+                Some(true) => _ = patroni.get_or_insert(process),
+                Some(false) => {
+                    let directory = running.and_then(|it| it.log_directory.clone());
+                    of_other_patronis.extend(outputs_of(&process).chain(directory.map(patroni_log_in)));
+                }
+                None => {}
+            }
+        }
+        Self { settings, configuration, patroni, of_other_patronis }
+    }
+
+    /// Whether the configuration is of another cluster than this one.
+    pub(super) fn is_of_other_scope(&self, scope: Option<&str>) -> bool {
+        let own = self.settings.get("scope").map(|own| python::str(&own.value()));
+        own.zip(scope).is_some_and(|(own, scope)| own != scope)
     }
 
     /// The name of the member; `None`: the configuration is patronictl's.
@@ -63,12 +155,13 @@ impl Installation {
     }
 
     /// Where Patroni's `log.dir` is.
-    pub(super) fn patroni_log(&self) -> Option<LogPlace> {
-        Some(LogPlace::Files(self.path(&["log", "dir"])?, "patroni.log".to_owned()))
+    pub(super) fn patroni_log(&self) -> Option<ProgramLogs> {
+        let place = patroni_log_in(self.path(&["log", "dir"])?);
+        Some(ProgramLogs::new(vec![vec![place]], self.of_other_patronis.clone()))
     }
 
     /// Where Patroni's output goes. It has what the tools of PostgreSQL print, and the server's log unless that has a collector.
-    pub(super) fn patroni_output(&self) -> PlaceGroups {
+    pub(super) fn patroni_output(&self) -> ProgramLogs {
         // A postmaster keeps the output of the Patroni that started it, also after that has died.
         let of_postmaster = self.postmaster().into_iter().flat_map(|process| process.destinations());
         let of_postmaster = of_postmaster.filter(|it| matches!(it, Destination::File(_) | Destination::Unit(_)));
@@ -76,15 +169,16 @@ impl Installation {
         // Debian's patroni@.service is named after the configuration.
         let instance = self.configuration.as_deref().and_then(Path::file_stem).map(|stem| stem.to_string_lossy());
         let instance = instance.filter(|it| it != "patroni").map(|instance| format!("patroni@{instance}.service"));
-        let units = ["patroni.service".to_owned()].into_iter().chain(instance).collect();
+        let unit = |name: String| LogPlace::Journal(JournalQuery::Units(vec![name]));
         let mut usual = vec![
-            LogPlace::Journal(JournalQuery::Units(units)),
+            unit("patroni.service".to_owned()),
             LogPlace::Files("/var/log/patroni".into(), "patroni".to_owned()),
             LogPlace::Files("/var/log".into(), "patroni.log".to_owned()),
         ];
         // Nothing records where the output of a Patroni went that was started by hand and has died.
         usual.extend(self.configuration.iter().filter_map(|path| files_like(&path.with_file_name("patroni.log"))));
-        vec![known.map(place_of).collect(), usual, syslog(&[" patroni[", " patroni:"])]
+        let groups = vec![known.map(place_of).collect(), Vec::from_iter(instance.map(unit)), usual, syslog("patroni")];
+        ProgramLogs::new(groups, self.of_other_patronis.clone())
     }
 
     /// Whether PostgreSQL writes its log to Patroni's output, as far as its files show.
@@ -94,34 +188,29 @@ impl Installation {
         let has_stderr = self.parameter("log_destination").is_none_or(|it| !matches!(it.trim(), "syslog" | "eventlog"));
         // While the server runs, only its list of files counts, because the setting can wait for a restart.
         let is_configured = self.postmaster().is_none() && self.parameter("logging_collector").is_some_and(is_on);
-        has_stderr && !is_configured && self.current_log_files().is_empty()
+        has_stderr && !is_configured && self.data_directory().is_none_or(|data| current_logs(&data).is_empty())
     }
 
     /// Where PostgreSQL's own files are.
-    pub(super) fn postgresql(&self) -> PlaceGroups {
+    pub(super) fn postgresql(&self) -> ProgramLogs {
         let data = self.data_directory().unwrap_or_default();
-        let pattern = self.parameter("log_filename").unwrap_or_else(|| "postgresql-%Y".to_owned());
-        // csvlog and jsonlog replace the ending .log.
-        let prefix = pattern.split('%').next().unwrap_or_default().trim_end_matches(".log");
+        let filename = LogFilename(self.parameter("log_filename").unwrap_or_else(|| "postgresql-%Y".to_owned()));
         let directory = data.join(self.parameter("log_directory").unwrap_or_else(|| "log".to_owned()));
-        let current = self.current_log_files().into_iter().filter_map(|file| files_like(&data.join(file)));
-        let own = [LogPlace::Files(directory, prefix.to_owned())].into_iter().chain(current).collect();
+        let configured = match directory.starts_with(&data) {
+            true => LogPlace::Files(directory, filename.prefix().to_owned()),
+            false => LogPlace::SharedDirectory(directory, filename),
+        };
+        let own = [configured].into_iter().chain(current_logs(&data)).collect();
         // This directory has the logs of all clusters on the host. Debian names them after /var/lib/postgresql/15/main.
         let last = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let debian = format!("postgresql-{}-{}.", last(data.parent().unwrap_or(&data)), last(&data));
         let usual = [debian, "postgresql.".to_owned()].map(|name| LogPlace::Files("/var/log/postgresql".into(), name));
         let mut groups = vec![own, usual.into()];
+        let own_tag = self.parameter("syslog_ident").filter(|tag| tag != "postgres");
         if self.parameter("log_destination").is_some_and(|it| it.contains("syslog")) {
-            groups.push(syslog(&[" postgres["]));
+            groups.push(syslog(own_tag.as_deref().unwrap_or("postgres")));
         }
-        groups
-    }
-
-    /// The files that the collector writes now. PostgreSQL removes this list when it stops.
-    fn current_log_files(&self) -> Vec<String> {
-        let text =
-            self.data_directory().and_then(|data| small_file(&data.join("current_logfiles"))).unwrap_or_default();
-        text.lines().filter_map(|line| Some(line.split_once(' ')?.1.to_owned())).collect()
+        ProgramLogs { groups, of_others: logs_of_other_postmasters(&data), has_own_syslog_tag: own_tag.is_some() }
     }
 
     fn postmaster(&self) -> Option<LogWriter> {
@@ -153,45 +242,61 @@ impl Installation {
     }
 }
 
-/// Where a server of etcd on this host writes its log; `None`: the DCS is another one.
-pub(super) fn etcd(dcs: &Dcs) -> Option<PlaceGroups> {
-    let (Dcs::Etcd3(settings) | Dcs::Etcd2(settings)) = dcs else { return None };
-    let ports: Vec<String> =
-        settings.endpoints.iter().filter_map(|it| Some(format!(":{}", it.url()?.port()?))).collect();
-    let mut known = Vec::new();
-    for process in LogWriter::of_program("etcd") {
-        let line = process.arguments.join(" ");
-        // A host can also run the etcd of another system.
-        let has_port = |port: &String| line.split([' ', ',']).any(|url| url.trim_end_matches('/').ends_with(port));
-        if line.contains("-client-urls") && !ports.is_empty() && !ports.iter().any(has_port) {
-            continue;
+/// Whether a Patroni has this configuration file, if no process has the member's settings; `None`: that cannot be told.
+fn is_started_with(
+    process: &LogWriter,
+    configuration: Option<&Path>,
+    running: Option<&RunningPatroni>,
+    is_alone: bool,
+) -> Option<bool> {
+    let Some(argument) = process.arguments_of("patroni")?.first() else {
+        // It has its configuration from the environment, which only its own user can read.
+        return if running.is_some() { Some(false) } else { is_alone.then_some(true) };
+    };
+    let path = process.directory().unwrap_or_default().join(argument);
+    let is_same = configuration.is_some_and(|own| log_files::is_same_path(own, &path));
+    (is_same || path.is_absolute()).then_some(is_same)
+}
+
+fn patroni_log_in(directory: PathBuf) -> LogPlace {
+    LogPlace::Files(directory, "patroni.log".to_owned())
+}
+
+/// The files that the collector of a server writes now. PostgreSQL removes this list when it stops.
+fn current_logs(data_directory: &Path) -> Vec<LogPlace> {
+    let text = small_file(&data_directory.join("current_logfiles")).unwrap_or_default();
+    text.lines().filter_map(|line| files_like(&data_directory.join(line.split_once(' ')?.1))).collect()
+}
+
+/// Where the servers with another data directory write.
+fn logs_of_other_postmasters(own_directory: &Path) -> Vec<LogPlace> {
+    let mut places = Vec::new();
+    for server in LogWriter::of_program("postgres") {
+        let named = server.arguments.iter().skip_while(|argument| *argument != "-D").nth(1).map(PathBuf::from);
+        let Some(directory) = server.directory().or(named) else { continue };
+        if !log_files::is_same_path(&directory, own_directory) {
+            places.extend(outputs_of(&server).chain(current_logs(&directory)));
         }
-        known.extend(process.destinations().map(place_of));
-        let outputs = line.split_once("--log-outputs").and_then(|(_, rest)| rest.get(1..)?.split(' ').next());
-        let files = outputs.into_iter().flat_map(|list| list.split(',')).filter(|output| output.starts_with('/'));
-        known.extend(files.filter_map(|file| files_like(Path::new(file))));
     }
-    let usual = vec![
-        LogPlace::Journal(JournalQuery::Units(vec!["etcd.service".to_owned()])),
-        LogPlace::Files("/var/log/etcd".into(), "etcd".to_owned()),
-        LogPlace::Files("/var/log".into(), "etcd.log".to_owned()),
-    ];
-    Some(vec![known, usual, syslog(&[" etcd[", " etcd:"])])
+    places
 }
 
 /// Where the kernel's messages are. A journal that is kept in memory has lost those before a reboot, so the files are read, too.
-pub(super) fn kernel() -> PlaceGroups {
-    const MARKS: &[&str] = &[" kernel: "];
+pub(super) fn kernel() -> ProgramLogs {
     let stored = vec![
         LogPlace::Journal(JournalQuery::Kernel),
-        LogPlace::Syslog("kern.log", MARKS),
-        LogPlace::Syslog("messages", MARKS),
+        LogPlace::Syslog("kern.log", "kernel".to_owned()),
+        LogPlace::Syslog("messages", "kernel".to_owned()),
     ];
-    vec![stored, vec![LogPlace::Journal(JournalQuery::RingBuffer)]]
+    ProgramLogs::new(vec![stored, vec![LogPlace::Journal(JournalQuery::RingBuffer)]], Vec::new())
 }
 
-fn syslog(marks: &'static [&'static str]) -> Vec<LogPlace> {
-    vec![LogPlace::Syslog("syslog", marks), LogPlace::Syslog("messages", marks)]
+fn syslog(tag: &str) -> Vec<LogPlace> {
+    ["syslog", "messages"].map(|name| LogPlace::Syslog(name, tag.to_owned())).into()
+}
+
+fn outputs_of(process: &LogWriter) -> impl Iterator<Item = LogPlace> + use<> {
+    process.destinations().into_iter().map(place_of)
 }
 
 fn place_of(destination: Destination) -> LogPlace {
@@ -228,4 +333,29 @@ fn value_in(line: &str, name: &str) -> Option<String> {
         None => rest.split([' ', '\t', '#']).next(),
     };
     value.map(str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_files_of_other_instances_are_told_from_rotated_ones() {
+        let place = |name: &str| LogPlace::Files("/logs".into(), name.to_owned());
+        let logs = ProgramLogs::new(vec![vec![place("db1"), place("db.b")]], vec![place("db10"), place("db")]);
+        for (name, is_of_others) in
+            [("db1.1", false), ("db10", true), ("db10.1", true), ("db.b", false), ("db.1", true)]
+        {
+            assert_eq!(logs.is_file_of_others(&Path::new("/logs").join(name)), is_of_others, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_usual_unit_and_syslog_are_left_to_the_instance_that_uses_them() {
+        let unit = |name: &str| LogPlace::Journal(JournalQuery::Units(vec![name.to_owned()]));
+        let logs = ProgramLogs::new(Vec::new(), vec![unit("etcd.service")]);
+        assert!(logs.is_used_by_others(&unit("etcd.service")) && logs.is_used_by_others(&syslog("etcd")[0]));
+        assert!(!logs.is_used_by_others(&unit("etcd-shop.service")));
+        assert!(!ProgramLogs::default().is_used_by_others(&syslog("etcd")[0]));
+    }
 }

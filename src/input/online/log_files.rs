@@ -7,6 +7,7 @@ use std::time::UNIX_EPOCH;
 
 use crate::input::bounds::MAX_FILES;
 use crate::input::offline::archive;
+use crate::input::online::host::process::Process;
 
 /// A regular file that may be a log.
 #[derive(Clone, Debug)]
@@ -24,7 +25,8 @@ pub struct LogFile {
 pub struct LogWriter {
     /// Its command line, which can contain secrets.
     pub arguments: Vec<String>,
-    folder: PathBuf,
+    /// The process.
+    pub process: Process,
 }
 
 /// Where the standard output or the standard error of a process goes.
@@ -100,10 +102,9 @@ impl LogWriter {
 
     /// The process with this id, if it runs.
     pub fn of_pid(pid: u32) -> Option<Self> {
-        let folder = PathBuf::from(format!("/proc/{pid}"));
-        let line = fs::read(folder.join("cmdline")).ok()?;
-        let arguments = String::from_utf8_lossy(&line).split_terminator('\0').map(str::to_owned).collect();
-        Some(Self { arguments, folder })
+        let process = Process(pid);
+        let arguments = process.read("cmdline")?.split_terminator('\0').map(str::to_owned).collect();
+        Some(Self { arguments, process })
     }
 
     /// The arguments after the name of a program; `None`: it runs another one.
@@ -117,13 +118,13 @@ impl LogWriter {
 
     /// Its working directory, if this user may see it.
     pub fn directory(&self) -> Option<PathBuf> {
-        fs::read_link(self.folder.join("cwd")).ok()
+        self.process.directory()
     }
 
     /// Where its standard output and its standard error go.
     pub fn destinations(&self) -> [Destination; 2] {
         ["fd/1", "fd/2"].map(|descriptor| {
-            let link = self.folder.join(descriptor);
+            let link = self.process.path(descriptor);
             match fs::read_link(&link) {
                 Ok(target) if link.is_file() => Destination::File(if target.is_file() { target } else { link }),
                 Ok(target) if target.to_string_lossy().starts_with("socket:") => {
@@ -137,7 +138,7 @@ impl LogWriter {
     }
 
     fn unit(&self) -> Option<String> {
-        let groups = fs::read_to_string(self.folder.join("cgroup")).ok()?;
+        let groups = self.process.read("cgroup")?;
         groups.lines().filter_map(|line| line.rsplit('/').next()).find(|it| it.ends_with(".service")).map(str::to_owned)
     }
 }
