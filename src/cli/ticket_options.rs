@@ -10,8 +10,8 @@ use crate::capture::{Picture, Scale, Target, file_name, local_logs, redacted_con
 use crate::cli::Failure;
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_options::OnlineOptions;
+use crate::cli::sql_options::new_mark_key;
 use crate::cli::ssh_options::SshOptions;
-
 use crate::evidence::Snapshot;
 use crate::input::RawFile;
 use crate::input::online::ssh::{self, Ssh};
@@ -43,7 +43,11 @@ impl SshOptions {
     ///
     /// The options lead nowhere, or no server answers and no logs are wanted.
     pub fn collect(&self, access: &Access<'_>, since: Option<TimeBound>) -> Result<Picture, Failure> {
-        let Access { online, scope, .. } = *access;
+        let (mut online, scope) = (access.online.clone(), access.scope);
+        if self.ssh {
+            online.sql.mark_key.get_or_insert_with(new_mark_key);
+        }
+        let online = &online;
         let configuration =
             &if online.has_address() { access.configuration.clone() } else { access.configuration.or_discovered()? };
         let Some(since) = since.or(self.ssh.then_some(DEFAULT_SINCE)) else {
@@ -62,11 +66,7 @@ impl SshOptions {
             return of_broken_member(&Access { configuration, ..*access }, &period, error.into());
         }
         let target = online.target(configuration, scope, Scale::Everything)?;
-        // When nothing answers, the logs are needed most.
-        let mut picture = online.take(configuration, scope, Scale::Everything).unwrap_or_else(|failure| {
-            failure.warn();
-            Picture::without_cluster(&target, failure.to_string())
-        });
+        let mut picture = OnlineOptions::read_or_note_failure(&target)?;
         picture.files.extend(configuration_file(configuration, &picture)?);
         picture.remember_secrets(&configuration.read()?.0);
         if let Some(failure) = online::run(picture.add_key_history(&target))? {
@@ -79,6 +79,10 @@ impl SshOptions {
             }
             report_missing(&mut picture, &logs.sources, self.ssh);
             picture.add_member_logs(logs);
+        }
+        // The capture of one member keeps its marks, because the run that asked for it compares them.
+        if self.ssh {
+            picture.number_marks();
         }
         Ok(picture)
     }
@@ -99,10 +103,10 @@ impl SshOptions {
             let failure = Failure::new("no other member is known, so there is no host for ssh to connect to");
             fail(picture, failure.with_help("name each member with --ssh-host MEMBER=HOST"));
         }
-        members.retain(|member| !is_local(member) || !local.sources.missing.is_empty());
-        let (ssh, command) = self.remote_capture(picture, online, period);
+        let has_all_logs = |member: &RemoteMember| is_local(member) && local.sources.missing.is_empty();
+        members.retain(|member| !is_probed_here(member, target) || !has_all_logs(member));
         let mut all = Vec::new();
-        for (member, result) in members.iter().zip(picture.visit(&ssh, &command, &members, share)) {
+        for (member, result) in members.iter().zip(self.capture_on(&members, picture, online, target, period, share)) {
             let error = match result {
                 Ok(logs) => {
                     all.push(logs);
@@ -116,8 +120,10 @@ impl SshOptions {
                 continue;
             }
             fail(picture, failure);
-            if !is_local(member) {
+            if !is_probed_here(member, target) {
                 picture.add_unread_host(member, &error);
+            }
+            if !is_local(member) {
                 let mut logs = MemberLogs::new(Some(member.name.clone()), period);
                 logs.sources.missing.push(format!("nothing was collected over ssh: {error}"));
                 all.push(logs);
@@ -134,46 +140,87 @@ impl SshOptions {
     /// Adds what the other members' hosts show now, without their logs. A host that gives nothing is a gap in the input.
     pub(super) fn add_hosts(&self, picture: &mut Picture, online: &OnlineOptions, target: &Target) {
         let mut members = self.members(picture, target);
-        members.retain(|member| !target.probes.local.iter().any(|probe| probe.member.as_ref() == Some(&member.name)));
-        let (ssh, command) = self.remote_capture(picture, online, &Period::last(1));
-        let mut options = online.sql.mark_key.map(|key| format!(" --mark-key {key}")).unwrap_or_default();
-        // Each member tries its own replication login at the hosts that the user trusts.
-        if let Some(sql) = target.probes.sql.as_ref().filter(|sql| !sql.trusted_hosts.is_empty()) {
-            options += &format!(" --sql-trust {}", quoted(&sql.trusted_hosts.join(",")));
-        }
-        for (member, mut result) in members.iter().zip(picture.visit(&ssh, &format!("{command}{options}"), &members, 0))
-        {
-            // An older patrolint does not know the options, and a rule of sudo may not allow them.
-            if matches!(result, Err(RemoteError::Failed { code: 1 | 2, .. })) {
-                let command = command.strip_suffix(" --thorough").unwrap_or(&command);
-                result = picture.visit(&ssh, command, std::slice::from_ref(member), 0).pop().unwrap_or(result);
-            }
+        members.retain(|member| !is_probed_here(member, target));
+        let results = self.capture_on(&members, picture, online, target, &Period::last(1), 0);
+        for (member, result) in members.iter().zip(results) {
             let Err(error) = result else { continue };
             remote_failure(member, &error).warn();
             picture.add_unread_host(member, &error);
         }
     }
 
-    /// How a member is reached, and the command that prints its capture.
-    fn remote_capture(&self, picture: &Picture, online: &OnlineOptions, period: &Period) -> (Ssh, String) {
+    /// Takes a capture on the host of each member, merges it, and returns its logs in at most `max_log_bytes`.
+    ///
+    /// Live commands and `capture` both come here, so that a capture has all that a live run compares and tries.
+    fn capture_on(
+        &self,
+        members: &[RemoteMember],
+        picture: &mut Picture,
+        online: &OnlineOptions,
+        target: &Target,
+        period: &Period,
+        max_log_bytes: usize,
+    ) -> Vec<Result<MemberLogs, RemoteError>> {
+        let ssh = Ssh { command: self.ssh_command.clone(), limit: self.ssh_timeout, max_bytes: MAX_ARCHIVE_BYTES };
+        let basic_command = self.basic_command(picture, online, period);
+        let command = format!("{basic_command}{}", newer_options(online, target));
+        let mut results = picture.visit(&ssh, &command, members, max_log_bytes);
+        // An older patrolint does not know the options, and a rule of sudo may not allow them.
+        let refused = results.iter_mut().zip(members);
+        let refused = refused.filter(|(result, _)| matches!(result, Err(RemoteError::Failed { code: 1 | 2, .. })));
+        let (refused, again): (Vec<_>, Vec<_>) = refused.map(|(result, member)| (result, member.clone())).unzip();
+        for (result, second) in refused.into_iter().zip(picture.visit(&ssh, &basic_command, &again, max_log_bytes)) {
+            *result = second;
+        }
+        results
+    }
+
+    /// The command that prints a member's capture, with the options that every version of patrolint takes.
+    fn basic_command(&self, picture: &Picture, online: &OnlineOptions, period: &Period) -> String {
         // A duration means the same on a host whose clock or time zone differs.
         let mut command = format!("{} --output - --since {}s", self.remote_command, period.seconds().max(1));
         let has_sql = picture.files.iter().any(|file| file.name.split('/').nth(1) == Some("sql"));
-        let options = [(has_sql, " --sql"), (online.insecure, " --insecure"), (online.sql.thorough, " --thorough")];
+        let options = [(has_sql, " --sql"), (online.insecure, " --insecure")];
         command.extend(options.iter().filter(|it| it.0).map(|it| it.1));
-        (Ssh { command: self.ssh_command.clone(), limit: self.ssh_timeout, max_bytes: MAX_ARCHIVE_BYTES }, command)
+        command
     }
 
-    /// The members in the capture, and those of `--ssh-host`.
+    /// The members in the capture, and those of `--ssh-host`. While the cluster is down, those that `init` has seen count, too.
     fn members(&self, picture: &Picture, target: &Target) -> Vec<RemoteMember> {
         let mut members = picture.remote_members();
+        let usual_folder = file_name(target.scope.as_deref().unwrap_or_default());
+        for (name, host) in target.saved_hosts.iter().filter(|_| !picture.has_leader_key()) {
+            if members.iter().all(|member| member.name != *name) {
+                let (name, host) = (name.clone(), Some(host.clone()));
+                members.push(RemoteMember { name, host, is_former: true, folder: usual_folder.clone() });
+            }
+        }
         for (name, host) in &self.ssh_host {
             let known = members.extract_if(.., |member| member.name == *name).next();
-            let folder = known.map_or_else(|| file_name(target.scope.as_deref().unwrap_or_default()), |it| it.folder);
+            let folder = known.map_or_else(|| usual_folder.clone(), |it| it.folder);
             members.push(RemoteMember { name: name.clone(), host: Some(host.clone()), is_former: false, folder });
         }
         members
     }
+}
+
+/// The further options of the remote command, each with a blank before it.
+fn newer_options(online: &OnlineOptions, target: &Target) -> String {
+    let mut options = if online.sql.thorough { " --thorough".to_owned() } else { String::new() };
+    // The key also tells the member that another patrolint has started it.
+    options += &format!(" --mark-key {}", online.sql.mark_key.unwrap_or_else(new_mark_key));
+    // Each member tries its own replication login at the hosts that the user trusts.
+    if let Some(sql) = target.probes.sql.as_ref().filter(|sql| !sql.trusted_hosts.is_empty()) {
+        options += &format!(" --sql-trust {}", quoted(&sql.trusted_hosts.join(",")));
+    }
+    options
+}
+
+/// Whether this run has read the host of a member itself.
+fn is_probed_here(member: &RemoteMember, target: &Target) -> bool {
+    // The members of two clusters on one host often have the same name.
+    let is_own_cluster = target.scope == target.probes.own_scope;
+    is_own_cluster && target.probes.local.iter().any(|probe| probe.member.as_ref() == Some(&member.name))
 }
 
 /// The configuration and the logs of a member whose configuration is no YAML. No server is asked.
@@ -190,7 +237,7 @@ fn of_broken_member(access: &Access<'_>, period: &Period, failure: Failure) -> R
         picture.files.push(RawFile { bytes: redacted_configuration(&broken.bytes).into_bytes(), ..file });
     }
     let installation = Installation::of(readable.path(), connection::settings(&files, environment.as_ref())?);
-    let logs = picture.masked(local_logs::collect(&installation, &target.dcs, period));
+    let logs = picture.masked(local_logs::collect(&installation, &target, &picture, period));
     print_sources(&logs.sources);
     report_missing(&mut picture, &logs.sources, false);
     picture.add_member_logs(logs);
@@ -225,7 +272,7 @@ fn logs(
     }
     let (files, environment) = configuration.read()?;
     let installation = Installation::of(configuration.path(), connection::settings(&files, environment.as_ref())?);
-    let local = picture.masked(local_logs::collect(&installation, &target.dcs, period));
+    let local = picture.masked(local_logs::collect(&installation, target, picture, period));
     Ok(if online.hosts.ssh { online.hosts.visit(picture, online, target, period, local) } else { vec![local] })
 }
 
@@ -243,6 +290,9 @@ fn remote_failure(member: &RemoteMember, error: &RemoteError) -> Failure {
     let place = member.host.as_ref().filter(|host| ssh::is_host(host)).map(|host| format!(" on {host}"));
     let former = if member.is_former { ", which is no longer in the DCS," } else { "" };
     let detail = match error {
+        RemoteError::Failed { message, reason: Some(reason), .. } if message.trim_end_matches('.') == *reason => {
+            String::new()
+        }
         RemoteError::Failed { message, .. } if !message.is_empty() => format!(" ({message})"),
         _ => String::new(),
     };

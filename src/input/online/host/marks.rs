@@ -1,4 +1,4 @@
-//! Lets hosts compare secret values without sending them. The key is new in each run, and neither it nor a mark is stored.
+//! Lets hosts compare secret values without sending them. The key is new in each run, and a saved capture has neither it nor a mark.
 
 use sha2::{Digest as _, Sha256};
 
