@@ -236,6 +236,7 @@ impl Analysis {
         report.coverage.add_gaps(unknowns_about(Premise::ClientLogin));
         report.key_changes = std::mem::take(&mut ticket.key_changes);
         report.coverage.add_gaps(unanswered(&report, &ticket, snapshot));
+        report.coverage.add_gaps(nothing_to_diagnose(&report, snapshot));
         let faults = faults.into_iter().chain(more_faults).chain(pages.unknown_effects());
         report.coverage.add_gaps(
             faults.map(|(code, reason)| {
@@ -316,6 +317,25 @@ fn is_described(snapshot: &Snapshot) -> bool {
 
 pub(super) const UNREAD_SENTENCES: &str =
     "what is pasted shows no failure, but patrolint does not interpret the sentences around it";
+
+/// Configuration files do not show what has happened, so finding no incident in them is no all-clear.
+fn nothing_to_diagnose(report: &diagnosis::Report, snapshot: &Snapshot) -> Option<Unknown> {
+    const REASON: &str = "the input has only configuration. Add logs, a capture or the output of patronictl list, \
+                          or read the live cluster with --online";
+    let shows_state = |cluster: &ClusterSnapshot| {
+        cluster.is_read_at_once
+            || !cluster.member_names().is_empty()
+            || !cluster.sightings.is_empty()
+            || !cluster.probes.sql.is_empty()
+            || !cluster.probes.hosts.is_empty()
+            || cluster.dcs.as_ref().is_some_and(|dcs| !dcs.servers.is_empty())
+    };
+    let has_history = !report.diagnosis.material.timeline.events.is_empty() || !report.diagnosis.incidents.is_empty();
+    if has_history || snapshot.clusters.iter().any(shows_state) || !report.coverage.is_complete() {
+        return None;
+    }
+    Some(Unknown::new("logs or the cluster state", UnknownKind::NotChecked, REASON))
+}
 
 /// Somebody describes a problem, or a log is of Patroni or has warnings or unknown lines. That no incident is found is then no all-clear, unless the input shows a cluster that runs.
 fn unanswered(report: &diagnosis::Report, ticket: &Ticket, snapshot: &Snapshot) -> Option<Unknown> {

@@ -317,3 +317,16 @@ fn a_log_that_powershell_saved_gets_the_same_diagnosis() {
     assert_eq!(wide["incidents"].as_array().map(Vec::len), Some(1), "{wide}");
     assert_eq!(wide, diagnosed(log.into_bytes()));
 }
+
+#[test]
+fn a_diagnosis_of_configuration_alone_is_undetermined() {
+    use crate::support::program::{finish, program};
+
+    for name in ["config/pg1/patroni.yml", "patronictl/show-config.yml"] {
+        let path = format!("fixtures/captured/quorum-415-3n-nc1/{name}");
+        let run = finish(&mut program(&["diagnose", "--format", "json", &path])).exits(3);
+        let answer: serde_json::Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+        assert_eq!(answer["coverage"]["gaps"][0]["kind"], "not_checked", "{name}");
+        finish(&mut program(&["report", &path])).exits(0);
+    }
+}
