@@ -7,6 +7,7 @@ use crate::cli::output_options::FileOption;
 use crate::cli::rule_options::SelectOptions;
 use crate::cli::settings_options::real_folder;
 use crate::cli::{Exit, Failure};
+use crate::evidence::Snapshot;
 use crate::rules::baseline::Baseline;
 
 #[derive(Debug, Args)]
@@ -32,10 +33,10 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let analysis = judge.analysis(arguments.checked.selected(&judge, None).load()?);
     // What cannot be read has no findings here, and would be reported later.
     let exit = Exit::Clean.of_input(analysis.snapshot());
-    if exit == Exit::Failed
-        && let Some(file) = arguments.file.existing()
+    if let Some(file) = arguments.file.existing()
+        && let Some(reason) = unreadable_part(analysis.snapshot(), exit)
     {
-        return Err(Failure::new(format!("{file} was not replaced, because part of the input cannot be read"))
+        return Err(Failure::new(format!("{file} was not replaced, because {reason}"))
             .with_help("correct or leave out that input, and run the command again"));
     }
     let folder = arguments.file.output.as_deref().filter(|_| !arguments.file.is_stdout()).and_then(real_folder);
@@ -44,4 +45,14 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let text = format!("{:#}\n", serde_json::to_value(&baseline).expect("it is plain data"));
     arguments.file.deliver(text.as_bytes())?;
     Ok(exit)
+}
+
+/// Why a new baseline would lack findings that the earlier one may have accepted.
+fn unreadable_part(snapshot: &Snapshot, exit: Exit) -> Option<String> {
+    if exit == Exit::Failed {
+        return Some("part of the input cannot be read".to_owned());
+    }
+    // A syntax error is a finding, and hides all other findings of its file.
+    let error = snapshot.configurations.iter().find_map(|configuration| configuration.error.as_ref())?;
+    Some(format!("{} has a syntax error", snapshot.sources.get(error.span.source).name))
 }

@@ -10,6 +10,7 @@ use crate::cli::files;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::ticket_options::Access;
 use crate::cli::{Exit, Failure};
+use crate::evidence::saved_output;
 use crate::input::offline;
 use crate::logs::options::TimeBound;
 
@@ -56,7 +57,9 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     };
     let mut picture = arguments.online.hosts.collect(&access, arguments.since)?;
     if let Some(folder) = &arguments.include_logs {
-        for line in picture.add_logs(folder, offline::read_available(std::slice::from_ref(folder))?) {
+        let mut logs = offline::read_available(std::slice::from_ref(folder))?;
+        saved_output::remove(&mut logs);
+        for line in picture.add_logs(folder, logs) {
             let _ = writeln!(io::stderr(), "{line}");
         }
     }

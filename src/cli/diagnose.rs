@@ -8,6 +8,7 @@ use clap::{Args, ValueEnum};
 use crate::analysis::Analysis;
 #[cfg(feature = "online")]
 use crate::cli::diagnose::live::LiveOptions;
+use crate::cli::files::leave_out_standard_output;
 use crate::cli::input_options::{ClusterChoice, PostgresOption, TimeOption};
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
@@ -107,6 +108,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     };
     let logs = LogOptions { since, until: arguments.until, redaction };
     let mut files = offline::read(&arguments.paths)?;
+    leave_out_standard_output(&mut files);
     #[cfg(feature = "online")]
     if let (None, Some(path)) = (&captured, arguments.live.configuration.path()) {
         files.extend(offline::read_configuration(path)?);

@@ -1,16 +1,18 @@
-//! Recognises a file that patrolint has written, also in an earlier release.
+//! What a file holds that an output is about to replace.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
+use std::io::{self, Read};
 use std::path::Path;
 
 use ruzstd::decoding::StreamingDecoder;
+use serde_json::Value;
 
-use crate::parse::own_output::{ReportForm, compiled, report_form};
-use crate::report::glossary;
+use crate::cli::rule_template::is_unedited_page;
+use crate::parse::own_output::{OwnOutput, is_early_stub, recognise};
+use crate::report::plan::script_file::ScriptFile;
 
-/// So much of the start of a file is looked at, and so much of its end.
-const SAMPLE_BYTES: u64 = 512 << 10;
+/// No more of a file is read. Only the JSON Lines of a fleet are larger, and each of their lines has the mark.
+const MAX_BYTES: u64 = 256 << 20;
 
 /// What a file of patrolint is. The kinds differ in which commands may replace them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,9 +21,12 @@ pub(super) enum OutputKind {
     Baseline,
     /// The YAML of `show config`, which can be read as a configuration.
     Configuration,
-    /// What comes with the program, such as a schema, a manual page or an explanation.
+    /// What comes with the program, such as a schema or a manual page.
     Reference,
-    /// A report, a plan or a plan's script, in any format.
+    /// What `plan` writes. In a file, only a script with steps or the JSON of a restore or a major upgrade counts as a plan,
+    /// because they cannot be made again once the work has begun.
+    Plan,
+    /// Any other answer, in any format.
     Report,
 }
 
@@ -33,119 +38,113 @@ impl OutputKind {
             Self::Baseline => "a baseline",
             Self::Configuration => "a configuration that show config wrote",
             Self::Reference => "the output of another command",
+            Self::Plan => "a plan",
             Self::Report => "a report",
         }
     }
 }
 
-/// How the output of `sql`, `schema`, `completions`, `man` and `explain` begins.
-const REFERENCE_STARTS: [&str; 11] = [
-    r"-- Facts about one PostgreSQL server for patrolint",
-    r#"\{\n  "\$schema": .*\n  "(\$id": "urn:patrolint:|title": "patrolint\.yml")"#,
-    r"# Configuration keys\n\nThis page lists every key that Patroni ",
-    r"(_patrolint\(\) \{|#compdef patrolint|.*\nfunction __fish_patrolint_)",
-    r"\n(us.*\n)+\n.*(arg-completer\[patrolint\]|-CommandName 'patrolint')",
-    r"(\..*\n)*\.TH patrolint",
-    // A rule, a cause, or the list of causes
-    r"[A-Z]+\d{3} ([a-z0-9-]+ \(| +[a-z0-9-]+  +(cause|symptom) )",
-    r"\S+ \(configuration key\)",
-    r"(.*\n)+For a definition, run: patrolint explain TERM\n\z",
-    // A log message with its origin
-    r"(\S.*\n){1,2}(  .*\n)*?  .*(\(patroni/|; event \S+, class|patrolint has no explanation)",
-    // A log with an indented explanation below a line
-    r".*\d\d:\d\d(.*\n)+    [A-Z].*(\n    .*)*\.\n",
-];
-
-/// A baseline lives in a repository, where a formatter or a merge may have changed it.
-const BASELINE_START: &str =
-    r#"\s*\{\s*("schema_version":\s*\d+,\s*"(patrolint_version|findings)"|"findings"(?s:.*)"patrolint_version")"#;
-
-const CONFIGURATION_START: &str = r"# (.|\n#)*?,[\s#]+Patroni[\s#]+\d[^,]*,[\s#]+from\s";
-
-/// A password that `show config` would have masked.
-const PLAIN_PASSWORD: &str = r##"(?m)^ *password: +([^\s"#]|"[^*"{])"##;
-
-/// The start and the end of a file, which is all of most files.
-pub(super) struct Sample {
-    pub bytes: Vec<u8>,
-    /// The same without colours and carriage returns.
-    plain: Vec<u8>,
+/// The JSON of a plan with the verdict GO and with steps, which `plan --check` can follow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum SavedPlan {
+    /// A restore or a major upgrade.
+    Rebuild,
+    /// Any other task.
+    Routine,
 }
 
-impl Sample {
+impl SavedPlan {
+    pub fn of(content: &[u8]) -> Option<Self> {
+        // Most reports are no plans, and a large one would take much memory as a tree.
+        memchr::memmem::find(content, b"\"is_recovery\"")?;
+        let plan: Value = serde_json::from_slice(content).ok()?;
+        let has_steps = plan["verdict"] == "go" && plan["steps"].as_array().is_some_and(|steps| !steps.is_empty());
+        has_steps.then(|| if plan["rebuild"].is_null() { Self::Routine } else { Self::Rebuild })
+    }
+}
+
+/// The content of a file that exists.
+pub(super) struct EarlierOutput {
+    content: Vec<u8>,
+}
+
+impl EarlierOutput {
     /// Reads a regular file.
     ///
     /// # Errors
     ///
     /// The environment's: it cannot be read.
-    pub fn of(path: &Path) -> io::Result<Self> {
-        let (mut file, mut bytes) = (File::open(path)?, Vec::new());
-        if 2 * SAMPLE_BYTES < file.metadata()?.len() {
-            let mut lines = BufReader::new(&mut file);
-            lines.by_ref().take(SAMPLE_BYTES).read_to_end(&mut bytes)?;
-            // Only whole lines are joined, so that each keeps the form of its format.
-            lines.by_ref().take(SAMPLE_BYTES).read_until(b'\n', &mut bytes)?;
-            lines.seek(SeekFrom::End(-(SAMPLE_BYTES as i64)))?;
-            lines.skip_until(b'\n')?;
-            lines.take(SAMPLE_BYTES).read_to_end(&mut bytes)?;
-        } else {
-            file.take(2 * SAMPLE_BYTES).read_to_end(&mut bytes)?;
+    pub fn read(path: &Path) -> io::Result<Self> {
+        let mut content = Vec::new();
+        if File::open(path)?.take(MAX_BYTES).read_to_end(&mut content)? as u64 == MAX_BYTES {
+            content.truncate(memchr::memrchr(b'\n', &content).map_or(content.len(), |line_break| line_break + 1));
         }
-        let plain = compiled(r"\x1b\[[0-9;]*m|\r").replace_all(&bytes, b"").into_owned();
-        Ok(Self { bytes, plain })
+        Ok(Self { content })
+    }
+
+    /// Whether nothing is lost if it is replaced. `echo > FILE` leaves a line break.
+    pub fn is_empty(&self) -> bool {
+        self.content.trim_ascii().is_empty()
     }
 
     /// What patrolint wrote there; `None` if the file is somebody else's, or if somebody has made it their own.
     pub fn kind(&self) -> Option<OutputKind> {
         if self.is_capture() {
-            Some(OutputKind::Capture)
-        } else if self.report_form().is_some() {
-            Some(OutputKind::Report)
-        } else if self.begins(&[BASELINE_START]) {
-            Some(OutputKind::Baseline)
-        } else if self.begins(&[CONFIGURATION_START]) && !compiled(PLAIN_PASSWORD).is_match(&self.plain) {
-            Some(OutputKind::Configuration)
-        } else if self.begins(&REFERENCE_STARTS) || self.is_term() || self.is_rule_template() {
-            Some(OutputKind::Reference)
-        } else {
-            None
+            return Some(OutputKind::Capture);
         }
+        if is_unedited_page(self.text()) {
+            return Some(OutputKind::Reference);
+        }
+        Some(match self.form()? {
+            OwnOutput::Baseline => OutputKind::Baseline,
+            OwnOutput::Configuration => OutputKind::Configuration,
+            OwnOutput::Reference => OutputKind::Reference,
+            _ if self.script_with_steps().is_some() => OutputKind::Plan,
+            _ if self.saved_plan() == Some(SavedPlan::Rebuild) => OutputKind::Plan,
+            _ => OutputKind::Report,
+        })
     }
 
-    /// The form, if the file is a report.
-    pub fn report_form(&self) -> Option<ReportForm> {
-        report_form(&self.plain)
+    /// The form, if patrolint wrote the file and it is no capture.
+    pub fn form(&self) -> Option<OwnOutput> {
+        if self.script_with_steps().is_some() {
+            return Some(OwnOutput::Script);
+        }
+        let form = recognise(&self.content)?;
+        // A script that was edited beyond recognition may still have steps.
+        let is_stub = || ScriptFile::parse(self.text()).is_some() || is_early_stub(self.text());
+        (form != OwnOutput::Script || is_stub()).then_some(form)
+    }
+
+    pub fn script_with_steps(&self) -> Option<ScriptFile<'_>> {
+        ScriptFile::parse(self.text()).filter(ScriptFile::has_steps)
+    }
+
+    pub fn saved_plan(&self) -> Option<SavedPlan> {
+        SavedPlan::of(&self.content)
+    }
+
+    /// The content, or nothing if it is no text.
+    fn text(&self) -> &str {
+        str::from_utf8(&self.content).unwrap_or_default()
     }
 
     /// Whether it is an archive as `capture` writes it, which has its description among the first files.
     fn is_capture(&self) -> bool {
-        let Ok(unpacked) = StreamingDecoder::new(self.bytes.as_slice()) else { return false };
+        let Ok(unpacked) = StreamingDecoder::new(self.content.as_slice()) else { return false };
         let mut start = Vec::new();
         // An archive that is cut off still shows what it was.
         let _ = unpacked.take(64 << 10).read_to_end(&mut start);
         memchr::memmem::find(&start, b"\"patrolint_capture\"").is_some()
     }
-
-    fn begins(&self, starts: &[&str]) -> bool {
-        compiled(&format!(r"\A({})", starts.join("|"))).is_match(&self.plain)
-    }
-
-    /// Whether it is the glossary's definition of a term, which stands below a list of its names.
-    fn is_term(&self) -> bool {
-        let text = String::from_utf8_lossy(&self.plain);
-        let Some((heading, _)) = text.split_once("\n  ") else { return false };
-        heading.split(", ").all(|name| glossary::names().any(|known| known == name))
-    }
-
-    /// Whether it is a page of `rules new` that nobody has edited yet.
-    fn is_rule_template(&self) -> bool {
-        let text = String::from_utf8_lossy(&self.plain);
-        let field = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default();
-        text == rule_template(field("code: "), field("slug: "))
-    }
 }
 
-/// The page that `rules new` writes.
-pub(super) fn rule_template(code: &str, slug: &str) -> String {
-    include_str!("rules/new.md").replace("CODE", code).replace("SLUG", slug)
+/// Whether a path is a file with an output of patrolint other than a capture.
+pub(super) fn holds_answer(path: &Path) -> bool {
+    // A fleet has thousands of archives, which need not be read twice.
+    let mut start = Vec::new();
+    let is_readable =
+        path.is_file() && File::open(path).and_then(|file| file.take(512).read_to_end(&mut start)).is_ok();
+    let is_text = start.utf8_chunks().count() == 1;
+    is_readable && is_text && EarlierOutput::read(path).is_ok_and(|it| it.form().is_some())
 }

@@ -50,7 +50,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     if asked.trim() == "-" {
         return annotate(arguments, look);
     }
-    arguments.file.deliver(&explanation(arguments, asked.trim(), look)?)?;
+    arguments.file.deliver_text(explanation(arguments, asked.trim(), look)?)?;
     Ok(Exit::Clean)
 }
 
@@ -94,7 +94,7 @@ fn annotate(arguments: &Arguments, look: Look) -> Result<Exit, Failure> {
     if !arguments.file.is_stdout() {
         let mut out = Vec::new();
         message::annotate(&mut log, look, &mut out).map_err(|error| Failure::new(format!("cannot read -: {error}")))?;
-        arguments.file.deliver(&out)?;
+        arguments.file.deliver_text(out)?;
         return Ok(Exit::Clean);
     }
     match message::annotate(&mut log, look, &mut io::stdout().lock()) {

@@ -7,6 +7,8 @@ use std::io::{self, Read, Seek, Write};
 use std::os::{fd::AsFd, unix::fs::MetadataExt, unix::fs::fchown};
 use std::path::Path;
 
+use crate::input::RawFile;
+
 const IS_LINK: &str = "it is a symbolic link; name the file that it leads to";
 
 /// Writes a file atomically: a reader sees the old content or the new one. Pipes and devices are written to as they are.
@@ -23,17 +25,12 @@ pub(super) fn replace(name: &str, content: &[u8]) -> io::Result<()> {
 /// The same for content that is written in pieces.
 pub(super) fn replace_with<T>(name: &str, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
     let old = fs::symlink_metadata(name).ok();
-    // `/dev/stdout` is a link, too. Nobody but the system puts links into these folders, but everybody into `/dev/shm`.
-    let is_of_system = ["/dev", "/dev/fd"].iter().any(|folder| Path::new(name).parent() == Some(Path::new(folder)));
-    let is_link = old.as_ref().is_some_and(Metadata::is_symlink) && !is_of_system;
-    if is_link {
-        return Err(io::Error::other(IS_LINK));
-    }
+    refuse_link(name, old.as_ref())?;
     if old.as_ref().is_some_and(|old| !old.is_file()) {
         // `/dev/stdout` can lead to a log to which the shell appends.
         return write(&mut File::options().append(true).open(name)?);
     }
-    let beside = name_beside(name, "tmp");
+    let beside = name_beside(&hidden(name), "tmp");
     let mut file = File::options().read(true).write(true).create_new(true).open(&beside)?;
     let written = inherit(&file, name, old.as_ref()).and_then(|old_file| {
         let result = write(&mut file)?;
@@ -46,6 +43,47 @@ pub(super) fn replace_with<T>(name: &str, write: impl FnOnce(&mut File) -> io::R
     // After the rename there is no such file.
     let _ = fs::remove_file(&beside);
     written
+}
+
+/// Finds the mistakes in a name that would make [`replace`] fail.
+///
+/// # Errors
+///
+/// The user's: its directory does not exist, or it is a directory or a link.
+pub(super) fn check_name(name: &str) -> io::Result<()> {
+    refuse_link(name, fs::symlink_metadata(name).ok().as_ref())?;
+    if Path::new(name).is_dir() {
+        return Err(io::Error::other("it is a directory"));
+    }
+    match Path::new(name).parent() {
+        Some(folder) if folder != Path::new("") => fs::metadata(folder).map(drop),
+        _ => Ok(()),
+    }
+}
+
+fn refuse_link(name: &str, metadata: Option<&Metadata>) -> io::Result<()> {
+    // `/dev/stdout` is a link, too. Nobody but the system puts links into these folders, but everybody into `/dev/shm`.
+    let is_of_system = ["/dev", "/dev/fd"].iter().any(|folder| Path::new(name).parent() == Some(Path::new(folder)));
+    if metadata.is_some_and(Metadata::is_symlink) && !is_of_system {
+        return Err(io::Error::other(IS_LINK));
+    }
+    Ok(())
+}
+
+/// Copies a file to the disk with its mode and its time of modification, and with its owner if the system allows that.
+///
+/// # Errors
+///
+/// The environment's; or the new name is taken.
+pub(super) fn copy_to_new_file(name: &str, new_name: &str) -> io::Result<()> {
+    let mut original = File::open(name)?;
+    let metadata = original.metadata()?;
+    let mut copy = File::create_new(new_name)?;
+    copy_owner(&copy, &metadata);
+    copy.set_permissions(metadata.permissions())?;
+    copy_content(&mut original, &mut copy)?;
+    copy.set_modified(metadata.modified()?)?;
+    copy.sync_all()
 }
 
 /// Gives a new file the owner, the group and the mode of the old one. Returns the old file if only writing to it keeps its owner.
@@ -85,11 +123,6 @@ pub(super) fn has_content(name: &str) -> bool {
     fs::symlink_metadata(name).is_ok_and(|metadata| metadata.is_file() && 0 < metadata.len())
 }
 
-/// Whether a word stands for an input where it could also be the name of a member.
-pub(super) fn is_path(word: &str) -> bool {
-    word == "-" || word.contains(['/', '.']) || Path::new(word).exists()
-}
-
 /// Whether two paths lead to the same file or folder, through any kind of link.
 pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {
     let identity_of = |path: &Path| identity(&fs::metadata(path).ok()?);
@@ -100,15 +133,48 @@ pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {
 }
 
 /// Whether standard input is redirected from this file.
+pub(super) fn is_standard_input(path: &Path) -> bool {
+    is_redirected_to(stream_metadata(io::stdin()), path)
+}
+
+/// Whether standard output is redirected to this file.
+pub(super) fn is_standard_output(path: &Path) -> bool {
+    is_redirected_to(stream_metadata(io::stdout()), path)
+}
+
+/// Leaves out the file that `> FILE` has just emptied in an input directory. It would look like an input that lost its content.
+pub(super) fn leave_out_standard_output(files: &mut Vec<RawFile>) {
+    files.retain(|file| file.named || !file.bytes.is_empty() || !is_standard_output(Path::new(&file.name)));
+}
+
+/// Whether standard output is redirected to an empty file, as `> FILE` does.
+pub(super) fn is_standard_output_empty_file() -> bool {
+    stream_metadata(io::stdout()).is_some_and(|file| file.is_file() && file.len() == 0 && has_name(&file))
+}
+
+/// A program that runs patrolint may collect its output in a temporary file without a name, which serves as a pipe.
 #[cfg(unix)]
-pub(super) fn is_standard_input(file: &Metadata) -> bool {
-    let input = io::stdin().as_fd().try_clone_to_owned().and_then(|descriptor| File::from(descriptor).metadata());
-    input.is_ok_and(|input| identity(&input) == identity(file))
+fn has_name(file: &Metadata) -> bool {
+    0 < file.nlink()
 }
 
 #[cfg(not(unix))]
-pub(super) fn is_standard_input(_: &Metadata) -> bool {
-    false
+fn has_name(_: &Metadata) -> bool {
+    true
+}
+
+fn is_redirected_to(stream: Option<Metadata>, path: &Path) -> bool {
+    stream.is_some_and(|stream| fs::metadata(path).is_ok_and(|file| identity(&file) == identity(&stream)))
+}
+
+#[cfg(unix)]
+fn stream_metadata(stream: impl AsFd) -> Option<Metadata> {
+    File::from(stream.as_fd().try_clone_to_owned().ok()?).metadata().ok()
+}
+
+#[cfg(not(unix))]
+fn stream_metadata<T>(_: T) -> Option<Metadata> {
+    None
 }
 
 /// The device and the inode, on systems that have them.
@@ -177,4 +243,10 @@ fn overwrite(file: &mut File, content: &[u8]) -> io::Result<()> {
 /// Nobody can guess this name, and a file or link that has it is not touched.
 fn name_beside(name: &str, extension: &str) -> String {
     format!("{name}.{:016x}.{extension}", RandomState::new().hash_one(name))
+}
+
+/// The same path with a dot before the file's name. A fleet is read while its output is written, and passes over hidden entries.
+fn hidden(name: &str) -> String {
+    let (folder, file) = name.split_at(name.rfind(std::path::is_separator).map_or(0, |separator| separator + 1));
+    format!("{folder}.{file}")
 }

@@ -1,6 +1,7 @@
 //! One question to many clusters: a few at a time on all processors, and the answers in the order of the input.
 
 use std::io::{self, Write};
+use std::path::Path;
 use std::sync::mpsc::{Receiver, channel};
 
 use clap::Args;
@@ -8,10 +9,12 @@ use indicatif::{ProgressBar, ProgressStyle};
 use rayon::prelude::*;
 
 use crate::analysis::Analysis;
+use crate::cli::earlier_output::holds_answer;
+use crate::cli::files::is_standard_output;
 use crate::cli::input_options::InputOptions;
 use crate::cli::output_options::OutputOptions;
 use crate::cli::{Exit, Failure};
-use crate::evidence::Snapshot;
+use crate::evidence::{Snapshot, saved_output};
 use crate::input::offline::fleet::{self, Piece};
 use crate::input::{RawFile, offline};
 use crate::model::severity::Severity;
@@ -165,7 +168,7 @@ impl Run<'_, '_, '_> {
             Piece::Path(name) => (name, None),
             Piece::Files(name, files) => (name, Some(files)),
         };
-        if name != path && name.rsplit('/').next().is_some_and(|entry| entry.starts_with("README")) {
+        if name != path && is_no_cluster(&name, files.as_deref()) {
             return Ok(());
         }
         let (state, threads) = (&mut self.state, rayon::current_num_threads());
@@ -255,6 +258,15 @@ impl Job<'_> {
         });
         outcomes.collect()
     }
+}
+
+/// Whether an entry of a fleet is its README, or an output of patrolint. Without `files`, the name is a path.
+fn is_no_cluster(name: &str, files: Option<&[RawFile]>) -> bool {
+    let is_output = match files {
+        Some(files) => files.iter().all(saved_output::is_saved_output),
+        None => is_standard_output(Path::new(name)) || holds_answer(Path::new(name)),
+    };
+    is_output || name.rsplit('/').next().is_some_and(|entry| entry.starts_with("README"))
 }
 
 fn failed(subject: Subject<'_>, failure: Failure) -> Outcome {

@@ -10,21 +10,20 @@ use clap::{Arg, Args, ValueEnum};
 
 use crate::assessment::codes::State;
 use crate::cli::destination::{Destination, DestinationParser};
-use crate::cli::earlier_output::Sample;
-use crate::cli::files::{has_content, replace, replace_with};
+use crate::cli::earlier_output::EarlierOutput;
+use crate::cli::earlier_plan::EarlierPlan;
+use crate::cli::files::{has_content, is_standard_output_empty_file, replace, replace_with};
 use crate::cli::overwrite::RunFiles;
 use crate::cli::{Exit, Failure};
 use crate::evidence::Snapshot;
-use crate::parse::own_output::ReportForm;
+use crate::parse::own_output::{MarkStyle, NO_REPORT, OwnOutput};
 use crate::report::format::{Format, Report};
 use crate::report::frame::CoveredReport;
 use crate::report::json::write_json;
 use crate::report::monitoring::{self, Labels, Service};
+use crate::report::plan::script;
 use crate::report::terminal::{Detail, Look};
 use crate::report::write::write_failure;
-
-/// What a failed run leaves in place of a report whose format cannot express a failure.
-const NO_REPORT: &str = "NO REPORT: the last run of patrolint failed, and printed the reason";
 
 /// Options of every command that prints a report.
 #[derive(Debug, Args)]
@@ -44,7 +43,7 @@ pub struct OutputOptions {
     ///
     /// The extensions are .html, .md, .json, .jsonl, .yaml, .yml, .sarif, .svg, .mmd, .prom and .sh, if the command has
     /// that format. --format overrides the extension. FORMAT=FILE writes an additional report, and can be repeated. The
-    /// file - is standard output. An input, a configuration, a dump or a log is never overwritten.
+    /// file - is standard output. Only an empty file or an earlier output of patrolint is replaced.
     #[arg(short, long = "output", value_name = "[FORMAT=]FILE", value_parser = DestinationParser)]
     outputs: Vec<Destination>,
 
@@ -217,12 +216,13 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// Writes the files.
+    /// Writes the files, after it has moved aside an earlier plan that may still be needed.
     ///
     /// # Errors
     ///
     /// The environment's: one cannot be written.
     pub fn write_files(&self) -> Result<(), Failure> {
+        EarlierPlan::in_files(&self.files)?.make_room()?;
         self.files.iter().try_for_each(|(name, bytes)| write_file(name, bytes))
     }
 }
@@ -261,7 +261,7 @@ impl OutputOptions {
         if let (Report::Status(_), Some(version @ (0 | 2..))) = (&report.report, self.schema_version) {
             return Err(Failure::new(format!("the JSON of this command has no schema version {version}")));
         }
-        let written = self.each(|format, look, bytes| self.write(report, format, look, detail, bytes))?;
+        let written = self.each(|format, file, bytes| self.write(report, format, file, detail, bytes))?;
         let exit = match self.format() {
             Format::Nagios => Exit::of_state(report.assessment().state()),
             _ => verdict,
@@ -281,8 +281,8 @@ impl OutputOptions {
     ) -> Result<Exit, Failure> {
         let summary = |report: Report<'_>| {
             let report = &CoveredReport::without_snapshot(report);
-            self.each(|format, look, bytes| {
-                if format == Format::JsonLines { Ok(()) } else { self.write(report, format, look, detail, bytes) }
+            self.each(|format, file, bytes| {
+                if format == Format::JsonLines { Ok(()) } else { self.write(report, format, file, detail, bytes) }
             })
         };
         // A wrong format shows before the work.
@@ -312,7 +312,7 @@ impl OutputOptions {
         &self,
         report: &CoveredReport<'_>,
         format: Format,
-        look: Look,
+        file: &str,
         detail: Detail,
         bytes: &mut Vec<u8>,
     ) -> Result<(), Failure> {
@@ -325,7 +325,12 @@ impl OutputOptions {
             write_json(&json, bytes).expect("writing to memory does not fail");
             return Ok(());
         }
-        report.write(format, look, detail, bytes)?;
+        report.write(format, self.color.look(file == Destination::STDOUT), detail, bytes)?;
+        if let Some(style) = mark_style(&report.report, format)
+            && is_saved(file)
+        {
+            style.append_to(bytes);
+        }
         if self.schema_version.is_some() && format == Format::JsonLines {
             return Err(Failure::new("--schema-version does not apply to the format jsonl")
                 .with_help("use --format json, or leave out --schema-version"));
@@ -344,7 +349,7 @@ impl OutputOptions {
     }
 
     /// Lets every output be written, and gathers what goes where.
-    fn each(&self, write: impl Fn(Format, Look, &mut Vec<u8>) -> Result<(), Failure>) -> Result<Answer, Failure> {
+    fn each(&self, write: impl Fn(Format, &str, &mut Vec<u8>) -> Result<(), Failure>) -> Result<Answer, Failure> {
         let mut answer = Answer {
             out: Vec::new(),
             files: Vec::new(),
@@ -358,7 +363,7 @@ impl OutputOptions {
         }
         for (format, file) in self.destinations() {
             let mut bytes = Vec::new();
-            write(format, self.color.look(file == Destination::STDOUT), &mut bytes)?;
+            write(format, file, &mut bytes)?;
             match file {
                 Destination::STDOUT => answer.out = bytes,
                 _ => answer.files.push((file.to_owned(), bytes)),
@@ -407,13 +412,11 @@ impl OutputOptions {
 
     /// Reports a failure to the programs that read the reports, and gives the exit code.
     pub fn fail(&self, failure: &Failure, series: &Series, files: &RunFiles) -> Exit {
-        if let Some(answer) = self.failure_answer(failure, series) {
+        if let Some(mut answer) = self.failure_answer(failure, series) {
             // The failure may be that one of the files must not be written.
             let allowed = files.report_files();
-            // Standard error has the reason already when the report cannot be written either.
-            for (file, bytes) in answer.files.iter().filter(|(file, _)| allowed.contains(&file.as_str())) {
-                let _ = replace(file, bytes);
-            }
+            answer.files.retain(|(file, _)| allowed.contains(&file.as_str()));
+            leave_notices(&answer.files);
             let _ = print(&answer.out);
         }
         match self.format() {
@@ -452,6 +455,18 @@ impl FileOption {
         }
     }
 
+    /// Writes a text for people, which gets its mark if it is saved.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Self::deliver`].
+    pub fn deliver_text(&self, mut text: Vec<u8>) -> Result<(), Failure> {
+        if is_saved(self.output.as_deref().unwrap_or(Destination::STDOUT)) {
+            MarkStyle::Text.append_to(&mut text);
+        }
+        self.deliver(&text)
+    }
+
     /// The file, if it has content already.
     pub fn existing(&self) -> Option<&str> {
         self.output.as_deref().filter(|file| !self.is_stdout() && has_content(file))
@@ -470,12 +485,8 @@ pub fn fail_usage(arguments: &[OsString], error: &clap::Error) -> Exit {
     // The details stay out of the reason, because they quote arguments, which may hold a password.
     let reason = format!("wrong command line: {}", error.kind().as_str().unwrap_or("run it in a shell to see why"));
     let failure = Failure::new(reason);
-    for file in RunFiles::of_words(arguments).report_files() {
-        if let Some(bytes) = in_place_of_report(file, &failure, &Series::default()) {
-            // Standard error has the reason already.
-            let _ = replace(file, &bytes);
-        }
-    }
+    let with_notice = |file: &str| Some((file.to_owned(), in_place_of_report(file, &failure, &Series::default())?));
+    leave_notices(&Vec::from_iter(RunFiles::of_words(arguments).report_files().into_iter().filter_map(with_notice)));
     let options = arguments.iter().map(|it| it.to_string_lossy().to_ascii_lowercase()).take_while(|it| it != "--");
     let options: Vec<String> = options.collect();
     let asks_for = |name: &str| {
@@ -493,6 +504,17 @@ pub fn fail_usage(arguments: &[OsString], error: &clap::Error) -> Exit {
     // Nagios shows only standard output.
     let _ = print(&failure_in(format, &failure, &Series::default()));
     exit
+}
+
+/// Writes what a failed run leaves in place of its reports. If an earlier plan cannot be moved aside, all files stay.
+fn leave_notices(files: &[(String, Vec<u8>)]) {
+    if let Err(failure) = EarlierPlan::in_files(files).and_then(|earlier| earlier.make_room_for_failure()) {
+        return failure.warn();
+    }
+    for (file, notice) in files {
+        // Standard error has the reason already when the notice cannot be written either.
+        let _ = replace(file, notice);
+    }
 }
 
 /// A failure in this format. It is empty if the format has no way to express one.
@@ -517,13 +539,32 @@ fn in_place_of_report(file: &str, failure: &Failure, series: &Series) -> Option<
     if !has_content(file) {
         return None;
     }
-    Some(match Sample::of(Path::new(file)).ok()?.report_form()? {
-        ReportForm::Script => format!("#!/bin/sh\nprintf '%s\\n' '{NO_REPORT}' >&2\nexit 2\n").into_bytes(),
-        ReportForm::Json => failure_in(Format::Json, failure, series),
-        ReportForm::Nagios => failure_in(Format::Nagios, failure, series),
-        ReportForm::Prometheus => failure_in(Format::Prometheus, failure, series),
-        ReportForm::Other => format!("{NO_REPORT}\n").into_bytes(),
+    Some(match EarlierOutput::read(Path::new(file)).ok()?.form()? {
+        OwnOutput::Script => script::without_steps(NO_REPORT, 2, "").into_bytes(),
+        OwnOutput::Json => failure_in(Format::Json, failure, series),
+        OwnOutput::Nagios => failure_in(Format::Nagios, failure, series),
+        OwnOutput::Prometheus => failure_in(Format::Prometheus, failure, series),
+        OwnOutput::Report | OwnOutput::EmptyList => format!("{NO_REPORT}\n").into_bytes(),
+        OwnOutput::Baseline | OwnOutput::Configuration | OwnOutput::Reference => return None,
     })
+}
+
+/// The mark that a format for people needs to be recognised later. The formats for programs have theirs anyway.
+fn mark_style(report: &Report<'_>, format: Format) -> Option<MarkStyle> {
+    match (format, report) {
+        (Format::Text | Format::Yaml, Report::Configuration(_)) => Some(MarkStyle::Yaml),
+        (Format::Text, _) => Some(MarkStyle::Text),
+        (Format::Markdown, _) => Some(MarkStyle::Markdown),
+        _ => None,
+    }
+}
+
+/// Whether an output becomes the whole of a regular file, by `-o FILE` or by `> FILE`. A screen or a pipe needs no mark.
+fn is_saved(file: &str) -> bool {
+    if file == Destination::STDOUT {
+        return is_standard_output_empty_file();
+    }
+    std::fs::symlink_metadata(file).map_or(true, |metadata| metadata.is_file())
 }
 
 fn not_concise() -> Failure {

@@ -2,9 +2,9 @@
 
 use clap::{Args, Subcommand};
 
-use crate::cli::earlier_output::rule_template;
 use crate::cli::output_options::{FileOption, OutputOptions, print};
 use crate::cli::rule_options::{RuleOptions, SelectOptions, read_pages};
+use crate::cli::rule_template::rule_template;
 use crate::cli::{Exit, Failure};
 use crate::model::version::PatroniVersion;
 use crate::report::catalogue::CatalogueEntry;

@@ -8,7 +8,7 @@ use crate::evidence::key_changes::KeyChange;
 use crate::logs::material::Place;
 use crate::model::dcs_key::RawValue;
 use crate::parse::forms::{host_in_prompt, sql_rows_within};
-use crate::parse::own_output;
+use crate::parse::pasted_report;
 use crate::parse::wrapping::typed_command;
 
 const MAX_NAMES: usize = 1_000;
@@ -111,7 +111,7 @@ fn is_sentence(line: &str) -> bool {
 pub(crate) fn has_description(lines: &[(Place, RawValue)], files: &[String]) -> bool {
     let in_reports = lines.chunk_by(|one, next| one.0.file == next.0.file).flat_map(|lines| {
         let texts = Vec::from_iter(lines.iter().map(|(_, line)| line.0.as_str()));
-        own_output::reports(&texts).into_iter().flatten().map(|index| lines[index].0)
+        pasted_report::reports(&texts).into_iter().flatten().map(|index| lines[index].0)
     });
     let in_reports: BTreeSet<Place> = in_reports.filter(|_| files.len() > 1).collect();
     let mut paragraphs = lines.chunk_by(|(one, _), (next, text)| {

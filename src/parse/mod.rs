@@ -25,6 +25,7 @@ pub mod log;
 pub mod mail;
 pub mod own_output;
 pub mod pasted;
+pub mod pasted_report;
 pub mod path;
 pub mod pattern;
 pub mod pins;

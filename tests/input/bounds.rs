@@ -506,6 +506,8 @@ fn an_output_replaces_a_file_and_never_follows_a_link() {
     // Not everything below `/dev` belongs to the system.
     assert_eq!(write(&format!("/dev/..{}/link", folder.display())).0, 2);
     assert_eq!(fs::read_to_string(folder.join("precious")).expect("it is there"), "kept");
+    assert_eq!(write("precious").0, 2);
+    fs::write(folder.join("precious"), "").expect("the folder is writable");
     assert_eq!(write("precious").0, 1);
     assert!(fs::read_to_string(folder.join("precious")).expect("it is there").contains("PTL"));
     let left = fs::read_dir(&folder).expect("it is there").count();

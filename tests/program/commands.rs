@@ -397,7 +397,9 @@ fn report_goes_into_a_file() {
     let run = patrolint(&["check", "-o", &report, &config]).exits(1);
     assert_eq!(run.output(), "");
     let on_screen = patrolint(&["check", &config]).exits(1).stdout;
-    assert_eq!(std::fs::read_to_string(&report).expect("the report"), on_screen);
+    let saved = std::fs::read_to_string(&report).expect("the report");
+    let (above_mark, checksum) = saved.split_once("Written by patrolint. Checksum: ").expect("it has the mark");
+    assert_eq!((above_mark, checksum.lines().count()), (on_screen.as_str(), 1));
 
     let nowhere = folder.join("no/such/folder").to_str().expect("UTF-8").to_owned();
     let run = patrolint(&["check", "-o", &nowhere, &config]).exits(2);

@@ -5,6 +5,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use flate2::write::GzEncoder;
+use serde_json::Value;
 
 use crate::support::program::{Run, file, finish, folder, program};
 
@@ -20,6 +21,34 @@ postgresql:
     superuser: {username: postgres, password: only-copy}
 ";
 const LOG: &str = "2026-09-01 08:00:00,012 INFO: no action. I am (db1), the leader with the lock\n";
+
+/// Every command with the formats that it writes.
+const REPORTS: [(&str, &str); 19] = [
+    ("check patroni.yml", FORMATS_OF_CHECK),
+    ("check patroni.yml -q --color always", "text concise"),
+    ("check CLUSTER --select PTL001", "text concise json jsonl markdown html sarif github junit checkstyle nagios"),
+    ("check CLUSTER -q", "text"),
+    ("check --fleet CLUSTER", "text json jsonl markdown html"),
+    ("status CLUSTER", "text json markdown html nagios prometheus"),
+    ("plan reboot pg1 CLUSTER", "text json markdown html sh"),
+    ("plan reboot pg1 CLUSTER ./missing.json", "text sh"),
+    ("predict crash --trace CLUSTER", "text json markdown svg mermaid nagios"),
+    ("predict crash --fleet CLUSTER", "jsonl"),
+    ("quorum CLUSTER", "text json markdown prometheus"),
+    ("report CLUSTER", "text json markdown html"),
+    ("diagnose logs", "text json markdown html"),
+    ("diff CLUSTER -s ttl=40", "text json markdown"),
+    ("show cluster CLUSTER", "text json markdown mermaid"),
+    ("show config patroni.yml", "json"),
+    ("rules", "text json"),
+    ("rules --bugs 4.1.6 --select PTL001", "json"),
+    ("check missing", "json nagios prometheus"),
+];
+const FORMATS_OF_CHECK: &str =
+    "text concise json jsonl markdown html sarif github gitlab junit checkstyle nagios prometheus";
+
+/// Plans a reboot, and saves it in three formats.
+const PLAN: &str = "plan reboot pg1 CLUSTER -o sh=out/plan.sh -o json=out/plan.json -o markdown=out/plan.md";
 
 /// A folder in which commands run. It has a configuration and a log, and `CLUSTER` in a command is a healthy cluster.
 struct Desk(PathBuf);
@@ -53,6 +82,32 @@ impl Desk {
         finish(&mut self.command(line))
     }
 
+    /// Runs a command as `COMMAND > FILE` does.
+    fn redirect(&self, line: &str, name: &str) -> Run {
+        let output = fs::File::create(self.0.join(name)).expect("the folder is writable");
+        finish(self.command(line).stdout(output))
+    }
+
+    /// The names in a folder, sorted.
+    fn list(&self, folder: &str) -> Vec<String> {
+        let entries = fs::read_dir(self.0.join(folder)).expect("the folder is there");
+        let mut names = Vec::from_iter(entries.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned()));
+        names.sort();
+        names
+    }
+
+    /// Records a state of the first step, as `out/plan.sh` does when it runs.
+    fn record_progress(&self, state: &str) {
+        let script = self.read("out/plan.sh");
+        let checksum = script.lines().find_map(|line| line.split_once("plan. Checksum: ")).expect("it has the mark").1;
+        self.write("out/plan.sh.progress", format!("{checksum} steps 1 {state} 1795219200\n"));
+    }
+
+    fn clear(&self, folder: &str) {
+        let _ = fs::remove_dir_all(self.0.join(folder));
+        fs::create_dir(self.0.join(folder)).expect("the folder is writable");
+    }
+
     #[track_caller]
     fn assert_refuses(&self, line: &str, name: &str) {
         let before = self.read(name);
@@ -60,6 +115,19 @@ impl Desk {
         assert!(run.stderr.starts_with("error: cannot write "), "{line}: {}", run.stderr);
         assert!(!run.stderr.contains("--online"), "{line}: {}", run.stderr);
         assert_eq!(self.read(name), before, "{line}");
+    }
+
+    /// Asserts that the files in a folder are all left out, so that a healthy cluster beside them stays healthy.
+    #[track_caller]
+    fn assert_no_evidence_in(&self, folder: &str) {
+        for command in ["status", "diagnose"] {
+            let coverage = |input: &str| {
+                let run = self.run(&format!("{command} --json {input}")).exits(0);
+                let answer: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+                ["gaps", "inputs_used", "layers"].map(|field| answer["coverage"][field].clone())
+            };
+            assert_eq!(coverage(&format!("CLUSTER {folder}")), coverage("CLUSTER"), "{:?}", self.list(folder));
+        }
     }
 
     #[track_caller]
@@ -194,40 +262,165 @@ fn what_could_be_an_input_of_another_run_is_not_overwritten() {
     desk.assert_refuses("baseline patroni.yml -o capture.tar.zst", "capture.tar.zst");
 }
 
-/// Inside an input directory, only a file that is recognised as patrolint's own may be replaced.
 #[test]
-fn every_kind_of_report_is_replaced_inside_the_input() {
+fn a_file_without_a_mark_survives_every_run() {
+    let desk = Desk::new("unmarked");
+    let saved = |format: &str| {
+        desk.run(&format!("check patroni.yml -o {format}=saved"));
+        desk.read("saved")
+    };
+    let gitlab =
+        r#"[{"type": "issue", "check_name": "E501", "description": "line too long", "categories": ["Style"]}]"#;
+    let files = [
+        (".pgpass", "db1:5432:*:postgres:only-copy\n".to_owned()),
+        ("userlist.txt", "\"app\" \"only-copy\"\n".to_owned()),
+        ("notes", "Checked: the disks\nCall Anna.\n".to_owned()),
+        ("empty.json", "{}\n".to_owned()),
+        ("clusters.json", "{\n  \"schema_version\": 1,\n  \"clusters\": [\"orders\"]\n}\n".to_owned()),
+        ("error.json", r#"{"schema_version": 1, "error": {"message": "timeout"}}"#.to_owned()),
+        ("audit.json", r#"{"schema_version": 1, "findings": [{"code": "X1"}], "coverage": {"lines": 3}}"#.to_owned()),
+        ("events.jsonl", "{\"type\":\"finding\"}\n{\"type\":\"summary\"}\n".to_owned()),
+        ("flake8.json", gitlab.to_owned()),
+        ("index.html", "<!DOCTYPE html>\n<html>\n<body>\npatrolint\n</body>\n</html>\n".to_owned()),
+        ("tests.xml", "<?xml version=\"1.0\"?>\n<testsuites name=\"pytest\"/>\n".to_owned()),
+        ("backup.prom", "# HELP backup_age Age.\nbackup_age 3\n".to_owned()),
+        ("backup.sh", "#!/bin/sh\n# DONE: moved to the new host\npgbackrest backup\n".to_owned()),
+        ("rustc.txt", "src/main.rs:1:1: error[E0308]: mismatched types\n".to_owned()),
+        ("other.sarif", saved("sarif").replace("\"name\": \"patrolint\"", "\"name\": \"semgrep\"")),
+        ("added.prom", saved("prometheus") + "backup_age 3\n"),
+        ("added.jsonl", "{\"host\": \"db1\"}\n".to_owned() + &saved("jsonl")),
+        ("above.txt", "Call Anna.\n".to_owned() + &saved("text")),
+        ("below.txt", saved("text") + "Call Anna.\n"),
+        ("edited.md", saved("markdown").replacen("PTL", "done: PTL", 1)),
+    ];
+    for (name, content) in files {
+        desk.write(name, &content);
+        desk.assert_refuses(&format!("status CLUSTER -o {name}"), name);
+        desk.assert_refuses(&format!("check missing --json -o {name}"), name);
+        desk.run(&format!("plan reboot pg1 CLUSTER -o {name} --misspelt")).exits(2);
+        assert_eq!(desk.read(name), content);
+    }
+}
+
+#[test]
+fn every_kind_of_report_is_replaced_and_is_no_evidence() {
     let desk = Desk::new("reports");
-    let findings = "text concise json jsonl markdown html sarif github gitlab junit checkstyle nagios prometheus";
-    for (command, formats) in [
-        ("check patroni.yml", findings),
-        ("check patroni.yml -q --color always", "text concise"),
-        ("check CLUSTER --select PTL001", findings),
-        ("check CLUSTER -q", "text"),
-        ("check --fleet CLUSTER", "text json jsonl markdown html"),
-        ("status CLUSTER", "text json markdown"),
-        ("plan reboot pg1 CLUSTER", "text json markdown sh"),
-        ("plan reboot pg1 CLUSTER missing.json", "text sh"),
-        ("predict crash --trace CLUSTER", "text json markdown svg mermaid"),
-        ("quorum CLUSTER", "text json markdown"),
-        ("report CLUSTER", "text json markdown"),
-        ("diagnose logs", "text json markdown"),
-        ("diff CLUSTER -s ttl=40", "text json markdown"),
-        ("show cluster CLUSTER", "text json markdown mermaid"),
-        ("show config patroni.yml", "json"),
-        ("rules", "text json"),
-        ("check missing", "json nagios prometheus"),
-    ] {
+    for (command, formats) in REPORTS {
+        desk.clear("out");
         let outputs: String = formats.split(' ').map(|format| format!(" -o {format}=out/{format}")).collect();
-        let _ = fs::remove_dir_all(desk.0.join("out"));
-        desk.write("out/patroni.yml", CONFIGURATION);
         desk.run(&format!("{command}{outputs}"));
         assert!(formats.split(' ').all(|format| !desk.read(&format!("out/{format}")).is_empty()), "{command}");
+        desk.assert_no_evidence_in("out");
 
-        let outputs: String = formats.split(' ').map(|format| format!(" -o nagios=out/{format}")).collect();
-        let run = desk.run(&format!("check out --select PTL001{outputs}"));
-        assert!(!run.stderr.contains("cannot write"), "{command}: {}", run.stderr);
-        assert!(formats.split(' ').all(|format| desk.read(&format!("out/{format}")).starts_with("PATROLINT ")));
+        let outputs: String = formats.split(' ').map(|format| format!(" -o text=out/{format}")).collect();
+        desk.run(&format!("plan pause CLUSTER out{outputs}")).exits(0);
+        assert!(formats.split(' ').all(|format| desk.read(&format!("out/{format}")).starts_with("GO ")), "{command}");
+    }
+}
+
+/// It has no room for a mark.
+#[test]
+fn a_gitlab_report_without_findings_is_replaced_and_changes_no_verdict() {
+    let desk = Desk::new("gitlab");
+    desk.clear("out");
+    for _ in 0..2 {
+        desk.run("check CLUSTER out --select PTL001 -o gitlab=out/quality.json").exits(0);
+        assert_eq!(desk.read("out/quality.json"), "[]\n");
+    }
+    desk.run("status CLUSTER out").exits(0);
+}
+
+#[test]
+fn a_report_that_came_through_a_pipe_is_no_unknown_output() {
+    let desk = Desk::new("piped");
+    for command in ["check patroni.yml", "check -q patroni.yml", "check CLUSTER -f markdown", "diff CLUSTER -s ttl=40"]
+    {
+        desk.write("out/saved.txt", desk.run(command).stdout);
+        desk.run("status CLUSTER out").exits(0);
+    }
+}
+
+#[test]
+fn what_a_released_version_wrote_is_replaced_and_is_no_evidence() {
+    let desk = Desk::new("released");
+    let mut outputs = String::new();
+    for entry in fs::read_dir(fixture("written/1fb70d7e")).expect("the fixture is there").flatten() {
+        let name = format!("out/{}", entry.file_name().to_string_lossy().replace(".script", ".sh"));
+        desk.write(&name, fs::read(entry.path()).expect("the fixture is there"));
+        outputs += &format!(" -o text={name}");
+    }
+    desk.assert_no_evidence_in("out");
+    desk.run(&format!("plan pause CLUSTER{outputs}")).exits(0);
+}
+
+#[test]
+fn the_output_of_the_other_commands_is_no_evidence() {
+    let desk = Desk::new("references");
+    desk.clear("out");
+    for (command, name) in [
+        ("baseline patroni.yml", "known.json"),
+        ("show config patroni.yml", "db1.yml"),
+        ("explain PTL201", "rule.txt"),
+        ("sql", "queries.sql"),
+        ("schema", "schema.json"),
+        ("schema table", "keys.md"),
+        ("completions zsh", "completions"),
+    ] {
+        desk.redirect(command, &format!("out/{name}")).exits(0);
+    }
+    desk.run("plan reboot pg1 CLUSTER -o out/plan.sh").exits(0);
+    desk.record_progress("started");
+    desk.assert_no_evidence_in("out");
+    assert!(desk.run("check out/db1.yml --json").stdout.contains("PTL"));
+}
+
+#[test]
+fn a_report_that_quotes_a_log_is_no_log() {
+    let desk = Desk::new("quotes");
+    desk.write("incident/pg1.log", "2026-09-01 08:00:00.000 UTC [7] PANIC:  could not write to file \"pg_wal/xlogtemp.7\": No space left on device\n");
+    desk.clear("out");
+    desk.run("diagnose -v incident -o text=out/a.txt -o markdown=out/a.md -o json=out/a.json").exits(1);
+    desk.assert_no_evidence_in("out");
+    // A shell's wildcard names each file.
+    desk.run("status CLUSTER out/a.txt out/a.md out/a.json").exits(0);
+}
+
+#[test]
+fn a_redirected_report_has_the_mark() {
+    let desk = Desk::new("redirected");
+    desk.clear("out");
+    for command in ["status CLUSTER out", "quorum -q CLUSTER out", "rules", "status CLUSTER out -f markdown"] {
+        desk.redirect(command, "out/status.txt").exits(0);
+        desk.assert_no_evidence_in("out");
+        desk.run("status CLUSTER out -o out/status.txt").exits(0);
+    }
+    // The file is empty while the input is read, and has the name of a response.
+    for command in ["status", "diagnose"] {
+        desk.redirect(&format!("{command} CLUSTER out --json"), "out/status.json").exits(0);
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn a_file_without_a_name_gets_no_mark() {
+    let desk = Desk::new("unnamed");
+    let path = desk.0.join("collected");
+    let (output, collected) =
+        (fs::File::create(&path).expect("it can be made"), fs::File::open(&path).expect("it is there"));
+    fs::remove_file(path).expect("the folder is writable");
+    finish(desk.command("status CLUSTER").stdout(output)).exits(0);
+    assert_eq!(std::io::read_to_string(collected).expect("it is text"), desk.run("status CLUSTER").stdout);
+}
+
+#[test]
+fn an_output_is_no_cluster_of_a_fleet() {
+    let desk = Desk::new("fleet");
+    desk.write("fleet/orders.yml", CONFIGURATION);
+    let lines = desk.run("check --fleet fleet -f jsonl").stdout;
+    for _ in 0..2 {
+        desk.run("check --fleet fleet -o jsonl=fleet/check.jsonl -o text=fleet/check.txt");
+        desk.redirect("check --fleet fleet -f jsonl", "fleet/all.jsonl");
+        assert_eq!([desk.read("fleet/check.jsonl"), desk.read("fleet/all.jsonl")], [lines.as_str(); 2]);
     }
 }
 
@@ -260,7 +453,6 @@ fn the_other_commands_replace_their_own_output() {
         desk.assert_writes(command);
         desk.assert_writes(command);
     }
-    // A foreign file with this extension would be refused.
     for command in [
         "sql",
         "schema",
@@ -289,9 +481,9 @@ fn the_other_commands_replace_their_own_output() {
 }
 
 #[test]
-fn an_empty_file_a_placeholder_and_a_device_are_written() {
+fn an_empty_file_and_a_device_are_written() {
     let desk = Desk::new("neutral");
-    for (name, content) in [("logs/empty.yml", ""), ("old.html", "placeholder\n"), ("old.json", "{}\n")] {
+    for (name, content) in [("logs/empty.yml", ""), ("blank.html", "\n")] {
         desk.write(name, content);
         desk.assert_writes(&format!("check patroni.yml -o text={name}"));
         assert!(desk.read(name).contains("PTL"), "{name}");
@@ -324,7 +516,7 @@ fn a_failed_run_leaves_no_go_and_no_green_report() {
         for name in ["plan.sh", "plan.md", "plan.html", "plan.txt"] {
             assert!(desk.read(name).contains("NO REPORT") && !desk.read(name).contains("GO"), "{failing}: {name}");
         }
-        let document: serde_json::Value = serde_json::from_str(&desk.read("plan.json")).expect("it is JSON");
+        let document: Value = serde_json::from_str(&desk.read("plan.json")).expect("it is JSON");
         assert!(document["error"].is_object(), "{failing}");
         #[cfg(unix)]
         finish(std::process::Command::new("sh").arg(desk.0.join("plan.sh")).arg("--execute")).exits(2);
@@ -342,11 +534,113 @@ fn a_failed_run_leaves_no_go_and_no_green_report() {
 }
 
 #[test]
+fn a_script_that_was_not_started_or_has_ended_is_replaced() {
+    let desk = Desk::new("unused-script");
+    desk.clear("out");
+    for has_ended in [false, false, true] {
+        if has_ended {
+            desk.record_progress("finished");
+        }
+        assert_eq!(desk.run(PLAN).exits(0).stderr, "");
+        assert_eq!(desk.list("out"), ["plan.json", "plan.md", "plan.sh"]);
+    }
+}
+
+#[test]
+fn an_unfinished_script_is_moved_aside_with_its_plan_and_its_progress() {
+    let desk = Desk::new("unfinished-script");
+    desk.clear("out");
+    desk.run(PLAN).exits(0);
+    desk.record_progress("started");
+    desk.write("out/plan.earlier-1.md", "Call Anna.\n");
+    let extensions = ["sh", "sh.progress", "json", "md"];
+    let earlier = extensions.map(|extension| desk.read(&format!("out/plan.{extension}")));
+
+    let run = desk.run(&PLAN.replace("pg1", "pg2")).exits(0);
+
+    assert_eq!(extensions.map(|extension| desk.read(&format!("out/plan.earlier-2.{extension}"))), earlier);
+    assert!(extensions.iter().all(|it| run.stderr.contains(&format!("out/plan.earlier-2.{it}"))), "{}", run.stderr);
+    assert_eq!(desk.read("out/plan.earlier-1.md"), "Call Anna.\n");
+    assert_ne!(desk.read("out/plan.sh"), earlier[0]);
+    assert!(!desk.0.join("out/plan.sh.progress").exists());
+}
+
+#[test]
+fn a_script_that_may_have_been_edited_is_moved_aside() {
+    let desk = Desk::new("edited-script");
+    let edited = desk.run("plan reboot pg1 CLUSTER -f sh").stdout.replace("systemctl", "service");
+    let without_checksum = fs::read_to_string(fixture("written/1fb70d7e/plan.script")).expect("it is there");
+    for script in [edited, without_checksum] {
+        desk.clear("out");
+        desk.write("out/plan.sh", &script);
+        for other in ["status CLUSTER", "check --fleet CLUSTER -f jsonl", "sql"] {
+            desk.assert_refuses(&format!("{other} -o out/plan.sh"), "out/plan.sh");
+        }
+        desk.run(PLAN).exits(0);
+        assert_eq!(desk.read("out/plan.earlier-1.sh"), script);
+    }
+}
+
+#[test]
+fn a_script_without_a_successor_is_moved_aside_once() {
+    let desk = Desk::new("no-successor");
+    desk.write("unknown/note.txt", "replica down\n");
+    for (change, code) in [("pg9", 2), ("pg1 --misspelt", 2), ("pg1 --assume dcs=down", 1), ("pg1 unknown", 3)] {
+        desk.clear("out");
+        desk.run(PLAN).exits(0);
+        let earlier = ["sh", "json", "md"].map(|extension| desk.read(&format!("out/plan.{extension}")));
+        for _ in 0..2 {
+            desk.run(&PLAN.replace("pg1", change)).exits(code);
+        }
+        assert_eq!(["sh", "json", "md"].map(|it| desk.read(&format!("out/plan.earlier-1.{it}"))), earlier, "{change}");
+        desk.run(PLAN).exits(0);
+        assert_eq!(desk.list("out").len(), 6, "{change}");
+    }
+}
+
+#[test]
+fn a_saved_plan_is_moved_aside_if_work_may_depend_on_it() {
+    let desk = Desk::new("saved-plan");
+    let refused = "plan reboot pg1 CLUSTER --assume dcs=down -o out/plan.json";
+    desk.clear("out");
+    desk.run(PLAN).exits(0);
+    let beside_script = desk.read("out/plan.json");
+    desk.run(refused).exits(1);
+    assert_eq!(desk.read("out/plan.earlier-1.json"), beside_script);
+
+    desk.clear("out");
+    let mut restore: Value = serde_json::from_str(&beside_script).expect("it is JSON");
+    restore["rebuild"] = serde_json::json!({"work": {"restore": {}}});
+    desk.write("out/plan.json", restore.to_string());
+    desk.assert_refuses("status CLUSTER -o out/plan.json", "out/plan.json");
+    desk.run(refused).exits(1);
+    assert_eq!(desk.read("out/plan.earlier-1.json"), restore.to_string());
+}
+
+#[test]
+fn a_pipeline_that_saves_only_the_plan_piles_up_no_files() {
+    let desk = Desk::new("pipeline");
+    desk.clear("out");
+    let plan = |rest: &str| desk.run(&format!("plan reboot {rest} CLUSTER -o out/plan.json"));
+    plan("pg1").exits(0);
+    plan("pg1 --assume dcs=down").exits(1);
+    assert_eq!(desk.list("out"), ["plan.json"]);
+    for member in ["pg1", "pg2"] {
+        plan(member).exits(0);
+        let earlier = desk.read("out/plan.json");
+        plan("pg9").exits(2);
+        assert_eq!(desk.list("out"), ["plan.earlier.json", "plan.json"]);
+        assert_eq!(desk.read("out/plan.earlier.json"), earlier);
+    }
+}
+
+#[test]
 fn a_failed_run_keeps_a_baseline() {
     let desk = Desk::new("baseline");
     desk.run("baseline patroni.yml -o known.json").exits(0);
     let before = desk.read("known.json");
-    for failing in ["missing", "CLUSTER missing", "CLUSTER --misspelt"] {
+    desk.write("broken/patroni.yml", format!("{CONFIGURATION}tags: [\n"));
+    for failing in ["missing", "CLUSTER missing", "CLUSTER --misspelt", "broken", "broken --ignore PTL001"] {
         desk.run(&format!("baseline {failing} -o known.json")).exits(2);
         assert_eq!(desk.read("known.json"), before, "{failing}");
     }

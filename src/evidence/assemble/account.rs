@@ -19,7 +19,7 @@ use crate::parse::forms::{FileName, is_of_proxy, is_text_with_zeros, may_be_outp
 use crate::parse::log::names_cluster_program;
 use crate::parse::log::{Line, Program, read_line};
 use crate::parse::wrapping::typed_command;
-use crate::parse::{columns, own_output};
+use crate::parse::{columns, pasted_report};
 
 const UNKNOWN_OUTPUT: &str = "it may be about the cluster, but patrolint cannot read this kind of output";
 const BINARY: &str = "it is not text, so patrolint cannot tell whether it is about the cluster";
@@ -64,7 +64,7 @@ impl Assembly {
             .map(|gap| self.snapshot.sources.file_of(&gap.subject.to_string()).0.to_owned())
             .collect();
         for (file, rest) in std::mem::take(&mut self.remainders) {
-            let mut printed = printed_lines(&own_output::other_lines(&rest.text));
+            let mut printed = printed_lines(&pasted_report::other_lines(&rest.text));
             // The reader of requests takes what patronictl prints.
             printed.retain(|line| {
                 KnownMessage::find(line.trim_start_matches("Error: "), Writer::Program(Program::Patronictl)).is_none()
@@ -98,7 +98,7 @@ impl Assembly {
         let Some(text) = text_of(file) else {
             return if is_archive(&file.bytes) { Some(PACKED) } else { (!is_in_project).then_some(BINARY) };
         };
-        let lines = own_output::other_lines(&text);
+        let lines = pasted_report::other_lines(&text);
         let has_table = || lines.windows(2).any(|pair| columns::begins_table(pair[0], pair[1]));
         let is_source = is_in_project && !may_be_output(name) && !name.is_ticket();
         let may_be_related = if is_source || self.read_as_logs.contains(&file.name) {

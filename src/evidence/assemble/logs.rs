@@ -28,7 +28,6 @@ use crate::model::disclosure::{self, Origin};
 use crate::model::unknown::{Unknown, UnknownKind};
 use crate::parse::forms::content::{Content, LoggedText};
 use crate::parse::forms::{FileName, LOG_FORM, may_be_output};
-use crate::parse::own_output;
 
 const NOT_UNDERSTOOD: &str =
     "none of its messages is known, so it can hide a failure; check its language, its encoding and its format";
@@ -98,7 +97,7 @@ impl Assembly {
         while 0 < files.len() {
             let some: Vec<RawFile> = files.by_ref().take(AT_ONCE).collect();
             let read = |file: &RawFile| {
-                FileLog::of_bytes(&file.name, if can_have_logged_lines(file) { &file.bytes } else { &[] }, options)
+                FileLog::of_bytes(&file.name, if file.is_digest() { &[] } else { &file.bytes }, options)
             };
             let is_large = 1 < some.len() && PARALLEL_BYTES < some.iter().map(|file| file.bytes.len()).sum();
             let logs: Vec<FileLog> =
@@ -152,8 +151,7 @@ impl Assembly {
         } else {
             // Outside a project, a ticket can have any name, even README.md.
             let name = FileName::of(&file.name, true);
-            let is_ticket =
-                name.can_be_prose() && can_have_logged_lines(&file) && !self.projects.is_in_project(&file.name);
+            let is_ticket = name.can_be_prose() && !file.is_digest() && !self.projects.is_in_project(&file.name);
             let named = file.named || is_ticket;
             Some(RawFile { named, ..file })
         };
@@ -338,12 +336,6 @@ impl Assembly {
         dynamic.for_each(|tree| masker.secrets.add_of(tree));
         LogContext { options, members, masker }
     }
-}
-
-/// A saved page of patrolint quotes logs, and is no evidence.
-fn can_have_logged_lines(file: &RawFile) -> bool {
-    let is_own_page = file.bytes.starts_with(b"<!DOCTYPE html>") && own_output::report_form(&file.bytes).is_some();
-    !file.is_digest() && !is_own_page
 }
 
 fn known_members<'c>(clusters: impl IntoIterator<Item = &'c ClusterSnapshot>) -> KnownMembers {

@@ -93,7 +93,7 @@ use crate::parse::forms::names::Names;
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::grave;
 use crate::parse::tree::{Mapping, Node, Value, size_of_json};
-use crate::parse::{own_output, pasted, yaml};
+use crate::parse::{pasted, pasted_report, yaml};
 
 pub(crate) use crate::parse::forms::magic::is_text_with_zeros;
 pub use crate::parse::forms::names::{FileName, Vocabulary};
@@ -276,7 +276,7 @@ pub fn identify(file: &RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, 
     let not_evaluated = |bytes: &[u8]| {
         let key = unevaluated::setting(&name, bytes).filter(|key| {
             !file.is_documentation()
-                && own_output::other_lines(&String::from_utf8_lossy(bytes)).iter().any(|line| line.contains(key))
+                && pasted_report::other_lines(&String::from_utf8_lossy(bytes)).iter().any(|line| line.contains(key))
         })?;
         Some(fail(Problem::NotEvaluated(key.to_owned()), true))
     };
