@@ -132,7 +132,7 @@ pub mod plan {
     pub use crate::decision::plan::rebuild::request::{RestoreRequest, TransferMode, UpgradeRequest};
     pub use crate::decision::quorum::Site;
     pub use crate::decision::quorum::situation::Mode;
-    pub use crate::model::restore_target::{RestoreTarget, RestoreTargetError};
+    pub use crate::model::restore_target::{RestoreTarget, RestoreTargetError, UnclearTime};
 }
 
 /// Runs the program with these arguments, the first of which is its name.

@@ -117,6 +117,15 @@ pub enum AnalysisError {
         #[help]
         help: String,
     },
+    /// The cluster has the name of the one in a plan, but is another one, such as a clone.
+    #[error("this is not the cluster {scope} that the plan was made for: {difference}")]
+    #[diagnostic(help("select the planned cluster, or make a new plan for this one"))]
+    OtherCluster {
+        /// The name of both.
+        scope: String,
+        /// A fact in which they differ, in words.
+        difference: String,
+    },
     /// The question is about a cluster, and the files hold none.
     #[error("the state of the cluster is needed, but the input has no DCS dump or REST response")]
     #[diagnostic(help("to use files, pass a capture or the output of:\n  etcdctl get --prefix /service/ -w json"))]
@@ -189,6 +198,10 @@ impl AnalysisError {
     fn no_keys(cluster: &ClusterSnapshot) -> Self {
         const LEAD: &str = "to use files, pass a capture or the output of:\n  ";
         let scope = cluster.name().to_owned();
+        if cluster.is_dcs_empty() {
+            let help = "the DCS answers, but has no keys of this cluster; patrolint status says what to do".to_owned();
+            return Self::NoKeys { help, scope };
+        }
         if cluster.dcs.as_ref().is_some_and(|dcs| dcs.kind == crate::evidence::DcsKind::Kubernetes) {
             let help = format!("{LEAD}kubectl -n {} get endpoints,configmaps,pods -o json", quoted(&cluster.namespace));
             return Self::NoKeys { help, scope };
@@ -421,10 +434,8 @@ impl Analysis {
         if cluster.dcs.is_none() {
             return Err(AnalysisError::no_keys(cluster));
         }
-        let may_be_stopped = conditions
-            .iter()
-            .any(|it| matches!((it.aspect, it.values.as_str()), (Aspect::State, "down") | (Aspect::Leader, "none")));
-        let simulation = if may_be_stopped { self.stopped_simulation(0, &[]) } else { self.simulation(0, &[]) }?;
+        // A stopped cluster has no member keys, and a start waits for the first of them.
+        let simulation = self.stopped_simulation(0, &[])?;
         let refuses_writes = cluster.refuses_writes();
         let unmet = |condition: &Condition| match condition.aspect {
             Aspect::Writes if refuses_writes => {
@@ -508,8 +519,14 @@ impl Analysis {
         self.registry().rules().iter().map(CatalogueEntry::of).collect()
     }
 
+    /// The versions for a file by itself: those that the user gave, or else those of the settings.
     pub(crate) fn given(&self) -> Given {
-        self.given
+        let (given, of_settings) = (self.given, self.snapshot.settings_versions);
+        Given {
+            patroni: given.patroni.or(of_settings.patroni),
+            postgres: given.postgres.or(of_settings.postgres),
+            ..given
+        }
     }
 
     pub(crate) fn registry(&self) -> &Registry {

@@ -15,6 +15,7 @@ use crate::decision::prediction::seen::Seen;
 use crate::decision::prediction::{Prediction, Question, Verdict};
 use crate::decision::simulation::Simulation;
 use crate::evidence::ClusterSnapshot;
+use crate::evidence::cluster_identity::{ClusterIdentity, IdentityFact};
 use crate::evidence::coverage::Coverage;
 use crate::evidence::premises::Premise;
 use crate::evidence::procedure_facts::ProcedureFacts;
@@ -25,6 +26,7 @@ use crate::report::plan;
 use crate::report::plan::deployment::Deployment;
 use crate::report::plan::outcome::Outcome;
 use crate::rules::rebuild::RebuildChecks;
+use crate::words::phrase::counted;
 
 impl Analysis {
     /// Plans a maintenance.
@@ -48,7 +50,7 @@ impl Analysis {
             plan,
             scope: cluster.name().to_owned(),
             group: cluster.group,
-            configuration: plan::USUAL_CONFIGURATION.to_owned(),
+            identity: ClusterIdentity::of(cluster),
             progress: None,
             hazards: Vec::new(),
             time_limits: BTreeMap::new(),
@@ -68,7 +70,9 @@ impl Analysis {
         let cluster = self.cluster()?;
         let courses: Vec<Simulation> =
             (0..COURSES).map(|seed| self.simulation_for(goal, seed)).collect::<Result<_, _>>()?;
-        let mut strangers = goal.members().iter().filter(|name| courses[0].index(name).is_none());
+        // An empty DCS knows no member, and is the obstacle itself.
+        let mut strangers =
+            goal.members().iter().filter(|name| courses[0].index(name).is_none() && !cluster.is_dcs_empty());
         strangers.try_for_each(|name| AnalysisError::need_member(cluster, name))?;
         let findings = self.check();
         let flaws = flaws(cluster, &findings.findings);
@@ -99,7 +103,11 @@ impl Analysis {
             depends_on.insert(0, Dependency::on_configuration(cluster));
         }
         let (hazards, time_limits) = plan::hazards::of(&plan, &findings, self.registry(), self.given, &self.settings);
-        let report = self.report_on(plan, Coverage::of(&self.snapshot, &[Premise::NoIncident, Premise::Streams]))?;
+        let mut coverage = Coverage::of(&self.snapshot, &[Premise::NoIncident, Premise::Streams]);
+        if goal.begins_stopped() {
+            coverage = coverage.beside_shutdown(cluster);
+        }
+        let report = self.report_on(plan, coverage)?;
         let mut report =
             plan::Report { scope, progress, hazards, time_limits, depends_on, assumptions, seen, ..report };
         self.cover_plan(cluster, &findings, &mut report);
@@ -123,18 +131,50 @@ impl Analysis {
         if scope != recorded.scope {
             return Err(AnalysisError::unknown("cluster", &recorded.scope, [scope.to_owned()].into_iter()));
         }
+        if recorded.steps.len() < done {
+            let reason = format!("the plan has only {}", counted(recorded.steps.len(), "step"));
+            return Err(AnalysisError::Invalid {
+                argument: format!("{done} as the number of steps that are done"),
+                reason,
+            });
+        }
         let may_be_stopped = recorded.steps.iter().any(|(action, _)| action.is_of_whole_cluster());
         let simulation = if may_be_stopped { self.stopped_simulation(0, &[]) } else { self.simulation(0, &[]) };
         let cluster = self.cluster()?;
         let progress =
             recorded.progress(&simulation?, done.max(recorded.done_by_reboots(|member| cluster.booted_at(member))));
+        self.need_identity(&recorded.lasting_identity(&progress))?;
         let is_finished = 0 < progress.total && progress.done == progress.total && progress.differences.is_empty();
         let mut report = match &recorded.rebuild {
             Some(rebuild) => self.continue_rebuild(rebuild, progress)?,
+            // That nothing runs is the aim of the plan, and not a failure.
+            None if is_finished && recorded.leaves_cluster_stopped() => {
+                let plan = Plan::without_steps(recorded.rest(&progress), None);
+                let coverage = Coverage::of(&self.snapshot, &[]).beside_shutdown(cluster);
+                plan::Report { progress: Some(progress), ..self.report_on(plan, coverage)? }
+            }
             None => self.plan_from(&recorded.rest(&progress), Some(progress))?,
         };
+        // A stopped cluster shows less than the saved plan knows.
+        for (member, address) in &recorded.identity.members {
+            report.identity.members.entry(member.clone()).or_insert_with(|| address.clone());
+        }
         report.outcome = is_finished.then(|| Outcome::of(recorded, cluster));
         Ok(report)
+    }
+
+    /// Refuses a cluster that contradicts one of these facts.
+    pub(crate) fn need_identity(&self, facts: &[IdentityFact]) -> Result<(), AnalysisError> {
+        if facts.is_empty() {
+            return Ok(());
+        }
+        let cluster = self.cluster()?;
+        match ClusterIdentity::of(cluster).mismatch(facts) {
+            Some(mismatch) => {
+                Err(AnalysisError::OtherCluster { scope: cluster.name().to_owned(), difference: mismatch.to_string() })
+            }
+            None => Ok(()),
+        }
     }
 
     /// `None` if the plan has no switchover, and none was asked for.

@@ -58,7 +58,8 @@ impl Analysis {
         let context = self.rebuild_context(&findings.findings, &[], &request.lost)?;
         let checked = match (self.running_major()?, cluster.leader()) {
             (None, _) => Err(Obstacle::UnknownPostgres),
-            (Some(old), _) if request.version.major() <= old => Err(Obstacle::NoNewerMajor(old)),
+            (Some(old), _) if request.version.major() == old => Err(Obstacle::SameMajor(old)),
+            (Some(old), _) if request.version.major() < old => Err(Obstacle::NoNewerMajor(old)),
             (Some(old), Some(leader)) if !request.lost.iter().any(|it| it == leader) => {
                 let new_findings = self.new_findings(request, &findings.findings);
                 let (rebuild, mut checks) = context.upgrade(request, leader, old, &new_findings);

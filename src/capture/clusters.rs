@@ -84,6 +84,11 @@ impl Target {
         }
         let mut bases: BTreeSet<&str> = layout.bases().collect();
         bases.extend(asked.iter().map(|asked| asked.id.cluster.as_str()));
+        // The selected cluster exists even if the DCS has none of its keys.
+        let selected = self.cluster().base();
+        if bases.is_empty() && self.scope.is_some() {
+            bases.insert(&selected);
+        }
         let mut names: Vec<_> = bases.into_iter().map(|base| (base.to_owned(), layout.name(base, &known))).collect();
         // A scope keeps its name as a folder, even if a group of another scope would get the same.
         names.sort_by_key(|(_, name)| name.group.is_some());

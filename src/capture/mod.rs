@@ -8,6 +8,7 @@ pub mod bundle;
 pub mod client_address;
 mod cluster_view;
 mod clusters;
+mod expected_cluster;
 mod files;
 mod former_members;
 pub mod host;
@@ -18,6 +19,7 @@ pub mod local_logs;
 pub mod log_excerpt;
 pub mod log_places;
 pub mod logs;
+mod marks;
 mod members;
 mod pod_logs;
 pub mod probes;
@@ -35,7 +37,7 @@ use futures_util::future::join;
 use crate::capture::cluster_view::{ClusterView, keep_one_view};
 use crate::capture::files::Writer;
 pub use crate::capture::files::{file_name, redacted_configuration};
-use crate::capture::members::{Asked, MemberId, STATUS, api_urls_of_view, published_urls};
+use crate::capture::members::{Asked, MemberId, api_urls_of_view, published_urls};
 use crate::capture::probes::{ProbeTarget, Probed};
 use crate::input::RawFile;
 use crate::input::dcs_server::DcsServer;
@@ -67,6 +69,12 @@ pub struct Target {
     pub rest_api: Tls,
     /// A member's REST API that reports the others if the DCS does not answer.
     pub own_api_url: Option<Address>,
+    /// The REST API of `--member-url`, which has to belong to the cluster.
+    pub named_member: Option<Address>,
+    /// Whether the name of the cluster is beyond doubt, so that a DCS without its keys needs no further question.
+    pub expects_empty_dcs: bool,
+    /// The members that `init` has seen, with their hosts.
+    pub saved_hosts: BTreeMap<String, String>,
     /// What to wait for, at most.
     pub limits: Limits,
     /// What to request from the members.
@@ -135,6 +143,15 @@ pub enum CaptureError {
         #[help]
         help: String,
     },
+    /// `--member-url` leads to another cluster than the other options.
+    #[error("--member-url leads to {found}, but the other options select cluster {scope}")]
+    #[diagnostic(help("name the configuration of that member's cluster with -c, or leave out --member-url"))]
+    OtherCluster {
+        /// The selected one.
+        scope: String,
+        /// The member's cluster, in words.
+        found: String,
+    },
     /// The DCS holds no cluster at all.
     #[error("the DCS contains no cluster below /{namespace}")]
     #[diagnostic(help("check the namespace of the nodes; the default is service"))]
@@ -181,14 +198,14 @@ pub async fn take(target: &Target, progress: &dyn Progress) -> Result<Picture, C
             _ => taken = once(target, &readers, &prefix, progress).await?,
         }
     }
-    if let Ok(keys) = &taken.keys
-        && keys.keys.is_empty()
-        && !has_lost_its_keys(target, &taken.asked)
-    {
-        return Err(nothing_there(target, readers.keys.as_ref()).await);
+    let mut warnings =
+        Vec::from_iter(expected_cluster::check_named_member(target, &readers.members, &taken.asked).await?);
+    if taken.keys.as_ref().is_ok_and(|keys| keys.keys.is_empty()) {
+        warnings.extend(expected_cluster::check_empty_dcs(target, readers.keys.as_ref(), &taken.asked).await?);
     }
     let clusters = target.clusters(taken.keys.as_ref().ok(), &taken.asked);
     let mut picture = Writer { target, started, ended: clock::now() }.write(&taken, &clusters);
+    picture.failures.extend(warnings);
     probes::add(target, &clusters, &taken.probed, &taken.asked, &mut picture).await;
     Ok(picture)
 }
@@ -327,16 +344,6 @@ fn own_url(target: &Target) -> Option<(MemberId, Option<Address>)> {
     Some((MemberId { cluster: target.cluster().base(), name }, Some(target.own_api_url.clone()?)))
 }
 
-/// Whether the cluster exists, although the DCS has none of its keys. A member that sees a leader uses other keys than those that were read.
-fn has_lost_its_keys(target: &Target, asked: &[Asked]) -> bool {
-    asked.iter().any(|asked| match asked.answer(STATUS) {
-        Some(answer) => {
-            serde_json::from_slice(&answer.body).is_ok_and(|it: serde_json::Value| it["cluster_unlocked"] == true)
-        }
-        None => !target.probes.local.is_empty(),
-    })
-}
-
 /// Everything below this path is read.
 fn prefix(target: &Target) -> String {
     let base = with_single_slashes(&format!("/{}/{}", target.namespace, target.scope.as_deref().unwrap_or_default()));
@@ -354,18 +361,4 @@ fn moved(target: &Target, before: &Keys, after: &Keys) -> Vec<String> {
     let paths: std::collections::BTreeSet<&String> = before.keys().chain(after.keys()).collect();
     let moved = paths.into_iter().filter(|path| before.get(*path) != after.get(*path));
     moved.map(|path| format!("{path} changed while it was read")).collect()
-}
-
-/// Why an answer of the DCS without a single key is of no use.
-async fn nothing_there(target: &Target, reader: &dyn DcsReader) -> CaptureError {
-    let namespace = target.namespace.clone();
-    let Some(scope) = target.scope.clone() else { return CaptureError::NoClusters { namespace } };
-    let all = Target { scope: None, ..target.clone() };
-    let prefix = prefix(&all);
-    let found = reader.keys(&prefix).await.map(|keys| all.scopes(&keys)).unwrap_or_default();
-    let help = match found.is_empty() {
-        true => "select another one with --scope, or another namespace in the configuration".to_owned(),
-        false => format!("it contains {}", found.join(", ")),
-    };
-    CaptureError::NoCluster { scope, namespace, help }
 }

@@ -16,6 +16,7 @@ use crate::input::RawFile;
 use crate::input::child_process::Termination;
 use crate::input::offline::archive;
 use crate::input::online::ssh::{self, Ssh, SshError};
+use crate::logs::message::ssh::reason_in;
 use crate::parse::capture_additions::{self, LOG_SOURCES_MARK, LogSources};
 use crate::parse::probe::{Probe, ProbeLayer};
 use crate::parse::secrets::prose;
@@ -69,10 +70,12 @@ pub enum RemoteError {
     #[error("only {MAX_MEMBERS} members are visited")]
     TooMany,
     /// ssh or the remote command failed.
-    #[error("ssh ended with exit code {code}")]
+    #[error("ssh ended with exit code {code}{}", .reason.map(|reason| format!(": {reason}")).unwrap_or_default())]
     Failed {
         /// 255 is ssh's own.
         code: i32,
+        /// Why ssh itself gave up. These words are fixed, so they can be stored.
+        reason: Option<&'static str>,
         /// Its last error message. It is for the terminal, and is not stored.
         message: String,
     },
@@ -110,6 +113,16 @@ impl Picture {
         members.into_values().collect()
     }
 
+    /// Whether the DCS was read, and has a leader key.
+    pub fn has_leader_key(&self) -> bool {
+        self.cluster_folders().into_iter().any(|folder| {
+            let mut paths =
+                Vec::from_iter(entries(&self.json(&folder, "dcs/keys.json")["keys"]).map(|(path, _)| path.clone()));
+            paths.retain(|path| !path.ends_with("/optime/leader"));
+            paths.iter().any(|path| path.ends_with("/leader"))
+        })
+    }
+
     /// Runs `command`, which prints a capture, for each member. Their configurations and probes are merged. Returns the logs of each
     /// member, cut to `max_log_bytes`.
     pub fn visit(
@@ -138,6 +151,8 @@ impl Picture {
     pub fn add_unread_host(&mut self, member: &RemoteMember, error: &RemoteError) {
         let name = format!("{}/tools/{}-host.jsonl", member.folder, file_name(&member.name));
         let probe = Probe::of_unread(&format!("the host of {}", member.name), &error.to_string());
+        // A run that finds a failure visits the hosts again, for their logs.
+        self.files.retain(|known| known.name != name);
         self.files.push(RawFile { name, bytes: probe.to_lines().into_bytes(), ..RawFile::default() });
     }
 
@@ -241,7 +256,10 @@ fn fetch(ssh: &Ssh, command: &str, member: &RemoteMember) -> Result<Vec<u8>, Rem
     match termination.code {
         // With 3, the capture is written and lists what it lacks.
         Some(0 | 3) => {}
-        Some(code) => return Err(RemoteError::Failed { code, message: last_error(&termination) }),
+        Some(code) => {
+            let reason = if code == 255 { reason_in(&termination.errors) } else { None };
+            return Err(RemoteError::Failed { code, reason, message: last_error(&termination) });
+        }
         None => return Err(SshError::TimedOut(ssh.limit).into()),
     }
     // The start-up files of the remote shell can print a greeting first.

@@ -98,6 +98,17 @@ impl ConfigurationOptions {
         self.env_file.is_some()
     }
 
+    /// The path of `--env-file`.
+    pub fn env_file(&self) -> Option<&str> {
+        self.env_file.as_deref()
+    }
+
+    /// Whether the variables of the Patroni on this host are a part of it.
+    #[cfg(feature = "online")]
+    pub fn has_daemon_environment(&self) -> bool {
+        self.daemon_environment.is_some()
+    }
+
     /// The path of `-c`.
     pub fn path(&self) -> Option<&str> {
         self.config.as_deref()

@@ -8,11 +8,11 @@ use crate::analysis::Analysis;
 use crate::cli::configuration_options::TwoConfigurations;
 use crate::cli::diff::checkouts::{Checkouts, is_revision};
 use crate::cli::input_options::{ClusterChoice, ForceOption, InputOptions, PostgresOption, TimeOption};
-use crate::cli::selection::Selection;
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
 use crate::cli::rule_options::{FailOnOption, RuleOptions};
+use crate::cli::selection::Selection;
 #[cfg(feature = "online")]
 use crate::cli::sql_options::SqlDefault;
 use crate::cli::{Exit, Failure};
@@ -149,8 +149,9 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     };
     let analysis = Analysis::on(before, given).with_rules(arguments.rules.registry()?);
     let mut report = analysis.compared(names, after, edit);
-    if let Some(deployment) = &mut report.rollout.deployment {
-        input.describe_access(deployment)?;
+    // Without a live cluster, -c names the file that changes, and not a way to the cluster.
+    if let Some(deployment) = report.rollout.deployment.as_mut().filter(|_| input.is_live()) {
+        input.describe_access(analysis.snapshot(), deployment)?;
     }
     arguments.deliver(report)
 }

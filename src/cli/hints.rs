@@ -1,4 +1,4 @@
-//! Where an argument belongs that a command does not take, found in the definition of the commands.
+//! What a usage error says: where an argument belongs that a command does not take, and no password.
 
 use std::ffi::OsString;
 
@@ -7,6 +7,7 @@ use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, Error, ErrorKind};
 
 use crate::cli::output_options::stderr_look;
+use crate::parse::secrets::prose;
 use crate::report::terminal::printable;
 use crate::words::phrase::listed;
 
@@ -64,6 +65,23 @@ pub fn with_hint(mut error: Error, mut root: Command, arguments: &[OsString]) ->
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(hint)]));
     }
     error
+}
+
+/// Masks the passwords in the arguments that a usage error repeats.
+pub fn without_passwords(error: Error, arguments: &[OsString]) -> Error {
+    let rendered = error.render().to_string();
+    let mut text = rendered.clone();
+    for argument in arguments.iter().map(|argument| argument.to_string_lossy()) {
+        let value = argument.strip_prefix("--").and_then(|it| it.split_once('=')).map_or(&*argument, |(_, it)| it);
+        // Only here is it known where the value ends, and a password can contain blanks.
+        let secrets = prose::mask_marked(&prose::mask_logins(value));
+        if let Some((harmless, _)) = secrets.split_once("***").filter(|_| secrets != value) {
+            text = text.replace(value, &format!("{harmless}***"));
+        }
+    }
+    // The reason can repeat a part of a value.
+    let text = prose::mask_logins(&text);
+    if text == rendered { error } else { Error::raw(error.kind(), text.trim_start_matches("error: ")) }
 }
 
 fn command_hint(root: &Command, current: &Command, asked: &str) -> Option<String> {

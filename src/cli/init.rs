@@ -13,6 +13,7 @@ use crate::cli::online_options::OnlineOptions;
 use crate::cli::output_options::{ColorOption, print};
 use crate::cli::site::{self, OneOrMany};
 use crate::cli::sql_options::{SqlDefault, new_mark_key};
+use crate::cli::ssh_options::SshOptions;
 use crate::cli::{Exit, Failure};
 use crate::parse::probe::Probe;
 use crate::report::document::text;
@@ -43,6 +44,7 @@ pub struct Arguments {
 /// Reads everything once, says what is missing, and saves the options that have worked.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let mut online = arguments.online.clone();
+    let ssh_words = online.hosts.words()?;
     (online.sql.default, online.sql.mark_key) = (SqlDefault::Quick, Some(new_mark_key()));
     let configuration =
         if online.has_address() { arguments.configuration.clone() } else { arguments.configuration.or_discovered()? };
@@ -81,10 +83,22 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         Options { scope: Some(scope.clone()), ..Options::default() },
     )?;
     let cluster = analysis.cluster()?;
+    if cluster.is_dcs_empty() {
+        return Err(Failure::new(format!("the DCS contains no cluster {scope} below /{}", cluster.namespace))
+            .with_help("check the scope and the namespace, or run init again when the cluster runs"));
+    }
     let is_ours = |proxy: &Probe| cluster.is_named_by(proxy);
     options
         .proxies
         .retain(|path| path != USUAL_PATHS[0] || Proxy::of_file(path).is_some_and(|it| is_ours(&it.configuration())));
+
+    // While a cluster is down, the DCS lacks members that still belong to it.
+    if !online.from_site || cluster.leader().is_some() {
+        options.members.clear();
+    }
+    for member in members.iter().filter(|member| has_hosts && !member.is_former) {
+        options.members.insert(member.name.clone(), member.host.clone().unwrap_or_else(|| member.name.clone()));
+    }
 
     // A host that has shown over ssh that it runs the member has the passwords already.
     let trusted = target.probes.sql.iter().flat_map(|sql| &sql.trusted_hosts);
@@ -99,8 +113,13 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let mut setup = Setup::of(cluster, has_hosts);
     setup.omits_password = online.sql.omits_password();
     setup.trusted_hosts.clone_from(&options.sql_trust);
-    let ssh = setup.reads_all_hosts().then(|| online.hosts.words());
-    options.init = Some([arguments.configuration.words(), online.words(), ssh.unwrap_or_default()].concat());
+    // Options of ssh that have worked before are not given up because a member is down today.
+    let earlier_ssh = options.init.iter().flatten().filter(|word| online.from_site && SshOptions::is_own_word(word));
+    let ssh = if setup.reads_all_hosts() { ssh_words } else { earlier_ssh.cloned().collect() };
+    setup.uses_ssh = !ssh.is_empty();
+    // The variables of a running Patroni cannot be saved, so such a configuration is looked for in each run.
+    let location = if configuration.has_daemon_environment() { Vec::new() } else { configuration.words() };
+    options.init = Some([location, online.words(), ssh].concat());
     let path = site::save(&scope, options)?;
     let mut output = Vec::new();
     text::write(&setup.document(&path.display().to_string()), arguments.color.look(true), &mut output)

@@ -14,7 +14,6 @@ use crate::capture::proxy::Proxy;
 #[cfg(feature = "online")]
 use crate::capture::{Picture, Scale};
 use crate::cli::configuration_options::{ConfigurationOptions, yield_to_own_file};
-use crate::cli::files::is_path;
 use crate::cli::online_hint::OnlineHint;
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
@@ -37,12 +36,12 @@ use crate::input::render::{Job, Programs, Renderer};
 use crate::input::{RawFile, Unread};
 use crate::logs::options::{LogOptions, TimeBound};
 use crate::model::postgresql::version::PostgresVersion;
-use crate::model::time::{ParsedTime, parse_time};
-use crate::model::version::{PatroniVersion, VersionError};
+use crate::model::typed_time::{self, TypedTimeError};
+use crate::model::typed_version;
+use crate::model::version::PatroniVersion;
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::shell::quoted;
 use crate::report::monitoring::{Labels, group_label};
-use crate::report::plan::deployment::Deployment;
 use crate::rules::expression::joined;
 use crate::words::phrase::counted;
 
@@ -132,7 +131,7 @@ pub struct PostgresOption {
     /// Assume this PostgreSQL version, such as 16 or 16.4.
     ///
     /// By default, the version is taken from REST responses and paths.
-    #[arg(long, value_name = "VERSION")]
+    #[arg(long, value_name = "VERSION", value_parser = typed_version::postgres)]
     pub postgres_version: Option<PostgresVersion>,
 }
 
@@ -155,14 +154,8 @@ pub struct TimeOption {
     pub now: Option<f64>,
 }
 
-fn seconds_since_1970(text: &str) -> Result<f64, String> {
-    match parse_time(text) {
-        ParsedTime::Zoned { seconds, .. } => Ok(seconds),
-        ParsedTime::Naive(_) => Err("the time zone is missing; write it like 2026-02-28T17:00:00Z".to_owned()),
-        ParsedTime::Invalid | ParsedTime::BadOffset => {
-            Err("this is not an ISO 8601 time; write it like 2026-02-28T17:00:00Z".to_owned())
-        }
-    }
+fn seconds_since_1970(text: &str) -> Result<f64, TypedTimeError> {
+    typed_time::moment(text).map(|time| time.as_duration().as_secs_f64())
 }
 
 /// The release to judge with.
@@ -183,7 +176,7 @@ impl FromStr for Release {
         match text {
             _ if text.eq_ignore_ascii_case("all") => Ok(Self::All),
             _ if text.contains('=') => of_member(text, "release").map(Self::OfMember),
-            _ => text.parse().map(Self::One).map_err(|error: VersionError| error.to_string()),
+            _ => typed_version::patroni(text).map(Self::One).map_err(|error| error.to_string()),
         }
     }
 }
@@ -207,13 +200,6 @@ impl InputOptions {
             input.online.online |= self.paths.is_empty() && self.configuration.path().is_some();
         }
         input
-    }
-
-    /// `predict crash pg1 dump.json`: what is no file is the name of a node.
-    pub fn nodes_and_paths(&self, nodes: &[String]) -> (Vec<String>, Self) {
-        let (paths, named): (Vec<String>, Vec<String>) = self.paths.iter().cloned().partition(|word| is_path(word));
-        let nodes = nodes.iter().cloned().chain(named).collect();
-        (nodes, Self { paths, ..self.clone() })
     }
 
     /// Why there is no answer, in terms of this command line.
@@ -356,24 +342,6 @@ impl InputOptions {
         Ok(())
     }
 
-    /// Notes how the cluster was read, so that suggested commands do the same.
-    pub(super) fn describe_access(&self, deployment: &mut Deployment) -> Result<(), Failure> {
-        deployment.has_configuration = self.node_configuration()?.is_given();
-        #[cfg(feature = "online")]
-        {
-            let ssh = (self.online.hosts.ssh && !self.online.from_site).then(|| self.online.hosts.words());
-            deployment.options = self.online.sql.repeated();
-            deployment.options.extend(ssh.iter().flatten().map(|word| format!(" {}", quoted(word))));
-            deployment.is_of_site = self.online.from_site;
-            deployment.omits_password = self.online.sql.omits_password();
-        }
-        #[cfg(feature = "kubernetes")]
-        if self.online.is_asked() && deployment.kubernetes.is_some() {
-            deployment.kubernetes_context = self.online.kubernetes_context(self.node_configuration()?)?;
-        }
-        Ok(())
-    }
-
     /// What the user states or supposes of the cluster.
     pub fn facts(&self) -> Vec<Assumed> {
         [self.set.facts.clone(), self.choice.facts()].concat()
@@ -422,7 +390,7 @@ impl InputOptions {
                 Analysis::of(files, self.resolved_choice().options(Given::default())).is_ok_and(|it| it.has_failure())
             };
             if self.logs_since.is_some() || self.explains_failures && has_failure(&picture) {
-                let access = Access { online: &self.online, configuration: self.node_configuration()?, scope: None };
+                let access = Access { online: &online, configuration: self.node_configuration()?, scope: None };
                 add_recent_logs(&mut picture, &access, &target, self.logs_since.unwrap_or(DEFAULT_SINCE))?;
             }
             return Ok(Some(picture.files));

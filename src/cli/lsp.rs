@@ -19,6 +19,7 @@ use crate::editor::{self, Buffer, Position};
 use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
 use crate::input::RawFile;
+use crate::model::typed_version;
 use crate::model::version::PatroniVersion;
 
 #[derive(Debug, Args)]
@@ -30,7 +31,7 @@ pub struct Arguments {
     /// Assume this Patroni version.
     ///
     /// The default is the version in patrolint.yml.
-    #[arg(long, value_name = "VERSION", help_heading = "Input")]
+    #[arg(long, value_name = "VERSION", value_parser = typed_version::patroni, help_heading = "Input")]
     patroni_version: Option<PatroniVersion>,
 
     #[command(flatten)]

@@ -12,6 +12,7 @@ mod destination;
 mod diagnose;
 mod diff;
 mod earlier_output;
+mod earlier_plan;
 mod explain;
 mod files;
 mod fix_options;
@@ -21,6 +22,8 @@ mod hints;
 #[cfg(feature = "online")]
 mod init;
 mod input_options;
+#[cfg(target_os = "linux")]
+mod interrupt;
 mod judge;
 #[cfg(feature = "online")]
 mod kubernetes_options;
@@ -30,13 +33,17 @@ mod man;
 mod online_hint;
 #[cfg(feature = "online")]
 mod online_options;
+mod operands;
 mod output_options;
 mod overwrite;
 mod plan;
+#[cfg(feature = "online")]
+mod precedence;
 mod predict;
 mod quorum;
 mod report;
 mod rule_options;
+mod rule_template;
 mod rules;
 mod schema;
 #[cfg(feature = "online")]
@@ -58,6 +65,7 @@ mod ticket_options;
 mod wait;
 #[cfg(feature = "online")]
 mod watch;
+mod way_in;
 mod what_if_options;
 
 use std::ffi::OsString;
@@ -73,12 +81,13 @@ use crate::cli::output_options::{OutputOptions, Series, stderr_look};
 use crate::cli::overwrite::RunFiles;
 use crate::model::postgresql::parameter::KNOWN_MAJORS;
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
+use crate::parse::secrets::prose;
 use crate::report::terminal::printable;
 
 /// Runs the command line and returns how it went. Errors are printed to standard error.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
     let given = plan::word_order::with_task_first(arguments.into_iter().collect());
-    let (arguments, files) = match parse(&given) {
+    let (arguments, files, site_failure) = match parse(&given) {
         Ok(parsed) => parsed,
         Err(error) => {
             let error = match error.kind() {
@@ -86,7 +95,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
                 ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
                     help::requested_by(&given).unwrap_or(error)
                 }
-                _ => hints::with_hint(error, CommandLine::command(), &given),
+                _ => hints::without_passwords(hints::with_hint(error, CommandLine::command(), &given), &given),
             };
             // There is no place to report that help or a usage error cannot be printed.
             let _ = error.print();
@@ -94,12 +103,14 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
         }
     };
     debug_log::start();
+    #[cfg(target_os = "linux")]
+    interrupt::end_children_on_signal();
     let command = arguments.command;
     let outcome = files.check().and_then(|()| {
         if let Some(output) = command.output() {
             output.warn_about_file_names();
         }
-        command.run()
+        site_failure.map_or_else(|| command.run(), Err)
     });
     outcome.unwrap_or_else(|failure| {
         failure.print();
@@ -107,19 +118,23 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
     })
 }
 
-fn parse(given: &[OsString]) -> Result<(CommandLine, RunFiles), clap::Error> {
+/// The command line with the options that `init` has saved. If those cannot be chosen, the reason comes with it, for the command's output.
+fn parse(given: &[OsString]) -> Result<(CommandLine, RunFiles, Option<Failure>), clap::Error> {
     let mut definition = CommandLine::command();
     let matches = definition.try_get_matches_from_mut(given)?;
     #[cfg(feature = "online")]
-    let matches = match site::arguments(&definition, &matches) {
-        Some(saved) => {
+    let (matches, site_failure) = match precedence::saved_options(&definition, &matches) {
+        Ok(saved) if saved.is_empty() => (matches, None),
+        Ok(saved) => {
             let (options, rest) = given.split_at(given.iter().position(|word| word == "--").unwrap_or(given.len()));
-            definition.try_get_matches_from_mut([options, &saved, rest].concat())?
+            (definition.try_get_matches_from_mut([options, &saved, rest].concat())?, None)
         }
-        None => matches,
+        Err(failure) => (matches, Some(failure)),
     };
+    #[cfg(not(feature = "online"))]
+    let site_failure = None;
     let arguments = CommandLine::from_arg_matches(&matches).map_err(|error| error.format(&mut definition))?;
-    Ok((arguments, RunFiles::of(&definition, &matches)))
+    Ok((arguments, RunFiles::of(&definition, &matches), site_failure))
 }
 
 /// Check Patroni clusters, predict failovers and explain incidents
@@ -309,8 +324,10 @@ pub struct Failure {
 
 impl Failure {
     /// A message in lower case without a final period, which names the thing that does not work.
+    ///
+    /// It can repeat an argument, so the password of a login in it is masked.
     pub fn new(message: impl Into<String>) -> Self {
-        Self { message: message.into(), help: None, exit: Exit::Failed }
+        Self { message: prose::mask_logins(&message.into()), help: None, exit: Exit::Failed }
     }
 
     /// Like [`Self::new`], where the command works and the input lacks what the answer needs: exit code 3.

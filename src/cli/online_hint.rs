@@ -1,5 +1,6 @@
 //! Suggests the user's own command with `--online`, when the input lacks the state of the cluster.
 
+use crate::parse::secrets::prose;
 use crate::parse::shell::quoted;
 
 /// What has to change in a command besides adding `--online`.
@@ -37,8 +38,8 @@ impl OnlineHint {
     }
 }
 
-/// Settings, URLs and connection strings can contain a password.
+/// Settings, URLs, logins and connection strings can contain a password.
 fn may_hold_secret(word: &str) -> bool {
     let value = word.strip_prefix("--").and_then(|option| option.split_once('=')).map_or(word, |(_, value)| value);
-    value.contains(['=', '@']) || value.contains("://")
+    value.contains(['=', '@']) || value.contains("://") || prose::mask_logins(value) != value
 }

@@ -1,21 +1,26 @@
 //! Looking at a live cluster.
 
+use std::collections::BTreeMap;
+use std::sync::Once;
 use std::time::Duration;
 
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::capture::{Picture, Progress, Scale, Target, take};
-use crate::cli::Failure;
+use crate::capture::{CaptureError, Picture, Progress, Scale, Target, take};
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::kubernetes_options::KubernetesOptions;
-use crate::cli::seconds::seconds;
+use crate::cli::seconds::{changed_option, seconds};
 use crate::cli::sql_options::SqlOptions;
 use crate::cli::ssh_options::SshOptions;
+use crate::cli::{Failure, site};
 use crate::input::online;
-use crate::input::online::address::Address;
+use crate::input::online::address::{Address, without_login};
 use crate::input::online::settings::{Dcs, Limits, Tls};
 use crate::model::config::{connection, consul_variables};
+
+const DCS_TIMEOUT: &str = "10";
+const REST_TIMEOUT: &str = "2";
 
 /// Options of every command that can look at a live cluster.
 #[derive(Clone, Debug, Args)]
@@ -56,11 +61,11 @@ pub struct OnlineOptions {
     pub grpc: bool,
 
     /// Timeout for the DCS
-    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
+    #[arg(long, value_name = "SECONDS", default_value = DCS_TIMEOUT, value_parser = seconds)]
     pub dcs_timeout: Duration,
 
     /// Timeout for a member's REST API; Patroni itself waits 2 seconds
-    #[arg(long, value_name = "SECONDS", default_value = "2", value_parser = seconds)]
+    #[arg(long, value_name = "SECONDS", default_value = REST_TIMEOUT, value_parser = seconds)]
     pub rest_timeout: Duration,
 
     #[command(flatten)]
@@ -72,6 +77,10 @@ pub struct OnlineOptions {
     /// The other options come from site.yml
     #[arg(long, hide = true)]
     pub from_site: bool,
+
+    /// Whether the command is meant for a cluster whose keys may have been removed.
+    #[arg(skip)]
+    pub expects_empty_dcs: bool,
 }
 
 impl OnlineOptions {
@@ -80,17 +89,43 @@ impl OnlineOptions {
         self.online || self.hosts.ssh || self.from_site || self.has_address()
     }
 
-    /// The options that say where the cluster is, as words of a command line.
+    /// The options that say where the cluster is and how it is read, as words of a command line.
     pub(super) fn words(&self) -> Vec<String> {
-        let context = self.kubernetes.context();
         let values = [
-            ("dcs", &self.dcs),
-            ("namespace", &self.kubernetes.namespace),
-            ("context", &context),
-            ("member-url", &self.member_url),
+            ("dcs", self.dcs.as_deref().map(without_login)),
+            ("namespace", self.kubernetes.namespace.clone()),
+            ("context", self.kubernetes.context()),
         ];
-        let words = values.into_iter().filter_map(|(name, value)| Some(format!("--{name}={}", value.as_ref()?)));
-        words.chain(self.insecure.then(|| "--insecure".to_owned())).collect()
+        let location = values.into_iter().filter_map(|(name, value)| Some(format!("--{name}={}", value?)));
+        location.chain(self.access_words()).collect()
+    }
+
+    /// Only those that say how it is read.
+    pub(super) fn access_words(&self) -> Vec<String> {
+        let words = [
+            self.member_url.as_deref().map(|url| format!("--member-url={}", without_login(url))),
+            self.insecure.then(|| "--insecure".to_owned()),
+            self.grpc.then(|| "--grpc".to_owned()),
+            changed_option("dcs-timeout", self.dcs_timeout, DCS_TIMEOUT),
+            changed_option("rest-timeout", self.rest_timeout, REST_TIMEOUT),
+        ];
+        words.into_iter().flatten().collect()
+    }
+
+    /// The URL of `--dcs` with this namespace, which would otherwise come from whichever configuration patronictl finds.
+    pub(super) fn dcs_url_with(&self, namespace: &str) -> Option<String> {
+        let url = without_login(self.dcs.as_deref()?);
+        let host_start = url.find("//").map_or(0, |start| start + "//".len());
+        let host_end = url[host_start..].find('/').map_or(url.len(), |end| host_start + end);
+        Some(format!("{}/{namespace}", &url[..host_end]))
+    }
+
+    /// The members that `init` has seen, with their hosts. Another way in can lead to another cluster of the same name, so it has none.
+    pub(super) fn saved_hosts(&self, scope: Option<&str>) -> Result<BTreeMap<String, String>, Failure> {
+        match scope.filter(|_| self.from_site) {
+            Some(scope) => Ok(site::options(scope)?.members),
+            None => Ok(BTreeMap::new()),
+        }
     }
 
     /// Whether these options lead to a cluster without a configuration.
@@ -113,11 +148,27 @@ impl OnlineOptions {
     }
 
     pub(super) fn read_and_warn(target: &Target) -> Result<Picture, Failure> {
-        let picture = Self::read(target)?;
+        Ok(Self::with_warnings(Self::read(target)?))
+    }
+
+    /// The same for a run that also collects logs. When nothing answers they are needed most, so that is only a warning.
+    pub(super) fn read_or_note_failure(target: &Target) -> Result<Picture, Failure> {
+        match Self::attempt(target)? {
+            Ok(picture) => Ok(Self::with_warnings(picture)),
+            Err(error @ CaptureError::OtherCluster { .. }) => Err(error.into()),
+            Err(error) => {
+                let failure = Failure::from(error);
+                failure.warn();
+                Ok(Picture::without_cluster(target, failure.to_string()))
+            }
+        }
+    }
+
+    fn with_warnings(picture: Picture) -> Picture {
         for failure in &picture.failures {
             Failure::new(failure).warn();
         }
-        Ok(picture)
+        picture
     }
 
     /// The context of the kubeconfig through which the cluster is read, unless that is the current one.
@@ -136,10 +187,14 @@ impl OnlineOptions {
 
     /// The same without a word on what failed.
     pub(super) fn read(target: &Target) -> Result<Picture, Failure> {
+        Ok(Self::attempt(target)??)
+    }
+
+    fn attempt(target: &Target) -> Result<Result<Picture, CaptureError>, Failure> {
         let bar = Bar::new();
         let picture = online::run(take(target, &bar))?;
         bar.0.finish_and_clear();
-        Ok(picture?)
+        Ok(picture)
     }
 
     /// Where the options and the configuration lead.
@@ -168,6 +223,9 @@ impl OnlineOptions {
                 group: None,
                 rest_api,
                 own_api_url: None,
+                named_member: None,
+                expects_empty_dcs: false,
+                saved_hosts: BTreeMap::new(),
                 limits,
                 scale,
                 probes,
@@ -177,6 +235,7 @@ impl OnlineOptions {
             return Err(Failure::new("the address of the cluster is missing")
                 .with_help("name Patroni's or patronictl's configuration with -c, or the DCS with --dcs"));
         }
+        self.warn_of_unused_login();
         let (files, environment) = configuration.read()?;
         let settings = connection::settings(&files, environment.as_ref())?;
         let mut connection = connection::connection(&settings, self.dcs.as_deref())?;
@@ -209,14 +268,27 @@ impl OnlineOptions {
         Ok(Target {
             dcs: connection.dcs,
             namespace: connection.namespace,
+            saved_hosts: self.saved_hosts(scope.as_deref())?,
             scope,
             group,
             rest_api: connection.rest_api,
-            own_api_url: member_url.or(connection.own_api_url),
+            own_api_url: member_url.clone().or(connection.own_api_url),
+            named_member: member_url,
+            expects_empty_dcs: self.expects_empty_dcs || self.from_site,
             limits,
             scale,
             probes,
         })
+    }
+
+    /// patronictl drops it too, but in silence.
+    fn warn_of_unused_login(&self) {
+        static WARNING: Once = Once::new();
+        if self.dcs.as_deref().is_some_and(|url| without_login(url) != url) {
+            let warning = Failure::new("the user and the password in --dcs are not used")
+                .with_help("if the DCS needs a login, put it into a configuration file, and pass that with -c instead");
+            WARNING.call_once(|| warning.warn());
+        }
     }
 }
 

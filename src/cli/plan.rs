@@ -2,22 +2,26 @@
 
 mod targets;
 mod task;
+mod task_options;
 pub(super) mod word_order;
 
 use clap::Args;
 
-use crate::analysis::Analysis;
+use crate::analysis::{Analysis, AnalysisError};
 use crate::cli::analysis_options::{AcceptOption, AnalysisOptions};
 use crate::cli::input_options::{ForceOption, InputOptions};
 use crate::cli::output_options::{DetailOptions, OutputOptions, with_script};
-use crate::cli::plan::task::{TaskArguments, TaskOptions};
+use crate::cli::plan::task::TaskArguments;
+use crate::cli::plan::task_options::TaskOptions;
 #[cfg(feature = "online")]
 use crate::cli::sql_options::SqlDefault;
 use crate::model::time::format_time;
 
 use crate::cli::{Exit, Failure};
+use crate::evidence::Snapshot;
 use crate::input::{offline, text};
 use crate::parse::format_version::NewerFormat;
+use crate::parse::shell::quoted;
 use crate::report::format::{Format, Report};
 use crate::report::plan::{self, json};
 use crate::report::terminal::Detail;
@@ -77,10 +81,12 @@ struct PlanOptions {
 /// Plans, or checks a plan, and prints the report.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     if let Some(task) = &arguments.task {
-        let (goal, input) = task.goal()?;
-        return task.options.answer(&input, |analysis, _| analysis.plan(&goal).map_err(|error| input.failure(error)));
+        let (goal, input, snapshot) = task.load()?;
+        return task
+            .options
+            .answer(&input, snapshot, |analysis| analysis.plan(&goal).map_err(|error| input.failure(error)));
     }
-    let input = &arguments.options.input;
+    let input = &arguments.options.input(DcsKeys::MayBeGone).with_state();
     let Some(name) = &arguments.check else { return Err(task::unknown(input.paths.first())) };
     let files = offline::read(std::slice::from_ref(name))?;
     let text = files.first().map(|file| text::decode(&file.bytes).text).unwrap_or_default();
@@ -90,12 +96,18 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         Failure::new(format!("{name} cannot be read as a plan with the verdict GO"))
             .with_help("save one with patrolint plan TASK -o plan.json")
     })?;
-    arguments.options.answer(input, |analysis, input| {
-        let mut report =
-            analysis.check_plan(&recorded, arguments.done.unwrap_or(0)).map_err(|error| input.failure(error))?;
-        if let Some((outcome, began)) =
-            report.outcome.as_mut().zip(recorded.start.as_ref().and_then(|start| start.time))
-        {
+    let failure = |error: AnalysisError| match (&error, &recorded.way_in) {
+        (AnalysisError::OtherCluster { .. }, Some(way_in)) => Failure::from(error).with_help(format!(
+            "make a new plan for this cluster, or check the planned one:\n  patrolint plan --check {} {way_in}",
+            quoted(name)
+        )),
+        _ => input.failure(error),
+    };
+    arguments.options.answer(input, input.load()?, |analysis| {
+        let mut report = analysis.check_plan(&recorded, arguments.done.unwrap_or(0)).map_err(failure)?;
+        // The downtime of a stopped cluster has not ended.
+        let began = recorded.start.as_ref().and_then(|start| start.time).filter(|_| !recorded.leaves_cluster_stopped());
+        if let Some((outcome, began)) = report.outcome.as_mut().zip(began) {
             outcome.downtime = downtime(input, began);
         }
         Ok(report)
@@ -119,28 +131,38 @@ impl Arguments {
     }
 }
 
+/// Whether a task is meant for a cluster whose keys have been removed from the DCS.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum DcsKeys {
+    Expected,
+    MayBeGone,
+}
+
 impl PlanOptions {
+    /// The input with the defaults of a plan.
+    #[cfg_attr(not(feature = "online"), expect(unused, reason = "only live clusters have defaults"))]
+    fn input(&self, keys: DcsKeys) -> InputOptions {
+        let mut input = self.input.clone();
+        #[cfg(feature = "online")]
+        {
+            input.online.sql.default = SqlDefault::Measured;
+            input.online.expects_empty_dcs = keys == DcsKeys::MayBeGone;
+        }
+        input
+    }
+
     fn answer(
         &self,
         input: &InputOptions,
-        plan: impl FnOnce(&Analysis, &InputOptions) -> Result<plan::Report, Failure>,
+        snapshot: Snapshot,
+        plan: impl FnOnce(&Analysis) -> Result<plan::Report, Failure>,
     ) -> Result<Exit, Failure> {
-        #[cfg(feature = "online")]
-        let input = &{
-            let mut input = input.with_state();
-
-            input.online.sql.default = SqlDefault::Measured;
-            input
-        };
         let analysis =
-            self.analysis.judge(input, input.choice.given()?)?.accepting(&self.accept.accept)?.analysis(input.load()?);
+            self.analysis.judge(input, input.choice.given()?)?.accepting(&self.accept.accept)?.analysis(snapshot);
         let is_runbook = self.output.writes(&[Format::Json, Format::Markdown, Format::Html, Format::Shell]);
         let analysis = analysis.with_margins(is_runbook || self.detail.detail() == Detail::Full);
-        let mut report = plan(&analysis, input)?;
-        if let Some(path) = input.node_configuration()?.path() {
-            path.clone_into(&mut report.configuration);
-        }
-        input.describe_access(&mut report.deployment)?;
+        let mut report = plan(&analysis)?;
+        input.describe_access(analysis.snapshot(), &mut report.deployment)?;
         if self.strict {
             report.coverage.insist(analysis.cluster()?);
             report.coverage.add_gaps(report.checks.unread_claims());

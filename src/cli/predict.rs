@@ -9,6 +9,7 @@ use crate::analysis::{Analysis, AnalysisError};
 use crate::cli::analysis_options::{AcceptOption, AnalysisOptions};
 use crate::cli::fleet_options::{FleetOptions, Job};
 use crate::cli::input_options::{ForceOption, InputOptions};
+use crate::cli::operands::Operands;
 use crate::cli::output_options::Series;
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, with_monitoring};
 #[cfg(feature = "online")]
@@ -19,6 +20,7 @@ use crate::decision::api::{Kind, Request};
 use crate::decision::prediction::Verdict;
 use crate::decision::prediction::event::Event;
 use crate::decision::prediction::{Prediction, Question, Via};
+use crate::evidence::Snapshot;
 use crate::evidence::node::Given;
 use crate::report::format::Report;
 use crate::report::monitoring::prediction::labels;
@@ -229,8 +231,11 @@ struct CommonOptions {
 
 /// Predicts and prints the prediction.
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
-    let (question, common, input) = arguments.question();
-    answer(question, common, &input)
+    let (common, (question, input)) = (arguments.common(), arguments.guessed());
+    let is_fleet = common.is_of_fleet();
+    #[cfg(feature = "online")]
+    let is_fleet = is_fleet && common.watch.watch.is_none();
+    if is_fleet { answer_for_fleet(&question, common, &input) } else { answer_for_one(arguments) }
 }
 
 fn change(kind: Kind, request: Request, way: Way) -> Question {
@@ -255,86 +260,106 @@ enum Awaited {
 impl Arguments {
     /// Where and how it is printed.
     pub fn output(&self) -> &OutputOptions {
-        &self.question().1.output
+        &self.common().output
     }
 
     /// The series of its metrics.
     pub fn series(&self) -> Series {
-        let (question, _, input) = self.question();
+        let (question, input) = self.guessed();
         input.series(labels(&question))
     }
 
-    /// The question, its options, and the input without the names of nodes.
-    fn question(&self) -> (Question, &CommonOptions, InputOptions) {
+    fn common(&self) -> &CommonOptions {
+        match &self.action {
+            Action::Switchover(switchover) => &switchover.common,
+            Action::Failover(failover) => &failover.common,
+            Action::Crash(crash) => &crash.common,
+            Action::Shutdown(on) | Action::Restart(on) | Action::Partition(on) => &on.common,
+            Action::DcsOutage(outage) => &outage.common,
+        }
+    }
+
+    /// Whether a word among the paths can name a member.
+    fn takes_members(&self) -> bool {
+        match &self.action {
+            Action::Switchover(switchover) => switchover.candidate.is_none() && !self.common().is_of_fleet(),
+            Action::Failover(failover) => failover.candidate.is_none() && !self.common().is_of_fleet(),
+            Action::DcsOutage(_) => false,
+            _ => true,
+        }
+    }
+
+    /// The question and the input, as far as the command line alone shows them.
+    fn guessed(&self) -> (Question, InputOptions) {
+        if !self.takes_members() {
+            return (self.question(&[]), self.common().input.with_state());
+        }
+        let Operands { members, input } = Operands::guessed(&self.common().input);
+        (self.question(&members), input)
+    }
+
+    /// Reads the input. Returns the members among the paths, the input without them, and what was read.
+    fn load(&self) -> Result<(Vec<String>, InputOptions, Snapshot), Failure> {
+        if !self.takes_members() {
+            let input = self.common().input.with_state();
+            let snapshot = input.load()?;
+            return Ok((Vec::new(), input, snapshot));
+        }
+        let (Operands { members, input }, snapshot, names) = Operands::load(&self.common().input)?;
+        Ok((names.resolve_all(&members)?, input, snapshot))
+    }
+
+    /// The question. `members` are those among the paths.
+    fn question(&self, members: &[String]) -> Question {
+        let candidate = |option: &Option<String>| option.as_ref().or(members.first()).cloned();
+        let event = |event, on: &NodeOptions| Question::Event { event, nodes: [&on.nodes, members].concat() };
         match &self.action {
             Action::Switchover(switchover) => {
-                let (candidate, input) = switchover.common.candidate_and_input(switchover.candidate.as_ref());
                 let request = Request {
                     leader: switchover.leader.clone(),
-                    candidate,
+                    candidate: candidate(&switchover.candidate),
                     scheduled_at: switchover.scheduled_at.clone(),
                 };
-                (change(Kind::Switchover, request, switchover.via.via), &switchover.common, input)
+                change(Kind::Switchover, request, switchover.via.via)
             }
             Action::Failover(failover) => {
-                let (candidate, input) = failover.common.candidate_and_input(failover.candidate.as_ref());
-                let request = Request { leader: failover.leader.clone(), candidate, scheduled_at: None };
-                (change(Kind::Failover, request, failover.via.via), &failover.common, input)
+                let request = Request {
+                    leader: failover.leader.clone(),
+                    candidate: candidate(&failover.candidate),
+                    scheduled_at: None,
+                };
+                change(Kind::Failover, request, failover.via.via)
             }
             Action::Crash(crash) => {
-                let (nodes, input) = crash.common.input.nodes_and_paths(&crash.nodes);
+                let nodes = [&crash.nodes, members].concat();
                 let event = crash.what.map(|what| match what {
                     Part::Host => Event::HostLoss,
                     Part::Patroni => Event::PatroniCrash,
                     Part::Postgres => Event::PostgresCrash,
                     Part::Freeze => Event::Freeze,
                 });
-                let question = match event {
+                match event {
                     Some(event) => Question::Event { event, nodes },
                     None => Question::Crash { nodes },
-                };
-                (question, &crash.common, input)
+                }
             }
-            Action::Shutdown(on) => on.question(Event::Shutdown),
-            Action::Restart(on) => on.question(Event::Restart),
-            Action::Partition(on) => on.question(Event::Partition),
+            Action::Shutdown(on) => event(Event::Shutdown, on),
+            Action::Restart(on) => event(Event::Restart, on),
+            Action::Partition(on) => event(Event::Partition, on),
             Action::DcsOutage(outage) => {
-                let event = Event::DcsOutage { seconds: outage.seconds };
-                (Question::Event { event, nodes: Vec::new() }, &outage.common, outage.common.input.clone())
+                Question::Event { event: Event::DcsOutage { seconds: outage.seconds }, nodes: Vec::new() }
             }
         }
     }
 }
 
 impl CommonOptions {
-    /// The candidate of `--candidate`, or else the one word among the paths that is not a path.
-    fn candidate_and_input(&self, option: Option<&String>) -> (Option<String>, InputOptions) {
-        let (mut names, rest) = self.input.nodes_and_paths(&[]);
-        let has_input = !rest.paths.is_empty() || rest.is_live() || rest.configuration.is_given();
-        let is_fleet = self.fleet.is_given() || rest.is_of_all_scopes();
-        if option.is_none() && names.len() == 1 && has_input && !is_fleet {
-            (names.pop(), rest)
-        } else {
-            (option.cloned(), self.input.clone())
-        }
+    fn is_of_fleet(&self) -> bool {
+        self.fleet.is_given() || self.input.is_of_all_scopes()
     }
 }
 
-impl NodeOptions {
-    fn question(&self, event: Event) -> (Question, &CommonOptions, InputOptions) {
-        let (nodes, input) = self.common.input.nodes_and_paths(&self.nodes);
-        (Question::Event { event, nodes }, &self.common, input)
-    }
-}
-
-fn answer(question: Question, common: &CommonOptions, input: &InputOptions) -> Result<Exit, Failure> {
-    let input = &input.with_state();
-    let is_fleet = common.fleet.is_given() || input.is_of_all_scopes();
-    #[cfg(feature = "online")]
-    let is_fleet = is_fleet && common.watch.watch.is_none();
-    if !is_fleet {
-        return answer_for_one(question, common, input);
-    }
+fn answer_for_fleet(question: &Question, common: &CommonOptions, input: &InputOptions) -> Result<Exit, Failure> {
     if input.choice.is_for_all_releases() {
         return Err(Failure::new("--patroni-version all works on one cluster, not on a fleet"));
     }
@@ -342,7 +367,7 @@ fn answer(question: Question, common: &CommonOptions, input: &InputOptions) -> R
     let job = Job {
         input,
         analysis: &|snapshot| judge.analysis(snapshot),
-        answers: &|all| all.iter().map(|it| Ok(Report::Prediction(predicted(&question, common, it)?))).collect(),
+        answers: &|all| all.iter().map(|it| Ok(Report::Prediction(predicted(question, common, it)?))).collect(),
         fail_on: None,
     };
     common.fleet.run(&job, &common.output, common.detail.detail())
@@ -359,16 +384,15 @@ fn predicted(
 }
 
 #[cfg(feature = "online")]
-fn answer_for_one(question: Question, common: &CommonOptions, input: &InputOptions) -> Result<Exit, Failure> {
+fn answer_for_one(arguments: &Arguments) -> Result<Exit, Failure> {
+    let (common, (question, input)) = (arguments.common(), arguments.guessed());
     let Some(awaited) = common.wait_for else {
-        return common
-            .watch
-            .run(input, &common.output, labels(&question), || answer_once(&question, common, input, |_| {}));
+        return common.watch.run(&input, &common.output, labels(&question), || answer_once(arguments, |_| {}));
     };
     input.need_online("--wait-for")?;
     let is_silent = Cell::new(awaited != Awaited::Accepted);
     let once = || {
-        answer_once(&question, common, input, |prediction| {
+        answer_once(arguments, |prediction| {
             if !is_silent.replace(true) {
                 warn_of_endless_wait(prediction);
             }
@@ -382,8 +406,8 @@ fn answer_for_one(question: Question, common: &CommonOptions, input: &InputOptio
 }
 
 #[cfg(not(feature = "online"))]
-fn answer_for_one(question: Question, common: &CommonOptions, input: &InputOptions) -> Result<Exit, Failure> {
-    common.output.deliver(&answer_once(&question, common, input, |_| {})?)
+fn answer_for_one(arguments: &Arguments) -> Result<Exit, Failure> {
+    arguments.output().deliver(&answer_once(arguments, |_| {})?)
 }
 
 /// What is refused stays refused, unless Patroni itself is about to change what it is refused for.
@@ -403,22 +427,19 @@ fn warn_of_endless_wait(prediction: &Prediction) {
     }
 }
 
-fn answer_once(
-    question: &Question,
-    common: &CommonOptions,
-    input: &InputOptions,
-    look: impl FnOnce(&Prediction),
-) -> Result<Answer, Failure> {
+fn answer_once(arguments: &Arguments, look: impl FnOnce(&Prediction)) -> Result<Answer, Failure> {
+    let (members, input, snapshot) = arguments.load()?;
+    let (common, question, input) = (arguments.common(), &arguments.question(&members), &input);
     let is_for_all = input.choice.is_for_all_releases();
     let given = if is_for_all { Given::default() } else { input.choice.given()? };
-    let analysis = common.analysis.judge(input, given)?.accepting(&common.accept.accept)?.analysis(input.load()?);
+    let analysis = common.analysis.judge(input, given)?.accepting(&common.accept.accept)?.analysis(snapshot);
     common.output.need_whole(analysis.snapshot())?;
     let failure = |error| input.failure(error);
     if let Question::Change { request, .. } = question {
         // Patroni refuses an unknown name by itself; why it is unknown is a matter of spelling.
         let cluster = analysis.cluster().map_err(failure)?;
         // A bare word may be a mistyped path or the cluster's name, and must not turn into a refusal.
-        if let Some(word) = common.input.paths.iter().find(|word| !input.paths.contains(word)) {
+        for word in &members {
             AnalysisError::need_member(cluster, word).map_err(|error| {
                 if *word == cluster.scope {
                     Failure::from(error)
@@ -427,6 +448,10 @@ fn answer_once(
                     error.into()
                 }
             })?;
+        }
+        if 1 < members.len() {
+            return Err(Failure::new(format!("there is one candidate, but you named {}", members.join(" and ")))
+                .with_help("name only the member to promote"));
         }
         let names = request.leader.iter().chain(&request.candidate).filter(|name| !name.is_empty());
         let unknown = names.filter_map(|name| AnalysisError::need_member(cluster, name).err());

@@ -5,6 +5,7 @@ use clap::{Args, ValueEnum};
 use crate::cli::output_options::FileOption;
 use crate::cli::{Exit, Failure};
 use crate::model::config::schema::Document;
+use crate::model::typed_version;
 use crate::model::version::PatroniVersion;
 use crate::report::json_schema::json_schema;
 use crate::report::key_table::key_table;
@@ -16,7 +17,7 @@ pub struct Arguments {
     what: What,
 
     /// The Patroni version (default: the newest known)
-    #[arg(long, value_name = "VERSION")]
+    #[arg(long, value_name = "VERSION", value_parser = typed_version::patroni)]
     patroni_version: Option<PatroniVersion>,
 
     /// Print JSON, which is the default

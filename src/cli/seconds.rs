@@ -14,3 +14,8 @@ pub fn seconds(text: &str) -> Result<Duration, String> {
         false => Err("expected more than 0 and at most 86400 seconds".to_owned()),
     }
 }
+
+/// An option with a length of time, as a word of a command line, unless it has its default.
+pub fn changed_option(name: &str, value: Duration, default: &str) -> Option<String> {
+    (seconds(default) != Ok(value)).then(|| format!("--{name}={}", value.as_secs_f64()))
+}

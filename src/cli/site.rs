@@ -1,32 +1,22 @@
 //! The options that stay the same at a site. They decide where passwords go, so they come only from a file of the user or the system.
 
-use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use clap::parser::ValueSource;
-use clap::{ArgMatches, Command};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::capture::{Picture, Target};
-use crate::cli::files::is_path;
 use crate::cli::{Failure, files};
+use crate::input::online::address::without_login;
 use crate::input::online::ssh;
 use crate::input::{offline, text};
 
 const FILE: &str = "patrolint/site.yml";
 const MAX_BYTES: u64 = 1 << 20;
-
-/// The commands that read the cluster of `init` if they have no input. `capture` is none, because the members run it for each other.
-const COMMANDS: [&str; 8] = ["diagnose", "diff", "plan", "predict", "quorum", "report", "status", "wait"];
-
-/// With one of these options, the user says how to reach the cluster.
-const OWN_WAY: [&str; 9] =
-    ["all_scopes", "config", "dcs", "env_file", "fleet", "namespace", "remote_command", "ssh_command", "ssh_host"];
 
 #[derive(Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
@@ -48,6 +38,41 @@ pub(super) struct ClusterOptions {
     /// The options that `init` has tried, for the commands that have no input.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub init: Option<Vec<String>>,
+    /// The host of each member that `init` has seen. The DCS forgets the members of a stopped cluster.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub members: BTreeMap<String, String>,
+}
+
+/// The options that say where a cluster is.
+pub(super) const LOCATION_OPTIONS: [&str; 5] = ["config", "context", "dcs", "env-file", "namespace"];
+
+/// Those options, each with its value in one spelling.
+pub(super) type Location = BTreeSet<(String, String)>;
+
+impl ClusterOptions {
+    /// Where `init` has found the cluster.
+    pub fn location(&self) -> Location {
+        let options = self.init.iter().flatten().map(|word| split(word));
+        options.filter(|(name, _)| LOCATION_OPTIONS.contains(name)).map(|(name, value)| located(name, value)).collect()
+    }
+}
+
+/// An option as a part of a [`Location`].
+pub(super) fn located(option: &str, value: &str) -> (String, String) {
+    let value = match option {
+        "config" | "env-file" => {
+            Path::new(value).canonicalize().map_or_else(|_| value.to_owned(), |path| path.display().to_string())
+        }
+        "dcs" => without_login(value),
+        _ => value.to_owned(),
+    };
+    (option.to_owned(), value)
+}
+
+/// The name and the value in `--name=value`.
+pub(super) fn split(word: &str) -> (&str, &str) {
+    let word = word.strip_prefix("--").unwrap_or(word);
+    word.split_once('=').unwrap_or((word, ""))
 }
 
 #[derive(Default, Deserialize, Serialize)]
@@ -87,7 +112,7 @@ fn read(path: &Path) -> Result<Site, Failure> {
     // The parser's message can quote a connection string.
     let site: Option<Site> = serde_yaml::from_str(&text::decode(&bytes).text).map_err(|error| {
         failure(format!("line {} is not valid", error.location().map_or(1, |it| it.line())))
-            .with_help("below clusters, each cluster takes client_dsn, and the lists sql_trust, proxies and poolers")
+            .with_help("below clusters, each cluster takes client_dsn, members, and the lists sql_trust, proxies, poolers and init")
     })?;
     Ok(site.unwrap_or_default())
 }
@@ -105,17 +130,28 @@ pub(super) fn options(scope: &str) -> Result<ClusterOptions, Failure> {
     Ok(ClusterOptions::default())
 }
 
-/// Puts the options of a cluster into the user's file, and returns its path. A file that was edited is kept beside it.
+/// Puts the options of a cluster into the user's file, and returns its path. The old file is kept beside it
+/// if it was edited, or if it had another cluster of this name.
 pub(super) fn save(scope: &str, options: ClusterOptions) -> Result<PathBuf, Failure> {
     let path = paths().next().unwrap_or_default();
     let failure =
         |error: io::Error| Failure::new(format!("cannot write {}: {}", path.display(), offline::reason(&error)));
     let written = |site: &Site| serde_yaml::to_string(site).map_err(io::Error::other).map_err(failure);
     let mut site = read(&path)?;
+    let earlier = site.clusters.get(scope).filter(|earlier| earlier.init.is_some());
+    let has_moved = earlier.is_some_and(|earlier| earlier.location() != options.location());
     if let Ok(old) = fs::read(&path)
-        && old != written(&site)?.as_bytes()
+        && (has_moved || old != written(&site)?.as_bytes())
     {
-        fs::copy(&path, path.with_extension("yml.old")).map_err(failure)?;
+        let copy = path.with_extension("yml.old");
+        fs::copy(&path, &copy).map_err(failure)?;
+        if has_moved {
+            Failure::new(format!(
+                "{scope} was set up with another address before; those options are now in {}",
+                copy.display()
+            ))
+            .warn();
+        }
     }
     site.clusters.insert(scope.to_owned(), options);
     fs::DirBuilder::new().recursive(true).mode(0o700).create(path.with_file_name("")).map_err(failure)?;
@@ -123,35 +159,16 @@ pub(super) fn save(scope: &str, options: ClusterOptions) -> Result<PathBuf, Fail
     Ok(path)
 }
 
-/// The options that `init` has saved, if this command line has no input and only one such cluster fits it.
-pub(super) fn arguments(root: &Command, matches: &ArgMatches) -> Option<Vec<OsString>> {
-    let name = matches.subcommand_name().filter(|name| COMMANDS.contains(name))?;
-    let (mut command, mut matches) = (root, matches);
-    while let Some((name, below)) = matches.subcommand() {
-        (command, matches) = (command.find_subcommand(name)?, below);
-    }
-    let is_given = |id: &str| {
-        command.get_arguments().any(|it| it.get_id() == id)
-            && matches.value_source(id) == Some(ValueSource::CommandLine)
-    };
-    let words = |id: &str| matches.try_get_many::<String>(id).ok().flatten().into_iter().flatten();
-    let has_input =
-        words("paths").chain(words("before")).any(|word| is_path(word) || !["plan", "predict"].contains(&name));
-    if has_input || OWN_WAY.iter().any(|id| is_given(id)) {
-        return None;
-    }
+/// The clusters that `init` has set up. Of two files that have a cluster, the first one counts.
+pub(super) fn initialised_clusters() -> Result<BTreeMap<String, ClusterOptions>, Failure> {
     let mut clusters = BTreeMap::new();
-    for (scope, options) in paths().filter_map(|path| read(&path).ok()).flat_map(|site| site.clusters) {
-        clusters.entry(scope).or_insert(options.init);
+    for path in paths() {
+        for (scope, options) in read(&path)?.clusters {
+            clusters.entry(scope).or_insert(options);
+        }
     }
-    clusters.retain(|scope, init| init.is_some() && words("scope").all(|wanted| wanted == scope));
-    let (scope, init) = clusters.pop_first().filter(|_| clusters.is_empty())?;
-    let is_new = |word: &String| {
-        let long = word.split('=').next().and_then(|it| it.strip_prefix("--"));
-        command.get_arguments().any(|it| it.get_long() == long && long.is_some() && !is_given(it.get_id().as_str()))
-    };
-    let all = ["--from-site".to_owned(), format!("--scope={scope}")].into_iter().chain(init?);
-    Some(all.filter(is_new).map(OsString::from).collect())
+    clusters.retain(|_, options| options.init.is_some());
+    Ok(clusters)
 }
 
 /// Prints what to put into the file, if no host is trusted yet and a password was withheld.

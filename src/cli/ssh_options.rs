@@ -4,10 +4,13 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::cli::seconds::seconds;
+use crate::cli::Failure;
+use crate::cli::seconds::{changed_option, seconds};
 use crate::input::online::ssh;
+use crate::parse::secrets::is_secret_key;
 
 const REMOTE_COMMAND: &str = "patrolint capture";
+const TIMEOUT: &str = "120";
 
 /// How the hosts of the members are read.
 #[derive(Clone, Debug, Args)]
@@ -32,24 +35,50 @@ pub struct SshOptions {
     pub ssh_host: Vec<(String, String)>,
 
     /// Timeout for each member's capture
-    #[arg(long, value_name = "SECONDS", requires = "ssh", default_value = "120", value_parser = seconds)]
+    #[arg(long, value_name = "SECONDS", requires = "ssh", default_value = TIMEOUT, value_parser = seconds)]
     pub ssh_timeout: Duration,
 }
 
 impl SshOptions {
     /// These options as words of a command line, with `--ssh`.
-    pub(super) fn words(&self) -> Vec<String> {
+    ///
+    /// # Errors
+    ///
+    /// The user's: they have a password, which must not get into a file or onto the screen.
+    pub(super) fn words(&self) -> Result<Vec<String>, Failure> {
+        if self.ssh_command.iter().chain([&self.remote_command]).any(|command| has_password(command)) {
+            return Err(Failure::new(
+                "--ssh-command or --remote-command contains a password, which would be written down",
+            )
+            .with_help("log in with a key, or keep the password in a file, as with sshpass -f or ~/.pgpass"));
+        }
         let command = self.ssh_command.iter().map(|command| format!("--ssh-command={command}"));
         let remote =
             (self.remote_command != REMOTE_COMMAND).then(|| format!("--remote-command={}", self.remote_command));
         let hosts = self.ssh_host.iter().map(|(member, host)| format!("--ssh-host={member}={host}"));
-        ["--ssh".to_owned()].into_iter().chain(command).chain(remote).chain(hosts).collect()
+        let timeout = changed_option("ssh-timeout", self.ssh_timeout, TIMEOUT);
+        Ok(["--ssh".to_owned()].into_iter().chain(command).chain(remote).chain(hosts).chain(timeout).collect())
+    }
+
+    /// Whether this is one of those words.
+    pub(super) fn is_own_word(word: &str) -> bool {
+        word.starts_with("--ssh") || word.starts_with("--remote-command")
     }
 
     /// Whether ssh reaches this member at the address that the DCS has for it.
     pub(super) fn uses_published_host(&self, member: &str) -> bool {
         self.ssh_host.iter().all(|(name, _)| name != member)
     }
+}
+
+/// Whether a command passes a password to sshpass, or in a variable.
+fn has_password(command: &str) -> bool {
+    let words = Vec::from_iter(command.split_whitespace());
+    let is_of_sshpass = words.windows(2).any(|pair| pair[0].ends_with("sshpass") && pair[1].starts_with("-p"));
+    let is_variable = |name: &str| name.chars().all(|letter| letter.is_ascii_uppercase() || letter == '_');
+    let mut assignments = words.iter().filter_map(|word| word.split_once('='));
+    is_of_sshpass
+        || assignments.any(|(name, value)| is_variable(name) && is_secret_key(name) && !value.starts_with('/'))
 }
 
 fn remote_command(text: &str) -> Result<String, &'static str> {

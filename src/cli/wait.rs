@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::analysis::{Analysis, File, Options};
-use crate::capture::Scale;
+use crate::analysis::{Analysis, AnalysisError, File, Options};
 use crate::capture::probes::ProbeTarget;
 use crate::capture::proxy::Proxy;
+use crate::capture::{Scale, Target};
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::online_options::OnlineOptions;
@@ -15,15 +15,18 @@ use crate::cli::seconds::seconds;
 use crate::cli::sql_options::SqlDefault;
 use crate::cli::{Exit, Failure, watch};
 use crate::decision::plan::condition::{Aspect, Condition};
-use crate::words::plan::{conditions, difference};
+use crate::evidence::ClusterSnapshot;
+use crate::evidence::cluster_identity::IdentityFact;
+use crate::words::plan::{conditions, unmet_condition};
 
 #[derive(Debug, Args)]
 pub struct Arguments {
     /// What to wait for, such as leader=pg2 pg1.state=up.
     ///
-    /// All conditions must be true at the same time. Separate alternative values with commas.
+    /// All conditions must be true at the same time. Separate alternative values with commas. A condition on what identifies
+    /// the cluster, such as system_identifier=NUMBER, fails at once on another cluster.
     #[arg(value_name = "CONDITION", required = true, value_parser = condition)]
-    conditions: Vec<Condition>,
+    conditions: Vec<WaitCondition>,
 
     /// Give up after this time, such as 90 or 5m
     #[arg(long, value_name = "SECONDS", default_value = "600", value_parser = seconds)]
@@ -48,8 +51,27 @@ pub struct Arguments {
     online: OnlineOptions,
 }
 
-fn condition(text: &str) -> Result<Condition, String> {
-    text.parse().map_err(|_| format!("expected one of\n  {}", conditions().replace(", ", "\n  ")))
+#[derive(Clone, Debug)]
+enum WaitCondition {
+    State(Condition),
+    Identity(IdentityFact),
+}
+
+/// What one reading of the cluster has shown.
+struct Reading {
+    /// The conditions that do not hold, in words.
+    unmet: Vec<String>,
+    /// Why PostgreSQL on the leader was not read.
+    unread_leader: Option<String>,
+    /// The error if it is another cluster, which no wait would change.
+    other_cluster: Option<AnalysisError>,
+    is_dcs_empty: bool,
+}
+
+fn condition(text: &str) -> Result<WaitCondition, String> {
+    let state = text.parse().ok().map(WaitCondition::State);
+    let identity = || text.parse().ok().map(WaitCondition::Identity);
+    state.or_else(identity).ok_or_else(|| format!("expected one of\n  {}", conditions().replace(", ", "\n  ")))
 }
 
 /// Reads the cluster every second until the conditions hold.
@@ -57,8 +79,16 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     if !arguments.online.is_asked() && arguments.configuration.path().is_none() {
         return Err(Failure::new("wait requires a live cluster").suggesting(OnlineHint::default()));
     }
+    let (mut states, mut identity) = (Vec::new(), Vec::new());
+    for condition in arguments.conditions.iter().cloned() {
+        match condition {
+            WaitCondition::State(state) => states.push(state),
+            WaitCondition::Identity(fact) => identity.push(fact),
+        }
+    }
     let mut online = arguments.online.clone();
-    if arguments.conditions.iter().any(|condition| condition.aspect == Aspect::Writes) {
+    online.expects_empty_dcs = true;
+    if states.iter().any(|condition| condition.aspect == Aspect::Writes) {
         online.sql.default = SqlDefault::Quick;
     }
     let configuration =
@@ -75,29 +105,58 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             ..target.probes
         };
     }
-    let mut unchecked = None;
-    let unmet = watch::repeat(arguments.timeout, Vec::is_empty, || {
-        let files = OnlineOptions::read(&target)?.files.into_iter().map(File);
-        let options = Options {
-            scope: online.kubernetes.scope().or_else(|| arguments.scope.clone()),
-            group: arguments.group,
-            ..Options::default()
-        };
-        let analysis = Analysis::of(files, options)?;
-        let cluster = analysis.snapshot().clusters.first();
-        unchecked = cluster.and_then(|cluster| cluster.probes.unreached.get(cluster.leader()?)).cloned();
-        let unmet = analysis.unmet(&arguments.conditions)?;
-        let proxy =
-            arguments.proxy.as_ref().and_then(|_| match cluster.and_then(|it| it.proxy_leads_to(it.leader()?)) {
-                Some(true) => None,
-                Some(false) => Some("HAProxy does not send writes only to the leader".to_owned()),
-                None => Some("there is no leader, or the state of HAProxy cannot be read".to_owned()),
-            });
-        Ok(Vec::from_iter(unmet.iter().map(|(condition, found)| difference(condition, found)).chain(proxy)))
+    let is_over = |reading: &Reading| reading.unmet.is_empty() || reading.other_cluster.is_some();
+    let (mut obstacle, mut reported) = (String::new(), String::new());
+    let last = watch::repeat(arguments.timeout, is_over, || {
+        // The reason for the last reading comes as the error, so each one is reported before the next attempt.
+        if obstacle != reported {
+            Failure::new(&obstacle).print_as("waiting");
+            reported.clone_from(&obstacle);
+        }
+        let reading = read(arguments, &target, &states, &identity);
+        obstacle = reading.as_ref().map_or_else(ToString::to_string, |reading| reading.unmet.join("; "));
+        reading
     })?;
-    if let Some(reason) = unchecked {
+    if let Some(error) = last.other_cluster {
+        return Err(error.into());
+    }
+    // Without facts that identify the cluster, its name may be mistyped.
+    if last.is_dcs_empty && identity.is_empty() {
+        Failure::new(format!("the DCS has no keys of {}", target.scope.unwrap_or_default())).warn();
+    }
+    if let Some(reason) = last.unread_leader {
         Failure::new(format!("only Patroni was asked about writes, and not PostgreSQL on the leader: {reason}")).warn();
     }
-    unmet.iter().for_each(|difference| Failure::new(difference).print());
-    Ok(if unmet.is_empty() { Exit::Clean } else { Exit::Findings })
+    last.unmet.iter().for_each(|difference| Failure::new(difference).print());
+    Ok(if last.unmet.is_empty() { Exit::Clean } else { Exit::Findings })
+}
+
+fn read(
+    arguments: &Arguments,
+    target: &Target,
+    states: &[Condition],
+    identity: &[IdentityFact],
+) -> Result<Reading, Failure> {
+    let files = OnlineOptions::read(target)?.files.into_iter().map(File);
+    let scope = arguments.online.kubernetes.scope().or_else(|| arguments.scope.clone());
+    let analysis = Analysis::of(files, Options { scope, group: arguments.group, ..Options::default() })?;
+    let cluster = analysis.snapshot().clusters.first();
+    let mut reading = Reading {
+        unmet: Vec::new(),
+        unread_leader: cluster.and_then(|cluster| cluster.probes.unreached.get(cluster.leader()?)).cloned(),
+        other_cluster: analysis.need_identity(identity).err(),
+        is_dcs_empty: cluster.is_some_and(ClusterSnapshot::is_dcs_empty),
+    };
+    if reading.other_cluster.is_some() {
+        return Ok(reading);
+    }
+    reading.unmet.extend(analysis.unmet(states)?.iter().map(|(condition, found)| unmet_condition(condition, found)));
+    if arguments.proxy.is_some() {
+        match cluster.and_then(|cluster| cluster.proxy_leads_to(cluster.leader()?)) {
+            Some(true) => {}
+            Some(false) => reading.unmet.push("HAProxy does not send writes only to the leader".to_owned()),
+            None => reading.unmet.push("there is no leader, or the state of HAProxy cannot be read".to_owned()),
+        }
+    }
+    Ok(reading)
 }

@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use crate::model::config::schema::{Document, names_below};
 use crate::model::dcs_key::RawValue;
+use crate::model::typed_version;
 use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree::Value;
@@ -129,7 +130,9 @@ impl FromStr for Assumed {
                 let fact = match fact {
                     "lag" => OfMember::LagBytes(bytes().ok_or("expected bytes, or a size such as 16MB")?),
                     "reachable" => OfMember::Reachable(truth()?),
-                    "release" => OfMember::Release(value.parse().map_err(|_| "expected a version such as 4.0.6")?),
+                    "release" => OfMember::Release(
+                        typed_version::patroni(value).map_err(|_| "expected a Patroni version such as 4.0.6")?,
+                    ),
                     "failover_priority" => OfMember::Priority("failover_priority", number()?),
                     "sync_priority" => OfMember::Priority("sync_priority", number()?),
                     "replicatefrom" => OfMember::Upstream(value.to_owned()),

@@ -122,6 +122,7 @@ impl Coverage {
         let mut servers = clusters().filter_map(|cluster| cluster.dcs.as_ref()).flat_map(|dcs| &dcs.servers);
         let lacks_dcs_health = servers.any(|server| server.not_checked.is_some() && server.error.is_none());
         let mut assumptions = InputAssumption::of_snapshot(snapshot);
+        assumptions.extend(snapshot.settings_notes.iter().cloned().map(InputAssumption::SettingsVersion));
         assumptions.extend(InputAssumption::of_unseen_files(snapshot));
         let can_be_clear = gaps.is_empty() && !clusters().flat_map(|it| &it.logged).any(|it| it.is_error);
         assumptions.extend(InputAssumption::of_unknown_releases(snapshot));
@@ -149,6 +150,7 @@ impl Coverage {
                     InputAssumption::HarmlessLines { .. }
                         | InputAssumption::HarmlessFiles { .. }
                         | InputAssumption::UnknownRelease(_)
+                        | InputAssumption::SettingsVersion(_)
                 )
             });
             let others = InputAssumption::of_predictions(cluster).into_iter().chain(InputAssumption::of_logs(snapshot));
@@ -161,7 +163,7 @@ impl Coverage {
         self.cover_predictions(snapshot);
         let has_defaults = self.assumptions.contains(&InputAssumption::DefaultSettings);
         self.assumptions.retain(|assumption| match assumption {
-            InputAssumption::UnknownMajor(_) => true,
+            InputAssumption::UnknownMajor(_) | InputAssumption::SettingsVersion(_) => true,
             // A diagnosis names skipped lines in its account of the logs.
             InputAssumption::DefaultSettings | InputAssumption::HarmlessLines { .. } => false,
             InputAssumption::SteadyQuorum(_) => explains_refusal && !has_defaults,
@@ -203,6 +205,15 @@ impl Coverage {
             !matches!(gap.kind, UnknownKind::NoAnswer | UnknownKind::NotChecked | UnknownKind::Unexplained)
         });
         coverage
+    }
+
+    /// The same for work on a cluster that was stopped. Silence is no gap if each member has noted its own shutdown, or has no key left.
+    pub(crate) fn beside_shutdown(mut self, cluster: &ClusterSnapshot) -> Self {
+        if cluster.member_states().values().all(|member| member.state == Some("stopped")) {
+            let silence = Unknown::of_silence(cluster);
+            self.gaps.retain(|gap| Some(gap) != silence.as_ref());
+        }
+        self
     }
 
     /// Whether there is a gap of this kind.

@@ -236,7 +236,7 @@ pub(crate) fn host_and_port(address: &str) -> (String, &str) {
 }
 
 /// Host and port as one address.
-fn address(host: &str, port: &str) -> String {
+pub(crate) fn address(host: &str, port: &str) -> String {
     let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
     if port.is_empty() { host } else { format!("{host}:{port}") }
 }

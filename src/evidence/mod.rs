@@ -13,6 +13,7 @@ mod assuming;
 pub(crate) mod capture_additions;
 pub mod checkout;
 pub(crate) mod client_route;
+pub mod cluster_identity;
 mod contradictions;
 pub mod coverage;
 mod daemons;
@@ -44,6 +45,8 @@ pub mod probes;
 pub(crate) mod procedure_facts;
 pub mod rebuild_facts;
 mod roles;
+pub(crate) mod saved_output;
+pub mod settings_versions;
 pub mod start_state;
 pub mod tools;
 pub mod upkeep;
@@ -113,6 +116,10 @@ pub struct Snapshot {
     pub absent_files: Vec<String>,
     /// The releases that the repository pins for these configurations.
     pub pins: Vec<pins::UsedPin>,
+    /// The versions in `patrolint.yml`, unless the command line replaces them.
+    pub settings_versions: pins::Pinned,
+    /// Where those stand in for what members run, or differ from it.
+    pub(crate) settings_notes: Vec<settings_versions::SettingsVersionUse>,
     /// Files that state something that is used, in the order in which they were read.
     pub read: Vec<ReadFile>,
     /// Patroni log excerpts and other files that were recognised but hold no facts for this release of patrolint, and
@@ -287,6 +294,8 @@ pub struct ClusterSnapshot {
     pub failed_promotions: BTreeMap<String, crate::logs::terms::FailedPromotion>,
     /// The releases that the repository pins, of a dynamic configuration by itself.
     pub pinned: pins::Pinned,
+    /// The versions in `patrolint.yml`, as far as the cluster does not show its own.
+    pub settings_versions: pins::Pinned,
     /// What the resource of an operator states, if the cluster is described by one.
     pub managed: Option<Box<operators::Managed>>,
 }
@@ -501,6 +510,8 @@ pub struct LocalConfiguration {
     pub pod: Vec<(Span, PodFact)>,
     /// The releases that the repository pins for it.
     pub pinned: pins::Pinned,
+    /// The versions in `patrolint.yml`, as far as its cluster does not show its own.
+    pub settings_versions: pins::Pinned,
 }
 
 /// The files of a node's configuration.

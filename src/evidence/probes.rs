@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::evidence::{ClusterSnapshot, tools};
 use crate::model::cluster::slot_name_from_member_name;
-use crate::model::time::{ParsedTime, parse_time};
+use crate::model::typed_time::recorded_seconds;
 use crate::parse::probe::{CONNECTION, Probe, ProbeLayer, REPLICA_LOGINS};
 
 /// Samples that are closer together give no usable rate.
@@ -221,12 +221,7 @@ impl ClusterSnapshot {
     /// When a member's PostgreSQL started, in seconds since 1970. It tells the servers of a cluster apart.
     pub fn started_at(&self, member: &str) -> Option<f64> {
         let by_sql = self.probes.sql.get(member).and_then(|probe| probe.field("server", "started_at").as_f64());
-        by_sql.or_else(|| {
-            match parse_time(self.rest.get(member)?.own(member)?.get("postmaster_start_time")?.as_str()?) {
-                ParsedTime::Zoned { seconds, .. } => Some(seconds),
-                _ => None,
-            }
-        })
+        by_sql.or_else(|| recorded_seconds(self.rest.get(member)?.own(member)?.get("postmaster_start_time")?.as_str()?))
     }
 
     /// Whether the file of another program names this cluster or one of its members.

@@ -97,6 +97,24 @@ pub fn postgres_versions(
     })
 }
 
+impl ClusterSnapshot {
+    /// The members that the DCS names outside their own keys, which expire, and those whose hosts were read.
+    #[cfg(feature = "cli")]
+    pub(crate) fn remembered_members(&self) -> Vec<&str> {
+        let mut names = Vec::from_iter(self.probes.hosts.keys().map(String::as_str));
+        let field = |key: &str, field: &str| self.key_json(key)?.get(field);
+        for list in [field("sync", "leader"), field("sync", "sync_standby")].into_iter().flatten() {
+            names.extend(list.as_str().unwrap_or_default().split(',').map(str::trim));
+        }
+        let slots = field("status", "retain_slots").and_then(Tree::as_sequence).unwrap_or_default();
+        names.extend(slots.iter().filter_map(Tree::as_str));
+        let history = self.key_json("history").and_then(Tree::as_sequence).unwrap_or_default();
+        names.extend(history.iter().filter_map(|entry| entry.as_sequence()?.get(4)?.as_str()));
+        names.retain(|name| !["", "*"].contains(name));
+        names
+    }
+}
+
 fn is_variable(setting: &Setting) -> bool {
     matches!(setting.origin, Origin::Written { layer: Layer::Environment(_) | Layer::ConfigurationVariable, .. })
 }

@@ -11,7 +11,7 @@ use crate::evidence::upkeep::Upkeep;
 use crate::evidence::{ClusterSnapshot, Snapshot};
 use crate::input::layout::DataDirectories;
 use crate::model::config::effective::{Section, Setting};
-use crate::model::time::{ParsedTime, parse_time};
+use crate::model::typed_time::recorded_seconds;
 use crate::parse::backups::{Catalog, integer};
 use crate::parse::forms::psql;
 use crate::parse::tree::{self, Node};
@@ -260,10 +260,7 @@ impl HistoryLine {
 
     /// Source: PostgreSQL, src/backend/access/transam/xlogrecovery.c, `getRecoveryStopReason`, 18.
     fn new(timeline: u32, lsn: u64, reason: &str, ended_at: Option<&str>) -> Self {
-        let seconds = |text: &str| match parse_time(text.trim()) {
-            ParsedTime::Zoned { seconds, .. } => Some(seconds),
-            _ => None,
-        };
+        let seconds = |text: &str| recorded_seconds(text.trim());
         Self {
             timeline,
             lsn,

@@ -1,7 +1,7 @@
 //! What each source says about the role of a member, and when. The fresher source wins, and of equally fresh ones the more direct.
 
 use crate::evidence::ClusterSnapshot;
-use crate::model::time::{ParsedTime, parse_time};
+use crate::model::typed_time::recorded_seconds;
 use crate::parse::python;
 use crate::parse::tree::{Node, Span};
 
@@ -58,7 +58,7 @@ impl ClusterSnapshot {
     pub(super) fn has_outdated_sql(&self, member: &str) -> bool {
         let Some(sql) = self.role_statements(member).pop().filter(|it| it.source == Source::Sql) else { return false };
         let started = self.rest.get(member).and_then(|it| it.own(member)?.get("postmaster_start_time")?.as_str());
-        let has_restarted = matches!((started.map(parse_time), sql.at), (Some(ParsedTime::Zoned { seconds, .. }), Some(at)) if at < seconds);
+        let has_restarted = started.and_then(recorded_seconds).zip(sql.at).is_some_and(|(started, at)| at < started);
         has_restarted || self.role_of(member).is_some_and(|winner| winner.is_primary != sql.is_primary)
     }
 

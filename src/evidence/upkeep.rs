@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use crate::evidence::dcs_servers::host_and_port;
 use crate::evidence::node::{Given, Node};
 use crate::evidence::{ClusterSnapshot, LocalConfiguration};
-use crate::model::time::{ParsedTime, parse_time};
+use crate::model::typed_time::recorded_seconds;
 use crate::parse::python;
 use crate::parse::tree::Node as Tree;
 
@@ -55,10 +55,10 @@ impl Upkeep {
             Self {
                 host: key.and_then(|key| key.get("api_url")?.as_str()).and_then(remote_host),
                 server_version: field("server_version").and_then(|it| u32::try_from(python::int(&it.value)?).ok()),
-                started_at: match field("postmaster_start_time").and_then(Tree::as_str).map(parse_time) {
-                    Some(ParsedTime::Zoned { seconds, .. }) => Some(seconds as i64),
-                    _ => None,
-                },
+                started_at: field("postmaster_start_time")
+                    .and_then(Tree::as_str)
+                    .and_then(recorded_seconds)
+                    .map(|seconds| seconds as i64),
                 pending_restart: match (
                     field("pending_restart").map(|_| changes(field("pending_restart_reason"))),
                     cluster.expected_restarts.get(name),
@@ -110,7 +110,8 @@ fn changes(reasons: Option<&Tree>) -> Vec<(String, bool)> {
     changes.collect()
 }
 
-fn remote_host(url: &str) -> Option<String> {
+/// The host in an address, unless that means another machine on each machine.
+pub(crate) fn remote_host(url: &str) -> Option<String> {
     let host = host_and_port(url).0;
     let is_local = match host.trim_matches(['[', ']']).parse::<IpAddr>() {
         Ok(address) => address.is_loopback() || address.is_unspecified(),

@@ -1,13 +1,21 @@
 //! Runs another program for a limited time, and reads its output as a stream.
 
+use std::collections::BTreeSet;
 use std::io::{self, Cursor, ErrorKind, Read};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
 /// So much of the end of standard error is kept, in bytes.
 const MAX_ERROR_BYTES: usize = 4 << 10;
+
+/// The process ids of the programs that run. None is started or dropped while the guard is held.
+pub(crate) fn running() -> MutexGuard<'static, BTreeSet<u32>> {
+    static RUNNING: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
+    RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 /// A running program. Reading gives its standard output, and fails with [`ErrorKind::TimedOut`] when the time is over.
 /// The program is killed when this is dropped.
@@ -36,7 +44,10 @@ impl ChildProcess {
     ///
     /// It is not installed, or the operating system refuses.
     pub fn start(command: &mut Command, limit: Duration) -> io::Result<Self> {
+        let mut running = running();
         let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+        running.insert(child.id());
+        drop(running);
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
         let (output_sender, output) = sync_channel(4);
         let (error_sender, errors) = sync_channel(1);
@@ -94,6 +105,7 @@ impl Drop for ChildProcess {
         if self.child.kill().is_ok() {
             let _ = self.child.wait();
         }
+        running().remove(&self.child.id());
     }
 }
 

@@ -14,6 +14,7 @@ use crate::logs::clocks::reading::{ClockReader, Reading};
 use crate::logs::folding::{self, NewRun, Occurrence, OpenRuns};
 use crate::logs::message::application;
 use crate::logs::message::catalogue::EventClass;
+use crate::logs::message::functions::may_be_raised_in_terse_log;
 use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::options::{LogOptions, Side};
 use crate::logs::pasted_text::{PastedText, is_ellipsis, is_marked};
@@ -488,7 +489,8 @@ impl Reader {
     ) {
         let Occurrence { kind, time, clock, .. } = occurrence;
         // An unknown failure stays readable, although it can be a DETAIL without its message.
-        if (message.is_some() || line.has_statement || matches!(kind.class, EventClass::Client | EventClass::Routine))
+        let may_be_of_client = line.has_statement || may_be_raised_in_terse_log(&line);
+        if (message.is_some() || may_be_of_client || matches!(kind.class, EventClass::Client | EventClass::Routine))
             && application::mask(&mut line, message.as_ref())
         {
             message = message.and_then(|_| KnownMessage::of_line(&line));

@@ -4,8 +4,9 @@ use std::str::FromStr;
 
 use crate::logs::message::masking::Redaction;
 use crate::logs::timeline::LogEvent;
+use crate::model::typed_time::{TypedTime, TypedTimeError};
 use crate::parse::log::Stamp;
-use crate::parse::log::stamp::{DAY, SECOND};
+use crate::parse::log::stamp::{DAY, DateForm, SECOND};
 
 /// How logs are read.
 #[derive(Clone, Copy, Debug, Default)]
@@ -29,8 +30,14 @@ pub enum TimeBound {
 
 /// A text is no [`TimeBound`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("expected a time such as '2026-11-23 02:59', or a duration such as 30m, 2h or 1d")]
-pub struct TimeBoundError;
+pub enum TimeBoundError {
+    /// It is neither a time nor a duration.
+    #[error("expected a time such as '2026-11-23 02:59', or a duration such as 30m, 2h or 1d")]
+    Unreadable,
+    /// It is a time that has no meaning, or several.
+    #[error(transparent)]
+    Unclear(TypedTimeError),
+}
 
 impl FromStr for TimeBound {
     type Err = TimeBoundError;
@@ -41,12 +48,32 @@ impl FromStr for TimeBound {
         let span = units
             .iter()
             .find_map(|(unit, seconds)| text.strip_suffix(unit)?.trim().parse::<u32>().ok()?.checked_mul(*seconds));
-        let whole =
-            |text: &str| Stamp::read(text).filter(|(_, length)| *length == text.len()).map(|(time, _)| Self::At(time));
-        let time =
-            || whole(text).or_else(|| whole(&format!("{text}:00"))).or_else(|| whole(&format!("{text} 00:00:00")));
-        span.map(Self::BeforeEnd).or_else(time).ok_or(TimeBoundError)
+        if let Some(seconds) = span {
+            return Ok(Self::BeforeEnd(seconds));
+        }
+        match text.parse() {
+            Ok(TypedTime { civil, offset }) => Ok(Self::At(Stamp::of_clock(civil, offset))),
+            Err(TypedTimeError::Unreadable) => copied_from_log(text).map(Self::At).ok_or(TimeBoundError::Unreadable),
+            Err(error) => Err(TimeBoundError::Unclear(error)),
+        }
     }
+}
+
+/// A time as only logs write it: without a year or a date, or with the name of a month in another language.
+fn copied_from_log(text: &str) -> Option<Stamp> {
+    let whole = |text: &str| Stamp::read(text).filter(|(_, length)| *length == text.len());
+    let (time, _) = whole(text).or_else(|| whole(&format!("{text}:00")))?;
+    let has_open_order = match time.date_form() {
+        DateForm::Ambiguous { .. } => true,
+        // `03/02 12:00:00`
+        DateForm::NoYear => {
+            text.split(' ').next()?.contains(['/', '.', '-'])
+                && !text.starts_with(char::is_alphabetic)
+                && time.civil().day() <= 12
+        }
+        _ => false,
+    };
+    (!has_open_order).then_some(time)
 }
 
 /// The bounds of [`LogOptions`] on the clock of a timeline.

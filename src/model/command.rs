@@ -66,6 +66,8 @@ pub struct Command {
 pub struct CommandTarget {
     /// The path for `-c`, as a word of the shell.
     pub configuration: Option<String>,
+    /// patronictl with all options that lead to the cluster. It takes the place of `configuration`.
+    pub patronictl: Option<String>,
     /// The name of the cluster.
     pub scope: String,
     /// Its Citus group.
@@ -168,11 +170,15 @@ impl CommandTarget {
     }
 
     fn write_patronictl(&self, Command { verb, names_scope, rest, .. }: &Command) -> String {
-        let configuration = self.configuration.as_ref().map(|path| format!("-c {path} ")).unwrap_or_default();
+        let program = match (&self.patronictl, &self.configuration) {
+            (Some(program), _) => program.clone(),
+            (None, Some(path)) => format!("patronictl -c {path}"),
+            (None, None) => "patronictl".to_owned(),
+        };
         let scope = if *names_scope { format!(" {}", quoted(&self.scope)) } else { String::new() };
         let group = self.group.filter(|_| !rest.contains("--group "));
         let group = group.map(|group| format!(" --group {group}")).unwrap_or_default();
-        let mut command = format!("patronictl {configuration}{verb}{scope}{group}{rest}");
+        let mut command = format!("{program} {verb}{scope}{group}{rest}");
         let Some((kubectl, pod)) = &self.kubernetes else { return command };
         if self.configuration.is_none() {
             // patronictl may ask for a confirmation.

@@ -21,5 +21,7 @@ pub mod severity;
 pub mod time;
 pub mod traits;
 pub mod truth;
+pub mod typed_time;
+pub mod typed_version;
 pub mod unknown;
 pub mod version;

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::model::time::{ParsedTime, parse_time};
+use crate::model::typed_time::{self, TypedTimeError};
 use crate::parse::forms::psql;
 
 /// Where recovery ends.
@@ -30,12 +30,20 @@ pub enum RestoreTarget {
 #[non_exhaustive]
 pub enum RestoreTargetError {
     /// A time has no zone.
-    #[error("the time zone is missing; write it like '2026-02-28 17:00:00+01'")]
+    #[error("the time zone is missing; write it like '2026-02-28 17:00:00+01' or '2026-02-28 17:00:00 Europe/Berlin'")]
     NoZone,
     /// It is nothing of the kind.
     #[error("expected a time such as '2026-02-28 17:00:00+01', an LSN such as 0/3000060, name:POINT or latest")]
     Invalid,
+    /// A time does not exist, or has several meanings.
+    #[error(transparent)]
+    UnclearTime(UnclearTime),
 }
+
+/// What is wrong with a time. Its text says how to write it instead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(transparent)]
+pub struct UnclearTime(TypedTimeError);
 
 impl RestoreTarget {
     /// The time in seconds since 1970, if it is a time.
@@ -65,10 +73,11 @@ impl FromStr for RestoreTarget {
         if let Some(position) = psql::lsn(text).and_then(|it| it.try_into().ok()) {
             return Ok(Self::Lsn(position));
         }
-        match parse_time(text) {
-            ParsedTime::Zoned { seconds, .. } => Ok(Self::at(seconds)),
-            ParsedTime::Naive(_) => Err(RestoreTargetError::NoZone),
-            ParsedTime::BadOffset | ParsedTime::Invalid => Err(RestoreTargetError::Invalid),
+        match typed_time::moment(text) {
+            Ok(time) => Ok(Self::Time(time.as_microsecond())),
+            Err(TypedTimeError::NoZone(_)) => Err(RestoreTargetError::NoZone),
+            Err(TypedTimeError::Unreadable) => Err(RestoreTargetError::Invalid),
+            Err(error) => Err(RestoreTargetError::UnclearTime(UnclearTime(error))),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Points in time as Patroni reads them from text.
+//! Points in time as Patroni reads them from text, and as patrolint writes them. All other times are read by [`super::typed_time`].
 
 use jiff::Timestamp;
 use jiff::civil::date;

@@ -91,6 +91,11 @@ pub fn restore_scope(capture: &mut Capture, scope: &str, group: Option<u32>) {
     }
 }
 
+/// Migrates the reason in a capture's `UNREACHABLE.txt`. Earlier releases stored a DCS without keys of the cluster as one that did not answer.
+pub fn stands_for_empty_dcs(reason: &str) -> bool {
+    reason.starts_with("the DCS contains no cluster ")
+}
+
 /// Migrates the phrases in a message of a baseline.
 pub fn with_present_phrases(stored: &str) -> String {
     FORMER_PHRASES.iter().fold(stored.to_owned(), |text, (former, today)| text.replace(former, today))

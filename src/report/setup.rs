@@ -21,11 +21,13 @@ pub(crate) struct Setup<'a> {
     pub trusted_hosts: Vec<String>,
     /// Whether a client's password was given, and is not saved.
     pub omits_password: bool,
+    /// Whether the saved options have `--ssh`.
+    pub uses_ssh: bool,
 }
 
 impl<'a> Setup<'a> {
     pub fn of(cluster: &'a ClusterSnapshot, has_hosts: bool) -> Self {
-        Self { cluster, has_hosts, trusted_hosts: Vec::new(), omits_password: false }
+        Self { cluster, has_hosts, trusted_hosts: Vec::new(), omits_password: false, uses_ssh: false }
     }
 
     pub fn reads_all_hosts(&self) -> bool {
@@ -82,8 +84,9 @@ impl<'a> Setup<'a> {
     fn missing(&self) -> Vec<(String, String)> {
         let (probes, mut missing) = (&self.cluster.probes, Vec::new());
         if let unread @ [_, ..] = self.members(|name| self.has_hosts && !probes.hosts.contains_key(name)).as_slice() {
-            let fix = "Correct what the warning above names, and run init again. Until then, no command uses ssh.";
-            missing.push((format!("ssh did not read {}.", listed(unread)), fix.to_owned()));
+            let meanwhile = if self.uses_ssh { "the earlier options of ssh apply" } else { "no command uses ssh" };
+            let fix = format!("Correct what the warning above names, and run init again. Until then, {meanwhile}.");
+            missing.push((format!("ssh did not read {}.", listed(unread)), fix));
         }
         for (member, reason) in &probes.unreached {
             missing.push((

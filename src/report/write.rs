@@ -5,7 +5,6 @@
 use std::io::{self, Write};
 
 use crate::assessment::codes::State;
-use crate::parse::shell::quoted;
 use crate::report::coverage::{add_metrics, add_to_service, comments, xml_comment};
 use crate::report::document::{Document, html, markdown, mermaid, svg, text};
 use crate::report::format::{Format, FormatError, Report};
@@ -57,12 +56,11 @@ impl CoveredReport<'_> {
             (Format::Nagios, _) => write_nagios(&self.service(format)?, out)?,
             (Format::Prometheus, _) => write_prometheus(&self.service(format)?, out)?,
             (Format::Shell, Report::Plan(_)) if self.assessment().is_withheld() => {
-                let message = quoted(&format!("{}: {}", self.assessment().word(), words::doubt(coverage)));
-                write!(out, "#!/bin/sh\n{}printf '%s\\n' {message} >&2\nexit 1\n", comments(coverage, "# "))?;
+                let headline = format!("{}: {}", self.assessment().word(), words::doubt(coverage));
+                write!(out, "{}", plan::script::without_steps(&headline, 1, &comments(coverage, "# ")))?;
             }
             (Format::Shell, Report::Plan(report)) => {
-                plan::script::write(report, &report.deployment, out)?;
-                write!(out, "{}", comments(coverage, "# "))?;
+                write!(out, "{}", plan::script::text(report, &comments(coverage, "# ")))?;
             }
             (Format::Shell | Format::Yaml, report) => return Err(report.unsupported(format)),
             (Format::JsonLines, report) => {

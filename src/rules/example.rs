@@ -29,7 +29,7 @@ use crate::input::source_map::{SourceId, SourceMap};
 use crate::model::config::effective::Environment;
 use crate::model::dcs_key::DcsKey;
 use crate::model::disclosure::{self, Origin};
-use crate::model::time::{ParsedTime, parse_time};
+use crate::model::typed_time::recorded_seconds;
 use crate::model::version::PatroniVersion;
 use crate::parse::forms::content::{AccessFile, Content, Observation};
 use crate::parse::forms::patrolint_servers::read_servers;
@@ -83,10 +83,7 @@ pub fn examples(markdown: &str) -> Vec<Example> {
                     given: Given {
                         patroni: named("(Patroni ").and_then(|version| version.parse().ok()),
                         postgres: named("(PostgreSQL ").and_then(|version| version.parse().ok()),
-                        now: named("(on ").and_then(|day| match parse_time(&format!("{day}T12:00:00Z")) {
-                            ParsedTime::Zoned { seconds, .. } => Some(seconds),
-                            _ => None,
-                        }),
+                        now: named("(on ").and_then(|day| recorded_seconds(&format!("{day}T12:00:00Z"))),
                     },
                     dcs: named("(in ").and_then(DcsKind::of_section),
                     ..Example::default()

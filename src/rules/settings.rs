@@ -16,7 +16,8 @@ use crate::model::disclosure::show_prose;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::problem::Problem;
 use crate::model::severity::Severity;
-use crate::model::time::{ParsedTime, parse_time};
+use crate::model::typed_time::{self, TypedTimeError};
+use crate::model::typed_version;
 use crate::model::version::PatroniVersion;
 use crate::parse::tree::{Node, Span};
 use crate::parse::yaml;
@@ -195,9 +196,12 @@ impl Settings {
             let whole = Span::new(source, 0, 0);
             let span = node.and_then(|node| node.get("rule")).map_or(whole, |rule| rule.span);
             let expires = entry.until.as_ref().map(|until| {
-                end_of_day(until).ok_or_else(|| {
+                end_of_day(until).map_err(|error| {
                     let span = node.and_then(|node| node.get("until")).map(|node| node.span);
-                    at(span, format!("{until} is not a date: write it like 2027-03-31"))
+                    match error {
+                        TypedTimeError::AmbiguousDate(..) => at(span, format!("{until} is ambiguous: {error}")),
+                        _ => at(span, format!("{until} is not a date: write it like 2027-03-31")),
+                    }
                 })
             });
             allowances.push(Allowance {
@@ -216,10 +220,10 @@ impl Settings {
             overrides.push((places("overrides", &entry.files)?, entry.severity.clone()));
         }
         let exclude = places("exclude", &document.exclude)?;
-        if let Some(Err(error)) = document.patroni_version.as_ref().map(|text| text.parse::<PatroniVersion>()) {
+        if let Some(Err(error)) = document.patroni_version.as_deref().map(typed_version::patroni) {
             return Err(at(value("patroni_version"), error.to_string()));
         }
-        if let Some(Err(error)) = document.postgres_version.as_ref().map(|text| text.parse::<PostgresVersion>()) {
+        if let Some(Err(error)) = document.postgres_version.as_deref().map(typed_version::postgres) {
             return Err(at(value("postgres_version"), error.to_string()));
         }
         let settings =
@@ -312,12 +316,12 @@ impl Settings {
 
     /// The release of Patroni to assume.
     pub fn patroni(&self) -> Option<PatroniVersion> {
-        self.text.patroni_version.as_ref()?.parse().ok()
+        typed_version::patroni(self.text.patroni_version.as_ref()?).ok()
     }
 
     /// The version of PostgreSQL to assume.
     pub fn postgres(&self) -> Option<PostgresVersion> {
-        self.text.postgres_version.as_ref()?.parse().ok()
+        typed_version::postgres(self.text.postgres_version.as_ref()?).ok()
     }
 
     /// The folders with rule pages, as paths.
@@ -355,13 +359,9 @@ impl Settings {
 }
 
 /// The end of a day in UTC, in seconds since 1970.
-fn end_of_day(date: &str) -> Option<f64> {
+fn end_of_day(date: &str) -> Result<f64, TypedTimeError> {
     const DAY_SECONDS: f64 = 86_400.0;
-    let is_date = date.len() == 10 && date.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-');
-    match parse_time(&format!("{date}T00:00:00Z")) {
-        ParsedTime::Zoned { seconds, .. } if is_date => Some(seconds + DAY_SECONDS),
-        _ => None,
-    }
+    Ok(typed_time::date(date)?.duration_since(jiff::civil::date(1970, 1, 1)).as_secs_f64() + DAY_SECONDS)
 }
 
 impl Home {

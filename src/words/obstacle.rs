@@ -173,9 +173,13 @@ pub fn obstacle(obstacle: &Obstacle, goal: &Goal) -> Objection {
             format!("that version does not support PostgreSQL {running}, which the cluster runs"),
             format!("Choose a version of Patroni that supports PostgreSQL {running}, then plan again."),
         ),
+        Obstacle::SameMajor(running) => Objection::new(
+            format!("the cluster already runs PostgreSQL {running}"),
+            format!("For a minor upgrade, name the release as --to {running}.N, without --mode, --bin-dir and --lost. For a major upgrade, name a later version, such as --to {}.", running + 1),
+        ),
         Obstacle::NoNewerMajor(running) => Objection::new(
             format!("the cluster runs PostgreSQL {running}, and pg_upgrade goes only to a later major version"),
-            format!("Name a later one. For a minor upgrade, name a version such as {running}.4, without --mode and --bin-dir."),
+            format!("Name a later one, such as --to {}.", running + 1),
         ),
         Obstacle::FollowsSource => Objection::new(
             "it is a standby cluster, whose data come from its source",

@@ -8,9 +8,11 @@ use crate::decision::plan::Plan;
 use crate::decision::plan::condition::{ASPECTS, Condition};
 use crate::decision::plan::estimates::TimeAway;
 use crate::decision::plan::goal::Goal;
+use crate::decision::plan::rebuild::request::RestoreRequest;
 use crate::decision::plan::step::{Step, Writes};
 use crate::decision::simulation::DEMOTES_CLEANLY;
 use crate::evidence::UNNAMED;
+use crate::evidence::cluster_identity::IdentityFact;
 use crate::evidence::wal_retention::{SlotLifetime, WalRetention};
 use crate::model::restore_target::RestoreTarget;
 use crate::model::time::human_duration;
@@ -82,7 +84,7 @@ pub fn task(plan: &Plan, scope: &str) -> String {
         Goal::Switchover(Some(candidate)) => format!("switch {cluster} over to {candidate}"),
         Goal::Add(name) => format!("add {name} to {cluster}"),
         Goal::Remove(name) => format!("remove {name} from {cluster}"),
-        Goal::Restore(request) => format!("restore {cluster} to {}", restore_target(&request.target)),
+        Goal::Restore(request) => format!("restore {cluster} to {}", requested_target(request)),
         Goal::StopCluster => format!("stop {cluster}"),
         Goal::StartCluster { .. } => format!("start {cluster}"),
         Goal::ChangePassword(role) => format!("change the {} password of {cluster}", <&str>::from(role)),
@@ -92,6 +94,19 @@ pub fn task(plan: &Plan, scope: &str) -> String {
         Goal::Continue { .. } => format!("finish the plan for {cluster}"),
         _ => format!("{} in {cluster}", goal(plan)),
     }
+}
+
+/// The target of a restore as the user wrote it, and a time also in UTC.
+fn requested_target(request: &RestoreRequest) -> String {
+    let (RestoreTarget::Time(microseconds), Some(typed)) = (&request.target, &request.typed_target) else {
+        return restore_target(&request.target);
+    };
+    let time = jiff::Timestamp::from_microsecond(*microseconds).unwrap_or_default();
+    let has_same_date = typed.starts_with(&time.strftime("%F").to_string());
+    if has_same_date && typed.ends_with(&time.strftime("%T%.f UTC").to_string()) {
+        return typed.clone();
+    }
+    format!("{typed} ({} UTC)", time.strftime(if has_same_date { "%T%.f" } else { "%F %T%.f" }))
 }
 
 /// The target of a restore, to follow "to".
@@ -357,6 +372,19 @@ pub fn difference(condition: &Condition, found: &str) -> String {
     format!("expected {condition}, found {found}")
 }
 
+/// The same as a statement about the present, for somebody who waits.
+#[cfg(all(feature = "cli", feature = "online"))]
+pub fn unmet_condition(condition: &Condition, found: &str) -> String {
+    use crate::decision::plan::condition::Aspect;
+
+    let text = condition.to_string();
+    let fact = text.split_once('=').map_or(text.as_str(), |(fact, _)| fact);
+    match condition.aspect {
+        Aspect::StartedAfter => format!("PostgreSQL on {} has not been restarted", condition.member),
+        _ => format!("{fact} is {found}, not {}", condition.values.replace(',', " or ")),
+    }
+}
+
 /// Where the work stands.
 pub fn progress(Progress { total, done, alike, .. }: &Progress) -> String {
     let place = match done {
@@ -380,5 +408,5 @@ pub fn conditions() -> String {
             if values.is_empty() { "VALUE".to_owned() } else { values.join("|") }
         )
     });
-    written.join(", ")
+    [written.join(", "), IdentityFact::FORMS.join(", ")].join(", ")
 }

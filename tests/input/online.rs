@@ -364,6 +364,160 @@ fn a_host_that_ssh_does_not_reach_is_a_gap_in_the_capture_too() {
     assert_eq!(Vec::from_iter(listed(&["status", &saved], "/coverage/gaps", "kind")), ["not_checked"]);
 }
 
+/// Writes the configuration and the data directory of a member on this host, and returns the path of the configuration.
+fn install_member(folder: &Path, name: &str, dcs_port: u16, archive_command: &str) -> String {
+    use crate::support::program::file;
+
+    file(folder, &format!("{name}/PG_VERSION"), "15\n");
+    file(
+        folder,
+        &format!("{name}/postgresql.conf"),
+        format!("archive_mode = on\narchive_command = '{archive_command}'\n"),
+    );
+    let configuration = format!(
+        "scope: demo\nname: {name}\netcd3: {{host: '127.0.0.1:{dcs_port}'}}\n\
+         postgresql: {{connect_address: '127.0.0.1:1', data_dir: '{}'}}\n",
+        folder.join(name).display()
+    );
+    file(folder, &format!("{name}.yml"), configuration)
+}
+
+/// The text of each file in a capture whose name has this part.
+fn captured_texts(capture: &str, part: &str) -> Vec<String> {
+    let files = patrolint::input::offline::read(&[capture.to_owned()]).expect("it was written");
+    let wanted = files.into_iter().filter(|file| file.name[capture.len()..].contains(part));
+    wanted.map(|file| String::from_utf8(file.bytes).expect("it is text")).collect()
+}
+
+#[test]
+fn a_capture_over_ssh_compares_the_hosts_as_the_live_run_does() {
+    let (cluster, folder) = (Cluster::start(), folder("capture-with-marks"));
+    let own = install_member(&folder, "pg1", cluster.port, "true one");
+    install_member(&folder, "pg2", cluster.port, "true one");
+    install_member(&folder, "pg3", cluster.port, "true another");
+    // It stands in for ssh: it notes the remote command, which is its last argument, and runs it here.
+    let script = "for command; do :; done\necho \"$command\" >> \"$0.calls\"\nexec /bin/sh -c \"$command\"\n";
+    let ssh = format!("/bin/sh {}", crate::support::program::file(&folder, "ssh", script));
+    let remote = format!("{} capture -c {}/{{member}}.yml", env!("CARGO_BIN_EXE_patrolint"), folder.display());
+    let source = ["-c", &own, "--no-sql", "--ssh", "--ssh-command", &ssh, "--remote-command", &remote];
+    let live = listed(&[&["check"], &source[..]].concat(), "/findings", "code");
+    let saved = capture(&folder, &source);
+    assert!(live.contains("PTL471"), "{live:?}");
+    assert_eq!(listed(&["check", &saved], "/findings", "code"), live);
+
+    let mark =
+        |probe: &String| probe.split_once("\"mark\":").map(|(_, rest)| rest[..2].to_owned()).expect("it has one");
+    let marks = Vec::from_iter(captured_texts(&saved, "/host/").iter().map(mark));
+    assert_eq!(marks, ["1,", "1,", "2,"], "nothing that is derived from the values is kept");
+    let calls = std::fs::read_to_string(folder.join("ssh.calls")).expect("ssh was run");
+    let key = calls.trim_end().rsplit_once("--mark-key ").expect("the key is passed").1;
+    assert!(captured_texts(&saved, "").iter().all(|text| !text.contains(key)));
+}
+
+/// A process that looks like `program` with these arguments, and has logged a line to a file. It ends with its standard input.
+fn stand_in(program: &str, arguments: &[&str], log: &Path, line: &str) -> std::process::Child {
+    use std::os::unix::process::CommandExt as _;
+
+    let mut output = std::fs::File::create(log).expect("the folder is writable");
+    writeln!(output, "{line}").expect("the folder is writable");
+    let mut command = Command::new("/bin/sh");
+    command.arg0(program).args(["-c", "read line"]).args(arguments).env_clear().stdin(Stdio::piped());
+    command.stderr(output.try_clone().expect("it is a file")).stdout(output).spawn().expect("there is a shell")
+}
+
+#[test]
+fn a_capture_has_the_logs_of_its_own_etcd_only() {
+    use crate::support::program::file;
+
+    let (cluster, folder) = (Cluster::start(), folder("capture-on-shared-host"));
+    let line = r#"{"level":"info","ts":"2099-01-01T00:00:00.000Z","caller":"etcdserver/server.go:1","msg":"set initial cluster version"}"#;
+    let own = file(&folder, "own.yml", format!("listen-client-urls: http://0.0.0.0:{}\n", cluster.port));
+    let of_file = file(&folder, "other.yml", "listen-client-urls: http://127.0.0.1:1\n");
+    let same_port = format!("--listen-client-urls=http://127.0.0.2:{}", cluster.port);
+    let servers: [(&str, &[&str]); 4] = [
+        ("etcd", &["--config-file", &own]),
+        ("etcd-of-file", &["--config-file", &of_file]),
+        ("etcd-same-port", &[&same_port]),
+        ("etcd-with-defaults", &[]),
+    ];
+    let processes = servers.map(|(log, arguments)| stand_in("etcd", arguments, &folder.join(log), line));
+    let saved = capture(&folder, &["--dcs", &cluster.url(), "--scope", "demo", "--since", "1h"]);
+    for mut process in processes {
+        process.wait().expect("it ends when its input is closed");
+    }
+    let sources = parsed(&captured_texts(&saved, "sources.json")[0]);
+    let read = sources["sources"].as_array().expect("a list").iter().filter(|it| it["program"] == "etcd");
+    assert_eq!(Vec::from_iter(read.map(|it| it["from"].clone())), [json!(folder.join("etcd"))]);
+}
+
+#[test]
+fn a_capture_has_no_logs_of_another_server_member_or_cluster() {
+    use crate::support::program::file;
+
+    let (cluster, folder) = (Cluster::start(), folder("capture-beside-others"));
+    let own = install_member(&folder, "pg1", cluster.port, "true");
+    let settings = format!("logging_collector = on\nlog_directory = '{}'\n", folder.display());
+    file(&folder, "pg1/postgresql.conf", settings);
+    let line = "2099-01-01 00:00:00.000 UTC [7] LOG:  database system is ready to accept connections\n";
+    let own_log = file(&folder, "postgresql-2099-01-01_000000.log", line);
+    file(&folder, "postgresql-15-shop.log", line);
+    file(&folder, "patroni.log", "2099-01-01 00:00:00,000 INFO: Lock owner: shop1; I am shop2\n");
+    let files_read = |arguments: &[&str]| {
+        let saved = capture(&folder, &[arguments, &["--since", "1h"]].concat());
+        let sources = parsed(&captured_texts(&saved, "sources.json")[0]);
+        let read = sources["sources"].as_array().expect("a list").iter().filter(|it| it["file"].is_string());
+        Vec::from_iter(read.filter(|it| it["program"] != "kernel").map(|it| it["from"].clone()))
+    };
+    assert_eq!(files_read(&["-c", &own]), [json!(own_log)]);
+
+    let text = std::fs::read_to_string(&own).expect("it was written");
+    let of_other_cluster = file(&folder, "shop.yml", text.replace("scope: demo", "scope: shop"));
+    assert_eq!(files_read(&["-c", &of_other_cluster, "--scope", "demo"]), [Value::Null; 0]);
+}
+
+#[test]
+fn the_gap_of_an_unread_host_has_the_reason_of_ssh_and_none_of_its_other_words() {
+    let (cluster, folder) = (Cluster::start(), folder("host-key"));
+    let script = folder.join("ssh.sh");
+    let text = "echo 'Host key verification failed.' >&2\necho 'tulipa has closed the connection' >&2\nexit 255\n";
+    std::fs::write(&script, text).expect("the folder is writable");
+    let (url, stand_in) = (cluster.url(), format!("/bin/sh '{}'", script.display()));
+    let saved = capture(&folder, &["--dcs", &url, "--scope", "demo", "--no-sql", "--ssh", "--ssh-command", &stand_in]);
+    let reasons = String::from_iter(listed(&["status", &saved], "/coverage/gaps", "reason"));
+    assert!(reasons.contains("Host key verification failed") && !reasons.contains("tulipa"), "{reasons}");
+}
+
+/// The stand-in for ssh is a script that waits for a child, and both hold a named pipe open. Its end shows that they are gone.
+#[test]
+#[cfg(target_os = "linux")]
+fn a_signal_to_patrolint_alone_ends_its_ssh_processes() {
+    use std::os::unix::process::ExitStatusExt;
+
+    let (cluster, folder) = (Cluster::start(), folder("interrupted-ssh"));
+    for (name, number) in [("HUP", 1), ("INT", 2), ("TERM", 15)] {
+        let (pipe, script) = (folder.join(name), folder.join("ssh.sh"));
+        assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo starts").success());
+        let child = "/bin/sh -c 'echo started; exec /bin/sleep 60'";
+        let text = format!("exec >'{}'\n({child} && echo survived)\nexit 255\n", pipe.display());
+        std::fs::write(&script, text).expect("the folder is writable");
+        // The test can have inherited ignored signals, from `nohup` or a shell's `&`.
+        let mut patrolint = Command::new("/usr/bin/env")
+            .args(["--default-signal", env!("CARGO_BIN_EXE_patrolint"), "status", "--dcs", &cluster.url()])
+            .args(["--scope", "demo", "--no-sql", "--ssh", "--ssh-command", &format!("/bin/sh '{}'", script.display())])
+            .env_clear()
+            .env("PATH", "/usr/bin:/bin")
+            .spawn()
+            .expect("the program starts");
+        let mut lines =
+            BufReader::new(std::fs::File::open(&pipe).expect("the pipe opens")).lines().map_while(Result::ok);
+        assert_eq!(Vec::from_iter(lines.by_ref().take(3)), ["started"; 3]);
+        let kill = format!("kill -{name} {}", patrolint.id());
+        assert!(Command::new("/bin/sh").args(["-c", &kill]).status().expect("the shell starts").success());
+        assert_eq!(patrolint.wait().expect("it ends").signal(), Some(number));
+        assert_eq!(lines.next(), None, "SIG{name}");
+    }
+}
+
 #[test]
 fn a_capture_that_shows_a_stream_ends_an_earlier_failure_of_it() {
     let (cluster, folder) = (Cluster::start(), folder("capture-of-one-host"));

@@ -117,6 +117,50 @@ fn a_restore_that_stopped_before_a_fork_rules_out_the_backups_after_it() {
 }
 
 #[test]
+fn a_restore_shows_its_time_as_typed_and_in_utc() {
+    let site = Site::new(1, json!([])).backup("only", 1, 1, 5);
+    for (typed, utc) in [
+        ("2026-11-21 12:00:00.000001 GMT+1", "11:00:00.000001"),
+        ("2026-11-22 00:00:00.000001 Pacific/Auckland", "2026-11-21 11:00:00.000001"),
+    ] {
+        let plan = site.run("typed-time", &["plan", "restore", "--to", typed]).exits(0);
+        assert_eq!(plan["rebuild"]["work"]["restore"]["target"]["time"], (MIDNIGHT + 11 * 3600) * 1_000_000 + 1);
+        assert!(plan.lines("goal").ends_with(&format!("to {typed} ({utc} UTC)")), "{}", plan.lines("goal"));
+    }
+}
+
+#[test]
+fn an_unclear_time_is_refused_by_every_option() {
+    for option in
+        [&["plan", "restore", "--to"][..], &["status", "--now"], &["diagnose", "--since"], &["diagnose", "--until"]]
+    {
+        for (time, reason) in [("03.02.2026 12:00 UTC", "2026-03-02"), ("2026-11-21 12:00 IST", "Asia/Kolkata")] {
+            let run = finish(program(option).args([time, "fixtures/status/healthy"])).exits(2);
+            assert!(run.stderr.contains(reason), "{}", run.stderr);
+        }
+    }
+}
+
+#[test]
+fn the_version_of_an_upgrade_says_whose_it_is() {
+    let site = Site::new(1, json!([]));
+    let plan = |version| site.run("typed-version", &["plan", "upgrade", "--to", version]);
+    for (version, goal) in [
+        ("18.1-1.pgdg120+1", "PostgreSQL to 18.1"),
+        ("v18", "PostgreSQL to 18"),
+        ("19beta1", "PostgreSQL to 19"),
+        ("1:4.1.6-1.pgdg120+1", "Patroni to 4.1.6"),
+    ] {
+        assert!(plan(version).lines("goal").contains(goal), "{version}: {}", plan(version).lines("goal"));
+    }
+    assert!(plan("15").exits(1).lines("blockers/message").contains("already runs PostgreSQL 15"));
+    for (option, version) in [("--patroni-version", "18.1"), ("--postgres-version", "v4.1.6")] {
+        let run = finish(&mut program(&["status", option, version, "fixtures/status/healthy"])).exits(2);
+        assert!(run.stderr.contains(", not of "), "{}", run.stderr);
+    }
+}
+
+#[test]
 fn a_timeline_is_not_guessed() {
     let site = Site::new(2, json!([[1, 20 * SEGMENT, "before 2026-11-21 05:00:00+00"]])).backup("early", 1, 1, 5);
     let arguments = ["plan", "restore", "--to", "2026-11-21 09:00+00"];

@@ -1,18 +1,20 @@
 //! The subcommands of `plan`, and the goal that each one stands for.
 
 use clap::error::ErrorKind;
-use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches, Subcommand};
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use strum::VariantNames;
 
 use crate::cli::input_options::InputOptions;
-use crate::cli::plan::PlanOptions;
+use crate::cli::operands::{MemberNames, Operands};
 use crate::cli::plan::targets::{restore, upgrade};
+use crate::cli::plan::task_options::{TaskOptions, values};
+use crate::cli::plan::{DcsKeys, PlanOptions};
 use crate::cli::quorum::site;
 use crate::cli::{Failure, in_any_case};
 use crate::decision::plan::goal::{DcsSection, Goal};
-use crate::decision::plan::rebuild::request::TransferMode;
-use crate::decision::quorum::Site;
 use crate::decision::quorum::situation::Mode;
+use crate::evidence::Snapshot;
+use crate::model::cluster::slot_name_from_member_name;
 use crate::rules::settings::hint;
 
 /// A subcommand of `plan`.
@@ -20,7 +22,7 @@ use crate::rules::settings::hint;
 pub(super) struct Task {
     pub name: &'static str,
     about: &'static str,
-    operands: Operands,
+    operands: TaskOperands,
     /// The long names of its own options among [`TaskOptions`].
     options: &'static [&'static str],
     goal: GoalBuilder,
@@ -31,7 +33,7 @@ type GoalBuilder = fn(&[String], &TaskOptions) -> Result<Goal, Failure>;
 
 /// What stands between the task and the paths.
 #[derive(Debug)]
-enum Operands {
+enum TaskOperands {
     /// These words, each with its name and its help.
     Required(&'static [(&'static str, &'static str)]),
     /// Optional members, written like this in the usage. clap cannot tell them from paths.
@@ -102,15 +104,15 @@ static TASKS: [Task; 22] = [
 
 impl Task {
     const fn new(name: &'static str, about: &'static str, goal: GoalBuilder) -> Self {
-        Self { name, about, operands: Operands::Required(&[]), options: &[], goal }
+        Self { name, about, operands: TaskOperands::Required(&[]), options: &[], goal }
     }
 
     const fn requires(self, operands: &'static [(&'static str, &'static str)]) -> Self {
-        Self { operands: Operands::Required(operands), ..self }
+        Self { operands: TaskOperands::Required(operands), ..self }
     }
 
     const fn members(self, usage: &'static str) -> Self {
-        Self { operands: Operands::Members(usage), ..self }
+        Self { operands: TaskOperands::Members(usage), ..self }
     }
 
     const fn options(self, options: &'static [&'static str]) -> Self {
@@ -124,10 +126,10 @@ impl Task {
 
     fn add_arguments(&self, command: Command) -> Command {
         let command = match self.operands {
-            Operands::Required(operands) => command.args(
+            TaskOperands::Required(operands) => command.args(
                 operands.iter().map(|(name, help)| Arg::new(*name).help(*help).required(true).value_parser(operand)),
             ),
-            Operands::Members(usage) => {
+            TaskOperands::Members(usage) => {
                 command.override_usage(format!("patrolint plan {} [OPTIONS] {usage} [PATH]...", self.name))
             }
         };
@@ -147,55 +149,6 @@ impl Task {
     }
 }
 
-/// The options that belong to one or two tasks.
-#[derive(Debug)]
-pub(super) struct TaskOptions {
-    /// The members of `--candidate` or `--node`.
-    pub members: Vec<String>,
-    pub candidate: Option<String>,
-    /// The value of `--to`.
-    pub target: String,
-    pub mode: Option<TransferMode>,
-    pub bin_dir: Option<String>,
-    pub backup: Option<String>,
-    pub timeline: Option<u32>,
-    sites: Vec<Site>,
-    pub lost: Vec<String>,
-    pub leader: Option<String>,
-    has_new_authority: bool,
-}
-
-impl TaskOptions {
-    pub fn all() -> impl Iterator<Item = Arg> {
-        let option =
-            |name: &'static str, value: &'static str| Arg::new(name).long(name).value_name(value).help_heading("Task");
-        let repeated = |name, value| option(name, value).action(ArgAction::Append);
-        [
-            option("candidate", "NODE").help("The member to promote (default: the best one)"),
-            repeated("node", "NODE").help("A member, even if its name looks like a path"),
-            option("to", "VERSION").help("Such as 4.1.5 for Patroni, or 16.4 for PostgreSQL"),
-            option("mode", "MODE")
-                .value_parser(mode)
-                .help("How pg_upgrade transfers data: copy (default), link or clone"),
-            option("bin-dir", "DIRECTORY")
-                .help("Where the programs of the new major version are (default: looked for)"),
-            option("backup", "LABEL").help("The backup to restore (default: the best one)"),
-            option("timeline", "NUMBER")
-                .value_parser(clap::value_parser!(u32).range(1..))
-                .help("The timeline to follow (default: the one that leads to the target)"),
-            repeated("site", "SITE").value_parser(site).help("Define a site as NAME=NODE,NODE; can be repeated"),
-            repeated("lost", "NODE").help("A member that will not come back; can be repeated"),
-            option("leader", "NODE").help("The member that was the leader last (default: as the DCS shows)"),
-            Arg::new("new-authority")
-                .long("new-authority")
-                .action(ArgAction::SetTrue)
-                .help_heading("Task")
-                .help("The new certificates come from another authority"),
-        ]
-        .into_iter()
-    }
-}
-
 /// A task with its operands and options.
 #[derive(Debug)]
 pub(super) struct TaskArguments {
@@ -206,22 +159,76 @@ pub(super) struct TaskArguments {
 }
 
 impl TaskArguments {
-    /// The goal, and the input without the names of members.
-    pub fn goal(&self) -> Result<(Goal, InputOptions), Failure> {
-        let (operands, input) = match self.task.operands {
-            Operands::Required(_) => (self.operands.clone(), self.options.input.clone()),
-            Operands::Members(_) => self.options.input.nodes_and_paths(&self.own_options.members),
+    /// Reads the input. Returns the goal, the input without the names of members, and what was read.
+    pub fn load(&self) -> Result<(Goal, InputOptions, Snapshot), Failure> {
+        let may_be_down = ["start", "restore"].contains(&self.task.name);
+        let input = self.options.input(if may_be_down { DcsKeys::MayBeGone } else { DcsKeys::Expected });
+        let (operands, input, snapshot, names) = match self.task.operands {
+            TaskOperands::Members(_) => {
+                let (Operands { members, input }, snapshot, names) = Operands::load(&input)?;
+                let members = names.resolve_all(&[self.own_options.members.clone(), members].concat())?;
+                (members, input, snapshot, names)
+            }
+            TaskOperands::Required(described) => {
+                let input = self.input_for_goal(input)?;
+                let snapshot = input.load()?;
+                let names = MemberNames::of(&snapshot, &input)?;
+                let mut operands = self.operands.clone();
+                if described.first().is_some_and(|(name, _)| *name == "NODE") && self.task.name != "add" {
+                    operands[0] = names.resolve(&operands[0])?;
+                }
+                (operands, input, snapshot, names)
+            }
         };
-        let goal = (self.task.goal)(&operands, &self.own_options)?;
+        let mut goal = (self.task.goal)(&operands, &self.own_options.resolved(&names)?)?;
+        self.need_known_members(&names, &input)?;
+        add_saved_members(&mut goal, &input, &snapshot)?;
+        Ok((goal, input, snapshot))
+    }
+
+    /// Refuses a mistake in the task's own arguments before any server is asked, and says how much has to be read.
+    #[cfg_attr(not(feature = "online"), expect(unused, reason = "only a live cluster is read thoroughly"))]
+    fn input_for_goal(&self, mut input: InputOptions) -> Result<InputOptions, Failure> {
+        let goal = (self.task.goal)(&self.operands, &self.own_options)?;
         #[cfg(feature = "online")]
-        let input = {
-            let mut input = input;
+        {
             input.online.sql.thorough |=
                 matches!(goal, Goal::Restore(_) | Goal::UpgradeMajor(_) | Goal::UpgradePostgres(_));
-            input
-        };
-        Ok((goal, input))
+        }
+        Ok(input.with_state())
     }
+
+    /// A mistyped `--lost` would leave the lost member in the plan. A mistyped `--leader` would add a member, unless `init` has seen all.
+    fn need_known_members(&self, names: &MemberNames, input: &InputOptions) -> Result<(), Failure> {
+        let TaskOptions { members, lost, leader, .. } = &self.own_options;
+        let has_all_members = !input.saved_hosts()?.is_empty();
+        let lost = lost.iter().map(|word| ("--lost", word));
+        let leader = leader.iter().filter(|_| has_all_members).map(|word| ("--leader", word));
+        for (option, word) in lost.chain(leader) {
+            // The DCS keeps the slot of a member for a while after its key has expired.
+            let is_known = names.knows(word) || names.knows(&slot_name_from_member_name(word));
+            let is_added =
+                members.contains(word) || (option == "--lost" && self.own_options.leader.as_ref() == Some(word));
+            if !is_known && !is_added {
+                return Err(names.unknown(format!("{option} names {word}, but the input has no such member")));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The keys of a stopped cluster expire. Unless the user names its members, they are those that `init` has seen.
+fn add_saved_members(goal: &mut Goal, input: &InputOptions, snapshot: &Snapshot) -> Result<(), Failure> {
+    let is_down = snapshot.clusters.iter().all(|cluster| cluster.leader().is_none());
+    let members = match goal {
+        Goal::StartCluster { members, .. } => members,
+        Goal::Restore(request) if is_down => &mut request.members,
+        _ => return Ok(()),
+    };
+    if members.is_empty() {
+        members.extend(input.saved_hosts()?.into_keys());
+    }
+    Ok(())
 }
 
 impl Subcommand for TaskArguments {
@@ -248,25 +255,17 @@ impl FromArgMatches for TaskArguments {
         let found = matches.subcommand().and_then(|(name, matches)| Some((Task::named(name)?, matches)));
         let (task, matches) = found.ok_or_else(|| clap::Error::new(ErrorKind::MissingSubcommand))?;
         let operands = match task.operands {
-            Operands::Required(operands) => {
+            TaskOperands::Required(operands) => {
                 operands.iter().flat_map(|(name, _)| values::<String>(matches, name)).collect()
             }
-            Operands::Members(_) => Vec::new(),
+            TaskOperands::Members(_) => Vec::new(),
         };
-        let own_options = TaskOptions {
-            members: [values::<String>(matches, "candidate"), values(matches, "node")].concat(),
-            candidate: values(matches, "candidate").pop(),
-            target: values(matches, "to").pop().unwrap_or_default(),
-            mode: values(matches, "mode").pop(),
-            bin_dir: values(matches, "bin-dir").pop(),
-            backup: values(matches, "backup").pop(),
-            timeline: values(matches, "timeline").pop(),
-            sites: values(matches, "site"),
-            lost: values(matches, "lost"),
-            leader: values(matches, "leader").pop(),
-            has_new_authority: values(matches, "new-authority").contains(&true),
-        };
-        Ok(Self { task, operands, own_options, options: PlanOptions::from_arg_matches(matches)? })
+        Ok(Self {
+            task,
+            operands,
+            own_options: TaskOptions::of(matches),
+            options: PlanOptions::from_arg_matches(matches)?,
+        })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -286,17 +285,8 @@ pub(super) fn unknown(word: Option<&String>) -> Failure {
     Failure { help: hint(word.map_or("", String::as_str), TASKS.iter().map(|task| task.name)), ..failure }
 }
 
-/// The values of an argument. There are none if the task does not have it.
-fn values<T: Clone + Send + Sync + 'static>(matches: &ArgMatches, name: &str) -> Vec<T> {
-    matches.try_get_many::<T>(name).ok().flatten().into_iter().flatten().cloned().collect()
-}
-
 fn operand(text: &str) -> Result<String, &'static str> {
     if text.contains('/') { Err("this is a path, and paths come last") } else { Ok(text.to_owned()) }
-}
-
-fn mode(text: &str) -> Result<TransferMode, &'static str> {
-    text.parse().map_err(|_| "expected copy, link or clone")
 }
 
 fn switchover(members: &[String], _: &TaskOptions) -> Result<Goal, Failure> {

@@ -7,6 +7,7 @@ use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::simulation::Simulation;
 use crate::decision::simulation::chance::SECOND;
 use crate::decision::simulation::stimulus::{Stimulus, Touch};
+use crate::evidence::cluster_identity::IdentityFact;
 use crate::model::cluster::Restriction;
 use crate::model::postgresql::version::PostgresVersion;
 
@@ -306,6 +307,16 @@ impl Action {
     pub(crate) fn is_of_whole_cluster(&self) -> bool {
         matches!(self.verb, Verb::Stop | Verb::Start | Verb::Resume)
             && [WHOLE_CLUSTER, LAST_LEADER].contains(&self.value.as_str())
+    }
+
+    /// Whether this fact about the cluster can be different once the action has begun.
+    pub(crate) fn changes(&self, fact: &IdentityFact) -> bool {
+        match fact {
+            IdentityFact::DcsServers(_) | IdentityFact::Namespace(_) => self.verb.changes_dcs(),
+            // The next leader writes the identifier of the upgraded or restored data.
+            IdentityFact::SystemIdentifier(_) => self.verb == Verb::ResetDcs,
+            IdentityFact::Address { .. } => false,
+        }
     }
 
     /// What it is done for.

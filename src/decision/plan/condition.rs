@@ -133,6 +133,13 @@ impl Condition {
         };
         (!holds).then_some(found)
     }
+
+    /// Whether the two cannot hold at the same time.
+    pub(crate) fn excludes(&self, other: &Self) -> bool {
+        let is_same_fact = self.member == other.member && self.aspect == other.aspect;
+        let shares_value = self.values.split(',').any(|value| other.values.split(',').any(|it| it == value));
+        is_same_fact && !shares_value && self.aspect != Aspect::StartedAfter
+    }
 }
 
 impl FromStr for Condition {

@@ -23,6 +23,7 @@ use crate::decision::plan::rebuild::Rebuild;
 use crate::decision::plan::rehearsal::{Flaws, Rehearsal};
 use crate::decision::plan::step::{FindingHarm, Mishap, Obstacle, Step};
 use crate::decision::simulation::Simulation;
+use crate::evidence::cluster_identity::{ClusterIdentity, IdentityFact};
 use crate::evidence::procedure_facts::ProcedureFacts;
 use crate::evidence::start_state::StartState;
 use crate::model::problem::VoidedGuarantee;
@@ -201,6 +202,10 @@ fn can_new_member_help(obstacle: &Obstacle) -> bool {
 pub struct Recorded {
     /// The cluster that it is for.
     pub scope: String,
+    /// What tells that cluster from others of the same name. It is empty in older plans.
+    pub identity: ClusterIdentity,
+    /// The options with which patrolint has read it. Older plans do not have them.
+    pub way_in: Option<String>,
     /// What it is to do, in words.
     pub goal: String,
     /// The cluster at the time when it was made. Older plans do not have that.
@@ -238,6 +243,21 @@ impl Recorded {
             [Action { verb: Verb::Reinit, subject, .. }] if !self.is_rescue => Goal::Reinit(subject.clone()),
             _ => Goal::Continue { actions, is_rescue: self.is_rescue },
         }
+    }
+
+    /// Whether its last step stops the whole cluster.
+    pub(crate) fn leaves_cluster_stopped(&self) -> bool {
+        self.steps.last().is_some_and(|(action, _)| action.verb == Verb::Stop && action.is_of_whole_cluster())
+    }
+
+    /// The facts of the cluster's identity that none of the steps that may have begun has changed.
+    pub(crate) fn lasting_identity(&self, progress: &Progress) -> Vec<IdentityFact> {
+        let latest = progress.alike.last().copied().unwrap_or(progress.done);
+        // A cluster between two states of the plan can be in any step.
+        let begun = if progress.differences.is_empty() { latest + 1 } else { self.steps.len() };
+        let mut facts = self.identity.facts();
+        facts.retain(|fact| !self.steps.iter().take(begun).any(|(action, _)| action.changes(fact)));
+        facts
     }
 
     /// How many steps the reboots show to be done. Nothing else tells a rebooted member from one that a switchover has restarted.

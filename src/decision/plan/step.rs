@@ -178,7 +178,9 @@ pub enum Obstacle {
     UnsupportedPostgres(PostgresVersion),
     /// This PostgreSQL, which is running, has a newer major than the one to install.
     NewerMajor(PostgresVersion),
-    /// This major runs, and the target of pg_upgrade is not a later one.
+    /// The target of pg_upgrade is this major, which runs already.
+    SameMajor(u8),
+    /// This major runs, and the target of pg_upgrade is an earlier one.
     NoNewerMajor(u8),
     /// It is a standby cluster, whose data are those of its source.
     FollowsSource,

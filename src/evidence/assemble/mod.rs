@@ -39,13 +39,13 @@ use crate::evidence::assemble::logs::ReadLogs;
 use crate::evidence::assemble::projects::Projects;
 use crate::evidence::capture_additions::CaptureAdditions;
 use crate::evidence::node_files::{ConfigurationFile, NodeFiles};
-use crate::evidence::{DcsServer, Skipped, Snapshot, newer_captures};
+use crate::evidence::{DcsServer, Skipped, Snapshot, newer_captures, saved_output};
 use crate::input::bounds::{Budget, Load};
 use crate::input::offline;
 use crate::input::offline::room::Room;
 use crate::input::render::Renderer;
 use crate::input::source_map::SourceId;
-use crate::input::{RawFile, has_timed_lines};
+use crate::input::{RawFile, Unread, has_timed_lines};
 use crate::logs::options::LogOptions;
 use crate::model::config::schema::{self, COMMON_NAMES, names_below};
 use crate::model::disclosure::{self, Origin};
@@ -61,6 +61,7 @@ use crate::parse::mail;
 use crate::parse::pins::PinStatement;
 use crate::parse::probe::Probe;
 use crate::parse::release_mentions::VersionMention;
+use crate::parse::secrets::prose;
 use crate::parse::tree::Node;
 use crate::parse::wrapping;
 
@@ -122,6 +123,12 @@ impl Snapshot {
     /// Those of [`Snapshot::assemble`].
     pub fn load(mut files: Vec<RawFile>, options: LoadOptions<'_>) -> Result<Self, SnapshotError> {
         let LoadOptions { budget, wanted, diagnosis, walked, only_deployed, renderer } = options;
+        // A path that does not exist can be a connection string in the wrong place.
+        for file in files.iter_mut().filter(|file| file.named && matches!(file.unread, Some(Unread::Failed(_)))) {
+            file.name = prose::mask_logins(&file.name);
+        }
+        // A plan's script must not make its folder look like a project.
+        let mut saved = saved_output::remove(&mut files);
         let projects = Projects::of(&files, walked, only_deployed);
         projects.leave_out_tests(&mut files);
         let logs = ReadLogs::new(diagnosis.unwrap_or_default());
@@ -129,6 +136,11 @@ impl Snapshot {
         assembly.snapshot.is_for_diagnosis = diagnosis.is_some();
         assembly.snapshot.checkout = assembly.projects.checkout();
         let mut files = assembly.unpacked(files);
+        saved.extend(saved_output::remove(&mut files));
+        for file in saved {
+            assembly.foreign += usize::from(!file.named);
+            assembly.skip(file.name, saved_output::REASON);
+        }
         assembly.snapshot.problems = newer_captures::remove(&mut files);
         assembly.named = files.iter().filter(|file| file.named).map(|file| file.name.clone()).collect();
         assembly.snapshot.has_collected_logs = files.iter().any(CaptureAdditions::lists_logs);

@@ -8,7 +8,7 @@ use crate::evidence::assemble::base;
 use crate::evidence::coverage::ONE_KEY;
 use crate::input::bounds::{Budget, Load, MAX_DOCUMENT_BYTES};
 use crate::input::source_map::NOWHERE;
-use crate::model::time::{ParsedTime, parse_time};
+use crate::model::typed_time::recorded_seconds;
 use crate::parse::dump::{DumpedKey, KeyDump, StoredValue};
 use crate::parse::forms::problem::{DocumentError, Problem};
 use crate::parse::key_layout::{ClusterName, KeyLayout, KnownNames};
@@ -32,10 +32,7 @@ impl Part {
     /// When it was read, in seconds since 1970, if keys contain both their time of expiry and their lifetime. etcd v2 rounds
     /// the latter up to seconds, so that this is too early by less than one.
     pub(super) fn read_at(&self) -> Option<f64> {
-        let read_at = |key: &DumpedKey| match parse_time(key.expiration.as_deref()?) {
-            ParsedTime::Zoned { seconds, .. } => Some(seconds - key.ttl_seconds? as f64),
-            _ => None,
-        };
+        let read_at = |key: &DumpedKey| Some(recorded_seconds(key.expiration.as_deref()?)? - key.ttl_seconds? as f64);
         self.keys.values().filter_map(read_at).reduce(f64::max)
     }
 }

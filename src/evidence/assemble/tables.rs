@@ -8,7 +8,7 @@ use crate::evidence::member_list::MemberList;
 use crate::evidence::{ClusterSnapshot, Dcs, Extent, ReadFrom, Snapshot, views};
 use crate::input::bounds::MAX_OBSERVATIONS;
 use crate::model::disclosure::{self, Origin};
-use crate::model::time::{ParsedTime, parse_time};
+use crate::model::typed_time::recorded_seconds;
 use crate::model::unknown::{Unknown, UnknownKind};
 use crate::parse::dump::DcsServer;
 use crate::parse::forms::content::{ReleasesOf, Standby, ViewKind};
@@ -256,7 +256,7 @@ impl Assembly {
     /// keys' times of expiry show, whatever is later.
     pub(super) fn add_times(&mut self) {
         for (file, capture) in std::mem::take(&mut self.captures) {
-            let Some(ParsedTime::Zoned { seconds: started, .. }) = capture.started.as_deref().map(parse_time) else {
+            let Some(started) = capture.started.as_deref().and_then(recorded_seconds) else {
                 continue;
             };
             for cluster in self.of_scope(&capture.scope, &file) {

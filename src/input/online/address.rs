@@ -13,6 +13,12 @@ use crate::input::online::OnlineError;
 pub const WITHHELD: &str = "credentials go only to addresses that the configuration contains, or that a server reports over verified \
                             TLS: use https with cacert for the DCS, or add the address to the configuration";
 
+/// A URL as the user gave it, without the user and the password in it.
+pub fn without_login(url: &str) -> String {
+    let (scheme, rest) = url.split_at(url.find("://").map_or(0, |start| start + "://".len()));
+    format!("{scheme}{}", rest.rsplit_once('@').map_or(rest, |(_, place)| place))
+}
+
 /// A text that no output shows, and that only a server with the right to it receives.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Hidden(String);

@@ -91,7 +91,7 @@ pub enum DiscoveryError {
 /// There is no configuration, or the first place that has one has several.
 pub fn discover() -> Result<Discovered, DiscoveryError> {
     let mut tried = Vec::new();
-    if let Some(path) = env::var(VARIABLE).ok().filter(|path| !path.is_empty()) {
+    if let Some(path) = configuration_of_variable() {
         // Operators point the variable at the daemon's file, and pass the member's name and passwords in its environment.
         let is_same = |other: &String| fs::canonicalize(other).ok() == fs::canonicalize(&path).ok();
         let daemon = of_processes(&mut tried).into_iter().find(|found| found.path.as_ref().is_some_and(is_same));
@@ -109,6 +109,11 @@ pub fn discover() -> Result<Discovered, DiscoveryError> {
         }
     }
     Err(DiscoveryError::NotFound(tried))
+}
+
+/// The path in `PATRONICTL_CONFIG_FILE`.
+pub fn configuration_of_variable() -> Option<String> {
+    env::var(VARIABLE).ok().filter(|path| !path.is_empty())
 }
 
 /// The configuration that a running Patroni was started with; `None` if patrolint's user may not see it.

@@ -30,6 +30,8 @@ pub mod rest_api;
 pub mod server_words;
 pub mod settings;
 pub mod ssh;
+#[cfg(feature = "cli")]
+pub mod standard_input;
 pub mod tls;
 #[cfg(feature = "zookeeper")]
 pub mod zookeeper;

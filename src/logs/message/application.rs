@@ -4,7 +4,7 @@
 
 use crate::logs::message::author::Author;
 use crate::logs::message::catalogue::EventClass;
-use crate::logs::message::functions::is_in_function;
+use crate::logs::message::functions::{is_in_function, may_be_raised_in_terse_log};
 use crate::logs::message::matcher::{KnownMessage, Writer};
 use crate::logs::message::vocabulary::Vocabulary;
 use crate::logs::message::wording::{Blank, FieldType};
@@ -58,7 +58,7 @@ pub fn masked_message(line: &Line, message: Option<&KnownMessage>) -> Option<Str
         }
         // A DETAIL whose message is not in the text can be of any statement.
         let is_of_statement = line.has_statement && is_about_statement || line.supplement.is_some();
-        return is_of_statement.then(|| without_values(&line.text));
+        return (is_of_statement || may_be_raised_in_terse_log(line)).then(|| without_values(&line.text));
     };
     if message.entry.program != Program::Postgres {
         return None;

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use crate::logs::message::catalogue::CatalogueEntry;
+use crate::logs::message::functions::may_be_raised_in_terse_log;
 use crate::logs::message::wording::{Blank, FieldType};
 use crate::parse::log::{Line, LogLevel, Program};
 use crate::parse::secrets::invocation;
@@ -41,6 +42,7 @@ impl Author {
         // An application's error can quote anything. All messages of PostgreSQL's tools are known, and all fatal ones of
         // Patroni, so an unknown one quotes something, too.
         let quotes_anything = line.has_statement && line.level <= Some(LogLevel::Error)
+            || may_be_raised_in_terse_log(line)
             || line.program == Some(Program::Postgres) && line.process.is_some()
             || line.has_patroni_format && line.level == Some(LogLevel::Fatal);
         let tool = line.text.split_once(": ").and_then(|(name, _)| name.rsplit(['/', '-']).next());

@@ -1,6 +1,6 @@
-//! What the CONTEXT of a PostgreSQL message shows about the database function that was running.
+//! What the CONTEXT of a PostgreSQL message, or its absence, shows about the database function that was running.
 
-use crate::parse::log::{Line, LogLevel};
+use crate::parse::log::{Line, LogLevel, Program};
 
 /// Whether a function in a procedural language was running. The CONTEXT names the language in every translation.
 pub fn is_in_function(line: &Line) -> bool {
@@ -13,6 +13,13 @@ pub fn is_raised_by_function(line: &Line) -> bool {
     let raises =
         |detail: &String| !detail.contains("PL/pgSQL") || detail.contains("RAISE") || detail.contains("ASSERT");
     is_in_function(line) && line.details.iter().filter(|detail| names_language(detail)).any(raises)
+}
+
+/// Whether a message that no catalogue knows can be a function's warning or notice. With `log_error_verbosity = terse`, these have
+/// no CONTEXT, and no other detail.
+pub fn may_be_raised_in_terse_log(line: &Line) -> bool {
+    let is_of_server = line.program == Some(Program::Postgres) && line.process.is_none();
+    is_of_server && line.details.is_empty() && line.level.is_some_and(|level| level <= LogLevel::Warning)
 }
 
 /// Whether a text has `PL/pgSQL`, `PL/Python` or the like, and not just a path such as `/APPL/data`.

@@ -7,10 +7,10 @@ use crate::logs::message::application::{is_from_statement, without_quotation};
 use crate::logs::message::author::Author;
 use crate::logs::message::catalogue::EventClass;
 use crate::logs::message::matcher::{KnownMessage, MAX_NESTING, Writer};
-use crate::logs::message::sentences;
 use crate::logs::message::vocabulary::Vocabulary;
 use crate::logs::message::withheld::Withheld;
 use crate::logs::message::wording::{Blank, FieldType};
+use crate::logs::message::{sentences, ssh};
 use crate::model::disclosure;
 use crate::model::postgresql::parameter::Parameter;
 use crate::parse::log::{Line, Program};
@@ -105,6 +105,7 @@ impl MessageParts {
         let (entry, definition) = (message.entry, message.definition());
         let or_outer = |author: Author| if author == Author::Unknown { outer } else { author };
         let is_of_client = definition.is_some_and(|definition| definition.class == EventClass::Client);
+        let is_about_hba = definition.is_some_and(|definition| definition.id == "postgres.hba_line_invalid");
         self.ids.extend(definition.map(|definition| definition.id));
         self.pieces.push(Piece::Literal(entry.wording.start));
         let first_field = self.fields.len();
@@ -115,6 +116,8 @@ impl MessageParts {
                 self.add_masked(Content::Hidden, before, text);
             } else if blank.kind == FieldType::Command {
                 self.add_masked(Content::Command, before, text);
+            } else if is_about_hba && blank.kind == FieldType::Text && secrets::is_like_hba_keyword(text) {
+                self.pieces.push(Piece::Shown(text.to_owned()));
             } else if let Some(shown) = shown_field(blank, text, message.field("parameter")) {
                 self.pieces.push(Piece::Shown(shown));
             } else {
@@ -288,7 +291,13 @@ impl Masker {
     /// Where a text has arguments of commands. Words that may as well belong to its sentence are left if they are known, or a person's.
     fn arguments(&self, author: Author, text: &str) -> Vec<Range<usize>> {
         let is_of_sentence = |word: &str| author == Author::Person || self.vocabulary.has_words(word);
-        let arguments = invocation::arguments(text).into_iter();
+        let mut arguments = invocation::arguments(text);
+        if !arguments.is_empty() {
+            // A script often writes ssh's reason right behind the command.
+            let reasons = ssh::places(text);
+            arguments.retain(|it| !reasons.iter().any(|reason| is_word_of(reason, &it.range, text)));
+        }
+        let arguments = arguments.into_iter();
         arguments.filter(|it| it.is_certain || !is_of_sentence(&text[it.range.clone()])).map(|it| it.range).collect()
     }
 
@@ -302,6 +311,11 @@ impl Masker {
         }
         shown + &text[at..]
     }
+}
+
+/// Whether a word lies in a sentence, apart from the full stop behind it.
+fn is_word_of(sentence: &Range<usize>, word: &Range<usize>, text: &str) -> bool {
+    sentence.contains(&word.start) && word.start + text[word.clone()].trim_end_matches('.').len() <= sentence.end
 }
 
 pub(super) fn hide(text: &str, parts: Vec<Range<usize>>) -> String {

@@ -14,6 +14,7 @@ pub mod matcher;
 pub(crate) mod reason;
 mod sentences;
 pub mod shown;
+pub(crate) mod ssh;
 pub mod transcript;
 pub mod vocabulary;
 mod withheld;

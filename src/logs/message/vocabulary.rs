@@ -10,6 +10,7 @@ use aho_corasick::AhoCorasick;
 
 use crate::logs::message::author::SHELL_TOOLS;
 use crate::logs::message::catalogue::{NAMED, RECORDED};
+use crate::logs::message::ssh;
 use crate::model::config::schema;
 use crate::model::disclosure::LOGGED_WORDS;
 use crate::model::postgresql::parameter::Parameter;
@@ -21,6 +22,7 @@ use crate::parse::{pasted, python};
 static WORDS: LazyLock<HashSet<String>> = LazyLock::new(|| {
     let messages = NAMED.entries.iter().chain(&RECORDED.entries).flat_map(|entry| entry.wording.literals());
     let texts = messages.chain(schema::keys().map(|key| key.path)).chain([LOGGED_WORDS, SHELL_WORDS, HOST_WORDS]);
+    let texts = texts.chain(ssh::REASONS).chain([ssh::METHODS]);
     texts.chain(SHELL_TOOLS).chain(field_names()).flat_map(words).map(str::to_lowercase).collect()
 });
 

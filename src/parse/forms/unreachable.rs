@@ -1,5 +1,7 @@
 //! `UNREACHABLE.txt` of a capture: why the DCS did not answer.
 
+use crate::parse::dump::{self, DcsKind, KeyDump};
+use crate::parse::format_version::stands_for_empty_dcs;
 use crate::parse::forms::content::Content;
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, Shape, Text};
@@ -13,6 +15,12 @@ pub(super) const FORM: Form = Form {
 };
 
 fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
-    let is_named = text.file.name == "UNREACHABLE.txt";
-    is_named.then(|| Ok(Content::DcsUnreachable(secrets::prose::mask(text.text.trim()))))
+    if text.file.name != "UNREACHABLE.txt" {
+        return None;
+    }
+    let reason = text.text.trim();
+    if stands_for_empty_dcs(reason) {
+        return Some(Ok(Content::Keys(KeyDump::new(DcsKind::Unknown, dump::Form::Native))));
+    }
+    Some(Ok(Content::DcsUnreachable(secrets::prose::mask(reason))))
 }

@@ -43,6 +43,31 @@ const HARMLESS: [&str; 20] = [
 /// Methods that use a password.
 const ASKING: [&str; 6] = ["ldap", "md5", "pam", "password", "radius", "scram-sha-256"];
 
+/// The other methods.
+const NOT_ASKING: [&str; 9] = ["bsd", "cert", "gss", "ident", "oauth", "peer", "reject", "sspi", "trust"];
+
+/// Whether a word is a type, a method or an option, or a slip for one. Any other word in its place can be a password.
+pub fn is_like_hba_keyword(word: &str) -> bool {
+    const MAX_BYTES: usize = 30;
+    const MIN_PART_BYTES: usize = 3;
+    if MAX_BYTES < word.len() {
+        return false;
+    }
+    let bare = |text: &str| text.to_ascii_lowercase().replace(['-', '_'], "");
+    let word = bare(word);
+    let is_like = |keyword: &&str| {
+        let keyword = bare(keyword);
+        // `passw0rd` and `password1` are passwords.
+        if keyword == "password" && !word.bytes().all(|byte| byte.is_ascii_lowercase()) {
+            return false;
+        }
+        let max_slips = 1 + keyword.len() / 5;
+        let is_part = MIN_PART_BYTES <= word.len() && keyword.contains(&word);
+        is_part || strsim::damerau_levenshtein(&word, &keyword) <= max_slips.min(3)
+    };
+    ASKING.iter().chain(&NOT_ASKING).chain(&TYPES).chain(&HARMLESS).any(is_like)
+}
+
 /// The parts of lines that are not shown: comments, unknown options, and lines of no known type.
 pub fn hidden(text: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
@@ -101,7 +126,8 @@ fn hidden_of_line(line: &str, start: usize, found: &mut Vec<Range<usize>>) {
             found.push(start + at..start + at + length);
         }
         // Somebody may have written the password itself behind the method.
-        may_be_password |= ASKING.contains(&text);
+        // A database or a role can have the name of a method, too.
+        may_be_password |= ASKING.contains(&text) && (METHOD_FIELD <= field || kind == "local" && field == 3);
         at += length;
     }
 }

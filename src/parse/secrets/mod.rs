@@ -8,6 +8,7 @@ mod address;
 mod command;
 mod conninfo;
 pub mod invocation;
+mod login;
 mod masked;
 pub mod prose;
 mod quoted;
@@ -15,6 +16,7 @@ mod unparsed;
 
 use std::ops::Range;
 
+pub use access::is_like_hba_keyword;
 pub use masked::{Kept, comments, masked, redacted, without_hashes};
 pub use prose::{is_secret_key, json};
 pub use unparsed::unparsed;
@@ -62,6 +64,7 @@ pub fn hidden(content: Content, text: &str) -> Vec<Range<usize>> {
         Content::Name if has_credentials(text) => address::hidden(text, address::Path::Shown),
         Content::Name => prose::ranges(text),
         Content::User if is_template(text) => Vec::new(),
+        Content::User if text.contains('@') && !text.contains([':', '=', ' ', '\t', '\n']) => login::passwords(text),
         Content::User => Vec::from_iter(text.find([':', '=', ' ', '\t', '\n']).map(|end| end + 1..text.len())),
         Content::Path if is_path_list(text) => prose::ranges(text),
         Content::Path => all(),
@@ -255,6 +258,8 @@ mod tests {
         check(Content::User, "admin@example.org", "admin@example.org");
         check(Content::User, "{{ user }}", "{{ user }}");
         check(Content::User, "admin:sesame", "admin:***");
+        check(Content::User, "admin/sesame@db1", "admin/***@db1");
+        check(Content::Name, "admin/sesame@db1", "admin/***@db1");
         check(Content::User, "admin pasword sesame", "admin ***");
         check(Content::Path, "/tmp/pgpass password:sesame", "/tmp/pgpass password:***");
     }

@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use crate::parse::pattern::compiled;
-use crate::parse::secrets::{merged, quoted, shown};
+use crate::parse::secrets::{login, merged, quoted, shown};
 use crate::parse::tree::character_start;
 
 /// The text with `***` in place of everything that looks like a secret, by the words around it or by itself.
@@ -18,7 +18,7 @@ pub fn mask(text: &str) -> String {
 
 /// The same for a person's sentences, in which the words of a message do not mark a quotation.
 pub fn mask_sentences(text: &str) -> String {
-    shown(text, &merged([ranges(text), random_words(text)].concat()))
+    shown(text, &merged([ranges(text), login::in_userlist(text), random_words(text)].concat()))
 }
 
 /// The text with `***` in place of what the words around it call a secret, and in the commands, settings and SQL that it quotes.
@@ -27,7 +27,7 @@ pub fn mask_marked(text: &str) -> String {
 }
 
 fn marked(text: &str) -> Vec<Range<usize>> {
-    let mut ranges = ranges(text);
+    let mut ranges = [ranges(text), login::in_userlist(text)].concat();
     let mut at = 0;
     for line in text.split_inclusive('\n') {
         ranges.extend(quoted::hidden(line.trim_end()).into_iter().map(|part| at + part.start..at + part.end));
@@ -39,6 +39,13 @@ fn marked(text: &str) -> Vec<Range<usize>> {
 /// The text with `***` in place of what the words around it call a secret. For texts that are names, which may look random.
 pub fn mask_named(text: &str) -> String {
     shown(text, &merged(ranges(text)))
+}
+
+/// The text with `***` in place of the passwords of logins. For patrolint's own sentences, in which `password:` marks nothing.
+pub fn mask_logins(text: &str) -> String {
+    let marked = [assigned_secrets(text, &[Sign::Equals]), url_credentials(text)];
+    let logins = [login::passwords(text), login::in_userlist(text), login::in_connection_strings(text)];
+    shown(text, &merged([marked.concat(), logins.concat()].concat()))
 }
 
 /// Whether a part of a text can only be a key, a token or a password that a program made up.
@@ -177,11 +184,31 @@ static PRIVATE_KEY: LazyLock<Regex> =
 ///
 /// A pattern takes longer to compile than most configurations to read, so it runs only where it may match.
 pub fn ranges(text: &str) -> Vec<Range<usize>> {
-    let mut ranges = Vec::new();
+    let mut ranges = login::passwords(text);
     if text.is_ascii() && !has_trace(text.as_bytes()) {
         return ranges;
     }
     let folded = text.to_ascii_lowercase();
+    ranges.extend(assigned_secrets(text, &[Sign::Equals, Sign::Colon, Sign::Blank]));
+    ranges.extend(inline_credentials(text));
+    ranges.extend(url_credentials(text));
+    ranges.extend(secret_elements(text));
+    let is_before_blank = |(at, word): (usize, &str)| folded[at + word.len()..].starts_with(char::is_whitespace);
+    if folded.match_indices("password").any(is_before_blank) {
+        let passwords = SQL.captures_iter(text).filter_map(|captures| captures.name("password"));
+        ranges.extend(passwords.map(|found| found.range()));
+    }
+    if text.contains("-----BEGIN") {
+        let keys = PRIVATE_KEY.captures_iter(text).filter_map(|captures| captures.name("key"));
+        ranges.extend(keys.map(|found| found.range()));
+    }
+    ranges.retain(|range| !range.is_empty());
+    ranges
+}
+
+/// The values that follow the name of a secret and one of these signs.
+fn assigned_secrets(text: &str, signs: &[Sign]) -> Vec<Range<usize>> {
+    let mut ranges = Vec::new();
     let mut at = 0;
     while let Some(Assignment { name, end, is_option, sign }) = next_assignment(text, at) {
         at = name.end;
@@ -189,7 +216,7 @@ pub fn ranges(text: &str) -> Vec<Range<usize>> {
         let key = &text[name.clone()];
         let is_secret = is_secret_key(key);
         let is_cipher_key = sign == Sign::Equals && 4 < key.len() && key.to_ascii_lowercase().ends_with("key");
-        if !is_secret && !is_cipher_key || sign == Sign::Blank && !is_option {
+        if !is_secret && !is_cipher_key || sign == Sign::Blank && !is_option || !signs.contains(&sign) {
             continue;
         }
         if sign == Sign::Colon && is_error_code(key, &text[end..]) {
@@ -207,19 +234,6 @@ pub fn ranges(text: &str) -> Vec<Range<usize>> {
         at = at.max(range.end);
         ranges.push(range);
     }
-    ranges.extend(inline_credentials(text));
-    ranges.extend(url_credentials(text));
-    ranges.extend(secret_elements(text));
-    let is_before_blank = |(at, word): (usize, &str)| folded[at + word.len()..].starts_with(char::is_whitespace);
-    if folded.match_indices("password").any(is_before_blank) {
-        let passwords = SQL.captures_iter(text).filter_map(|captures| captures.name("password"));
-        ranges.extend(passwords.map(|found| found.range()));
-    }
-    if text.contains("-----BEGIN") {
-        let keys = PRIVATE_KEY.captures_iter(text).filter_map(|captures| captures.name("key"));
-        ranges.extend(keys.map(|found| found.range()));
-    }
-    ranges.retain(|range| !range.is_empty());
     ranges
 }
 
@@ -235,7 +249,7 @@ fn is_error_code(name: &str, rest: &str) -> bool {
 
 /// Whether a text has neither sign nor blank, one of which precedes every secret that [`ranges`] finds.
 pub(super) fn is_one_word(text: &str) -> bool {
-    !text.bytes().any(|byte| matches!(byte, 0..=b' ' | b':' | b'=' | 0x80..))
+    !text.bytes().any(|byte| matches!(byte, 0..=b' ' | b':' | b'=' | b'@' | 0x80..))
 }
 
 /// What stands in a URL before its last `@`: passwords contain every character but blanks.
@@ -267,9 +281,10 @@ fn secret_elements(text: &str) -> impl Iterator<Item = Range<usize>> {
     })
 }
 
-/// What every secret that [`ranges`] finds has nearby, in lower case; most texts have none of it.
-const TRACES: [&str; 12] = [
+/// What every secret that [`ranges`] finds by a word has nearby, in lower case; most texts have none of it.
+const TRACES: [&str; 13] = [
     "pass",
+    "sword",
     "pw",
     "secret",
     "token",
@@ -296,8 +311,8 @@ fn begins_with_any(text: &[u8], words: &[&str]) -> bool {
         .any(|word| word[0] == first && text.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word)))
 }
 
-/// What the names of secrets contain.
-const NAMES: [&str; 8] = ["pass", "pw", "secret", "token", "credential", "key", "auth", "encrypt"];
+/// What the names of secrets contain, also `pasword`.
+const NAMES: [&str; 9] = ["pass", "sword", "pw", "secret", "token", "credential", "key", "auth", "encrypt"];
 
 /// A name with `=` or `:` behind it, in any quotes; or an option of a command.
 #[derive(Debug, PartialEq, Eq)]
@@ -388,10 +403,15 @@ fn value_range(text: &str, name_start: usize, start: usize, is_colon: bool) -> R
     // Only looked for where the whole line belongs to the value, so that one line of many values takes linear time.
     let line_length = || rest.find(['\n', '\r']).unwrap_or(rest.len());
     if !is_colon {
+        // Between the semicolons of an ODBC or .NET connection string, a value needs no quotes for its blanks.
+        let is_after_semicolon = text[..name_start].ends_with(';');
+        let near = &rest[..rest.floor_char_boundary(MAX_INDENT_BYTES)];
+        let field = near.find([';', '\n', '\r']).filter(|end| is_after_semicolon && near[*end..].starts_with(';'));
+        let (skipped, rest) = rest.split_at(field.unwrap_or(0));
         let length = rest
             .find(|character: char| character.is_whitespace() || matches!(character, '"' | '\''))
             .unwrap_or(rest.len());
-        return start..start + if length == 0 { line_length() } else { length };
+        return start..start + if length == 0 { line_length() } else { skipped.len() + length };
     }
     let window = character_start(text, name_start.saturating_sub(MAX_INDENT_BYTES));
     let line_start = text[window..name_start].rfind(['\n', '\r']).map(|before| window + before + 1);

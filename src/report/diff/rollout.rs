@@ -18,7 +18,7 @@ use crate::parse::shell::quoted;
 use crate::report::diff::{Report, identity};
 use crate::report::plan::command::Commands;
 use crate::report::plan::deployment::Deployment;
-use crate::report::plan::{self, USUAL_CONFIGURATION, rows, runbook};
+use crate::report::plan::{self, rows, runbook};
 use crate::report::terminal::Detail;
 use crate::words::obstacle::Objection;
 use crate::words::phrase::listed;
@@ -199,13 +199,7 @@ impl Report<'_> {
     }
 
     fn commands<'c>(&'c self, deployment: &'c Deployment) -> Commands<'c> {
-        let config = self
-            .before
-            .clusters
-            .iter()
-            .find_map(|it| it.live_configuration.clone())
-            .unwrap_or_else(|| USUAL_CONFIGURATION.to_owned());
-        Commands { config, scope: self.scope(), group: self.before.only_group(), deployment, rebuild: None }
+        Commands::new(self.scope(), self.before.only_group(), deployment)
     }
 
     /// Patroni sets the passwords of its roles only when it creates the cluster.
@@ -230,7 +224,11 @@ impl Report<'_> {
     /// A step that puts the new configuration in place.
     fn installation(&self, step: &Step) -> Option<WordedStep> {
         let plain = CommandTarget::of_scope(self.scope(), self.before.only_group());
-        let target = self.cluster.state.map_or(plain, |index| self.before.clusters[index].command_target(None));
+        let mut target = self.cluster.state.map_or(plain, |index| self.before.clusters[index].command_target(None));
+        // The change has to go to the DCS that was read, and not to the configured one.
+        if let Some(deployment) = self.rollout.deployment.as_ref().filter(|it| it.way_in.dcs_url.is_some()) {
+            target.patronictl = self.commands(deployment).target_on_this_host().patronictl;
+        }
         match step {
             Step::EditDynamic => {
                 let command = target.patronictl("edit-config", self.rollout.edit.as_deref().unwrap_or_default());

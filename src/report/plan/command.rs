@@ -23,10 +23,15 @@ pub const DRAIN: &str = "state drain";
 pub const DOWN: &str = "health down";
 pub const READY: &str = "state ready";
 
+/// What has a meaning in an address of socat.
+const SOCAT_SPECIALS: &str = r#"\:,!"'()[]{}"#;
+
 /// How commands reach the cluster.
 pub struct Commands<'a> {
-    /// Patroni's configuration, as a word of the shell.
-    pub config: String,
+    /// The option `-c` with Patroni's configuration, as words of the shell.
+    pub configuration_option: Option<String>,
+    /// Whether patrolint finds the cluster through `site.yml`, so that it needs only the scope.
+    pub relies_on_site: bool,
     /// The cluster.
     pub scope: &'a str,
     /// Its Citus group.
@@ -37,7 +42,27 @@ pub struct Commands<'a> {
     pub rebuild: Option<&'a Rebuild>,
 }
 
-impl Commands<'_> {
+/// How to go back after a step.
+pub enum WayBack {
+    Command(String),
+    Instruction(String),
+}
+
+impl WayBack {
+    pub fn into_text(self) -> String {
+        match self {
+            Self::Command(text) | Self::Instruction(text) => text,
+        }
+    }
+}
+
+impl<'a> Commands<'a> {
+    pub fn new(scope: &'a str, group: Option<u32>, deployment: &'a Deployment) -> Self {
+        let way_in = &deployment.way_in;
+        let (configuration_option, relies_on_site) = (way_in.configuration_option(), way_in.is_of_site);
+        Self { configuration_option, relies_on_site, scope, group, deployment, rebuild: None }
+    }
+
     /// The command of an action in this step; `None`: it is done manually, or there is nothing to do.
     pub fn of(&self, action: &Action, step: &Step) -> Option<String> {
         if let Some(kubectl) = self.kubectl() {
@@ -50,18 +75,31 @@ impl Commands<'_> {
                 _ => self.patronictl(action, step),
             };
         }
+        match self.systemctl_arguments(action) {
+            Some(arguments) => Some(format!("{} sudo systemctl {arguments}", self.ssh(step))),
+            None => self.patronictl(action, step),
+        }
+    }
+
+    /// `None` if systemd does not carry out this action.
+    fn systemctl_arguments(&self, action: &Action) -> Option<String> {
         // ssh hands the command to a second shell.
         let unit = quoted(&self.deployment.unit(&action.subject));
-        let arguments = match action.verb {
-            Verb::Stop => format!("stop {unit}"),
-            Verb::Start => format!("start {unit}"),
-            Verb::Reboot => "reboot".to_owned(),
-            Verb::Retire => format!("disable {unit}"),
-            Verb::ReloadPatroni => format!("reload {unit}"),
-            Verb::RestartPatroni => format!("restart {unit}"),
-            _ => return self.patronictl(action, step),
-        };
-        Some(format!("ssh {} sudo systemctl {arguments}", host(step)))
+        match action.verb {
+            _ if self.deployment.kubernetes.is_some() => None,
+            Verb::Stop => Some(format!("stop {unit}")),
+            Verb::Start => Some(format!("start {unit}")),
+            Verb::Reboot => Some("reboot".to_owned()),
+            Verb::Retire => Some(format!("disable {unit}")),
+            Verb::ReloadPatroni => Some(format!("reload {unit}")),
+            Verb::RestartPatroni => Some(format!("restart {unit}")),
+            _ => None,
+        }
+    }
+
+    /// The command that logs in on the host of the step's member.
+    pub(super) fn ssh(&self, step: &Step) -> String {
+        self.deployment.way_in.ssh(&step.action.subject, step.host.as_deref())
     }
 
     /// The command that writes the dirty buffers while the primary still serves, which shortens its shutdown.
@@ -71,13 +109,13 @@ impl Commands<'_> {
         let psql = format!("psql -X{} -c CHECKPOINT", port.map(|port| format!(" -p {port}")).unwrap_or_default());
         (runbook::stops_primary(step) || step.stops_cluster() && self.rebuild.is_none()).then(|| match self.kubectl() {
             Some(kubectl) => format!("{}{psql} -U postgres", kubectl.exec(subject)),
-            None => format!("ssh {} sudo -iu postgres {psql}", host(step)),
+            None => format!("{} sudo -iu postgres {psql}", self.ssh(step)),
         })
     }
 
     /// The commands that hold the clients while a step stops the primary. An open transaction could delay them for good.
     pub fn pause(&self, step: &Step) -> Vec<String> {
-        self.tell_poolers(step, "PAUSE").map(|command| format!("timeout {PAUSE_SECONDS} {command}")).collect()
+        self.tell_poolers(step, "PAUSE").iter().map(|command| format!("timeout {PAUSE_SECONDS} {command}")).collect()
     }
 
     /// The commands that return as soon as those clients would reach the next primary.
@@ -92,18 +130,17 @@ impl Commands<'_> {
 
     /// The commands that let them go on.
     pub fn resume(&self, step: &Step) -> Vec<String> {
-        self.tell_poolers(step, "RESUME").collect()
+        self.tell_poolers(step, "RESUME")
     }
 
     /// The commands that give a setting to the servers for reads of the member that a step stops.
     pub fn set_servers(&self, step: &Step, setting: &str) -> Vec<String> {
         let is_stopped = |server: &&ReadServer| step.action.verb == Verb::Stop && server.member == step.action.subject;
         let command = |ReadServer { name, socket, .. }: &ReadServer| {
-            format!(
-                "echo {} | socat - {} >/dev/null",
-                quoted(&format!("set server {name} {setting}")),
-                quoted(&format!("UNIX-CONNECT:{socket}"))
-            )
+            let request = quoted(&format!("set server {name} {setting}"));
+            let address = quoted(&format!("UNIX-CONNECT:{}", escaped(socket, SOCAT_SPECIALS)));
+            // HAProxy answers with an empty line, or with the reason why it refuses. socat exits with 0 in both cases.
+            format!("! (echo {request} | socat - {address} || echo 'socat has failed.') | grep .")
         };
         self.deployment.read_servers.iter().filter(is_stopped).map(command).collect()
     }
@@ -112,14 +149,19 @@ impl Commands<'_> {
         self.deployment.front_poolers.iter().filter(|_| runbook::stops_primary(step))
     }
 
-    fn tell_poolers(&self, step: &Step, verb: &str) -> impl Iterator<Item = String> {
-        self.poolers(step).map(move |FrontPooler { host, port, admin_user, databases, .. }| {
-            let statements: String = match databases.iter().any(|name| name == "*") {
-                true => format!(" -c {verb}"),
-                false => databases.iter().map(|name| format!(" -c {}", quoted(&format!("{verb} {name}")))).collect(),
+    /// Each database has its own command, because the exit code of psql is that of its last statement.
+    fn tell_poolers(&self, step: &Step, verb: &str) -> Vec<String> {
+        let mut commands = Vec::new();
+        for FrontPooler { host, port, admin_user, databases, .. } in self.poolers(step) {
+            let statements = if databases.iter().any(|name| name == "*") {
+                vec![verb.to_owned()]
+            } else {
+                databases.iter().map(|name| format!("{verb} {}", identifier(name))).collect()
             };
-            format!("psql -Xqw -h {} -p {port} -U {} pgbouncer{statements}", quoted(host), quoted(admin_user))
-        })
+            let psql = format!("psql -Xqw -h {} -p {port} -U {} pgbouncer", quoted(host), quoted(admin_user));
+            commands.extend(statements.iter().map(|statement| format!("{psql} -c {}", quoted(statement))));
+        }
+        commands
     }
 
     /// The command that shows after a change of the leader that it accepts writes and that the replicas follow. For a
@@ -137,11 +179,13 @@ impl Commands<'_> {
 
     /// For each host on which a step runs a command, one that shows beforehand that ssh and sudo work there.
     pub fn access(&self, steps: &[Step]) -> Vec<String> {
-        let uses_ssh = |step: &&Step| self.of(&step.action, step).is_some_and(|command| command.starts_with("ssh "));
-        let hosts: BTreeSet<String> = steps.iter().filter(uses_ssh).map(host).collect();
-        let as_postgres =
-            hosts.iter().filter(|_| self.rebuild.is_some()).map(|host| format!("ssh {host} sudo -iu postgres true"));
-        hosts.iter().map(|host| format!("ssh {host} sudo -l systemctl")).chain(as_postgres).collect()
+        let uses_ssh = |step: &&Step| self.systemctl_arguments(&step.action).is_some();
+        let logins: BTreeSet<String> = steps.iter().filter(uses_ssh).map(|step| self.ssh(step)).collect();
+        let mut commands = Vec::from_iter(logins.iter().map(|ssh| format!("{ssh} sudo -l systemctl")));
+        if self.rebuild.is_some() {
+            commands.extend(logins.iter().map(|ssh| format!("{ssh} sudo -iu postgres flock --version")));
+        }
+        commands
     }
 
     /// The conditions that can be waited for. A deleted pod can be back before anybody has seen it down.
@@ -180,12 +224,17 @@ impl Commands<'_> {
         let leaders = step.after.iter().filter(|it| it.aspect == Aspect::Leader).flat_map(|it| it.values.split(','));
         let pod = leaders.chain(self.deployment.ports.keys().map(String::as_str)).find(|name| *name != "none");
         let kubernetes = self.kubectl().zip(pod.map(str::to_owned));
-        let target = CommandTarget {
-            configuration: kubernetes.is_none().then(|| self.config.clone()),
-            kubernetes,
-            ..CommandTarget::of_scope(self.scope, self.group)
+        let target = match kubernetes {
+            Some(_) => CommandTarget { kubernetes, ..CommandTarget::of_scope(self.scope, self.group) },
+            None => self.target_on_this_host(),
         };
         Some(target.patronictl(command, &rest))
+    }
+
+    /// How patronictl reaches the cluster from the host on which the commands run.
+    pub fn target_on_this_host(&self) -> CommandTarget {
+        let patronictl = self.deployment.way_in.patronictl(self.configuration_option.as_deref());
+        CommandTarget { patronictl: Some(patronictl), ..CommandTarget::of_scope(self.scope, self.group) }
     }
 
     /// The command that succeeds if Patroni is going to accept the request of a step.
@@ -207,17 +256,18 @@ impl Commands<'_> {
         (!conditions.is_empty()).then(|| format!("patrolint wait {} {}", self.live(), arguments(&conditions)))
     }
 
-    /// How to go back after a step: a command, or an instruction.
-    pub fn undo(&self, step: &Step) -> Option<String> {
+    /// How to go back after a step.
+    pub fn undo(&self, step: &Step) -> Option<WayBack> {
         let Action { verb, subject, value } = &step.action;
+        let plan = |task: &str| Some(WayBack::Command(format!("patrolint plan {task} {}", self.live())));
         if step.stops_cluster() {
             // The member keys expire, so this command remembers the names.
             let replicas = step.stopped_members().filter(|name| name != subject);
             let replicas: String = replicas.map(|name| format!(" --node {}", quoted(name))).collect();
-            return Some(format!("patrolint plan start --leader {}{replicas} {}", quoted(subject), self.live()));
+            return plan(&format!("start --leader {}{replicas}", quoted(subject)));
         }
         let (verb, value) = match verb {
-            Verb::Start if value == LAST_LEADER => return Some(format!("patrolint plan stop {}", self.live())),
+            Verb::Start if value == LAST_LEADER => return plan("stop"),
             Verb::Stop | Verb::Expire | Verb::Retire => (Verb::Start, ""),
             Verb::Start | Verb::Add => (Verb::Stop, ""),
             Verb::Pause => (Verb::Resume, ""),
@@ -225,27 +275,29 @@ impl Commands<'_> {
             Verb::Set => (Verb::Set, step.former.as_deref()?),
             Verb::NoSync | Verb::NoFailover => (*verb, if value == "true" { "false" } else { "true" }),
             // What was safe one way need not be accepted the other way.
-            Verb::Switchover => {
-                return Some(format!("patrolint plan switchover --candidate {} {}", quoted(subject), self.live()));
-            }
-            Verb::Rename => {
-                return Some(format!("patrolint plan rename {} {} {}", quoted(value), quoted(subject), self.live()));
-            }
-            Verb::DemoteCluster => return Some(format!("patrolint plan promote-standby-cluster {}", self.live())),
-            other => return words::way_back(*other).map(str::to_owned),
+            Verb::Switchover => return plan(&format!("switchover --candidate {}", quoted(subject))),
+            Verb::Rename => return plan(&format!("rename {} {}", quoted(value), quoted(subject))),
+            Verb::DemoteCluster => return plan("promote-standby-cluster"),
+            other => return words::way_back(*other).map(|text| WayBack::Instruction(text.to_owned())),
         };
         let back = Action { verb, subject: subject.clone(), value: value.to_owned() };
-        self.of(&back, step).or_else(|| Some(runbook::title(&back, self.deployment) + "."))
+        let instruction = || WayBack::Instruction(runbook::title(&back, self.deployment) + ".");
+        Some(self.of(&back, step).map_or_else(instruction, WayBack::Command))
     }
 
     /// The options with which patrolint reads the cluster.
     pub fn live(&self) -> String {
-        let way = match self.kubectl().filter(|_| !self.deployment.has_configuration) {
-            _ if self.deployment.is_of_site => String::new(),
-            Some(kubectl) => kubectl.options() + " ",
-            None => format!("--online -c {} ", self.config),
+        let way_in = &self.deployment.way_in;
+        let selection = format!("--scope {}{}", self.cluster(), way_in.sql_options);
+        if self.relies_on_site {
+            return selection;
+        }
+        let location = match self.kubectl().filter(|_| !way_in.has_configuration()) {
+            Some(kubectl) => kubectl.options(),
+            None => way_in.patrolint_options(self.configuration_option.as_deref()),
         };
-        format!("{way}--scope {}{}", self.cluster(), self.deployment.options)
+        let access: String = way_in.access_options.iter().map(|word| format!(" {}", quoted(word))).collect();
+        format!("{location} {selection}{access}")
     }
 
     fn cluster(&self) -> String {
@@ -253,9 +305,23 @@ impl Commands<'_> {
     }
 }
 
-/// The host of the step's member, as a word of the shell.
-pub(super) fn host(step: &Step) -> String {
-    quoted(step.host.as_deref().filter(|host| !host.starts_with('-')).unwrap_or(&step.action.subject))
+/// A text with a backslash before each of these characters.
+pub(super) fn escaped(text: &str, specials: &str) -> String {
+    let mut result = String::new();
+    for letter in text.chars() {
+        if specials.contains(letter) {
+            result.push('\\');
+        }
+        result.push(letter);
+    }
+    result
+}
+
+/// A name as SQL and PgBouncer's console take it.
+pub(super) fn identifier(name: &str) -> String {
+    let is_plain = name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.chars().all(|letter| matches!(letter, 'a'..='z' | '0'..='9' | '_'));
+    if is_plain { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
 }
 
 fn candidate(name: &str) -> String {

@@ -12,6 +12,7 @@ use crate::evidence::world::World;
 use crate::evidence::{ClusterSnapshot, Snapshot, namespace};
 use crate::model::command::CommandTarget;
 use crate::parse::pod_owner::Operator;
+use crate::report::plan::way_in::WayIn;
 
 /// Where a cluster runs, and what depends on it. The default is a cluster on hosts, of which nothing else is known.
 #[derive(Clone, Debug, Default)]
@@ -20,8 +21,8 @@ pub(crate) struct Deployment {
     pub kubernetes: Option<String>,
     /// The context of the kubeconfig through which it was read, unless that is the current one.
     pub kubernetes_context: Option<String>,
-    /// Whether patrolint had a configuration of Patroni, which its suggested commands can then use.
-    pub has_configuration: bool,
+    /// How it was reached.
+    pub way_in: WayIn,
     /// The operator that runs its pods.
     pub operator: Option<Operator>,
     /// The port of each member's PostgreSQL.
@@ -50,12 +51,7 @@ pub(crate) struct Deployment {
     pub replay_seconds: BTreeMap<String, f64>,
     /// How long a proxy takes to notice a new leader, in seconds.
     pub proxy_delay_seconds: Option<f64>,
-    /// Options that the suggested commands of patrolint repeat, each with a blank before it.
-    pub options: String,
-
-    /// Whether `site.yml` says how to reach the cluster.
-    pub is_of_site: bool,
-    /// Whether those lack a password that the user gave.
+    /// Whether the commands lack a password that the user gave.
     pub omits_password: bool,
     /// The codes of the blockers that the user has accepted.
     pub accepted: Vec<String>,

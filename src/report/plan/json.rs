@@ -9,12 +9,13 @@ use crate::decision::plan::condition::Condition;
 use crate::decision::plan::rebuild::{Rebuild, RebuildWork};
 use crate::decision::plan::step::{Step, Writes};
 use crate::decision::prediction::Verdict;
+use crate::evidence::cluster_identity::ClusterIdentity;
 use crate::evidence::start_state::StartState;
 use crate::model::severity::Severity;
 use crate::report::claims::ClaimDocument;
 use crate::report::document::ROLLBACK;
 use crate::report::plan::Report;
-use crate::report::plan::command::{Commands, DOWN, DRAIN, READY};
+use crate::report::plan::command::{Commands, DOWN, DRAIN, READY, WayBack};
 use crate::report::plan::deployment::Deployment;
 use crate::report::plan::outcome::Outcome;
 use crate::report::plan::runbook;
@@ -39,6 +40,10 @@ pub struct Document<'a> {
     #[cfg_attr(feature = "internals", schemars(extend("const" = SCHEMA_VERSION)))]
     schema_version: u32,
     cluster: &'a str,
+    /// What tells it from other clusters of that name. --check and the script refuse a cluster that contradicts this.
+    identity: &'a ClusterIdentity,
+    /// The options with which patrolint reads it, as words of a shell.
+    way_in: String,
     goal: String,
     is_recovery: bool,
     #[cfg_attr(feature = "internals", schemars(extend("enum" = ["go", "no-go", "depends"])))]
@@ -183,6 +188,8 @@ pub(crate) fn document<'a>(report: &'a Report, doubt: Option<&str>) -> Document<
     Document {
         schema_version: SCHEMA_VERSION,
         cluster: &report.scope,
+        identity: &report.identity,
+        way_in: report.saved_commands().live(),
         goal: words::goal(plan),
         is_recovery: plan.goal.is_rescue(),
         verdict,
@@ -196,7 +203,7 @@ pub(crate) fn document<'a>(report: &'a Report, doubt: Option<&str>) -> Document<
         findings: report.findings().into_iter().map(|(blocks, it)| finding_json(it, blocks)).collect(),
         claims: report.claims.json().into_iter().chain(report.checks.json()).collect(),
         checks: ChecksDocument::of(&report.coverage),
-        access: report.commands(deployment).access(&plan.steps),
+        access: report.saved_commands().access(&plan.steps),
         before: texts(&plan.before),
         steps,
         blockers: blockers.collect(),
@@ -211,7 +218,7 @@ pub(crate) fn document<'a>(report: &'a Report, doubt: Option<&str>) -> Document<
 }
 
 fn step<'a>(report: &'a Report, index: usize, step: &Step, deployment: &Deployment) -> StepDocument<'a> {
-    let (commands, action) = (report.commands(deployment), &step.action);
+    let (commands, action) = (report.saved_commands(), &step.action);
     let (writes, gap) = match step.writes {
         Writes::GoOn => ("continue", Some(0)),
         Writes::Pause(gap) => ("pause", Some(gap)),
@@ -252,7 +259,7 @@ fn step<'a>(report: &'a Report, index: usize, step: &Step, deployment: &Deployme
         indispensable: step.indispensable.clone(),
         margin: words::margin(step),
         unsafe_if: words::risk(step),
-        go_back: commands.undo(step),
+        go_back: commands.undo(step).map(WayBack::into_text),
         time_away: report.time_away(index),
         hazards: report.hazards_after(index + 1, &[Severity::Error, Severity::Warning]).collect(),
     }
@@ -266,7 +273,7 @@ fn step_of_rebuild<'a>(
     number: usize,
     index: Option<usize>,
 ) -> StepDocument<'a> {
-    let (usual, commands) = (step(report, 0, own, &report.deployment), report.commands(&report.deployment));
+    let (usual, commands) = (step(report, 0, own, &report.deployment), report.saved_commands());
     let notes = |titles: &[&str]| {
         let notes =
             report.notes_of_rebuild(rebuild, own, index).into_iter().filter(|(title, _)| titles.contains(title));
@@ -275,7 +282,7 @@ fn step_of_rebuild<'a>(
     let joined = |texts: Vec<String>, gap: &str| Some(texts.join(gap)).filter(|text| !text.is_empty());
     let on_host = Some(commands.on_host(own)).filter(|lines| !lines.is_empty());
     let on_host =
-        on_host.map(|lines| format!("{} <<'END'\n{}", Commands::host_shell(own), Commands::here_document(&lines)));
+        on_host.map(|lines| format!("{} <<'END'\n{}", commands.host_shell(own), Commands::here_document(&lines)));
     StepDocument {
         number,
         drain: joined(notes(&["Prepare", "Do", "Note"]), " "),
@@ -312,6 +319,8 @@ pub fn read(bytes: &[u8]) -> Option<Recorded> {
     let steps = document["steps"].as_array().filter(|steps| is_plan && steps.len() <= MAXIMUM_STEPS)?;
     Some(Recorded {
         scope: document["cluster"].as_str()?.to_owned(),
+        identity: Option::deserialize(&document["identity"]).ok()?.unwrap_or_default(),
+        way_in: document["way_in"].as_str().map(str::to_owned),
         goal: document["goal"].as_str().unwrap_or("finish the work").to_owned(),
         start: StartState::deserialize(&document["start"]).ok(),
         is_rescue: document["is_recovery"].as_bool()?,

@@ -9,7 +9,9 @@ mod rebuild;
 pub(crate) mod rows;
 pub(crate) mod runbook;
 pub(crate) mod script;
+pub(crate) mod script_file;
 pub(crate) mod text;
+pub(crate) mod way_in;
 
 use std::collections::BTreeMap;
 
@@ -20,11 +22,11 @@ use crate::decision::plan::{Plan, Progress};
 use crate::decision::prediction::Verdict;
 use crate::decision::prediction::open::{Assumption, Dependency, Fact};
 use crate::decision::prediction::seen::Seen;
+use crate::evidence::cluster_identity::ClusterIdentity;
 use crate::evidence::coverage::Coverage;
 use crate::evidence::start_state::StartState;
 use crate::model::problem::Problem;
 use crate::model::severity::Severity;
-use crate::parse::shell::quoted;
 use crate::report::plan::command::Commands;
 use crate::report::plan::deployment::Deployment;
 use crate::report::plan::outcome::Outcome;
@@ -34,9 +36,6 @@ use crate::words::phrase::listed;
 use crate::words::plan as words;
 use crate::words::prediction::{assumption, how_to_tell, missing};
 use crate::words::simulation::{durations, seconds};
-
-/// The configuration that commands name, unless the user names another one.
-pub const USUAL_CONFIGURATION: &str = "/etc/patroni/patroni.yml";
 
 /// The title of the document.
 pub(crate) const TITLE: &str = "Maintenance plan";
@@ -50,8 +49,8 @@ pub struct Report {
     pub scope: String,
     /// Its Citus group.
     pub group: Option<u32>,
-    /// The path of Patroni's configuration where the commands are run.
-    pub configuration: String,
+    /// What tells it from other clusters of that name.
+    pub identity: ClusterIdentity,
     /// Where the work stands, if the plan is the rest of another one.
     pub progress: Option<Progress>,
     /// Findings that the simulation does not cover, each with the number of steps after which it appears.
@@ -196,9 +195,21 @@ impl Report {
         self.progress.as_ref().map_or(0, |progress| progress.done) + index + 1
     }
 
+    /// The commands for people, which rely on `site.yml` where they can.
     fn commands<'a>(&'a self, deployment: &'a Deployment) -> Commands<'a> {
-        let (config, rebuild) = (quoted(&self.configuration), self.plan.rebuild.as_ref());
-        Commands { config, scope: &self.scope, group: self.group, deployment, rebuild }
+        Commands { rebuild: self.plan.rebuild.as_ref(), ..Commands::new(&self.scope, self.group, deployment) }
+    }
+
+    /// The commands for a saved plan. They spell out the way to the cluster, because they can run later and on another host.
+    fn saved_commands(&self) -> Commands<'_> {
+        Commands { relies_on_site: false, ..self.commands(&self.deployment) }
+    }
+
+    /// The same for a script, which has the path of the configuration in a variable.
+    fn script_commands(&self) -> Commands<'_> {
+        let has_path = self.deployment.way_in.configuration_path().is_some();
+        let option = if has_path { r#"-c "$config""# } else { r#"${config:+-c "$config"}"# };
+        Commands { configuration_option: Some(option.to_owned()), ..self.saved_commands() }
     }
 
     /// The findings before the first step, each with whether it stands in the way. Those that do come first.

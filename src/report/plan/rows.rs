@@ -6,7 +6,7 @@ use crate::decision::plan::step::{Step, Writes};
 use crate::model::severity::Severity;
 use crate::report::document::ROLLBACK;
 use crate::report::plan::Report;
-use crate::report::plan::command::{DOWN, DRAIN, READY};
+use crate::report::plan::command::{DOWN, DRAIN, READY, WayBack};
 use crate::report::plan::deployment::Deployment;
 use crate::report::plan::rebuild::ON_HOST;
 use crate::report::plan::runbook;
@@ -23,13 +23,20 @@ pub struct StepRow {
     pub text: String,
     /// Whether it says nothing that is particular to this plan, so that a short answer can do without it.
     pub is_routine: bool,
+    pub is_command: bool,
 }
 
-impl StepRow {
-    pub fn is_command(&self) -> bool {
-        let program = self.text.split([' ', '(']).next().unwrap_or_default();
-        ["patrolint", "patronictl", "ssh", "kubectl", "curl", "echo", "psql", "timeout", FUNCTION].contains(&program)
-            || [ON_HOST, "Run"].contains(&self.title)
+/// The rows of a step, as they are collected.
+#[derive(Default)]
+struct StepRows(Vec<StepRow>);
+
+impl StepRows {
+    fn sentences(&mut self, title: &'static str, is_routine: bool, texts: impl IntoIterator<Item = String>) {
+        self.0.extend(texts.into_iter().map(|text| StepRow { title, text, is_routine, is_command: false }));
+    }
+
+    fn commands(&mut self, title: &'static str, is_routine: bool, texts: impl IntoIterator<Item = String>) {
+        self.0.extend(texts.into_iter().map(|text| StepRow { title, text, is_routine, is_command: true }));
     }
 }
 
@@ -39,10 +46,7 @@ pub fn of(report: &Report, index: usize, deployment: &Deployment, detail: Detail
     if let Some(rebuild) = &report.plan.rebuild {
         return of_rebuild(report, rebuild, step, Some(index));
     }
-    let mut rows = Vec::new();
-    let mut add = |title, is_routine, texts: Vec<String>| {
-        rows.extend(texts.into_iter().map(|text| StepRow { title, text, is_routine }));
-    };
+    let mut rows = StepRows::default();
     let is_usual = matches!(
         step.action.verb,
         Verb::Switchover
@@ -52,59 +56,76 @@ pub fn of(report: &Report, index: usize, deployment: &Deployment, detail: Detail
             | Verb::RestartFirst
             | Verb::RestartAgain
     ) || step.action.verb == Verb::Stop && !step.action.is_of_whole_cluster();
-    add("Data loss", false, Vec::from_iter(step.loses.map(|why| format!("Possible, because {}.", exposure(why)))));
-    add("Downtime", is_usual, Vec::from_iter(downtime(report, step, deployment, detail)));
-    add("Effect", false, Vec::from_iter(words::effect(step).map(str::to_owned)));
-    add("Risk", is_usual, Vec::from_iter(words::risk(step)));
-    add("Risk", true, Vec::from_iter(runbook::archive_trial(step, deployment)));
+    rows.sentences("Data loss", false, step.loses.map(|why| format!("Possible, because {}.", exposure(why))));
+    rows.sentences("Downtime", is_usual, downtime(report, step, deployment, detail));
+    rows.sentences("Effect", false, words::effect(step).map(str::to_owned));
+    rows.sentences("Risk", is_usual, words::risk(step));
+    rows.sentences("Risk", true, runbook::archive_trial(step, deployment));
     if detail == Detail::Full || !step.indispensable.is_empty() {
-        add("Risk", true, Vec::from_iter(words::margin(step)));
+        rows.sentences("Risk", true, words::margin(step));
     }
     let hazards = report.hazards_after(index + 1, &[Severity::Error, Severity::Warning]);
-    add("Risk", false, hazards.map(|hazard| format!("After this step: {hazard}.")).collect());
-    add("Time limit", false, Vec::from_iter(report.time_away(index).map(|text| format!("{text}."))));
+    rows.sentences("Risk", false, hazards.map(|hazard| format!("After this step: {hazard}.")));
+    rows.sentences("Time limit", false, report.time_away(index).map(|text| format!("{text}.")));
     if index == 0 {
-        let password = "Put the password of --client-dsn into ~/.pgpass, because these commands leave it out.";
-        add("Before", false, Vec::from_iter(deployment.omits_password.then(|| password.to_owned())));
-        add("Before", true, commands.access(&report.plan.steps));
-        add("Before", true, Vec::from_iter(commands.wait(&report.plan.before)));
+        rows.sentences("Before", false, prerequisites(deployment));
+        rows.commands("Before", true, commands.access(&report.plan.steps));
+        rows.commands("Before", true, commands.wait(&report.plan.before));
     }
-    add("Check", true, Vec::from_iter(commands.guard(&step.action)));
-    add("Prepare", is_usual, Vec::from_iter(runbook::drain(step, deployment)));
-    add("Prepare", true, Vec::from_iter(commands.checkpoint(step)));
-    add("Prepare", true, commands.set_servers(step, DRAIN));
-    let run = [
-        commands.pause(step),
-        Vec::from_iter(commands.of(&step.action, step)),
-        commands.await_route(step),
-        commands.resume(step),
-    ];
-    add("Run", false, run.concat());
-    add("Run", true, [DOWN, READY].map(|setting| commands.set_servers(step, setting)).concat());
-    add("Wait", false, Vec::from_iter(commands.wait(&step.awaited)));
-    add("Then", false, runbook::surroundings(step, deployment));
-    add("Verify", true, Vec::from_iter(commands.verify(&step.action)));
-    add(
-        "Verify",
-        is_usual && step.action.verb != Verb::UpgradePostgres,
-        runbook::checks_afterwards(step, deployment, detail),
-    );
+    rows.commands("Check", true, commands.guard(&step.action));
+    rows.sentences("Prepare", is_usual, runbook::drain(step, deployment));
+    rows.commands("Prepare", true, commands.checkpoint(step));
+    rows.commands("Prepare", true, commands.set_servers(step, DRAIN));
+    rows.commands("Run", false, commands.pause(step));
+    rows.commands("Run", false, commands.of(&step.action, step));
+    rows.commands("Run", false, commands.await_route(step));
+    rows.commands("Run", false, commands.resume(step));
+    rows.commands("Run", true, [DOWN, READY].map(|setting| commands.set_servers(step, setting)).concat());
+    rows.commands("Wait", false, commands.wait(&step.awaited));
+    rows.sentences("Then", false, runbook::surroundings(step, deployment));
+    rows.commands("Verify", true, commands.verify(&step.action));
+    let is_usual_check = is_usual && step.action.verb != Verb::UpgradePostgres;
+    rows.sentences("Verify", is_usual_check, runbook::checks_afterwards(step, deployment, detail));
     // The way back from a stop has the names of the members, which the DCS forgets.
-    add(ROLLBACK, !step.stops_cluster(), Vec::from_iter(commands.undo(step)));
-    rows
+    match commands.undo(step) {
+        Some(WayBack::Command(command)) => rows.commands(ROLLBACK, !step.stops_cluster(), [command]),
+        Some(WayBack::Instruction(text)) => rows.sentences(ROLLBACK, !step.stops_cluster(), [text]),
+        None => {}
+    }
+    rows.0
 }
 
 /// The rows of a step of a restore or a major upgrade. `index` is `None` in the rollback.
 pub fn of_rebuild(report: &Report, rebuild: &Rebuild, step: &Step, index: Option<usize>) -> Vec<StepRow> {
-    let commands = report.commands(&report.deployment);
-    let (later, mut texts): (Vec<_>, Vec<_>) =
+    let (commands, mut rows) = (report.commands(&report.deployment), StepRows::default());
+    let (later, notes): (Vec<_>, Vec<_>) =
         report.notes_of_rebuild(rebuild, step, index).into_iter().partition(|(title, _)| *title == "Then");
-    let access = commands.access(&report.plan.steps).into_iter().filter(|_| index == Some(0));
-    texts.extend(access.map(|command| ("Before", command)));
-    texts.extend(commands.on_host(step).into_iter().map(|line| (ON_HOST, line)));
-    texts.extend(commands.of(&step.action, step).into_iter().chain(commands.reset(step)).map(|line| ("Run", line)));
-    texts.extend(commands.wait(&step.awaited).map(|command| ("Wait", command)));
-    texts.into_iter().chain(later).map(|(title, text)| StepRow { title, text, is_routine: title == "Before" }).collect()
+    for (title, text) in notes {
+        rows.sentences(title, false, [text]);
+    }
+    if index == Some(0) {
+        rows.sentences("Before", false, prerequisites(&report.deployment));
+        rows.commands("Before", true, commands.access(&report.plan.steps));
+    }
+    rows.commands(ON_HOST, false, commands.on_host(step));
+    rows.commands("Run", false, commands.of(&step.action, step));
+    rows.commands("Run", false, commands.reset(step));
+    rows.commands("Wait", false, commands.wait(&step.awaited));
+    rows.sentences("Then", false, later.into_iter().map(|(_, text)| text));
+    rows.0
+}
+
+/// What the commands need, and do not bring along.
+fn prerequisites(deployment: &Deployment) -> Vec<String> {
+    let mut sentences = Vec::new();
+    if deployment.omits_password {
+        sentences
+            .push("Put the password of --client-dsn into ~/.pgpass, because these commands leave it out.".to_owned());
+    }
+    if let Some(path) = deployment.way_in.env_file.as_ref().filter(|_| deployment.kubernetes.is_none()) {
+        sentences.push(format!("patronictl needs the variables in {path}. The script exports them."));
+    }
+    sentences
 }
 
 /// Moves the `options` that several commands of patrolint repeat into a shell function, which the first step defines.
@@ -120,11 +141,9 @@ pub fn share_options(steps: &mut [Vec<StepRow>], options: &str) {
         row.text = shortened(row).unwrap_or_else(|| std::mem::take(&mut row.text));
     }
     let first = &mut steps[0];
-    let at = first.iter().position(|row| row.title == "Before" || row.is_command()).unwrap_or(first.len());
-    first.insert(
-        at,
-        StepRow { title: "Before", text: format!("{FUNCTION}() {{ patrolint \"$@\" {options}; }}"), is_routine: false },
-    );
+    let at = first.iter().position(|row| row.title == "Before" || row.is_command).unwrap_or(first.len());
+    let text = format!("{FUNCTION}() {{ patrolint \"$@\" {options}; }}");
+    first.insert(at, StepRow { title: "Before", text, is_routine: false, is_command: true });
 }
 
 fn downtime(report: &Report, step: &Step, deployment: &Deployment, detail: Detail) -> Option<String> {

@@ -83,15 +83,16 @@ pub fn surroundings(step: &Step, deployment: &Deployment) -> Vec<String> {
     let Deployment { proxy_files, companions, .. } = deployment;
     let (member, files) = (&step.action.subject, listed(&Vec::from_iter(proxy_files.iter().cloned())));
     let tasks = match step.action.verb {
-        Verb::Add => [
+        Verb::Add => vec![
             (!companions.is_empty()).then(|| format!("Set up {} on {member} as on the other members.", listed(companions))),
             (!proxy_files.is_empty()).then(|| format!("Add a server for {member} to each backend in {files}, and reload HAProxy.")),
-            deployment.is_of_site.then(|| format!("Run patrolint init again, so that it knows {member}.")),
+            deployment.way_in.is_of_site.then(|| format!("Run patrolint init again, so that it knows {member}.")),
         ],
-        Verb::Retire => [
+        Verb::Retire => vec![
             (!proxy_files.is_empty()).then(|| format!("Remove the servers of {member} from {files}, and reload HAProxy.")),
             (!companions.is_empty()).then(|| format!("Stop using {} on {member}.", listed(companions))),
             step.hosts_dcs.then(|| format!("{member} also runs a DCS server. Before its host goes, add another one, and then remove this one, as with etcdctl member remove.")),
+            deployment.way_in.is_of_site.then(|| format!("Run patrolint init again, so that plan start no longer starts {member}.")),
         ],
         _ => return Vec::new(),
     };

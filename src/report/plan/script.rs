@@ -1,144 +1,200 @@
 //! A plan as a script for a POSIX shell. patrolint never runs it.
+//!
+//! `script.sh` has the options and the functions of every script. This module adds the cluster and the steps.
 
-use std::io::{self, Write};
+mod step;
 
-use crate::decision::plan::action::{Action, Verb};
+use crate::decision::plan::action::Verb;
 use crate::decision::plan::condition::{Aspect, Condition};
+use crate::decision::plan::rebuild::{Rebuild, RebuildWork};
 use crate::decision::plan::step::Step;
 use crate::decision::prediction::Verdict;
 use crate::decision::prediction::open::Assumption;
 use crate::input::source_map::one_line;
+use crate::model::restore_target::RestoreTarget;
 use crate::parse::shell::quoted;
-use crate::report::document::ROLLBACK;
-use crate::report::plan::command::{Commands, DOWN, DRAIN, READY, arguments};
-use crate::report::plan::deployment::Deployment;
-use crate::report::plan::rows::StepRow;
-use crate::report::plan::runbook;
+use crate::report::plan::command::Commands;
+use crate::report::plan::script::step::StepWriter;
+use crate::report::plan::script_file::{CHECKSUM_VARIABLE, sealed};
 use crate::report::plan::{Report, rows};
 use crate::report::terminal::Detail;
+use crate::words::plan::restore_target;
 use crate::words::prediction::assumption;
 
-/// The options and the functions of every script.
 const HEAD: &str = include_str!("script.sh");
 
-/// Writes the script; unless the plan is a go, it prints why and fails.
-///
-/// # Errors
-///
-/// The writer fails.
-pub fn write(report: &Report, deployment: &Deployment, out: &mut impl Write) -> io::Result<()> {
-    let headline = one_line(&format!("{}: {}", report.assessment().word(), report.summary())).into_owned();
-    writeln!(out, "#!/bin/sh\n# {headline}")?;
+/// The function with which the script of a restore says which commits are lost.
+const STATE_LOSS: &str = "state_loss";
+
+/// The script of a plan; unless the plan is a go, it prints why and fails. `comments` are its last lines.
+pub fn text(report: &Report, comments: &str) -> String {
+    let headline = format!("{}: {}", report.assessment().word(), report.summary());
     let is_go = report.verdict() == Verdict::Accepted;
     if !is_go || report.plan.steps.is_empty() {
-        return writeln!(out, "printf '%s\\n' {} >&2\nexit {}", quoted(&headline), u8::from(!is_go));
+        return without_steps(&headline, u8::from(!is_go), comments);
     }
-    let mut stated = report.assumptions.iter().filter(|it| matches!(it, Assumption::Stated(_)));
-    stated.try_for_each(|it| writeln!(out, "# Assumes: {}", one_line(&assumption(it))))?;
-    let commands = Commands { config: "\"$config\"".to_owned(), ..report.commands(deployment) };
-    writeln!(out, "{HEAD}\nconfig={}\nconfig=${{PLAN_CONFIG:-$config}}\n", quoted(&report.configuration))?;
-    report.point_of_no_return().into_iter().try_for_each(|step| writeln!(out, "way_back={step}\n"))?;
-    writeln!(out, "# expect SECONDS CONDITION...\nexpect() {{")?;
-    writeln!(
-        out,
-        "    patrolint wait {} --timeout \"$@\" || stop 'the cluster is not in the state that the plan expects'\n}}",
-        commands.live()
-    )?;
-    commands.access(&report.plan.steps).iter().try_for_each(|command| writeln!(out, "reach {command}"))?;
-    writeln!(out, "\nif [ -n \"$rollback\" ]; then")?;
-    match report.plan.rebuild.as_ref().zip(Some(report.rollback()).filter(|steps| !steps.is_empty())) {
-        Some((rebuild, steps)) => {
-            let mut before = vec![Aspect::Leader.is("", "none")];
-            for (step, number) in steps.iter().zip(1..) {
-                write_step(&commands, step, number, &rows::of_rebuild(report, rebuild, step, None), &mut before, out)?;
-            }
-            writeln!(out, "\nfinish\nexit")?;
-        }
-        None => writeln!(
-            out,
-            "    echo 'This plan has no script for a rollback. Its steps say how to go back.' >&2 && exit 2"
-        )?,
+    let mut script = ScriptWriter { report, commands: report.script_commands(), lines: Vec::new() };
+    for stated in report.assumptions.iter().filter(|it| matches!(it, Assumption::Stated(_))) {
+        script.add(format!("# Assumes: {}", one_line(&assumption(stated))));
     }
-    writeln!(out, "fi")?;
-    let mut before = report.plan.before.clone();
-    for (index, step) in report.plan.steps.iter().enumerate() {
-        let rows = rows::of(report, index, deployment, Detail::Full);
-        write_step(&commands, step, report.number(index), &rows, &mut before, out)?;
-    }
-    if report.plan.steps.iter().any(|step| matches!(step.action.verb, Verb::Switchover | Verb::Failover)) {
-        // The steps are done, so what it finds is information.
-        writeln!(out, "\n[ -z \"$execute\" ] || patrolint status {} || true", commands.live())?;
-    }
-    writeln!(out, "\nfinish")
+    script.add(HEAD.trim_end());
+    script.add_variables();
+    script.add_look();
+    script.add_way_in();
+    script.add_rollback();
+    script.add_steps();
+    sealed(&headline, &format!("{}\n{comments}", script.lines.join("\n")))
 }
 
-/// `before` is what has to hold before the step, and becomes what holds after it.
-fn write_step(
-    commands: &Commands<'_>,
-    step: &Step,
-    number: usize,
-    rows: &[StepRow],
-    before: &mut Vec<Condition>,
-    out: &mut impl Write,
-) -> io::Result<()> {
-    let (patience, deployment) = ("\"${PLAN_PATIENCE:-60}\"", commands.deployment);
-    let action @ Action { verb, subject, value } = &step.action;
-    writeln!(out)?;
-    for row in rows {
-        if !row.is_command() || row.title == ROLLBACK {
-            writeln!(out, "# {}: {}", row.title, one_line(&row.text))?;
+/// A script that only prints its headline, and ends with this exit code.
+pub fn without_steps(headline: &str, exit_code: u8, comments: &str) -> String {
+    sealed(headline, &format!("{comments}printf '%s\\n' {} >&2\nexit {exit_code}\n", quoted(headline)))
+}
+
+struct ScriptWriter<'a> {
+    report: &'a Report,
+    commands: Commands<'a>,
+    lines: Vec<String>,
+}
+
+impl ScriptWriter<'_> {
+    fn add(&mut self, line: impl Into<String>) {
+        self.lines.push(line.into());
+    }
+
+    fn add_variables(&mut self) {
+        let report = self.report;
+        self.add(CHECKSUM_VARIABLE);
+        if let Some(time) = report.start.time {
+            self.add(format!("planned_at={time}"));
+        }
+        if let Some(number) = report.point_of_no_return() {
+            self.add(format!("way_back={number}"));
+        }
+        if let Some(index) = report.plan.steps.iter().position(Step::stops_cluster) {
+            self.add(format!("downtime_step={}", report.number(index)));
         }
     }
-    let warning = if step.loses.is_some() { " (can cause DATA LOSS)" } else { "" };
-    writeln!(out, "if begin {} {}; then", number, quoted(&(runbook::title(action, deployment) + warning)))?;
-    for row in rows.iter().filter(|row| row.title == "Do") {
-        writeln!(out, "    printf '%s\\n' {}", quoted(&row.text))?;
+
+    /// The function through which the script sees the cluster. Every call checks that it is the planned one.
+    fn add_look(&mut self) {
+        let report = self.report;
+        self.add("\n# look SECONDS [CONDITION...]: waits for the conditions, and fails at once on another cluster.\nlook() {");
+        self.add("    seconds=$1\n    shift");
+        let mut lasting = Vec::new();
+        for fact in report.identity.facts() {
+            let word = quoted(&fact.to_string());
+            match report.plan.steps.iter().position(|step| step.action.changes(&fact)) {
+                Some(index) => {
+                    let still_holds = format!("[ -z \"$rollback\" ] && [ \"$step\" -lt {} ]", report.number(index));
+                    self.add(format!("    if {still_holds}; then set -- {word} \"$@\"; fi"));
+                }
+                None => lasting.push(word),
+            }
+        }
+        if !lasting.is_empty() {
+            self.add(format!("    set -- {} \"$@\"", lasting.join(" ")));
+        }
+        self.add(format!(
+            "    [ $# -eq 0 ] || patrolint wait {} --timeout \"$seconds\" \"$@\"\n}}\n",
+            self.commands.live()
+        ));
     }
-    if !before.is_empty() {
-        writeln!(out, "    expect {patience} {}", arguments(before))?;
+
+    fn add_way_in(&mut self) {
+        let way_in = &self.report.deployment.way_in;
+        self.add("open_progress");
+        self.add(format!("use_configuration {}", quoted(way_in.configuration_path().unwrap_or_default())));
+        if !way_in.uses_daemon_environment {
+            self.add("forget_addresses");
+        }
+        if let Some(path) = &way_in.env_file {
+            self.add(format!("load_environment {}", quoted(path)));
+        }
+        if let Some(directory) = &way_in.directory {
+            self.add(
+                "# Relative paths in the options of ssh and in the configuration begin here. Another host may lack it.",
+            );
+            self.add(format!("cd {} 2>/dev/null || true", quoted(directory)));
+        }
     }
-    if let Some(guard) = commands.guard(action) {
-        writeln!(
-            out,
-            "    {guard} --quiet --wait-for accepted --timeout {patience} || stop 'the request would be refused, or is not known to be safe'"
-        )?;
+
+    fn add_rollback(&mut self) {
+        let report = self.report;
+        let steps = report.rollback();
+        self.add("\nif [ -n \"$rollback\" ]; then");
+        let Some(rebuild) = report.plan.rebuild.as_ref().filter(|_| !steps.is_empty()) else {
+            return self.add("    refuse 'This plan has no script for a rollback. Its steps say how to go back.'\nfi");
+        };
+        self.add("    if [ \"${reached:-0}\" -gt \"$way_back\" ]; then");
+        self.add("        refuse \"A rollback is no longer possible, because clients can write since step $way_back.\"\n    fi\nfi");
+
+        // The rest of a saved plan does not know of the steps before it.
+        if report.progress.is_none() {
+            self.add("\n# If no data have changed yet, the members only have to start again.");
+            let is_early =
+                format!("[ -n \"$reached\" ] && [ \"$reached\" -lt {} ]", rebuild.first_change_of_data() + 1);
+            self.add(format!("if [ -n \"$rollback\" ] && {is_early}; then"));
+            self.add_way_back(rebuild, &rebuild.restart(), rebuild.before_restart());
+        }
+        self.add("\nif [ -n \"$rollback\" ]; then");
+        self.add_way_back(rebuild, &steps, vec![Aspect::Leader.is("", "none")]);
     }
-    commands.checkpoint(step).into_iter().try_for_each(|command| writeln!(out, "    prepare {command}"))?;
-    let resume = [commands.resume(step), commands.set_servers(step, READY)].concat();
-    if !resume.is_empty() {
-        writeln!(out, "    undo={}", quoted(&resume.join("; ")))?;
+
+    /// The steps of a rollback, and the end of the `if` around them.
+    fn add_way_back(&mut self, rebuild: &Rebuild, steps: &[Step], mut before: Vec<Condition>) {
+        self.add(format!("choose_first_step 1 {}", steps.len()));
+        for (step, number) in steps.iter().zip(1..) {
+            let rows = rows::of_rebuild(self.report, rebuild, step, None);
+            let writer = StepWriter { commands: &self.commands, step, rows: &rows, before: &before, loss: None };
+            self.lines.extend(writer.lines(number));
+            before = self.commands.observable(&step.after);
+        }
+        self.add("\nfinish\nexit\nfi");
     }
-    for command in commands.set_servers(step, DRAIN) {
-        writeln!(out, "    {command} || stop 'HAProxy was not reached; the script needs socat and its socket'")?;
+
+    fn add_steps(&mut self) {
+        let report = self.report;
+        let steps = &report.plan.steps;
+        self.add(format!("\nchoose_first_step {} {}", report.number(0), report.number(steps.len() - 1)));
+        for command in self.commands.access(steps) {
+            self.add(format!("reach {command}"));
+        }
+        let lost_commits = self.lost_commits();
+        if let Some(words) = &lost_commits {
+            self.add(format!("\n{STATE_LOSS}() {{\n    state_age\n    printf '%s\\n' {words}\n}}"));
+            self.add(format!("[ \"$from\" -gt \"$way_back\" ] || {STATE_LOSS}"));
+        }
+        let mut before = report.plan.before.clone();
+        for (index, step) in steps.iter().enumerate() {
+            let rows = rows::of(report, index, &report.deployment, Detail::Full);
+            // The user confirms the restored data in that step, and can still go back.
+            let loss = (lost_commits.is_some() && step.action.verb == Verb::Inspect).then_some(STATE_LOSS);
+            let writer = StepWriter { commands: &self.commands, step, rows: &rows, before: &before, loss };
+            self.lines.extend(writer.lines(report.number(index)));
+            before = self.commands.observable(&step.after);
+        }
+        if steps.iter().any(|step| matches!(step.action.verb, Verb::Switchover | Verb::Failover)) {
+            // The steps are done, so what it finds is information.
+            self.add(format!("\n[ -z \"$execute\" ] || patrolint status {} || true", self.commands.live()));
+        }
+        self.add("\nfinish");
     }
-    for command in commands.pause(step) {
-        writeln!(out, "    {command} || stop 'PgBouncer refused the login, or a transaction did not end'")?;
+
+    /// What a restore discards, as one word of the shell. The loss grows for as long as the cluster runs, so the script measures it.
+    fn lost_commits(&self) -> Option<String> {
+        let rebuild = self.report.plan.rebuild.as_ref().filter(|_| self.report.point_of_no_return().is_some())?;
+        let RebuildWork::Restore(restore) = &rebuild.work else { return None };
+        if restore.target == RestoreTarget::Latest {
+            return Some(quoted("DATA LOSS: Commits that are not in the archive are lost."));
+        }
+        let statement = quoted(&format!("DATA LOSS: All commits after {} are lost.", restore_target(&restore.target)));
+        let amount = match (restore.target.seconds(), self.report.start.time) {
+            _ if !rebuild.is_running => String::new(),
+            (Some(target), _) => format!("\" By now, that is $(lost_since {}) of work.\"", target as i64),
+            (None, Some(planned)) => format!("\" That includes the $(lost_since {planned}) of work since the plan.\""),
+            (None, None) => String::new(),
+        };
+        Some(statement + &amount)
     }
-    let starts_by_itself = deployment.kubernetes.is_some() && matches!(verb, Verb::Start | Verb::Reboot);
-    let (on_host, reset) = (commands.on_host(step), commands.reset(step));
-    let hook = format!("on_host {} {} {}", verb.name(), quoted(subject), quoted(value));
-    if !on_host.is_empty() {
-        let (shell, lines) = (Commands::host_shell(step), Commands::here_document(&on_host));
-        writeln!(out, "    {hook} {shell} <<'END' || stop 'a command failed'\n{lines}")?;
-    } else if !reset.is_empty() {
-        reset.iter().try_for_each(|command| writeln!(out, "    {command} || stop 'the command failed'"))?;
-    } else if !matches!(verb, Verb::Wait | Verb::Expire) && !starts_by_itself {
-        let command = commands.patronictl(action, step).unwrap_or_else(|| {
-            let usual = commands.of(action, step).unwrap_or_else(|| "manually".to_owned());
-            format!("{hook} {usual}")
-        });
-        writeln!(out, "    {command} || stop 'the command failed or was not confirmed'")?;
-    }
-    [commands.await_route(step), commands.set_servers(step, DOWN)]
-        .concat()
-        .iter()
-        .try_for_each(|command| writeln!(out, "    {command} || true"))?;
-    if !resume.is_empty() {
-        writeln!(out, "    release || stop 'PgBouncer may still be paused, or a server of HAProxy drained'")?;
-    }
-    *before = commands.observable(&step.after);
-    if !before.is_empty() {
-        writeln!(out, "    expect \"${{PLAN_TIMEOUT:-1800}}\" {}", arguments(before))?;
-    }
-    writeln!(out, "fi")
 }

@@ -91,7 +91,7 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
         let mut steps =
             Vec::from_iter((0..report.plan.steps.len()).map(|index| rows::of(report, index, deployment, detail)));
         steps.iter_mut().for_each(|rows| rows.retain(|row| !is_condensed || !row.is_routine));
-        if !is_short && !deployment.is_of_site {
+        if !is_short && !deployment.way_in.is_of_site {
             rows::share_options(&mut steps, &report.commands(deployment).live());
         }
         for (index, rows) in steps.iter().enumerate() {
@@ -157,7 +157,7 @@ fn add_step(
     for block in rows.chunk_by(|one, next| !is_for_screen && [one.title, next.title] == [ON_HOST; 2]) {
         let row = &block[0];
         let title = if std::mem::replace(&mut last, row.title) == row.title { "" } else { row.title };
-        if row.is_command() {
+        if row.is_command {
             out.command(title, &Vec::from_iter(block.iter().map(|row| one_line(&row.text))).join("\n"));
         } else {
             out.field(title, &*one_line(&row.text));

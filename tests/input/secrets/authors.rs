@@ -72,6 +72,10 @@ fn the_words_of_the_system_stay_in_every_output() {
         "ERROR: 2026/11/23 02:59:10.100000 ⟦SlowDown⟧",
         "2026-11-23 02:59:10.100000 E | etcdserver: ⟦bbolt freelist is inconsistent⟧",
         "sh: 1: ⟦zebra-archiver⟧: not found",
+        "# LOG:  invalid authentication method \"⟦scram-sha256⟧\"",
+        "# LOG:  invalid authentication method \"⟦trsut⟧\"",
+        "# LOG:  invalid connection type \"⟦hots⟧\"",
+        "@ ERROR: failed command: ssh db2 true: ⟦Host key verification failed⟧.",
         "@ ERROR: Can not check permissions on /data: [Errno 13] ⟦Keine Berechtigung⟧",
     ];
     let exceptions = [
@@ -110,6 +114,68 @@ fn credentials_in_the_words_of_the_system_are_hidden() {
         "@ ERROR: Retry got exception: ValueError(\"cannot use '§' here\")",
     ] {
         assert_hidden(line, "tulipafjordz");
+    }
+}
+
+#[test]
+fn the_password_of_a_login_is_hidden_in_every_notation() {
+    for line in [
+        "@ ERROR: cannot log in as app/§@db1",
+        "@ ERROR: cannot use app:§@db1:5432/shop",
+        "@ ERROR: bad entry db1:5432:*:app:§",
+        "@ ERROR: broken line: \"app\" \"§\"",
+        "@ ERROR: cannot use Host=db1;Username=app;Password=open §;Port=5432",
+        "@ ERROR: cannot use jdbc:postgresql://db1/shop?user=app&password=§",
+        "ERROR: [039]: cannot reach app/§@repo1",
+        "*:*:*:postgres:§",
+        "\"app\" \"§\"",
+    ] {
+        // A known word is shown unless its place marks it.
+        assert_hidden(line, "wraparound");
+    }
+    assert_hidden("# LOG:  invalid authentication method \"§\"", "tulipafjordz");
+    assert_hidden("# LOG:  invalid authentication method \"§\"", "passw0rd");
+}
+
+#[test]
+fn what_a_function_raises_is_hidden_in_a_terse_log() {
+    let lines = "# WARNING:  payment failed for §\n# NOTICE:  § is the new key\n# LOG:  unexpected row: (1, '§')\n# INFO:  rejected\n\t§";
+    ["tulipafjordz", "73920184"].iter().for_each(|secret| assert_hidden(lines, secret));
+}
+
+#[test]
+fn an_error_that_repeats_an_argument_hides_its_password() {
+    use crate::support::program::{finish, program};
+    for login in [
+        "app/§@db1",
+        "app:§@db1:5432",
+        "db1:5432:*:app:§",
+        "host=db1;user=app;password=§",
+        "host=db1,user=app,pwd=§",
+        "Server=db1;Password=open §;Database=shop",
+        "jdbc:postgresql://db1/shop?user=app&password=§",
+        "postgres:/app:§@db1/shop",
+        "Server=db1;Password=open §",
+        "host=db1;user=app;password:§",
+        "host=db1 user=app password §",
+    ] {
+        let login = login.replace('§', "tulipafjordz");
+        let option = format!("--postgres-version={login}");
+        for arguments in [
+            &[login.as_str()][..],
+            &["status", &login],
+            &["status", &login, "--format", "json"],
+            &["status", &option],
+            &["sql", &login],
+            &["plan", &login],
+            &["plan", "restore", "--to", &login, "fixtures/status/healthy"],
+        ] {
+            let run = finish(&mut program(arguments)).exits(2);
+            assert_silent(&run.output(), "tulipafjordz", &arguments.join(" "));
+        }
+        let beside_input = finish(&mut program(&["status", "fixtures/status/healthy", &login, "--format", "json"]));
+        assert!(beside_input.output().contains("***"), "{}", beside_input.output());
+        assert_silent(&beside_input.output(), "tulipafjordz", &login);
     }
 }
 

@@ -17,6 +17,8 @@ mod recorded_outputs;
 #[cfg(feature = "online")]
 mod server;
 #[cfg(feature = "online")]
+mod site;
+#[cfg(feature = "online")]
 mod tls;
 
 use std::path::Path;

@@ -146,6 +146,35 @@ impl Rebuild {
         self.steps().iter().position(|step| step.action.verb == Verb::Start).unwrap_or_default()
     }
 
+    /// The index of the first step that changes a data directory.
+    pub fn first_change_of_data(&self) -> usize {
+        let changes_data = |step: &Step| {
+            matches!(step.action.verb, Verb::LockData | Verb::CopyData | Verb::RestoreBackup | Verb::UpgradeData)
+        };
+        self.steps().iter().position(changes_data).unwrap_or_default()
+    }
+
+    /// The steps back before that one, while the leader may still run. They start the members that the plan has stopped.
+    pub fn restart(&self) -> Vec<Step> {
+        let starts = if self.is_running { self.starts_with_old_data() } else { Vec::new() };
+        self.with_conditions(starts, self.before_restart())
+    }
+
+    /// What has to hold before those steps.
+    pub fn before_restart(&self) -> Vec<Condition> {
+        let leaders = self.former_leader.as_deref().into_iter().chain(["none"]);
+        vec![Aspect::Leader.is("", Vec::from_iter(leaders).join(","))]
+    }
+
+    /// The former leader starts first, because only it is sure to have every commit.
+    fn starts_with_old_data(&self) -> Vec<Action> {
+        let Some(leader) = &self.former_leader else { return Vec::new() };
+        let replicas = self.order.iter().filter(|name| *name != leader);
+        let mut starts = vec![Verb::Start.with(leader, LAST_LEADER)];
+        starts.extend(replicas.map(|name| Verb::Start.with(name, WHOLE_CLUSTER)));
+        starts
+    }
+
     /// The steps back to the old data. They fit at any time from the stop of the leader up to the point of no return.
     pub fn rollback(&self) -> Vec<Step> {
         let revert =
@@ -156,9 +185,8 @@ impl Rebuild {
         if matches!(self.work, RebuildWork::Upgrade(_)) {
             actions.extend([Verb::Unconfigure.on(""), Verb::ResetDcs.on("")]);
         }
-        if let Some(leader) = &self.former_leader {
-            actions.push(Verb::Start.with(leader, LAST_LEADER));
-            actions.extend(self.order.iter().filter(|it| *it != leader).map(|it| Verb::Start.with(it, WHOLE_CLUSTER)));
+        if self.former_leader.is_some() {
+            actions.extend(self.starts_with_old_data());
             actions.extend(has_lost_data.then(|| Verb::Reinit.on(&self.member)));
         }
         self.with_conditions(actions, vec![Aspect::Leader.is("", "none")])

@@ -12,6 +12,8 @@ use crate::model::restore_target::RestoreTarget;
 pub struct RestoreRequest {
     /// Where recovery ends.
     pub target: RestoreTarget,
+    /// The target as the user wrote it, which the plan shows beside a time in UTC.
+    pub(crate) typed_target: Option<String>,
     /// The label of the backup; `None`: the newest one that leads to the target.
     pub backup: Option<String>,
     /// The timeline; `None`: the one that the cluster was on at the target.

@@ -2,11 +2,10 @@
 
 use std::io::{self, Read};
 use std::path::Path;
-use std::process::{Command, Stdio};
-use std::sync::mpsc;
-use std::thread;
+use std::process::Command;
 use std::time::Duration;
 
+use crate::input::child_process::ChildProcess;
 use crate::input::online::host::process::PatroniCommand;
 
 /// The names under which packages and playbooks install Patroni's unit.
@@ -58,27 +57,14 @@ pub fn show(names: &[&str]) -> Result<Vec<Unit>, SystemctlError> {
     let mut command = Command::new(program.unwrap_or("systemctl"));
     // Without --all, a pattern does not match inactive units.
     command.args(["show", "--all", "--no-pager", "--property", PROPERTIES, "--"]).args(names);
-    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut child = command.spawn().map_err(|error| SystemctlError::Start(error.kind()))?;
-    let (sender, receiver) = mpsc::channel();
-    if let Some(output) = child.stdout.take() {
-        // Without a thread the sender is dropped, which ends the wait below.
-        let _ = thread::Builder::new().spawn(move || {
-            let mut bytes = Vec::new();
-            let _ = output.take(MAX_OUTPUT_BYTES).read_to_end(&mut bytes);
-            let _ = sender.send(bytes);
-        });
+    let mut process =
+        ChildProcess::start(&mut command, TIMEOUT).map_err(|error| SystemctlError::Start(error.kind()))?;
+    let mut output = Vec::new();
+    process.by_ref().take(MAX_OUTPUT_BYTES).read_to_end(&mut output).map_err(|_| SystemctlError::Timeout)?;
+    if process.finish().code != Some(0) {
+        return Err(SystemctlError::Failed);
     }
-    let output = receiver.recv_timeout(TIMEOUT);
-    if output.is_err() {
-        let _ = child.kill();
-    }
-    let has_succeeded = child.wait().is_ok_and(|status| status.success());
-    match output {
-        Ok(bytes) if has_succeeded => Ok(parse(&String::from_utf8_lossy(&bytes))),
-        Ok(_) => Err(SystemctlError::Failed),
-        Err(_) => Err(SystemctlError::Timeout),
-    }
+    Ok(parse(&String::from_utf8_lossy(&output)))
 }
 
 /// Reads the output of `systemctl show`, in which an empty line separates the units.

@@ -9,6 +9,8 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::Offset;
 
+pub(crate) use zone::abbreviation_minutes;
+
 /// Microseconds in a second.
 pub const SECOND: i64 = 1_000_000;
 
@@ -54,6 +56,13 @@ impl Stamp {
     /// Reads seconds, milliseconds, microseconds or nanoseconds since 1970.
     pub(crate) fn read_epoch(text: &str) -> Option<(Self, usize)> {
         notation::read_epoch(text)
+    }
+
+    /// This reading of a clock, with a whole date.
+    pub(crate) fn of_clock(civil: DateTime, offset: Option<Offset>) -> Self {
+        let local_micros = civil.duration_since(DateTime::constant(1970, 1, 1, 0, 0, 0, 0)).as_micros() as i64;
+        let has_fraction = civil.subsec_nanosecond() != 0;
+        Self { local_micros, offset_seconds: offset.map(Offset::seconds), date: DateForm::Full, has_fraction }
     }
 
     /// Seconds since 1970; a time without a zone counts as one in UTC.

@@ -22,7 +22,7 @@ pub(super) fn read(text: &str) -> (Option<i32>, usize) {
     {
         return (None, 0);
     }
-    match offset_minutes(name) {
+    match abbreviation_minutes(name) {
         Some(0) if name != "WET" => {
             numeric(rest).map_or((Some(0), blank + length), |(offset, more)| (Some(offset), blank + length + more))
         }
@@ -48,7 +48,7 @@ fn numeric(text: &str) -> Option<(i32, usize)> {
 }
 
 /// The abbreviations of the time zone database that have one meaning. CST, IST and PST have several, so their offsets are inferred.
-fn offset_minutes(name: &str) -> Option<i32> {
+pub(crate) fn abbreviation_minutes(name: &str) -> Option<i32> {
     Some(match name {
         "UTC" | "GMT" | "WET" => 0,
         "CET" | "MET" | "WEST" | "BST" | "WAT" => 60,

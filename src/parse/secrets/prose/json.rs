@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::parse::secrets::{is_secret_key, prose};
+use crate::parse::secrets::{is_secret_key, login, prose};
 
 /// JSON is followed into the strings of other JSON up to this depth.
 const MAX_DEPTH: usize = 4;
@@ -57,7 +57,7 @@ pub(crate) fn unquoted_values(text: &str) -> Vec<usize> {
 fn start_of_json(text: &str) -> Option<usize> {
     let bare = text.trim_start();
     let is_opened = bare.strip_prefix(['[', '{']).is_some_and(|rest| rest.trim_start().starts_with(['"', '[', '{']));
-    if is_opened || bare.starts_with('"') {
+    if is_opened || bare.starts_with('"') && login::in_userlist(bare).is_empty() {
         return Some(text.len() - bare.len());
     }
     text.match_indices('{').map(|(at, _)| at).find(|at| text[at + 1..].trim_start_matches(' ').starts_with('"'))

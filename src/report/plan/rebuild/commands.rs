@@ -9,6 +9,7 @@ use crate::evidence::rebuild_facts::{Archiver, MemberLayout};
 use crate::input::layout::DataDirectories;
 use crate::model::restore_target::RestoreTarget;
 use crate::parse::shell::quoted;
+use crate::report::plan::command::{escaped, identifier};
 
 /// Without `pg_control`, Patroni neither starts nor rewinds a data directory, and takes no leader key. pg_upgrade uses the same name.
 const LOCK: &str =
@@ -24,7 +25,10 @@ const FIND_SETTINGS: &str = r#"find "$data/" -maxdepth 1 -regex '.*\.\(conf\|d\|
 const FIND_WAL: &str = r#"wal=$(readlink "$data/pg_wal" || true)"#;
 
 const ENTER: &str = r#"install -d -m 700 "$work"; cd "$work""#;
-const RENAME_PATHS: &str = r#"sed -i "s|$data|$new|g; s|$conf|$newconf|g""#;
+
+/// pg_upgrade starts and stops both servers, so one of them can be left over if it was interrupted.
+const STOP_NEW: &str =
+    r#"if "$newbin/pg_ctl" -D "$new.new" status; then "$newbin/pg_ctl" -D "$new.new" -m immediate stop; fi"#;
 
 /// A commit must not wait for a standby that is not there yet.
 const ALONE: &str = "PGOPTIONS='-c synchronous_commit=local'";
@@ -153,7 +157,7 @@ impl HostCommands<'_> {
                 // A start by Patroni writes postmaster.opts again. Clients may have written since then.
                 let is_unused =
                     r#"[ ! -e "$work/recovery.log" ] || [ ! "$data/postmaster.opts" -nt "$work/recovery.log" ]"#;
-                let swap = r#"if [ -d "$copy" ]; then mv -T "$data" "$copy.restored"; mv -T "$copy" "$data"; fi"#;
+                let swap = r#"if [ -d "$copy" ]; then [ ! -d "$data" ] || mv -T "$data" "$copy.restored"; mv -T "$copy" "$data"; fi"#;
                 owned([is_unused, STOP, if restore.copies_data { swap } else { LOCK }])
             }
             _ => Vec::new(),
@@ -164,19 +168,22 @@ impl HostCommands<'_> {
         let (old, new) = (upgrade.old, upgrade.new);
         let moves = self.directories.upgraded(old, new) != self.directories;
         let has_own_config_dir = self.directories.config_dir != self.directories.data_dir;
+        let rename_paths = self.rename_paths(upgrade);
         let copy_config_dir = (moves && has_own_config_dir)
-            .then(|| format!(r#"mkdir -p "$newconf"; cp -aT "$conf" "$newconf"; {RENAME_PATHS} "$newconf"/*.conf"#));
+            .then(|| format!(r#"mkdir -p "$newconf"; cp -aT "$conf" "$newconf"; {rename_paths} "$newconf"/*.conf"#));
         let user = quoted(&upgrade.install_user);
         let options = upgrade.initdb.as_deref().map_or_else(|| " OPTIONS".to_owned(), words);
+        let initdb = format!(
+            r#"[ -d "$new.new" ] || "$newbin/initdb" -D "$new.new" -U {user}{options} ${{wal:+--waldir="${{wal%/}}_{new}"}}"#
+        );
+        let discard_new = format!(r#"rm -rf "$new.new"/pg_tblspc/*/PG_{new}_* "$new.new"/pg_wal/* "$new.new""#);
         match verb {
             Verb::CheckUpgrade => {
                 let is_free = moves.then(|| r#"[ ! -e "$new" ] || rmdir "$new""#.to_owned());
                 let lines = [
                     ENTER.to_owned(),
                     FIND_WAL.to_owned(),
-                    format!(
-                        r#"[ -d "$new.new" ] || "$newbin/initdb" -D "$new.new" -U {user}{options} ${{wal:+--waldir="${{wal%/}}_{new}"}}"#
-                    ),
+                    initdb,
                     self.pg_upgrade(upgrade, "--check"),
                     "touch checked".to_owned(),
                 ];
@@ -196,10 +203,11 @@ impl HostCommands<'_> {
                         r#""$newbin/pg_ctl" -sD trial -l trial.log -o "-k '$work' -h '' -p 50433" -o {server} start"#
                     ),
                     &dump,
-                    // initdb has created that role already.
+                    // initdb has created that role already. pg_dumpall also quotes a name that is a keyword.
                     &format!(
-                        r#"grep -vxF {} trial/schema.sql | "$newbin/psql" -Xq -h "$work" -p 50433 -U {user} -d postgres -v ON_ERROR_STOP=1 >/dev/null"#,
-                        quoted(&format!("CREATE ROLE {};", upgrade.install_user))
+                        r#"grep -vxF -e {} -e {} trial/schema.sql | "$newbin/psql" -Xq -h "$work" -p 50433 -U {user} -d postgres -v ON_ERROR_STOP=1 >/dev/null"#,
+                        quoted(&format!("CREATE ROLE {};", identifier(&upgrade.install_user))),
+                        quoted(&format!("CREATE ROLE \"{}\";", upgrade.install_user))
                     ),
                 ])
             }
@@ -211,21 +219,33 @@ impl HostCommands<'_> {
             Verb::LockData => owned([NEED_STOPPED, LOCK]),
             Verb::UnlockData if moves => owned([r#"[ -d "$data" ] || mv -T "$new" "$data""#, UNLOCK]),
             Verb::UnlockData => owned([UNLOCK]),
-            // The script would delete the path of the old data, where the new ones may be by then.
             Verb::UpgradeData => vec![
                 ENTER.to_owned(),
+                "[ ! -e upgraded ] || exit 0".to_owned(),
+                // pg_upgrade cannot go on where it was interrupted. Until it has ended, no server has changed a linked file.
+                "if [ -e attempted ]; then".to_owned(),
+                format!("    {STOP_NEW}"),
+                format!("    {STOP}"),
+                format!("    {UNLOCK}"),
+                format!("    {discard_new}"),
+                "fi".to_owned(),
+                "touch attempted".to_owned(),
+                FIND_WAL.to_owned(),
+                initdb,
                 self.pg_upgrade(upgrade, "--jobs 4"),
+                // That script would delete the path of the old data, where the new ones may be by then.
                 "rm -f delete_old_cluster.sh".to_owned(),
                 r#"cp "$new.new/global/pg_control" upgraded"#.to_owned(),
             ],
             Verb::SwapData => {
                 let aside = (!moves).then(|| format!(r#"mv -T "$data" "$data.{old}""#));
                 let prepare = [
-                    r#"test -d "$new.new""#.to_owned(),
+                    r#"test -e "$work/upgraded""#.to_owned(),
+                    r#"[ -d "$new.new" ] || exit 0"#.to_owned(),
                     format!(r#"{FIND_SETTINGS} -exec cp -at "$new.new" {{}} +"#),
                     LOCK.to_owned(),
                 ];
-                let rename = moves.then(|| format!(r#"{RENAME_PATHS} "$new.new"/*.conf "$new.new"/*.json"#));
+                let rename = moves.then(|| format!(r#"{rename_paths} "$new.new"/*.conf "$new.new"/*.json"#));
                 let swap = aside.into_iter().chain(owned([r#"mv -T "$new.new" "$new""#]));
                 prepare.into_iter().chain(rename).chain(copy_config_dir).chain(swap).collect()
             }
@@ -252,18 +272,29 @@ impl HostCommands<'_> {
                     &format!(
                         r#"[ ! -e upgraded ] || {is_unused} || {{ echo 'The new version has run. The replicas still have the old data.'; false; }}"#
                     ),
+                    r#"if "$newbin/pg_ctl" -D "$dir" status; then "$newbin/pg_ctl" -D "$dir" -t 3600 stop; fi"#,
+                    STOP,
                     &format!(
                         r#"if [ -e upgraded ]; then [ -d "$new.new" ] || mv -T "$new" "$new.new"{back}; rm upgraded; fi"#
                     ),
                     UNLOCK,
                     r#"test -e "$data/global/pg_control""#,
-                    &format!(
-                        r#"[ ! -e checked ] || rm -rf "$new.new"/pg_tblspc/*/PG_{new}_* "$new.new"/pg_wal/* "$new.new" checked"#
-                    ),
+                    &format!("[ ! -e checked ] || {discard_new} checked attempted"),
                 ])
             }
             _ => Vec::new(),
         }
+    }
+
+    /// The command that replaces the old paths in the files that follow it.
+    fn rename_paths(&self, upgrade: &Upgrade) -> String {
+        let (old, new) = (&self.directories, self.directories.upgraded(upgrade.old, upgrade.new));
+        let substitution = |old: &str, new: &str| format!("s|{}|{}|g", escaped(old, r"\|.*[^$"), escaped(new, r"\|&"));
+        let mut script = substitution(&old.data_dir, &new.data_dir);
+        if old.config_dir != old.data_dir {
+            script += &format!("; {}", substitution(&old.config_dir, &new.config_dir));
+        }
+        format!("sed -i {}", quoted(&script))
     }
 
     fn pg_upgrade(&self, upgrade: &Upgrade, option: &str) -> String {

@@ -6,7 +6,6 @@ pub(crate) mod words;
 use crate::decision::plan::action::Verb;
 use crate::decision::plan::rebuild::{Rebuild, RebuildWork};
 use crate::decision::plan::step::Step;
-use crate::model::command::CommandTarget;
 use crate::model::restore_target::RestoreTarget;
 use crate::model::time::human_duration;
 use crate::parse::shell::quoted;
@@ -14,7 +13,7 @@ use crate::report::claims::ClaimDocument;
 use crate::report::document::{Cell, ROLLBACK};
 use crate::report::palette::Tone;
 use crate::report::plan::Report;
-use crate::report::plan::command::{Commands, host};
+use crate::report::plan::command::Commands;
 use crate::report::plan::rebuild::words::Note;
 use crate::rules::rebuild::{Concern, ConcernWeight, RebuildChecks};
 
@@ -89,8 +88,10 @@ impl Commands<'_> {
     }
 
     /// The command that runs such lines from its standard input.
-    pub(super) fn host_shell(step: &Step) -> String {
-        format!("ssh {} sudo -iu postgres sh -e", host(step))
+    ///
+    /// They can outlive a script that is killed, so the lock makes the next run wait for them. With `-o`, a server that they start does not hold it.
+    pub(super) fn host_shell(&self, step: &Step) -> String {
+        format!("{} sudo -iu postgres flock -o .patrolint.lock sh -e", self.ssh(step))
     }
 
     /// Those lines as a here-document. No program in them may read the rest of it.
@@ -101,10 +102,7 @@ impl Commands<'_> {
     /// The commands that save the dynamic configuration and remove the keys. patronictl asks for more if there is a leader, and fails.
     pub(super) fn reset(&self, step: &Step) -> Vec<String> {
         let Some(rebuild) = self.rebuild.filter(|_| step.action.verb == Verb::ResetDcs) else { return Vec::new() };
-        let target = CommandTarget {
-            configuration: Some(self.config.clone()),
-            ..CommandTarget::of_scope(self.scope, self.group)
-        };
+        let target = self.target_on_this_host();
         let file = format!("~/{}", quoted(&format!("dynamic-{}.yml", rebuild.tag)));
         let save = format!("[ -s {file} ] || (umask 077; {} >{file})", target.patronictl("show-config", ""));
         let remove =
