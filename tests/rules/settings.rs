@@ -205,7 +205,7 @@ fn mistakes_are_named_with_what_was_meant() {
         "patrolint.yml: severity: there is no rule or group pg-hba-trsut\nhelp: did you mean pg-hba-trust?",
     );
     check("profile: cii\n", "patrolint.yml:1:10: there is no profile cii\nhelp: did you mean ci?");
-    check("patroni_version: four\n", "patrolint.yml:1:18: 'four' is not a Patroni version; write it like 4.0.6");
+    check("patroni_version: four\n", "patrolint.yml:1:18: this is not a Patroni version; write it like 4.0.6");
     check(
         "allow: [{rule: a, reason: b, until: soon}]\n",
         "patrolint.yml:1:37: soon is not a date: write it like 2027-03-31",
