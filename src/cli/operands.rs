@@ -60,7 +60,10 @@ impl Operands {
 
     fn split(input: &InputOptions, is_member: impl Fn(&str) -> bool) -> Self {
         let is_file = |word: &String| is_path(word) || (Path::new(word).exists() && !is_member(word));
-        let (paths, members) = input.paths.iter().cloned().partition(is_file);
+        let (paths, lists): (Vec<String>, Vec<String>) = input.paths.iter().cloned().partition(is_file);
+        // People write db2,db3 as in other options.
+        let members =
+            lists.iter().flat_map(|list| list.split(',')).filter(|word| !word.is_empty()).map(str::to_owned).collect();
         Self { members, input: InputOptions { paths, ..input.clone() }.with_state() }
     }
 

@@ -1,10 +1,11 @@
 //! The one place that decides which cluster a command line is about, and which of the options that `init` has saved apply.
 //!
-//! In this order, the cluster is that of: a path, `-c`, `--dcs` or `-n`; `PATRONICTL_CONFIG_FILE`; `init`; the Patroni on this host.
+//! In this order, the cluster is that of: a path, `-c`, `--dcs` or `-n`; patronictl's variables; `init`; the Patroni on this host.
 //! Saved options never go with another cluster than their own, and an option on the command line replaces the saved one.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
 
@@ -20,6 +21,9 @@ use crate::input::online::{discovery, standard_input};
 const COMMANDS: [&str; 10] =
     ["capture", "diagnose", "diff", "init", "plan", "predict", "quorum", "report", "status", "wait"];
 
+/// The variable that patronictl reads in place of `--dcs`.
+const DCS_VARIABLE: &str = "DCS_URL";
+
 /// The options to add to a command line, so that it reads the cluster that `init` has set up.
 ///
 /// # Errors
@@ -28,32 +32,38 @@ const COMMANDS: [&str; 10] =
 pub(super) fn saved_options(root: &Command, matches: &ArgMatches) -> Result<Vec<OsString>, Failure> {
     let Some(line) = GivenOptions::of(root, matches).filter(GivenOptions::may_use_site) else { return Ok(Vec::new()) };
     let mut clusters = site::initialised_clusters()?;
-    clusters.retain(|scope, _| line.values("scope").all(|wanted| wanted == *scope));
     if clusters.is_empty() || line.has_input(&clusters) {
         return Ok(Vec::new());
     }
     line.refuse_unread_standard_input()?;
+    let all_names = Vec::from_iter(clusters.keys().cloned()).join(", ");
+    clusters.retain(|scope, _| line.values("scope").all(|wanted| wanted == *scope));
     if let Some(location) = line.location() {
-        clusters.retain(|_, saved| saved.location() == location);
-        if clusters.is_empty() {
-            // The command still means a live cluster, which is now that of the variable.
-            return Ok(line.without_given(["--online".to_owned()]));
+        if clusters.values().all(|saved| saved.location() != location) {
+            return Ok(line.without_given(line.options_of_variables(&clusters)));
         }
+        clusters.retain(|_, saved| saved.location() == location);
     }
-    if 1 < clusters.len() {
-        if line.reads_own_host() && discovery::discover().is_ok() {
+    if clusters.len() != 1 {
+        if line.name == "init" || (line.reads_own_host() && discovery::discover().is_ok()) {
             return Ok(Vec::new());
         }
-        let names = Vec::from_iter(clusters.into_keys()).join(", ");
-        return Err(
-            Failure::new("init has set up several clusters").with_help(format!("select one with --scope: {names}"))
-        );
+        let failure = match line.values("scope").next() {
+            Some(scope) => Failure::new(format!("init has not set up cluster {scope}")),
+            None => Failure::new("init has set up several clusters"),
+        };
+        return Err(failure
+            .with_help(format!("select a saved one with --scope: {all_names}\nfor another one, add -c or --dcs")));
     }
     let (scope, saved) = clusters.pop_first().expect("one cluster is left");
     let words = saved.init.unwrap_or_default();
     line.refuse_unknown_options(&words, &scope)?;
     let selection = ["--from-site".to_owned(), format!("--scope={scope}")];
     Ok(line.without_given(selection.into_iter().chain(words)))
+}
+
+fn dcs_of_variable() -> Option<String> {
+    std::env::var(DCS_VARIABLE).ok().filter(|url| !url.is_empty())
 }
 
 fn has_option(command: &Command, name: &str) -> bool {
@@ -97,13 +107,12 @@ impl<'a> GivenOptions<'a> {
     fn may_use_site(&self) -> bool {
         let has_paths =
             self.values("paths").chain(self.values("before")).any(|word| !self.takes_members() || is_path(&word));
-        let names_location = LOCATION_OPTIONS.iter().any(|name| self.has(name));
         // With this command line another patrolint reads a member. The member must not read the others in turn.
         let is_remote_capture = self.name == "capture" && self.has("since") && self.values("output").eq(["-"]);
         match self.name {
             // Its paths are the files of proxies, and a second run adds to the first.
             "init" => true,
-            _ if has_paths || names_location || is_remote_capture => false,
+            _ if has_paths || self.names_location() || is_remote_capture => false,
             name => COMMANDS.contains(&name) && !["all-scopes", "fleet", "mark-key"].iter().any(|name| self.has(name)),
         }
     }
@@ -119,19 +128,42 @@ impl<'a> GivenOptions<'a> {
         self.takes_members() && self.values("paths").any(|word| Path::new(&word).exists() && !is_member(&word))
     }
 
-    /// Where the user says that the cluster is, in options or in patronictl's variable.
+    /// Where the user says that the cluster is: in options, or else in patronictl's variables.
     fn location(&self) -> Option<Location> {
         let options = LOCATION_OPTIONS.into_iter().flat_map(|name| self.values(name).map(move |it| located(name, &it)));
-        let location = Location::from_iter(options);
+        let mut location = Location::from_iter(options);
         if location.is_empty() {
-            return discovery::configuration_of_variable().map(|path| Location::from([located("config", &path)]));
+            location.extend(discovery::configuration_of_variable().map(|path| located("config", &path)));
+            location.extend(dcs_of_variable().map(|url| located("dcs", &url)));
         }
-        Some(location)
+        Some(location).filter(|location| !location.is_empty())
+    }
+
+    /// The options that lead to the cluster that patronictl would act on. The command still means a live cluster.
+    fn options_of_variables(&self, clusters: &BTreeMap<String, ClusterOptions>) -> Vec<String> {
+        let mut options = vec!["--online".to_owned()];
+        let Some(url) = dcs_of_variable().filter(|_| !self.names_location()) else { return options };
+        let _ = writeln!(io::stderr(), "using the DCS in {DCS_VARIABLE} instead of the saved one");
+        options.push(format!("--dcs={url}"));
+        match (discovery::configuration_of_variable(), Vec::from_iter(clusters).as_slice()) {
+            (Some(path), _) => options.push(format!("--config={path}")),
+            // As for patronictl, the variable replaces only the DCS.
+            (None, [(scope, saved)]) => {
+                options.push(format!("--scope={scope}"));
+                options.extend(saved.init.iter().flatten().filter(|word| split(word).0 == "config").cloned());
+            }
+            (None, _) => {}
+        }
+        options
+    }
+
+    fn names_location(&self) -> bool {
+        LOCATION_OPTIONS.iter().any(|name| self.has(name))
     }
 
     /// Whether the command looks for this host's Patroni if nothing else names a cluster.
     fn reads_own_host(&self) -> bool {
-        ["capture", "init", "status"].contains(&self.name) || self.has("online") || self.has("ssh")
+        ["capture", "status"].contains(&self.name) || self.has("online") || self.has("ssh")
     }
 
     /// A log or a dump in a pipe is about some cluster, and the answer would be about the saved one.

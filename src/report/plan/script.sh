@@ -179,8 +179,10 @@ duration() {
         echo "$1 s"
     elif [ "$1" -lt 7200 ]; then
         echo "$(($1 / 60)) min"
-    else
+    elif [ "$1" -lt 172800 ]; then
         echo "$(($1 / 3600)) h $(($1 % 3600 / 60)) min"
+    else
+        echo "$(($1 / 86400)) days"
     fi
 }
 

@@ -42,11 +42,12 @@ impl Cluster {
             let mut status = json!({
                 "state": "running", "role": role, "server_version": 150_008, "timeline": 2,
                 "database_system_identifier": SYSTEM_ID, "patroni": {"version": "4.1.5", "scope": scope, "name": name},
-                "xlog": {"location": 500, "received_location": 500, "replayed_location": 500},
             });
             if role == "replica" {
                 (key["replication_state"], status["replication_state"]) = (json!("streaming"), json!("streaming"));
+                status["xlog"] = json!({"received_location": 500, "replayed_location": 500});
             } else {
+                status["xlog"] = json!({"location": 500});
                 status["replication"] =
                     json!([{"application_name": "db2", "state": "streaming", "sync_state": "async"}]);
             }
@@ -153,6 +154,7 @@ fn a_word_that_names_a_member_or_its_host_is_that_member() {
         assert_eq!(subjects(&desk.plan(&format!("reboot {words}")), "reboot"), ["db2"], "{words}");
     }
     assert_eq!(subjects(&desk.plan("reboot db2/ saved.tar.zst"), "reboot").len(), 2);
+    assert_eq!(subjects(&desk.plan("reboot db1,db2"), "reboot").len(), 2);
     assert_eq!(subjects(&desk.plan("reinit db2.invalid"), "reinit"), ["db2"]);
     for line in ["plan reboot db9.invalid", "plan recover --lost db9", "plan start --leader db9", "predict crash db9"] {
         assert!(desk.run(&format!("{line} --no-sql")).exits(2).stderr.contains("db9"), "{line}");
@@ -168,6 +170,10 @@ fn what_the_user_says_outranks_the_saved_cluster() {
     let plan: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
     assert_eq!(plan["identity"]["dcs_servers"], json!([staging.dcs]));
     assert!(plan["way_in"].as_str().is_some_and(|options| options.contains(&configuration)), "{}", plan["way_in"]);
+
+    let run = finish(desk.command("plan stop --no-sql --format json").env("DCS_URL", staging.url())).exits(0);
+    assert!(run.stdout.contains(&staging.dcs) && !run.stdout.contains(&orders.dcs), "{}", run.stdout);
+    assert!(desk.run("plan stop --scope billing").exits(2).stderr.contains("orders"));
 
     let billing = Cluster::start("billing", "invalid");
     let other_member = desk.run(&format!("plan stop --no-sql --member-url {}", billing.leader_url)).exits(2);
