@@ -114,9 +114,11 @@ fn gates() {
         system_identifier: "7711195963344859100".to_owned(),
         server_version: None,
         tags: Tags::default(),
+        site: None,
+        follows_source: false,
     };
     let (primary, replica) = (node(true), node(false));
-    let request = Request { leader: Some("pg1".to_owned()), candidate: None, scheduled_at: None };
+    let request = Request { leader: Some("pg1".to_owned()), candidate: None, ..Request::default() };
     let key = FailoverKey { leader: request.leader.clone(), ..FailoverKey::default() };
     let requested = Cluster { failover: Some(key), ..cluster.clone() };
     let free = Cluster { leader: None, ..requested.clone() };
@@ -185,7 +187,7 @@ fn snapshots() {
     const COUNT: usize = 10_000;
     let question = Question::Change {
         kind: Kind::Switchover,
-        request: Request { leader: Some("pg1".to_owned()), candidate: Some("pg2".to_owned()), scheduled_at: None },
+        request: Request { leader: Some("pg1".to_owned()), candidate: Some("pg2".to_owned()), ..Request::default() },
         via: Via::Ctl,
     };
     let run = |count: usize| {

@@ -318,6 +318,7 @@ impl Arguments {
                 let request = Request {
                     leader: switchover.leader.clone(),
                     candidate: candidate(&switchover.candidate),
+                    site: None,
                     scheduled_at: switchover.scheduled_at.clone(),
                 };
                 change(Kind::Switchover, request, switchover.via.via)
@@ -326,6 +327,7 @@ impl Arguments {
                 let request = Request {
                     leader: failover.leader.clone(),
                     candidate: candidate(&failover.candidate),
+                    site: None,
                     scheduled_at: None,
                 };
                 change(Kind::Failover, request, failover.via.via)

@@ -38,6 +38,8 @@ pub struct Request {
     pub leader: Option<String>,
     /// `candidate`
     pub candidate: Option<String>,
+    /// `site`, which the REST API reads since 5.0.0.
+    pub site: Option<String>,
     /// `scheduled_at`
     pub scheduled_at: Option<String>,
 }
@@ -51,6 +53,11 @@ impl Request {
     /// `candidate`, if it is not empty.
     pub fn candidate(&self) -> Option<&str> {
         self.candidate.as_deref().filter(|text| !text.is_empty())
+    }
+
+    /// `site`, if it is not empty and no candidate takes precedence.
+    pub fn site(&self) -> Option<&str> {
+        self.site.as_deref().filter(|text| !text.is_empty() && self.candidate().is_none())
     }
 
     /// `scheduled_at`, if it is not empty.
@@ -68,6 +75,7 @@ impl Request {
         FailoverKey {
             leader: name(self.leader()),
             candidate: name(self.candidate()),
+            site: name(self.site()),
             scheduled_at,
             odd_candidate: None,
         }
@@ -75,7 +83,7 @@ impl Request {
 
     /// Whether the JSON object has no key at all.
     pub fn is_empty(&self) -> bool {
-        self.leader.is_none() && self.candidate.is_none() && self.scheduled_at.is_none()
+        self.leader.is_none() && self.candidate.is_none() && self.site.is_none() && self.scheduled_at.is_none()
     }
 }
 

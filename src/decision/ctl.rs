@@ -151,6 +151,7 @@ fn decide(
         request: Request {
             leader: leader.filter(|_| kind == Kind::Switchover || !tells_apart).map(str::to_owned),
             candidate: request.candidate.clone(),
+            site: request.site().filter(|_| kind == Kind::Switchover).map(str::to_owned),
             scheduled_at: at,
         },
         to,

@@ -428,6 +428,8 @@ mod tests {
             system_identifier: String::new(),
             server_version: None,
             tags: Tags::default(),
+            site: None,
+            follows_source: false,
         };
         let rows = world.rows.split(',').filter(|row| !row.trim().is_empty()).map(|row| {
             let fields: Vec<&str> = row.split_whitespace().collect();

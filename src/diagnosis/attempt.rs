@@ -210,6 +210,7 @@ impl<'m> Finder<'m> {
                 *request = Request {
                     leader: field("leader"),
                     candidate: field("candidate"),
+                    site: field("site"),
                     scheduled_at: field("scheduled_at"),
                 };
             }

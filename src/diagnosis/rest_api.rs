@@ -79,6 +79,7 @@ fn reachable(nofailover: bool, watchdog_failed: bool) -> MemberStatus {
         replayed: 0,
         timeline: ReportedTimeline::Known(1),
         tags: Ok(Tags::default().with(Restriction::NoFailover, nofailover)),
+        site: None,
         watchdog_failed,
     }
 }

@@ -19,6 +19,7 @@ use crate::input::source_map::NOWHERE;
 use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::cluster::{
     Answers, Cluster, FailoverKey, LocalState, Member, MemberStatus, Raised, Restriction, Silence, SyncKey, Tags,
+    site_in,
 };
 use crate::model::command::CommandTarget;
 use crate::model::config::global::{GlobalConfig, SupposedSetting};
@@ -807,6 +808,9 @@ fn answer_by_key(member: &Member, key: &DcsKey, version: PatroniVersion) -> Node
             put(&mut answer, "timeline", Value::Int(timeline));
         }
     }
+    if let Some(site) = &member.site {
+        put(&mut answer, "site", Value::String(site.into()));
+    }
     if let Some(tags) = key.json.as_deref().and_then(|json| json.get("tags")) {
         put(&mut answer, "tags", tags.value.clone());
     }
@@ -827,6 +831,8 @@ fn local_by_key(member: Option<&Member>) -> LocalState {
         system_identifier: String::new(),
         server_version: None,
         tags: published(member.map(|member| &member.tags)),
+        site: member.and_then(|member| member.site.clone()),
+        follows_source: role == Some("standby_leader"),
     }
 }
 
@@ -854,6 +860,8 @@ fn local_by_rest(json: &Node, status: &MemberStatus) -> LocalState {
         system_identifier: json.get("database_system_identifier").and_then(Node::as_str).unwrap_or_default().to_owned(),
         server_version: int(json.get("server_version")).and_then(|version| u32::try_from(version).ok()),
         tags,
+        site: site_in(json.get("site")),
+        follows_source: role == Some("standby_leader"),
     }
 }
 

@@ -237,6 +237,18 @@ pub enum Behaviour {
     DcsLossCancelsActions,
     /// `PATRONI_<section>_USERNAME` and `PATRONI_<section>_PASSWORD` count without another variable of the section.
     CredentialVariablesStandAlone,
+    /// Members have a `site`. The leader race prefers the last leader's site, and a switchover can name a site.
+    Sites,
+    /// `synchronous_cross_site` exists.
+    CrossSiteSync,
+    /// `primary_race_backoff` exists.
+    RaceBackoff,
+    /// After a manual failover to an unfit candidate, synchronous mode without a leader in `/sync` restricts no member.
+    EmptySyncRestrictsNoSubstitute,
+    /// In pause the former leader of a standby cluster takes the free lock.
+    PausedStandbyLeaderReturns,
+    /// A switchover that takes too long is reported as possibly still in progress.
+    UnknownResultIsExplained,
 }
 
 impl Behaviour {
@@ -1057,6 +1069,54 @@ pub const TABLE: &[Row] = &[
         source: "patroni/config.py, Config._build_environment_configuration",
         pull_request: None,
         releases: &[(v(4, 1, 6), None)],
+    },
+    Row {
+        behaviour: Behaviour::Sites,
+        name: "sites",
+        summary: "of members with the same WAL position, those in the last leader's site win before failover_priority counts; a switchover can name a site",
+        source: "patroni/ha.py, Ha._is_healthiest_node",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::CrossSiteSync,
+        name: "cross-site-sync",
+        summary: "synchronous_cross_site decides from which sites the leader takes its synchronous standbys",
+        source: "patroni/postgresql/sync.py, SyncHandler.current_state",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::RaceBackoff,
+        name: "race-backoff",
+        summary: "with primary_race_backoff, replicas put off the leader race for as long as they still receive WAL",
+        source: "patroni/ha.py, Ha.process_unhealthy_cluster",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::EmptySyncRestrictsNoSubstitute,
+        name: "empty-sync-restricts-no-substitute",
+        summary: "in synchronous mode without a leader in /sync, any member may stand in for an unfit candidate",
+        source: "patroni/ha.py, Ha.manual_failover_process_no_leader",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::PausedStandbyLeaderReturns,
+        name: "paused-standby-leader-returns",
+        summary: "in a paused standby cluster, the member that replicates from the source takes the free leader key",
+        source: "patroni/ha.py, Ha.is_healthiest_node",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::UnknownResultIsExplained,
+        name: "unknown-result-is-explained",
+        summary: "the REST API and patronictl report a slow switchover as possibly still in progress, not as failed",
+        source: "patroni/api.py, RestApiHandler.poll_failover_result",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
     },
 ];
 

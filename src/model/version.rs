@@ -125,6 +125,7 @@ pub const KNOWN_RELEASES: &[PatroniVersion] = releases! {
     3 . 3: 0 1 2 3 4 5 6 7 8 9 10 11;
     4 . 0: 0 1 2 3 4 5 6 7 8 9 10 11;
     4 . 1: 0 1 2 3 4 5 6;
+    5 . 0: 0;
 };
 
 #[cfg(test)]

@@ -29,7 +29,7 @@ const NEW_YEAR: f64 = 1_893_456_000.0;
 
 fn question(kind: Kind, via: Via, leader: &str, candidate: &str, at: &str) -> Question {
     let given = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
-    let request = Request { leader: given(leader), candidate: given(candidate), scheduled_at: given(at) };
+    let request = Request { leader: given(leader), candidate: given(candidate), site: None, scheduled_at: given(at) };
     Question::Change { kind, request, via }
 }
 

@@ -185,6 +185,7 @@ fn question(action: &Value) -> Question {
             let request = Request {
                 leader: option("--leader"),
                 candidate: option("--candidate"),
+                site: option("--site"),
                 scheduled_at: option("--scheduled"),
             };
             Question::Change { kind, request, via: Via::Ctl }
@@ -195,6 +196,7 @@ fn question(action: &Value) -> Question {
             let request = Request {
                 leader: field(&body["leader"]),
                 candidate: field(&body["candidate"]),
+                site: field(&body["site"]),
                 scheduled_at: field(&body["scheduled_at"]),
             };
             Question::Change { kind, request, via: Via::Api }
@@ -304,7 +306,7 @@ fn questions(truth: &Value, action: &Value) -> Vec<Question> {
     let members = action["before"]["members"].as_object().into_iter().flatten().map(|(name, _)| name);
     let others = members.filter(|name| Some(name.as_str()) != world.leader.as_deref());
     let requests = others.flat_map(|name| {
-        let request = Request { leader: world.leader.clone(), candidate: Some(name.clone()), scheduled_at: None };
+        let request = Request { leader: world.leader.clone(), candidate: Some(name.clone()), ..Request::default() };
         let switchover = Question::Change { kind: Kind::Switchover, request, via: Via::Api };
         [switchover, Question::failover_to(name)]
     });

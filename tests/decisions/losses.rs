@@ -26,7 +26,7 @@ fn losses(snapshot: &ClusterSnapshot, question: &Question) -> Losses {
 
 fn change(kind: Kind, candidate: &str) -> Question {
     let leader = (kind == Kind::Switchover).then(|| "pg01".to_owned());
-    let request = Request { leader, candidate: Some(candidate.to_owned()), scheduled_at: None };
+    let request = Request { leader, candidate: Some(candidate.to_owned()), ..Request::default() };
     Question::Change { kind, request, via: Via::Ctl }
 }
 

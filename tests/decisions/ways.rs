@@ -175,7 +175,7 @@ fn questions(input: &Input) -> Vec<Question> {
     let request = |candidate: &str| Request {
         leader: input.leader.clone(),
         candidate: Some(candidate.to_owned()),
-        scheduled_at: None,
+        ..Request::default()
     };
     let switchover =
         |candidate: &str| Question::Change { kind: Kind::Switchover, request: request(candidate), via: Via::Ctl };

@@ -253,12 +253,13 @@ impl Race {
 fn returning_status(world: &World, leader: &str) -> MemberStatus {
     let lsn = world.nodes.get(leader).map_or(0, |node| node.local.lsn);
     match world.nodes.get(leader).map(WorldNode::status) {
-        Some(MemberStatus::Reachable { timeline, tags, watchdog_failed, .. }) => MemberStatus::Reachable {
+        Some(MemberStatus::Reachable { timeline, tags, site, watchdog_failed, .. }) => MemberStatus::Reachable {
             in_recovery: true,
             wal_position: lsn,
             replayed: lsn,
             timeline: timeline.clone(),
             tags: tags.clone(),
+            site: site.clone(),
             watchdog_failed: *watchdog_failed,
         },
         Some(unreachable @ MemberStatus::Unreachable(_)) => unreachable.clone(),

@@ -141,7 +141,7 @@ fn set_node_count(world: &mut World, count: i128) {
 
 /// A request for now.
 pub(super) fn immediate(leader: Option<&str>, candidate: Option<&str>) -> Request {
-    Request { leader: leader.map(str::to_owned), candidate: candidate.map(str::to_owned), scheduled_at: None }
+    Request { leader: leader.map(str::to_owned), candidate: candidate.map(str::to_owned), ..Request::default() }
 }
 
 /// The nodes that a question takes away, if the leader is among them.

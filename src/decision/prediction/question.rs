@@ -69,7 +69,7 @@ impl Question {
 
     /// Would `patronictl failover --candidate` go through?
     pub fn failover_to(candidate: &str) -> Self {
-        let request = Request { leader: None, candidate: Some(candidate.to_owned()), scheduled_at: None };
+        let request = Request { leader: None, candidate: Some(candidate.to_owned()), ..Request::default() };
         Self::Change { kind: Kind::Failover, request, via: Via::Ctl }
     }
 

@@ -226,6 +226,8 @@ impl<'a> Contest<'a> {
             system_identifier: String::new(),
             server_version: None,
             tags: Tags::default(),
+            site: None,
+            follows_source: false,
         };
         let view = View { old_cluster, ..View::of(reading, &cluster, "", &local, self.world.now) };
         let Ok(outsider) = Comparison::with_members(&view) else { return 0 };

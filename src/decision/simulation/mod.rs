@@ -233,6 +233,8 @@ impl Simulation {
             system_identifier: cluster.initialize.clone().unwrap_or_default(),
             server_version: node.upkeep.server_version,
             tags: node.tags.clone().of_own_process(node.behaviours),
+            site: node.published_site(),
+            follows_source: node.follows_source,
         };
         let old_cluster = node.old_cluster.as_ref().unwrap_or(cluster);
         let (name, behaviours) = (&node.name, node.behaviours);
@@ -264,6 +266,7 @@ impl Simulation {
                 replayed: wal_position,
                 timeline: ReportedTimeline::Known(self.wal.timeline(node.position)),
                 tags: Ok(node.published_tags(self.nodes[me].behaviours)),
+                site: node.published_site(),
                 watchdog_failed: node.watchdog == Watchdog::Missing,
             };
             answers.set(&named.name, status);

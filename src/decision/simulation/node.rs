@@ -10,7 +10,7 @@ use crate::decision::standby_names::StandbyNames;
 use crate::decision::sync_standbys::SyncHandler;
 use crate::decision::sync_step::SyncStep;
 use crate::evidence::upkeep::Upkeep;
-use crate::model::behaviour::Behaviours;
+use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::cluster::{Cluster, Raised, Restriction, Tags};
 use crate::model::config::global::GlobalConfig;
 use crate::model::version::PatroniVersion;
@@ -24,6 +24,8 @@ pub struct Node {
     pub release: PatroniVersion,
     /// The tags of its configuration.
     pub tags: Tags,
+    /// The `site` of its configuration.
+    pub site: Option<String>,
     /// What maintenance changes or depends on.
     pub upkeep: Upkeep,
     /// The state of its Patroni.
@@ -219,6 +221,11 @@ impl Node {
     pub(super) fn published_tags(&self, behaviours: Behaviours) -> Tags {
         let tags = self.tags.clone().of_own_process(self.behaviours).of_own_process(behaviours);
         if self.process.declines_sync { tags.with(Restriction::NoSync, true) } else { tags }
+    }
+
+    /// Its site, if its release reads that setting.
+    pub(super) fn published_site(&self) -> Option<String> {
+        self.site.clone().filter(|_| self.behaviours.has(Behaviour::Sites))
     }
 
     /// `server_version_num`; if no input shows it, that of a release with every feature that Patroni uses.

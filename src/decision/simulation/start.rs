@@ -92,6 +92,7 @@ impl Simulation {
             name: name.to_owned(),
             release: model.map_or_else(PatroniVersion::newest, |model| model.release),
             tags: like.map_or_else(Tags::default, |like| like.tags.clone()),
+            site: like.and_then(|like| like.site.clone()),
             upkeep: like.map_or_else(Upkeep::default, |like| like.upkeep.clone()),
             patroni: Daemon::Down,
             postgres: like.map_or(Postgres::Empty, |_| Postgres::Stopped),
@@ -126,6 +127,7 @@ impl Simulation {
         let reading = self.store.read_by(world.read_by(seen).behaviours());
         let node = &mut self.nodes[me];
         (node.release, node.behaviours, node.tags) = (seen.version(), reading.behaviours, seen.local.tags.clone());
+        node.site.clone_from(&seen.local.site);
         (node.config, node.old_cluster) = (Arc::clone(&reading.config), Some(Arc::clone(&reading.cluster)));
         let runs = seen.local.running || seen.serves_api && seen.unreached.is_none();
         node.patroni = if runs { Daemon::Running } else { Daemon::Down };

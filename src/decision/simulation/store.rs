@@ -183,6 +183,7 @@ impl Simulation {
             let member = Member {
                 api_url: Some(node.name.clone()),
                 tags: Ok(node.published_tags(behaviours)),
+                site: node.published_site(),
                 state: Some(if node.runs() { "running" } else { "stopped" }.to_owned()),
                 ..Member::load(&node.name, "", None, behaviours)
             };

@@ -25,6 +25,7 @@ impl RequestCommand {
         let mut request = Request {
             leader: value(&["--leader", "--master", "--primary", "\"leader\""]),
             candidate: value(&["--candidate", "\"candidate\"", "\"member\""]),
+            site: value(&["--site", "\"site\""]),
             scheduled_at: value(&["--scheduled", "\"scheduled_at\""]).filter(|time| time != "now"),
         };
         let mut has_whole_request =

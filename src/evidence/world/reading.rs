@@ -96,6 +96,8 @@ impl Change {
         match self {
             Self::Leader(name) => {
                 loaded.leader = Some(name.clone());
+                let site = loaded.member(name).and_then(|leader| leader.site.clone());
+                loaded.current_site = site.filter(|_| behaviours.has(Behaviour::Sites));
                 if let Some(raised) = loaded.member(name).and_then(|leader| leader.shapeless.clone()) {
                     *cluster = Err(raised);
                 }

@@ -1,5 +1,6 @@
 //! `/failover`: a requested or scheduled switchover or failover.
 
+use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::cluster::Raised;
 use crate::model::time::{ParsedTime, parse_time};
 use crate::parse::python;
@@ -14,6 +15,8 @@ pub struct FailoverKey {
     pub leader: Option<String>,
     /// `member`: the candidate.
     pub candidate: Option<String>,
+    /// `site`: where the new leader should be. Releases before 5.0.0 do not read it.
+    pub site: Option<String>,
     /// `scheduled_at`
     pub scheduled_at: Option<ScheduledAt>,
     /// What comparing the candidate in any case of letters raises because it is not a string.
@@ -67,7 +70,7 @@ impl FailoverKey {
     /// # Errors
     ///
     /// `scheduled_at` is no time.
-    pub fn load(text: &str, json: Option<&Node>) -> Result<Self, Raised> {
+    pub fn load(text: &str, json: Option<&Node>, behaviours: Behaviours) -> Result<Self, Raised> {
         let Some(json) = json else {
             let mut parts = text.split(':').map(|part| python::strip(part).to_owned());
             let leader = parts.next().filter(|_| !text.is_empty());
@@ -95,12 +98,13 @@ impl FailoverKey {
         let odd_candidate = candidate
             .filter(|value| !matches!(value, Value::String(_)))
             .map(|value| Raised::no_attribute(value, "lower"));
-        Ok(Self { leader: name("leader"), candidate: name("member"), scheduled_at, odd_candidate })
+        let site = name("site").filter(|_| behaviours.has(Behaviour::Sites));
+        Ok(Self { leader: name("leader"), candidate: name("member"), site, scheduled_at, odd_candidate })
     }
 
     /// Whether the key contains a request: Patroni leaves `{}` behind when it is done.
     pub fn is_requested(&self) -> bool {
-        self.leader().is_some() || self.candidate().is_some()
+        self.leader().is_some() || self.candidate().is_some() || self.site.is_some()
     }
 
     /// `leader`, empty counts as none.

@@ -26,4 +26,8 @@ pub struct LocalState {
     pub server_version: Option<u32>,
     /// The tags of its own configuration.
     pub tags: Tags,
+    /// The `site` of its own configuration.
+    pub site: Option<String>,
+    /// In a standby cluster, its PostgreSQL is set up to replicate from the source, as that of the standby leader is.
+    pub follows_source: bool,
 }

@@ -1,7 +1,7 @@
 //! Members and their tags.
 
 use crate::model::behaviour::{Behaviour, Behaviours};
-use crate::model::cluster::Raised;
+use crate::model::cluster::{Raised, site_in};
 use crate::parse::python;
 use crate::parse::tree::{Mapping, Node, Value};
 
@@ -16,6 +16,8 @@ pub struct Member {
     pub api_url: Option<String>,
     /// `tags`, or the exception that looking at a tag raises.
     pub tags: Result<Tags, Raised>,
+    /// `site`, which members publish since 5.0.0.
+    pub site: Option<String>,
     /// `role`, as written.
     pub role: Option<String>,
     /// `state`, as written.
@@ -48,6 +50,7 @@ impl Member {
             name: name.to_owned(),
             api_url: api_url.filter(|url| !url.is_empty()),
             tags: shapeless.clone().map_or_else(|| Tags::read(data.get("tags"), behaviours), Err),
+            site: site_in(data.get("site")),
             role: string("role"),
             state: string("state"),
             lsn: int("xlog_location"),

@@ -67,6 +67,8 @@ pub struct Cluster {
     pub leader: Option<String>,
     /// `optime` of `/status`, or `/optime/leader`: WAL position of the leader in bytes as last written; 0 if unknown.
     pub last_lsn: i128,
+    /// `current_site` of `/status`: the site of the last leader. Releases before 5.0.0 do not read it.
+    pub current_site: Option<String>,
     /// The members in the order of their keys.
     pub members: Members,
     /// `/failover`
@@ -125,8 +127,14 @@ impl Cluster {
             initialize: text(initialize),
             leader: text(leader),
             last_lsn: last_lsn(status, optime, behaviours)?,
+            current_site: status
+                .or(optime)
+                .filter(|_| behaviours.has(Behaviour::Sites))
+                .and_then(|key| site_in(key.json.as_deref()?.get("current_site"))),
             members: members.into(),
-            failover: failover.map(|key| FailoverKey::load(&key.value.0, key.json.as_deref())).transpose()?,
+            failover: failover
+                .map(|key| FailoverKey::load(&key.value.0, key.json.as_deref(), behaviours))
+                .transpose()?,
             sync: SyncState::load(sync.and_then(|key| key.json.as_deref()), behaviours)?,
             timeline,
             switchpoints: Arc::new(switchpoints(history_json).unwrap_or_default()),
@@ -151,6 +159,11 @@ impl Cluster {
     pub(crate) fn shared_timeline(&self, timeline: i128) -> i128 {
         if self.timeline == 0 { timeline } else { timeline.min(self.timeline) }
     }
+}
+
+/// The site that a field of a key or of a REST answer names; an empty value names none.
+pub(crate) fn site_in(field: Option<&Node>) -> Option<String> {
+    field.map(|node| &node.value).filter(|site| python::truthy(site)).map(python::str)
 }
 
 /// The position of the leader: `Status.from_node(…).last_lsn` since 3.2.0; before, the loaders read it themselves, and

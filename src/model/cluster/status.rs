@@ -1,7 +1,7 @@
 //! What a member's REST API reports.
 
 use crate::model::behaviour::{Behaviour, Behaviours};
-use crate::model::cluster::{Raised, Tags};
+use crate::model::cluster::{Raised, Tags, site_in};
 use crate::parse::python;
 use crate::parse::tree::{Mapping, Node, Value};
 
@@ -24,6 +24,8 @@ pub enum MemberStatus {
         timeline: ReportedTimeline,
         /// `tags`
         tags: Result<Tags, Raised>,
+        /// `site`, which members report since 5.0.0.
+        site: Option<String>,
         /// `watchdog_failed`
         watchdog_failed: bool,
     },
@@ -155,6 +157,7 @@ impl MemberStatus {
             replayed: replayed.unwrap_or(0),
             timeline: timeline(data),
             tags: Tags::read(data.get("tags"), behaviours),
+            site: site_in(data.get("site")),
             watchdog_failed: data.get("watchdog_failed").is_some_and(|node| python::truthy(&node.value)),
         }
     }

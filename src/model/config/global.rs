@@ -1,6 +1,7 @@
 //! The dynamic configuration as the decisions see it.
 
 use crate::model::behaviour::{Behaviour, Behaviours};
+use crate::model::config::cross_site::CrossSiteMode;
 use crate::model::config::effective::merge::dynamic_settings;
 use crate::model::config::slots::SlotSettings;
 use crate::parse::python;
@@ -33,6 +34,10 @@ pub struct GlobalConfig {
     pub synchronous_mode_strict: bool,
     /// `synchronous_node_count`, from 3.0.3 on at least 1 in strict mode.
     pub synchronous_node_count: i128,
+    /// `synchronous_cross_site`; [`CrossSiteMode::Any`] before 5.0.0.
+    pub synchronous_cross_site: CrossSiteMode,
+    /// `primary_race_backoff`, seconds; 0 before 5.0.0.
+    pub primary_race_backoff_seconds: i128,
     /// `maximum_lag_on_failover`, bytes.
     pub maximum_lag_on_failover: i128,
     /// `maximum_lag_on_syncnode`, bytes; negative: no limit.
@@ -72,6 +77,8 @@ pub enum SupposedSetting {
     NotStrict,
     /// `synchronous_node_count`
     SynchronousNodeCount(i128),
+    /// `synchronous_cross_site`
+    CrossSite(CrossSiteMode),
     /// `maximum_lag_on_failover`, bytes.
     MaximumLag(i128),
     /// `failsafe_mode: true`
@@ -88,6 +95,7 @@ impl SupposedSetting {
             Self::AsynchronousMode => ("synchronous_mode", Value::Bool(false)),
             Self::NotStrict => ("synchronous_mode_strict", Value::Bool(false)),
             Self::SynchronousNodeCount(count) => ("synchronous_node_count", Value::Int(count)),
+            Self::CrossSite(mode) => ("synchronous_cross_site", Value::String(mode.name().into())),
             Self::FailsafeMode => ("failsafe_mode", Value::Bool(true)),
             Self::MaximumLag(bytes) => ("maximum_lag_on_failover", Value::Int(bytes)),
         }
@@ -129,6 +137,14 @@ impl GlobalConfig {
             synchronous_node_count: match behaviours.has(Behaviour::LimitsAreReadLeniently) {
                 false => merged("synchronous_node_count").unwrap_or(1),
                 true => int("synchronous_node_count", 1).max(i128::from(synchronous_mode_strict)),
+            },
+            synchronous_cross_site: value("synchronous_cross_site")
+                .filter(|_| behaviours.has(Behaviour::CrossSiteSync))
+                .and_then(CrossSiteMode::named)
+                .unwrap_or_default(),
+            primary_race_backoff_seconds: match behaviours.has(Behaviour::RaceBackoff) {
+                true => int("primary_race_backoff", 0),
+                false => 0,
             },
             maximum_lag_on_failover: limit("maximum_lag_on_failover", DEFAULT_MAXIMUM_LAG_ON_FAILOVER),
             maximum_lag_on_syncnode: limit("maximum_lag_on_syncnode", -1),

@@ -4,6 +4,7 @@
 pub mod connection;
 #[cfg(feature = "online")]
 pub mod consul_variables;
+pub mod cross_site;
 pub mod edit;
 pub mod effective;
 pub mod global;

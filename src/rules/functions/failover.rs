@@ -216,7 +216,7 @@ pub fn failsafe_members(subject: &Subject<'_>) -> Found {
 pub fn pending_switchover(subject: &Subject<'_>) -> Found {
     let scene = subject.scene;
     let Some(text) = scene.key_text("failover") else { return Ok(Vec::new()) };
-    let request = match FailoverKey::load(text, scene.key_json("failover")) {
+    let request = match FailoverKey::load(text, scene.key_json("failover"), Behaviours::of(scene.version())) {
         Ok(request) if request.is_requested() => request,
         _ => return Ok(Vec::new()),
     };

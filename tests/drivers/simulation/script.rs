@@ -82,7 +82,7 @@ pub fn perform(simulation: &mut Simulation, words: &str) {
     let (name, value) = rest.split_once(' ').unwrap_or((rest, ""));
     let named = |name: &str| Some(name.to_owned()).filter(|name| !name.is_empty());
     let request =
-        || Request { leader: simulation.cluster().leader.clone(), candidate: named(name), scheduled_at: None };
+        || Request { leader: simulation.cluster().leader.clone(), candidate: named(name), ..Request::default() };
     let stimulus = match verb {
         "wait" => return simulation.run_for(rest.parse().expect("milliseconds")),
         "rest" => {

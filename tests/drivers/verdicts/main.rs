@@ -141,7 +141,7 @@ fn write_parts(scenario: &Scenario<'_>, parts: &[&str], out: &mut Json) {
         }
     }
     write_id(scenario, out);
-    let requested = failover.as_deref().map(|failover| scenario.world.with_failover(failover));
+    let requested = failover.as_deref().map(|failover| scenario.world.with_failover(failover, scenario.behaviours));
     if asks("leader") {
         out.field("leader", |out| gates::leader(scenario, requested.as_ref(), &answers, out));
     }

@@ -143,6 +143,8 @@ impl<'a> Scenario<'a> {
             system_identifier: String::new(),
             server_version: None,
             tags: Tags::read(tags, self.behaviours).unwrap_or_default().of_own_process(self.behaviours),
+            site: None,
+            follows_source: false,
         }
     }
 
@@ -271,9 +273,9 @@ impl World {
     }
 
     /// This state with another value of `/failover`.
-    pub fn with_failover(&self, text: &str) -> Self {
+    pub fn with_failover(&self, text: &str, behaviours: Behaviours) -> Self {
         let key = key("failover", text);
-        let failover = FailoverKey::load(text, key.json.as_deref());
+        let failover = FailoverKey::load(text, key.json.as_deref(), behaviours);
         let cluster = self.cluster.clone();
         let cluster = cluster.and_then(|cluster| Ok(Cluster { failover: Some(failover?), ..cluster }));
         Self { cluster, config: self.config.clone() }
@@ -325,6 +327,8 @@ fn change(node: &mut LocalState, facts: &Node) {
             "watchdog_healthy" => node.watchdog_healthy = python::truthy(&fact.value),
             "timeline" => node.timeline = int(),
             "pg_version" => node.server_version = int().and_then(|version| u32::try_from(version).ok()),
+            "site" => node.site = fact.as_str().map(str::to_owned),
+            "follows_remote" => node.follows_source = python::truthy(&fact.value),
             "lsn" => node.lsn = int().unwrap_or(0),
             "sysid" => fact.as_str().unwrap_or_default().clone_into(&mut node.system_identifier),
             _ => {}
@@ -335,7 +339,15 @@ fn change(node: &mut LocalState, facts: &Node) {
 fn request(action: &Node) -> (Kind, Request) {
     let text = |field: &str| action.get(field).and_then(Node::as_str).map(str::to_owned);
     let kind = if text("kind").as_deref() == Some("switchover") { Kind::Switchover } else { Kind::Failover };
-    (kind, Request { leader: text("leader"), candidate: text("candidate"), scheduled_at: text("scheduled_at") })
+    (
+        kind,
+        Request {
+            leader: text("leader"),
+            candidate: text("candidate"),
+            site: text("site"),
+            scheduled_at: text("scheduled_at"),
+        },
+    )
 }
 
 /// host:port of a URL
@@ -358,6 +370,7 @@ fn read_request(body: Option<&Node>) -> Option<Request> {
     Some(Request {
         leader: or_empty(text("leader")),
         candidate: or_empty(text("candidate").or_else(|| text("member"))),
+        site: text("site"),
         scheduled_at: object.get("scheduled_at").map(|node| &node.value).filter(|value| python::truthy(value)).map(
             |value| match value {
                 Value::String(text) => text.as_str().to_owned(),
