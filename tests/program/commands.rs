@@ -97,7 +97,10 @@ fn wrong_usage_is_an_error() {
     check(&["no-such-command"], "no-such-command");
     check(&["check"], "error: no input was given\nhelp: ");
     check(&["check", "--format", "xml", "x"], "possible values: text, json");
-    check(&["check", "--patroni-version", "new", "x"], "'new' is not a Patroni version");
+    check(
+        &["check", "--patroni-version", "new", "x"],
+        "'new' for '--patroni-version <VERSION>': this is not a Patroni",
+    );
     check(&["check", "-q", "-v", "x"], "cannot be used with");
     check(&["check", "no-such-file.yml"], "error: cannot read no-such-file.yml: ");
     check(&["check", "-", "-"], "standard input");
@@ -194,7 +197,7 @@ fn the_time_of_the_question_counts_in_every_command() {
     assert_ne!(found("2020-01-01T00:00:00Z"), found("2060-01-01T00:00:00Z"));
     for command in [&["check"][..], &["quorum"], &["predict", "crash"], &["diff", "--set", "ttl=20"]] {
         let run = patrolint(&[command, &["--now", "tomorrow", HEALTHY]].concat()).exits(2);
-        assert!(run.stderr.contains("'tomorrow' for '--now <TIME>': this is not an ISO 8601 time"), "{}", run.stderr);
+        assert!(run.stderr.contains("'tomorrow' for '--now <TIME>': expected a time such as"), "{}", run.stderr);
     }
 }
 

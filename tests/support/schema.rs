@@ -63,6 +63,10 @@ pub fn validate(root: &Value, schema: &Value, document: &Value, at: &str, errors
                 true
             }
             "minimum" => document.as_f64().is_none_or(|number| expected.as_f64().expect("a number") <= number),
+            "uniqueItems" => {
+                let items = document.as_array().map_or(&[][..], Vec::as_slice);
+                expected == false || items.iter().enumerate().all(|(index, item)| !items[..index].contains(item))
+            }
             "required" => expected.as_array().expect("a list").iter().all(|name| {
                 document.as_object().is_none_or(|fields| fields.contains_key(name.as_str().expect("a name")))
             }),
