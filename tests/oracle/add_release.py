@@ -22,30 +22,25 @@ from releases import TOP, number
 
 HERE = TOP / "tests" / "oracle"
 RECORDERS = HERE / "python"
-# These name the range of releases in a sentence.
-MENTIONS = ["README.md", "docs/configuration.md", "docs/logs.md", "src/report/key_table.rs", "src/logs/message/events/patroni.txt"]
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("release", help="such as 4.1.6")
+    parser.add_argument("release", help=f"such as {releases.newest()}")
     parser.add_argument("--remove", action="store_true", help="take the release out of the list and the recordings instead")
     parser.add_argument("--count", default="1000", help="fresh cases for each comparison with patrolint; default: 1000")
     parser.add_argument("--examples", type=pathlib.Path, help="the folder of patrolint's built examples, instead of building them")
     options = parser.parse_args()
     release, before = options.release, releases.runnable()
     if not re.fullmatch(r"\d+\.\d+\.\d+", release) or number(release) <= number(before[0]):
-        parser.error(f"expected a release after {before[0]}, such as 4.1.6")
+        parser.error(f"expected a release after {before[0]}, such as {releases.newest()}")
     if options.remove and release not in before:
         parser.error(f"{release} is not in the list")
 
     # Nothing is changed before the release has been fetched.
     cache = compare.TARGET / "oracle"
     subprocess.run([HERE / "setup.sh", cache, *before, release], check=True)
-    former_newest = releases.newest()
     releases.set_known({*releases.known(), release} - ({release} if options.remove else set()))
-    for name in MENTIONS:
-        (TOP / name).write_text((TOP / name).read_text().replace(f"2.0.0 to {former_newest}", f"2.0.0 to {releases.newest()}"))
 
     with tempfile.TemporaryDirectory() as scratch:
         environment = link_known_releases(cache, pathlib.Path(scratch))
@@ -123,8 +118,7 @@ def record_decisions(environment, recorded, added):
             case["answers"] = record.changes(wanted, [answers[release] for release in wanted])
             if added:
                 old = answers[wanted[wanted.index(added) - 1]]
-                routes = [route for route in sorted(old.keys() | new.keys()) if old.get(route) != new.get(route)]
-                differences += [(case["scenario"]["id"], route, old.get(route), new.get(route)) for route in routes]
+                differences += release_changes.differences(case["scenario"], old, new)
         record.write(path, [record.dump(case) for case in cases])
     return differences
 

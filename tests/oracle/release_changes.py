@@ -29,17 +29,32 @@ def messages(old, new):
     return [f"{mark} {level}: {text}" for mark, text, level in changed if mark]
 
 
+def differences(scenario: dict, old: dict, new: dict) -> list[tuple]:
+    """The decisions of one scenario that two releases make differently, as `behaviours` takes them."""
+    routes = [route for route in sorted(old.keys() | new.keys()) if old.get(route) != new.get(route)]
+    return [(scenario["id"], route, old.get(route), new.get(route)) for route in routes]
+
+
 def behaviours(differences):
-    """For each kind of decision, how many recorded scenarios now end differently, and the first of them."""
+    """For each kind of decision, how many scenarios now end differently, and one of them. A change of the logs alone says least."""
     by_kind = collections.defaultdict(list)
     for scenario, route, before, after in differences:
-        by_kind["/".join(route.split("/")[:3])].append((scenario, before, after))
+        by_kind["/".join(route.split("/")[:3])].append((scenario, *differing_fields(before, after)))
     lines = []
     for kind, found in sorted(by_kind.items()):
-        scenario, before, after = found[0]
-        lines += [f"{kind}: {len(found)} decisions differ, for example in scenario {scenario}"]
+        beyond_logs = [it for it in found if not (isinstance(it[2], dict) and it[2].keys() == {"logs"})]
+        scenario, before, after = (beyond_logs or found)[0]
+        only_logs = len(found) - len(beyond_logs)
+        lines += [f"{kind}: {len(found)} decisions differ, {only_logs} of them only in the logs, for example in scenario {scenario}"]
         lines += [f"  - {json.dumps(before)[:300]}", f"  + {json.dumps(after)[:300]}"]
     return lines
+
+
+def differing_fields(before: object, after: object) -> tuple[object, object]:
+    if not isinstance(before, dict) or not isinstance(after, dict):
+        return before, after
+    names = [name for name in sorted(before.keys() | after.keys()) if before.get(name) != after.get(name)]
+    return {name: before.get(name) for name in names}, {name: after.get(name) for name in names}
 
 
 def functions(sources, old, new):
